@@ -134,8 +134,9 @@ pub(crate) fn merge(ours: &mut Counters, theirs: &Counters, most: usize, combine
         };
         for (cell, value) in their_cells {
             // Only a change ends the sharing.
-            let merged = cells.get(cell).map_or(*value, |present| combine(*present, *value));
-            if cells.get(cell) != Some(&merged) {
+            let present = cells.get(cell).copied();
+            let merged = present.map_or(*value, |present| combine(present, *value));
+            if present != Some(merged) {
                 cells.insert(cell.clone(), merged);
             }
         }

@@ -152,14 +152,17 @@ impl Endpoint {
 
     /// When to call again at the latest, and why. Cheap; may come early, never late.
     pub fn next_wake(&self) -> Option<(Instant, Wake)> {
-        let own = [
-            (self.outbound.next_wake(), Wake::Link),
-            (self.inbound.next_idle(), Wake::Inbound),
-            (self.inbound.next_resume(), Wake::Accept),
-            (self.departs_at(), Wake::Departure),
-        ];
-        let own = own.into_iter().filter_map(|(at, wake)| Some((at?, wake)));
-        self.node_wake().into_iter().chain(own).min_by_key(|(at, _)| *at)
+        let mut next = self.node_wake();
+        let mut consider = |at: Option<Instant>, wake| {
+            if let Some(at) = at.filter(|at| next.is_none_or(|(first, _)| *at < first)) {
+                next = Some((at, wake));
+            }
+        };
+        consider(self.outbound.next_wake(), Wake::Link);
+        consider(self.inbound.next_idle(), Wake::Inbound);
+        consider(self.inbound.next_resume(), Wake::Accept);
+        consider(self.departs_at(), Wake::Departure);
+        next
     }
 
     /// The state of the connections. Looks at each of them.

@@ -81,8 +81,8 @@ fn below<'a>(
     node: &NodeId,
     end: Incarnation,
 ) -> impl Iterator<Item = (&'a Cell, &'a u64)> {
-    let at = |incarnation| Cell { node: node.clone(), incarnation };
-    cells.range(at(Incarnation(0))..at(end))
+    let first = Cell { node: node.clone(), incarnation: Incarnation(0) };
+    cells.range(first..).take_while(move |(cell, _)| cell.node == *node && cell.incarnation < end)
 }
 
 /// Replaces what is folded, and the sum of all cells below it, by what `combine` makes of the two. Returns how many cells went.

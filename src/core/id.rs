@@ -47,6 +47,13 @@ fn head(name: &str) -> u64 {
     u64::from_be_bytes(head)
 }
 
+/// The order of two names that have the same [`head`].
+#[inline]
+fn cmp_rest(one: &str, other: &str) -> Ordering {
+    let is_read = one.len().min(other.len()) <= size_of::<u64>() || core::ptr::eq(one, other);
+    if is_read { one.len().cmp(&other.len()) } else { one.cmp(other) }
+}
+
 macro_rules! name {
     ($(#[$doc:meta])* $name:ident, separator_allowed = $separator:literal) => {
         $(#[$doc])*
@@ -74,14 +81,16 @@ macro_rules! name {
         }
 
         impl PartialEq for $name {
+            #[inline]
             fn eq(&self, other: &Self) -> bool {
-                self.cmp(other).is_eq()
+                self.head == other.head && cmp_rest(&self.text, &other.text).is_eq()
             }
         }
 
         impl Eq for $name {}
 
         impl PartialOrd for $name {
+            #[inline]
             fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
                 Some(self.cmp(other))
             }
@@ -89,11 +98,9 @@ macro_rules! name {
 
         /// The order of the texts.
         impl Ord for $name {
+            #[inline]
             fn cmp(&self, other: &Self) -> Ordering {
-                self.head.cmp(&other.head).then_with(|| {
-                    let same = Arc::ptr_eq(&self.text, &other.text);
-                    if same { Ordering::Equal } else { self.text.cmp(&other.text) }
-                })
+                self.head.cmp(&other.head).then_with(|| cmp_rest(&self.text, &other.text))
             }
         }
 

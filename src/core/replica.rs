@@ -10,6 +10,7 @@
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
+use core::cmp::Ordering;
 
 use crate::wire::message::{Document, Measure, Message};
 
@@ -107,10 +108,19 @@ pub(crate) fn compare<K: Ord, V>(
     if theirs.len() * FEW < ours.len() {
         theirs.iter().for_each(|(key, their)| visit(key, ours.get(key), their));
     } else {
-        let mut ours = ours.iter().peekable();
+        let mut ours = ours.iter();
+        let mut next = ours.next();
         for (key, their) in theirs {
-            while ours.next_if(|(our, _)| *our < key).is_some() {}
-            visit(key, ours.next_if(|(our, _)| *our == key).map(|(_, our)| our), their);
+            let mut found = None;
+            while let (None, Some((our_key, our))) = (found, next) {
+                match our_key.cmp(key) {
+                    Ordering::Less => {}
+                    Ordering::Equal => found = Some(our),
+                    Ordering::Greater => break,
+                }
+                next = ours.next();
+            }
+            visit(key, found, their);
         }
     }
     common < ours.len()

@@ -507,12 +507,15 @@ impl Claimant {
     /// What is held now: the epoch that a majority has promised to support, and until when. A node may seal only on
     /// this basis, checked again at the moment of sealing.
     pub fn held(&self, now: Instant) -> Option<Hold> {
-        let epochs: BTreeSet<Epoch> = self.promises.values().map(|promised| promised.epoch).collect();
-        epochs.into_iter().rev().find_map(|epoch| self.held_at(now, epoch))
+        // An elector has one promise, so at most one epoch has a majority.
+        let electors = |epoch| self.promises.values().filter(|promised| promised.epoch == epoch).count();
+        let mut epochs = self.promises.values().map(|promised| promised.epoch);
+        self.held_at(now, epochs.find(|epoch| electors(*epoch) >= self.electorate.majority())?)
     }
 
     fn held_at(&self, now: Instant, epoch: Epoch) -> Option<Hold> {
-        let mut until: Vec<Instant> = self.running(now, epoch).collect();
+        let mut until = Vec::with_capacity(self.promises.len());
+        until.extend(self.running(now, epoch));
         until.sort_unstable_by(|a, b| b.cmp(a));
         // The majority ends when the first promise that it needs does.
         let first = until.get(self.electorate.majority() - 1)?;

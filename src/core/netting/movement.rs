@@ -12,11 +12,10 @@
 mod tests;
 
 use alloc::collections::BTreeMap;
-use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
-use core::fmt;
+use core::fmt::{self, Write as _};
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use sha2::{Digest as _, Sha256};
@@ -195,14 +194,38 @@ impl Link {
     /// followed by a line break, which none of them contains.
     #[must_use]
     pub fn then(&self, movement: &Movement) -> Self {
-        let mut text = format!("{self}\n{}\n", movement.key);
+        let mut hash = Sha256::new_with_prefix(self.hex());
+        let mut amount = String::new();
+        hash.update("\n");
+        let mut line = |text: &str| {
+            hash.update(text);
+            hash.update("\n");
+        };
+        line(movement.key.as_str());
         for Leg { account, currency, minor } in &*movement.legs {
-            for line in [account.as_str(), currency.as_str(), &minor.to_string()] {
-                text.push_str(line);
-                text.push('\n');
-            }
+            amount.clear();
+            // Writing to a String cannot fail.
+            let _ = write!(amount, "{minor}");
+            line(account.as_str());
+            line(currency.as_str());
+            line(&amount);
         }
-        Self(Sha256::digest(text).into())
+        Self(hash.finalize().into())
+    }
+
+    /// Its 32 bytes.
+    pub const fn as_bytes(&self) -> &[u8; 32] {
+        &self.0
+    }
+
+    fn hex(&self) -> [u8; 64] {
+        const DIGITS: &[u8; 16] = b"0123456789abcdef";
+        let mut text = [0; 64];
+        for (pair, byte) in text.chunks_exact_mut(2).zip(self.0) {
+            pair[0] = DIGITS[usize::from(byte >> 4)];
+            pair[1] = DIGITS[usize::from(byte & 15)];
+        }
+        text
     }
 
     /// Reads 64 hexadecimal digits, small letters.
@@ -222,14 +245,7 @@ impl Link {
 
 impl fmt::Display for Link {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        const DIGITS: &[u8; 16] = b"0123456789abcdef";
-        let digit = |four_bits: u8| char::from(DIGITS[usize::from(four_bits)]);
-        let mut text = String::with_capacity(2 * self.0.len());
-        for byte in self.0 {
-            text.push(digit(byte >> 4));
-            text.push(digit(byte & 15));
-        }
-        f.write_str(&text)
+        f.write_str(&String::from_utf8_lossy(&self.hex()))
     }
 }
 

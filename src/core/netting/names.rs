@@ -58,9 +58,12 @@ fn check(text: &str, max: usize) -> Result<(), TextError> {
 /// Checks that an account either is a wallet or does not look like one. A wallet with a misspelt prefix could be
 /// overdrawn.
 fn is_plain(account: &str) -> Result<(), TextError> {
+    if account.starts_with(WALLET_PREFIX) {
+        return Ok(());
+    }
     let seen = account.chars().filter(|c| c.is_alphanumeric() || *c == ':').flat_map(char::to_lowercase);
     let looks_like_one = seen.take(WALLET_PREFIX.len()).eq(WALLET_PREFIX.chars());
-    if looks_like_one && !account.starts_with(WALLET_PREFIX) { Err(TextError::Lookalike) } else { Ok(()) }
+    if looks_like_one { Err(TextError::Lookalike) } else { Ok(()) }
 }
 
 macro_rules! text {
@@ -70,6 +73,7 @@ macro_rules! text {
         pub struct $name(Arc<str>);
 
         impl Ord for $name {
+            #[inline]
             fn cmp(&self, other: &Self) -> Ordering {
                 // Most names that meet are copies of one.
                 if Arc::ptr_eq(&self.0, &other.0) { Ordering::Equal } else { self.0.cmp(&other.0) }

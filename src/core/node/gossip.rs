@@ -21,7 +21,6 @@ use crate::limits::{FAREWELLS, NEWS_ROUNDS, WHOLE_MAX};
 use crate::replica;
 use crate::rng::Rng;
 use crate::time::Instant;
-use crate::wire::envelope;
 use crate::wire::inventory::{Beat, Inventory, count_sums, find_from};
 use crate::wire::message::{Document, Folds, Measure, MemberRecord, Message};
 
@@ -175,7 +174,7 @@ impl Node {
 
     /// Whether a message of this length fits a frame.
     fn fits(&self, measure: Measure) -> bool {
-        envelope::encoded_len(&self.cluster, &self.next_header(), measure) <= self.rules.frame_bytes_max
+        self.body_bytes(measure) <= self.rules.frame_bytes_max
     }
 
     /// Pushes `state`, which may be too long for one frame: then the inventory goes ahead, and a part of it follows.
@@ -226,7 +225,9 @@ impl Node {
     /// The cluster is small: everybody gets everything.
     pub(super) fn rest_gossip(&mut self) {
         self.gossip.past.clear();
-        self.gossip.asked.clear();
+        if !self.gossip.asked.is_empty() {
+            self.gossip.asked.clear();
+        }
     }
 
     /// What earlier boots of this node counted, as far as is known here.

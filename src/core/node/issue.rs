@@ -14,8 +14,8 @@ use crate::issuance::event::IssuanceEvent;
 use crate::issuance::machine::{Issuance, Wish};
 use crate::limits::FRAME_BYTES_MAX;
 use crate::time::Now;
+use crate::wire::Header;
 use crate::wire::message::{Document, Message};
-use crate::wire::{Header, envelope};
 
 /// What a frame was about, once the document has taken it in.
 pub(super) enum Said {
@@ -51,8 +51,8 @@ impl Node {
         message: &Message,
         out: &mut Outbox<NodeOutput>,
     ) -> bool {
-        let known = self.document().members.get(&header.sender).map(|record| record.incarnation);
-        let early = message.is_direct() && !(self.rules.introduced)(known, header.incarnation);
+        let known = || self.document().members.get(&header.sender).map(|record| record.incarnation);
+        let early = message.is_direct() && !(self.rules.introduced)(known(), header.incarnation);
         if early {
             if let Some(issuance) = &mut self.issuance {
                 issuance.dropped_early();
@@ -110,7 +110,7 @@ impl Node {
             self.push(false, out);
         }
         let header = self.next_header();
-        let body_bytes = envelope::encoded_len(&self.cluster, &header, message.measure());
+        let body_bytes = self.body_bytes(message.measure());
         if body_bytes > FRAME_BYTES_MAX {
             // Pages and cursors are cut to fit; nothing else is long.
             return out.push(NodeOutput::Alarm(Alarm::MessageTooLong { body_bytes }));

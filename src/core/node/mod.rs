@@ -42,6 +42,7 @@ use crate::replica::Replica;
 use crate::rng::{Rng, Seed};
 use crate::rules::Rules;
 use crate::time::{Duration, Instant, Now, WallTime, micros};
+use crate::wire::envelope::Overhead;
 use crate::wire::message::{Document, Folds, Message, Payload, RecordStatus};
 use crate::wire::salvage::BadEntries;
 use crate::wire::{Header, Reject};
@@ -74,6 +75,7 @@ pub struct Recovered {
 #[derive(Debug, Clone)]
 pub struct Node {
     cluster: ClusterName,
+    overhead: Overhead,
     advertised: SocketAddr,
     timing: Timing,
     rules: &'static Rules,
@@ -141,6 +143,7 @@ impl Node {
         document.folds = Some(Folds::new());
         let mut node = Self {
             cluster: config.cluster_name.clone(),
+            overhead: Overhead::of(&config.cluster_name, membership.id()),
             advertised,
             timing,
             rules,
@@ -206,18 +209,16 @@ impl Node {
             return None;
         }
         let mut next = (self.next_round, Wake::Round);
-        let others = [
-            (self.nudge_at, Wake::Nudge),
-            (self.membership.refutation_due(), Wake::Refute),
-            (self.membership.next_check(), Wake::Liveness),
-            (self.issuance.as_ref().map(|issuance| issuance.next_deadline()), Wake::Issuance),
-            (self.netting.as_ref().and_then(|netting| netting.next_wake()), Wake::Netting),
-        ];
-        for (at, wake) in others {
+        let mut consider = |at: Option<Instant>, wake| {
             if let Some(at) = at.filter(|at| *at < next.0) {
                 next = (at, wake);
             }
-        }
+        };
+        consider(self.nudge_at, Wake::Nudge);
+        consider(self.membership.refutation_due(), Wake::Refute);
+        consider(self.membership.next_check(), Wake::Liveness);
+        consider(self.issuance.as_ref().map(|issuance| issuance.due_at()), Wake::Issuance);
+        consider(self.netting.as_ref().and_then(|netting| netting.next_wake()), Wake::Netting);
         Some(next)
     }
 
@@ -511,6 +512,12 @@ impl Node {
     /// Translates what membership reported.
     fn settle(&mut self, out: &mut Outbox<NodeOutput>) {
         self.metrics.members = self.membership.present() as u64 + 1;
+        if !self.notes.is_empty() {
+            self.translate_notes(out);
+        }
+    }
+
+    fn translate_notes(&mut self, out: &mut Outbox<NodeOutput>) {
         for note in self.notes.drain(..) {
             match note {
                 Note::Event(event) => {

@@ -10,9 +10,9 @@ use core::net::SocketAddr;
 use super::Node;
 use crate::id::Seq;
 use crate::io::{Event, Lane, NodeOutput, Outbox, Outgoing};
+use crate::wire::Header;
 use crate::wire::inventory::Inventory;
 use crate::wire::message::{Document, Measure, Message};
-use crate::wire::{Header, envelope};
 
 /// Rounds of a large cluster between two looks at how long the document is.
 const ROUNDS_UNMEASURED: u32 = 20;
@@ -43,7 +43,7 @@ impl Node {
     /// The document as a push, with its length and that of its frame.
     pub(super) fn measure_document(&mut self) -> (Message, Measure, usize) {
         let (whole, measure) = self.replica.push();
-        let body_bytes = envelope::encoded_len(&self.cluster, &self.next_header(), measure);
+        let body_bytes = self.body_bytes(measure);
         self.metrics.document_bytes = body_bytes as u64;
         self.metrics.cells = self.replica.get().counters.values().map(|cells| cells.len() as u64).sum();
         (whole, measure, body_bytes)
@@ -75,6 +75,11 @@ impl Node {
         (part, measure)
     }
 
+    /// How long the body of the next frame is with a message of this length.
+    pub(super) fn body_bytes(&self, measure: Measure) -> usize {
+        self.overhead.encoded_len(self.incarnation(), self.next_seq, measure)
+    }
+
     /// The head of the next frame.
     pub(super) fn next_header(&self) -> Header {
         Header { sender: self.id().clone(), incarnation: self.incarnation(), seq: self.next_seq }
@@ -102,7 +107,7 @@ impl Node {
         out: &mut Outbox<NodeOutput>,
     ) {
         let header = self.next_header();
-        let body_bytes = envelope::encoded_len(&self.cluster, &header, measure);
+        let body_bytes = self.body_bytes(measure);
         // Also sent to nobody, without taking a number: links to the targets before this one are closed by it.
         if !targets.is_empty() {
             self.next_seq = Seq(self.next_seq.0 + 1);

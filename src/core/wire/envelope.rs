@@ -26,7 +26,7 @@ use subtle::ConstantTimeEq as _;
 use crate::config::Secret;
 use crate::id::{ClusterName, Incarnation, NodeId, Seq};
 use crate::limits::{FRAME_BYTES_MAX, FRAME_PREFIX_BYTES};
-use crate::wire::message::{Measure, Sink, escaped_len};
+use crate::wire::message::{Measure, Sink, digits, escaped_len};
 use crate::wire::{Header, Reject};
 
 /// The protocol version that this code speaks.
@@ -149,6 +149,22 @@ pub fn encoded_len(cluster: &ClusterName, header: &Header, payload: Measure) -> 
     write_before_payload(&mut envelope, cluster, header);
     write_after_payload(&mut envelope, "");
     envelope.bytes + payload.escaped_bytes + 2 + MAC_HEX_BYTES
+}
+
+/// The length of what all envelopes of one sender have in common, so that it is measured only once.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Overhead(usize);
+
+impl Overhead {
+    pub(crate) fn of(cluster: &ClusterName, sender: &NodeId) -> Self {
+        let header = Header { sender: sender.clone(), incarnation: Incarnation(0), seq: Seq(0) };
+        Self(encoded_len(cluster, &header, Measure::default()) - 2 * digits(0))
+    }
+
+    /// The same as [`encoded_len`].
+    pub(crate) fn encoded_len(self, incarnation: Incarnation, seq: Seq, payload: Measure) -> usize {
+        self.0 + digits(incarnation.0) + digits(seq.0) + payload.escaped_bytes
+    }
 }
 
 fn write_before_payload(out: &mut impl Sink, cluster: &ClusterName, header: &Header) {

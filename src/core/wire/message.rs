@@ -227,6 +227,7 @@ impl Sink for String {
 }
 
 impl Sink for Measure {
+    #[inline]
     fn raw(&mut self, text: &str) {
         self.bytes += text.len();
         self.escaped_bytes += escaped_len(text);
@@ -241,7 +242,7 @@ impl Sink for Measure {
     }
 
     fn number(&mut self, number: u64) {
-        let digits = number.checked_ilog10().map_or(1, |log| log as usize + 1);
+        let digits = digits(number);
         self.bytes += digits;
         self.escaped_bytes += digits;
     }
@@ -250,6 +251,11 @@ impl Sink for Measure {
         self.bytes += bytes;
         self.escaped_bytes += bytes;
     }
+}
+
+/// How long a number is as text.
+pub(crate) fn digits(number: u64) -> usize {
+    number.checked_ilog10().map_or(1, |log| log as usize + 1)
 }
 
 /// The short escape of `byte` in a JSON string, if it has one.
@@ -287,15 +293,25 @@ pub(crate) fn escape_into(out: &mut String, text: &str) {
 }
 
 /// Bytes of `text` as the inside of a JSON string.
+#[inline]
 pub(crate) fn escaped_len(text: &str) -> usize {
-    text.bytes()
-        .map(|byte| match byte {
-            b'"' | b'\\' => 2,
-            0x20.. => 1,
-            _ => short_escape(byte).map_or(6, str::len),
-        })
-        .sum()
+    text.bytes().map(|byte| usize::from(ESCAPED_BYTES[usize::from(byte)])).sum()
 }
+
+/// How long each byte is inside a JSON string.
+const ESCAPED_BYTES: &[u8; 256] = &{
+    let mut lengths = [1; 256];
+    let mut byte = 0_u8;
+    while byte.is_ascii() {
+        if short_escape(byte).is_some() {
+            lengths[byte as usize] = 2;
+        } else if byte < 0x20 {
+            lengths[byte as usize] = 6;
+        }
+        byte += 1;
+    }
+    lengths
+};
 
 /// Bytes of one character after escaping it twice.
 const fn twice_escaped_len(c: char) -> usize {

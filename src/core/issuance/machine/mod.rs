@@ -431,11 +431,17 @@ impl Issuance {
             self.woken(now.instant);
         }
         self.at = now;
-        if core::mem::take(&mut self.stirred) || self.next_deadline() <= now.instant {
+        self.due_at = if core::mem::take(&mut self.stirred) { now.instant } else { self.next_deadline() };
+        if self.due_at <= now.instant {
             self.settle(now);
+            self.due_at = self.next_deadline();
         }
-        self.due_at = self.next_deadline();
         self.wishes.drain(..)
+    }
+
+    /// The next deadline as [`Issuance::run_due`] left it, which follows every input.
+    pub(crate) const fn due_at(&self) -> Instant {
+        self.due_at
     }
 
     /// The machine was held up, and another may have been promoted meanwhile. As after a start, it reads the log again

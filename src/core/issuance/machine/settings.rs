@@ -57,7 +57,7 @@ impl Issuance {
     pub(super) fn is_outvoted(&self, now: Instant) -> bool {
         let has_begun = self.sealed_at.is_some();
         let least = if has_begun { Conflict::Issuer } else { Conflict::Terms };
-        let conflicts = self.differing.keys().filter_map(|peer| self.conflict(peer));
+        let conflicts = self.differing.values().filter_map(|differences| self.gravest(differences));
         let (mut against, mut gravest) = (0, Conflict::Terms);
         for conflict in conflicts.filter(|conflict| *conflict >= least) {
             against += 1;
@@ -72,10 +72,13 @@ impl Issuance {
 
     /// The gravest difference to a peer.
     fn conflict(&self, peer: &NodeId) -> Option<Conflict> {
+        self.gravest(self.differing.get(peer)?)
+    }
+
+    fn gravest(&self, differences: &[Difference]) -> Option<Conflict> {
         // Once rows name an issuer, the configured one has no say.
         let issuer_matters = self.spine.fold().lease.is_none() || !self.config.failover;
-        let differences = self.differing.get(peer)?.iter();
-        differences.filter_map(|difference| (self.rules.conflict)(difference, issuer_matters)).max()
+        differences.iter().filter_map(|difference| (self.rules.conflict)(difference, issuer_matters)).max()
     }
 
     /// Where peers heard since the start are configured otherwise; peers that agree have an empty list.
