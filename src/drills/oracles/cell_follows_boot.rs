@@ -33,6 +33,7 @@ impl Oracle for CellFollowsBoot {
         liveness: false,
     };
 
+    #[inline]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let Some(boot) = sight.host().running() else { return Ok(()) };
         let first = boot.incarnation;
@@ -40,7 +41,7 @@ impl Oracle for CellFollowsBoot {
         if sight.changed.boot {
             *renewed = None;
         }
-        for event in sight.look.events {
+        for event in sight.news() {
             if let Event::Refuted { told, to, .. } = event
                 && *told == first
             {

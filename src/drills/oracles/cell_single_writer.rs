@@ -37,6 +37,7 @@ impl Oracle for CellSingleWriter {
         liveness: false,
     };
 
+    #[inline]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         if sight.world.reuse_allowed() {
             return Ok(());

@@ -31,10 +31,18 @@ const KNOWN_FOR: Duration = Duration::from_secs(60);
 struct Clock {
     /// How far it was from true time at the host's last step, in microseconds.
     off_us: i64,
+    /// How far it may be and count as right. Without an issuance any clock is right.
+    off_max_us: u64,
     /// When the host's boot began, by its monotonic clock.
     booted_at: Instant,
     /// It was wrong while a boot was in its grace: the time at which a node without peers has only its clock to go by.
     began_wrong: bool,
+}
+
+impl Clock {
+    const fn is_right(&self) -> bool {
+        self.off_us.unsigned_abs() <= self.off_max_us
+    }
 }
 
 /// The wall clocks of all hosts.
@@ -47,10 +55,16 @@ pub struct Clocks {
 impl Clocks {
     /// Before the first step.
     pub fn new(world: &World) -> Self {
-        Self { hosts: vec![Clock::default(); world.hosts().len()], outvoted: false }
+        let off_max_us = |config: &IssuanceConfig| micros(config.silence_z.duration() / RIGHT_WITHIN);
+        let clock = |host| Clock {
+            off_max_us: strictest(world, HostIx(host)).map_or(u64::MAX, off_max_us),
+            ..Clock::default()
+        };
+        Self { hosts: (0..world.hosts().len()).map(clock).collect(), outvoted: false }
     }
 
     /// Takes the clocks of a step in.
+    #[inline]
     pub fn note(&mut self, world: &World, host: HostIx, boots: bool, at: Instant, now: Now) {
         let since_start = i64::try_from(at.as_micros()).unwrap_or(i64::MAX);
         let off_us = now.wall.unix_micros() - WALL_AT_START.offset_micros(since_start).unix_micros();
@@ -59,24 +73,24 @@ impl Clocks {
         if boots {
             clock.booted_at = now.instant;
         }
-        let Some(config) = strictest(world, host) else { return };
-        if is_right(off_us, config) {
+        if clock.is_right() {
             return;
         }
+        let Some(config) = strictest(world, host) else { return };
         clock.began_wrong |= now.instant.since(clock.booted_at) <= config.boot_grace_z.duration();
         let silence_us = micros(config.silence_z.duration());
         let alike = |(other, clock): (usize, &Clock)| {
             other != host.0
                 && world.host(HostIx(other)).down_since().is_none_or(|down| at.since(down) <= KNOWN_FOR)
-                && !self.is_right(world, HostIx(other))
+                && !clock.is_right()
                 && clock.off_us.abs_diff(off_us) <= 2 * silence_us
         };
         self.outvoted |= self.hosts.iter().enumerate().any(alike);
     }
 
     /// Whether a host's wall clock showed the time at its last step.
-    pub fn is_right(&self, world: &World, host: HostIx) -> bool {
-        strictest(world, host).is_none_or(|config| is_right(self.hosts[host.0].off_us, config))
+    pub fn is_right(&self, host: HostIx) -> bool {
+        self.hosts[host.0].is_right()
     }
 
     /// Whether the running clocks are right, except for fewer than half of them. A single one cannot tell.
@@ -98,7 +112,7 @@ impl Clocks {
             host.running().is_some() && host.paused_since.is_none() && !host.facts.issuance.is_empty()
         };
         let running = || (0..self.hosts.len()).map(HostIx).filter(runs);
-        (running().filter(|host| self.is_right(world, *host)).count(), running().count())
+        (running().filter(|host| self.is_right(*host)).count(), running().count())
     }
 
     /// Whether a boot of this host began with a wrong clock.
@@ -115,10 +129,6 @@ impl Clocks {
 /// Of the settings that a host has in its boots, those that allow a clock least.
 fn strictest(world: &World, host: HostIx) -> Option<&IssuanceConfig> {
     world.host(host).facts.issuance.iter().min_by_key(|config| config.silence_z)
-}
-
-fn is_right(off_us: i64, config: &IssuanceConfig) -> bool {
-    off_us.unsigned_abs() <= micros(config.silence_z.duration() / RIGHT_WITHIN)
 }
 
 /// The latest window that the tip of a host may have reached at a moment of true time: one `silence_z` ahead, and another

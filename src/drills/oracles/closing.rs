@@ -145,8 +145,7 @@ fn seals(world: &World, all_rows: &AllRows, clocks: &Clocks, members: &[Member<'
     if !is_due(world, all_rows, clocks, members, at) {
         return Ok(());
     }
-    let present =
-        clocks.most_are_right(world) || members.iter().all(|(host, ..)| clocks.is_right(world, *host));
+    let present = clocks.most_are_right(world) || members.iter().all(|(host, ..)| clocks.is_right(*host));
     let issues = |(_, holdings, config): &Member<'_>| {
         let pace = Z(config.width.saturating_mul(WINDOWS_BETWEEN_ROWS)).duration();
         holdings.sealed.is_some_and(|(sealed, window)| {
@@ -208,7 +207,7 @@ fn is_due(world: &World, all_rows: &AllRows, clocks: &Clocks, members: &[Member<
     let able = || {
         let waits = |holdings| waits_for_lost_rows(all_rows, members, holdings);
         let in_time = |member: &&Member<'_>| {
-            clocks.is_right(world, member.0)
+            clocks.is_right(member.0)
                 && (clocks.most_are_right(world)
                     || (clocks.half_are_right(world) && is_above_tip(world, member, at)))
         };

@@ -7,7 +7,7 @@ use firedrill_core::wire::message::Folds;
 use super::folds::{Counters, holds};
 use super::sight::{Sight, Subject};
 use super::world::World;
-use super::{Broken, Oracle, Rule};
+use super::{Broken, Oracle, Rule, When};
 use crate::engine::Cause;
 
 /// Holds every changed document against what the harness knows was written.
@@ -35,11 +35,9 @@ impl Oracle for CounterBounded {
         source: "docs/protocol.md, Counters (a lower bound of the truth, as cells and sum saturate); Folded boots",
         liveness: false,
     };
+    const WHEN: When = When::Document;
 
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
-        if !sight.changed.document {
-            return Ok(());
-        }
         let node = sight.look.node;
         let folds = node.document().folds();
         let sound = &mut self.sound[sight.look.host.0];

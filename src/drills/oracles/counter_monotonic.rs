@@ -6,7 +6,7 @@ use firedrill_core::wire::message::Folds;
 use super::folds::{Counters, folded, further};
 use super::sight::{Sight, Subject};
 use super::world::World;
-use super::{Broken, Oracle, Rule};
+use super::{Broken, Oracle, Rule, When};
 
 /// Remembers every cell's last value per host.
 #[derive(Debug)]
@@ -32,11 +32,9 @@ impl Oracle for CounterMonotonic {
         source: "docs/protocol.md, Counters (cells merge by maximum); Folded boots",
         liveness: false,
     };
+    const WHEN: When = When::Document;
 
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
-        if !sight.changed.document {
-            return Ok(());
-        }
         let seen = &mut self.seen[sight.look.host.0];
         if sight.changed.boot {
             seen.clear();
@@ -63,7 +61,11 @@ impl Oracle for CounterMonotonic {
                 }
             }
         }
-        seen.clone_from(counters);
+        if seen.keys().eq(counters.keys()) {
+            seen.values_mut().zip(counters.values()).for_each(|(seen, cells)| seen.clone_from(cells));
+        } else {
+            seen.clone_from(counters);
+        }
         Ok(())
     }
 }

@@ -38,6 +38,7 @@ impl Oracle for DeadLeavesView {
         liveness: false,
     };
 
+    #[inline]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let at = sight.look.at;
         if (!sight.changed.view && at <= self.due[sight.look.host.0]) || sight.look.node.has_departed() {

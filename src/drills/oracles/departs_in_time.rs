@@ -41,6 +41,7 @@ impl Oracle for DepartsInTime {
         liveness: false,
     };
 
+    #[inline]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         if !sight.look.node.has_departed() {
             return Ok(());

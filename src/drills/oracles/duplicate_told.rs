@@ -48,6 +48,7 @@ impl Oracle for DuplicateTold {
         liveness: false,
     };
 
+    #[inline]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let node = sight.look.node;
         let own = &mut self.hosts[sight.look.host.0];
@@ -83,7 +84,7 @@ impl Own {
     fn refuted_again<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Option<String> {
         let (now, window) = (sight.look.now.instant, sight.host().facts.timing.tombstone);
         let mut sign = None;
-        for event in sight.look.events {
+        for event in sight.news() {
             let Event::Refuted { told, to, .. } = event else { continue };
             self.minted.push(*to);
             if sight.tracker.is_buried(sight.host().peer, *told) {

@@ -53,6 +53,7 @@ impl Oracle for FarewellHeard {
         liveness: false,
     };
 
+    #[inline]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let host = sight.look.host;
         let node = sight.look.node;

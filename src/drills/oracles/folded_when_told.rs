@@ -5,7 +5,7 @@ use firedrill_core::id::Incarnation;
 
 use super::sight::{Sight, Subject};
 use super::world::{PeerIx, World};
-use super::{Broken, Oracle, Rule};
+use super::{Broken, Oracle, Rule, When};
 
 /// Remembers how far each id is folded, by [`PeerIx`].
 #[derive(Debug)]
@@ -28,10 +28,11 @@ impl Oracle for FoldedWhenTold {
         source: "docs/protocol.md, Folded boots",
         liveness: false,
     };
+    const WHEN: When = When::Document;
 
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let node = sight.look.node;
-        if !sight.changed.document || node.document().folds().is_empty() {
+        if node.document().folds().is_empty() {
             return Ok(());
         }
         let own = sight.host().peer;

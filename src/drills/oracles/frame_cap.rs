@@ -28,6 +28,7 @@ impl Oracle for FrameCap {
         liveness: false,
     };
 
+    #[inline]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let (frames, bytes) = (sight.look.frames_sent, sight.look.bytes_sent);
         // The frames of a step carry one message or two of about its size, so their sum tells.
@@ -40,7 +41,7 @@ impl Oracle for FrameCap {
                 ),
             ));
         }
-        for event in sight.look.events {
+        for event in sight.news() {
             if let Event::Outgrown { body_bytes } = event
                 && *body_bytes <= FRAME_BYTES_MAX
             {

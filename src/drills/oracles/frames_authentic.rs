@@ -41,6 +41,7 @@ impl Oracle for FramesAuthentic {
         liveness: false,
     };
 
+    #[inline]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         self.hosts[sight.look.host.0].note(sight);
         for (event, peer) in sight.events() {

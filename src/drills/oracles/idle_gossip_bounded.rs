@@ -57,6 +57,7 @@ impl Oracle for IdleGossipBounded {
         liveness: false,
     };
 
+    #[inline]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let (world, look) = (sight.world, sight.look);
         if !world.is_large() {

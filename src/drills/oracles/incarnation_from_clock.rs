@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::sight::{Sight, Subject};
 use super::world::World;
-use super::{Broken, Oracle, Rule};
+use super::{Broken, Oracle, Rule, When};
 
 /// An engine may read the clock for the boot a little before it reads it for the first step.
 const SLACK_MS: u64 = 1000;
@@ -28,6 +28,7 @@ impl Oracle for IncarnationFromClock {
         source: "docs/protocol.md, Membership merge",
         liveness: false,
     };
+    const WHEN: When = When::News;
 
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         if !sight.changed.boot {

@@ -40,6 +40,7 @@ impl Oracle for IncarnationRises {
         liveness: false,
     };
 
+    #[inline]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let own = &mut self.hosts[sight.look.host.0];
         let now = sight.look.node.incarnation();

@@ -34,12 +34,13 @@ impl Oracle for LateRound {
         liveness: false,
     };
 
+    #[inline]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let now = sight.look.now.instant;
         let before = std::mem::replace(&mut self.last[sight.look.host.0], now);
         let gap = now.since(before);
         let timing = &sight.host().facts.timing;
-        let said = sight.look.events.iter().any(|event| matches!(event, Event::RoundLate { .. }));
+        let said = sight.news().iter().any(|event| matches!(event, Event::RoundLate { .. }));
         if said && gap <= timing.suspicion && !sight.changed.boot {
             return Err(Broken::new(
                 vec![sight.name()],

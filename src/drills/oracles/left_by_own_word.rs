@@ -26,7 +26,7 @@ impl Oracle for LeftByOwnWord {
         source: "docs/protocol.md, Hearsay hides nobody",
         liveness: false,
     };
-    const WHEN: When = When::Events;
+    const WHEN: When = When::News;
 
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         for event in sight.look.events {

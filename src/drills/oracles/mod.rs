@@ -154,8 +154,12 @@ impl Broken {
 pub enum When {
     /// Every step.
     Always,
-    /// Steps that reported something, the first of a boot, and the last look.
+    /// Steps that reported something or changed a record, the first of a boot, and the last look.
     Events,
+    /// The same without those that only accepted frames, which are nearly all.
+    News,
+    /// Steps that changed the document, the first of a boot, and the last look.
+    Document,
     /// Steps in which the issuance did something: [`Sight::turn`] has it.
     Turn,
     /// Steps of an engine that has connections.
@@ -166,6 +170,8 @@ pub enum When {
 #[derive(Debug, Clone, Copy)]
 struct Has {
     events: bool,
+    news: bool,
+    document: bool,
     turn: bool,
     connections: bool,
 }
@@ -175,6 +181,8 @@ impl Has {
         match when {
             When::Always => true,
             When::Events => self.events,
+            When::News => self.news,
+            When::Document => self.document,
             When::Turn => self.turn,
             When::Connections => self.connections,
         }
@@ -188,7 +196,7 @@ pub trait Oracle {
     /// When it is asked.
     const WHEN: When = When::Always;
 
-    /// Checks what a step changed.
+    /// Checks what a step changed. Where most steps ask, it is `#[inline]`: a call costs more than finding nothing.
     ///
     /// # Errors
     /// The two facts that contradict each other.
@@ -239,9 +247,12 @@ macro_rules! oracles {
             }
 
             fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), (Rule, Box<Broken>)> {
-                let Changed { boot, issuance, sweep, .. } = sight.changed;
+                let Changed { boot, document, issuance, news, sweep, .. } = sight.changed;
+                let news = news || boot || sweep || !sight.records().is_empty();
                 let has = Has {
-                    events: boot || sweep || !sight.look.events.is_empty(),
+                    events: news || !sight.look.events.is_empty(),
+                    news,
+                    document,
                     turn: issuance,
                     connections: sight.look.connections.is_some(),
                 };
@@ -502,7 +513,7 @@ impl Oracles {
         };
         self.tracker.take_in(world, &look);
         let issuance = node.issuance().is_some();
-        let changed = Changed { boot: false, document: true, view: true, issuance, sweep: true };
+        let changed = Changed { boot: false, document: true, view: true, news: false, issuance, sweep: true };
         let sight = Sight { look: &look, world, tracker: &self.tracker, changed };
         self.set.after(&sight).map_err(|(rule, broken)| violation(rule, *broken, at))
     }

@@ -27,6 +27,7 @@ impl Oracle for NoAlarm {
         liveness: false,
     };
 
+    #[inline]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let Some(alarm) = sight.look.alarms.first() else { return Ok(()) };
         Err(Broken::new(

@@ -13,7 +13,7 @@ use firedrill_core::wire::{Header, Reject};
 use super::seq_monotone::record_before;
 use super::sight::{Sight, Subject};
 use super::world::{PeerIx, World};
-use super::{Broken, Oracle, Rule};
+use super::{Broken, Oracle, Rule, When};
 use crate::engine::Cause;
 
 /// What a node may hold against one sender.
@@ -45,7 +45,9 @@ impl Oracle for NoFalseReplay {
         source: "docs/protocol.md, Receive path (step 6); Tables forget; Unmoved watermark",
         liveness: false,
     };
+    const WHEN: When = When::Events;
 
+    #[inline]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let rows = &mut self.rows[sight.look.host.0];
         if sight.changed.boot {

@@ -26,7 +26,7 @@ impl Oracle for NoFalseSuspicion {
         source: "docs/protocol.md, Bounds after a heal (steady state)",
         liveness: false,
     };
-    const WHEN: When = When::Events;
+    const WHEN: When = When::News;
 
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         if sight.look.events.is_empty() || !sight.world.is_calm() {

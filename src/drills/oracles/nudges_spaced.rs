@@ -43,6 +43,7 @@ impl Oracle for NudgesSpaced {
         liveness: false,
     };
 
+    #[inline]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let pace = &mut self.hosts[sight.look.host.0];
         if sight.changed.boot {

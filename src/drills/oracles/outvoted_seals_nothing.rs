@@ -36,7 +36,7 @@ impl Oracle for OutvotedSealsNothing {
         source: "docs/issuance.md, Settings that differ",
         liveness: false,
     };
-    const WHEN: When = When::Events;
+    const WHEN: When = When::News;
 
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let told = &mut self.told[sight.look.host.0];

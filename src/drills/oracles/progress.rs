@@ -42,6 +42,7 @@ impl Oracle for Progress {
         liveness: false,
     };
 
+    #[inline]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         if self.at != sight.look.at {
             (self.at, self.handled) = (sight.look.at, 0);

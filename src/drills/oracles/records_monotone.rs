@@ -9,7 +9,7 @@ use firedrill_core::wire::message::RecordStatus;
 use super::sight::{Sight, Subject};
 use super::tracker::Held;
 use super::world::{PeerIx, World};
-use super::{Broken, Oracle, Rule, clock, span};
+use super::{Broken, Oracle, Rule, When, clock, span};
 
 /// A note of a reaped member, as the node must keep it.
 #[derive(Debug, Clone, Copy)]
@@ -40,6 +40,7 @@ impl Oracle for RecordsMonotone {
         source: "docs/protocol.md, Membership merge (rules 1 and 2); Tombstones and reap memory; Leave without a record; Unmoved watermark; Refused return",
         liveness: false,
     };
+    const WHEN: When = When::News;
 
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let notes = &mut self.notes[sight.look.host.0];

@@ -34,6 +34,7 @@ impl Oracle for RefusedUnread {
         liveness: false,
     };
 
+    #[inline]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let now = sight.look.node.payloads_read();
         let before = std::mem::replace(&mut self.read[sight.look.host.0], now);

@@ -34,7 +34,7 @@ impl Oracle for RefutationTold {
         source: "docs/protocol.md, Refutation; Wire and envelope",
         liveness: false,
     };
-    const WHEN: When = When::Events;
+    const WHEN: When = When::News;
 
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let raised = |event: &Event| if let Event::Refuted { to, .. } = event { Some(*to) } else { None };

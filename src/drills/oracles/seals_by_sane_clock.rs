@@ -40,7 +40,7 @@ impl SealsBySaneClock {
         if clocks.most_are_right(world) && !world.is_cut_off(host) {
             self.told_at[host.0] = at;
         }
-        if !self.misled[host.0] && !clocks.is_right(world, host) {
+        if !self.misled[host.0] && !clocks.is_right(host) {
             let patience =
                 world.host(host).true_time_min(config.silence_z.duration() * SILENCES_WITHOUT_TIME);
             let unheard = at.since(self.told_at[host.0]).saturating_add(time_told_within(&world.history(at)));

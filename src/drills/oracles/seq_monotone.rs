@@ -51,6 +51,7 @@ impl Oracle for SeqMonotone {
         liveness: false,
     };
 
+    #[inline]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let rows = &mut self.rows[sight.look.host.0];
         let before = std::mem::replace(&mut self.last[sight.look.host.0], sight.look.now.instant);
@@ -90,8 +91,8 @@ fn accept<S: Subject>(
         ));
     }
     // A round drops the notes that have lapsed, and the last one was at most 1.2 P before the step before this.
-    let patience = timing.reap_memory.saturating_add(longest_interval(timing.push));
-    let noted = row.noted.filter(|(_, at)| before.since(*at) <= patience);
+    let patience = || timing.reap_memory.saturating_add(longest_interval(timing.push));
+    let noted = row.noted.filter(|(_, at)| before.since(*at) <= patience());
     let refused = noted.is_some_and(|(noted, _)| {
         let answer = Held { incarnation: noted, status: RecordStatus::Left };
         frame.0 <= noted && record.is_none_or(|held| held.status == RecordStatus::Left && held <= answer)

@@ -178,6 +178,8 @@ pub struct Changed {
     pub document: bool,
     /// The view's version moved.
     pub view: bool,
+    /// The node reported more than that it accepted frames.
+    pub news: bool,
     /// The node's issuance did something.
     pub issuance: bool,
     /// Nothing happened: it is the final check of everything.
@@ -241,6 +243,11 @@ impl<'a, S: Subject> Sight<'a, S> {
     /// The step's events, each with the index of the id it is about.
     pub fn events(&self) -> impl Iterator<Item = (&'a Event, Option<PeerIx>)> {
         self.look.events.iter().zip(self.tracker.subjects().iter().copied())
+    }
+
+    /// The step's events, or none if it only accepted frames.
+    pub fn news(&self) -> &'a [Event] {
+        if self.changed.news { self.look.events } else { &[] }
     }
 
     /// The records that the step changed: whose, before, after.

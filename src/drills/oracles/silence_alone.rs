@@ -32,7 +32,7 @@ impl Oracle for SilenceAlone {
         source: "docs/protocol.md, Liveness; What counts as heard",
         liveness: false,
     };
-    const WHEN: When = When::Events;
+    const WHEN: When = When::News;
 
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let timing = sight.host().facts.timing;

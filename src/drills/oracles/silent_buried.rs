@@ -36,6 +36,7 @@ impl Oracle for SilentBuried {
         liveness: false,
     };
 
+    #[inline]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let now = sight.look.now.instant;
         let nobody_due = sight.records().is_empty() && now <= self.due[sight.look.host.0];

@@ -26,7 +26,7 @@ impl Oracle for StrangersMakeRoom {
         source: "docs/protocol.md, Connection policy; Oldest stranger makes room",
         liveness: false,
     };
-    const WHEN: When = When::Events;
+    const WHEN: When = When::News;
 
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let full = |event: &Event| matches!(event, Event::InboundClosed { reason: CloseReason::Full, .. });

@@ -31,7 +31,7 @@ impl Oracle for StrikesClose {
         source: "docs/protocol.md, Receive path; Connection policy; Charged stranger",
         liveness: false,
     };
-    const WHEN: When = When::Events;
+    const WHEN: When = When::News;
 
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let strikes = &mut self.hosts[sight.look.host.0];

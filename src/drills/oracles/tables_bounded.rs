@@ -28,6 +28,7 @@ impl Oracle for TablesBounded {
         liveness: false,
     };
 
+    #[inline]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let sizes = sight.look.node.sizes();
         let links = sight.look.links;

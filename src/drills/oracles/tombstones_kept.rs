@@ -9,7 +9,7 @@ use firedrill_core::wire::message::RecordStatus;
 
 use super::sight::{Sight, Subject};
 use super::world::{PeerIx, World};
-use super::{Broken, Oracle, Rule, span};
+use super::{Broken, Oracle, Rule, When, span};
 
 /// What one node knows of one member, on its own clock.
 #[derive(Debug, Clone, Copy, Default)]
@@ -43,7 +43,9 @@ impl Oracle for TombstonesKept {
         source: "docs/protocol.md, Tombstones and reap memory",
         liveness: false,
     };
+    const WHEN: When = When::Events;
 
+    #[inline]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let rows = &mut self.rows[sight.look.host.0];
         if sight.changed.boot {

@@ -144,6 +144,7 @@ impl Tracker {
         told.last = Some((look.at, look.now));
         self.subjects.clear();
         for event in look.events {
+            changed.news |= !matches!(event, Event::Accepted { .. });
             let subject = subject_of(event).and_then(|id| world.peer(id));
             self.subjects.push(subject);
             told.hear(event, subject, Moment { own: look.now.instant, at: look.at });

@@ -36,6 +36,7 @@ impl Oracle for ViewNoDown {
         liveness: false,
     };
 
+    #[inline]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let now = sight.look.now.instant;
         if (!sight.changed.view && now <= self.due[sight.look.host.0]) || sight.look.node.has_departed() {
