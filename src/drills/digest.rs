@@ -473,16 +473,18 @@ impl Bytes<'_> {
         for (place, (counter, cells)) in document.counters.iter().enumerate() {
             self.kind(41);
             self.text(counter.as_str());
-            self.number(counted.of(place, cells, || {
-                let mut buffer = Vec::new();
-                let mut bytes = Bytes(&mut buffer);
+            let hash = counted.of(place, cells, || {
+                let start = self.0.len();
                 for (cell, value) in cells {
-                    bytes.about(42, &cell.node);
-                    bytes.number(cell.incarnation.0);
-                    bytes.number(*value);
+                    self.about(42, &cell.node);
+                    self.number(cell.incarnation.0);
+                    self.number(*value);
                 }
-                xxh3_64(&buffer)
-            }));
+                let hash = xxh3_64(&self.0[start..]);
+                self.0.truncate(start);
+                hash
+            });
+            self.number(hash);
         }
     }
 

@@ -45,6 +45,7 @@ impl HostClock {
     }
 
     /// Both readings at a moment of true time.
+    #[inline]
     pub fn read(&self, at: Instant) -> Now {
         let run_us = self.run_us(at);
         let wall = if self.frozen {
@@ -67,6 +68,7 @@ impl HostClock {
     }
 
     /// The first moment of true time at which the monotonic clock reads `reading` or more.
+    #[inline]
     pub fn when(&self, reading: Instant) -> Instant {
         let missing_us = reading.as_micros().saturating_sub(self.monotonic_us);
         let true_us = if self.rate_ppm == RIGHT_PPM {

@@ -78,6 +78,7 @@ pub(crate) struct Queue {
 
 impl Queue {
     /// Schedules one thing.
+    #[inline]
     pub(crate) fn push(&mut self, at: Instant, host: u32, what: What) {
         let key = (u128::from(at.as_micros()) << 64) | u128::from(self.scheduled);
         self.scheduled += 1;
@@ -85,6 +86,7 @@ impl Queue {
     }
 
     /// Takes the next thing due strictly before `until`.
+    #[inline]
     pub(crate) fn pop_before(&mut self, until: Instant) -> Option<Entry> {
         let Reverse(next) = self.heap.peek()?;
         if next.at() >= until {

@@ -7,7 +7,7 @@
 //!
 //! Absent: what the answers should be; the oracles judge that.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use firedrill_core::netting::error::NettingError;
@@ -40,6 +40,8 @@ struct Wish {
     next_at: Option<Instant>,
     /// How often it was told to wait for money.
     waits: u8,
+    /// Its last call.
+    call: Option<(HostIx, CallId)>,
 }
 
 /// What a client does at its turn.
@@ -59,7 +61,12 @@ pub(super) struct Clients {
     made: u64,
     wishes: BTreeMap<u64, Wish>,
     asked: BTreeMap<(HostIx, CallId), u64>,
-    answered: Vec<Wish>,
+    answered: VecDeque<Wish>,
+    /// Names are made once: copies of one compare without reading their text.
+    wallets: Vec<Account>,
+    scopes: Vec<Scope>,
+    bank: Account,
+    currency: Currency,
 }
 
 impl Clients {
@@ -70,14 +77,19 @@ impl Clients {
             made: 0,
             wishes: BTreeMap::new(),
             asked: BTreeMap::new(),
-            answered: Vec::new(),
+            answered: VecDeque::new(),
+            wallets: (0..spec.wallets.max(1)).map(|n| name(Account::new(&format!("wallet:{n}")))).collect(),
+            scopes: (0..spec.scopes.max(1)).map(|n| name(Scope::new(&format!("s{n}")))).collect(),
+            bank: name(Account::new(Transfers::BANK)),
+            currency: name(Currency::new(Transfers::CURRENCY)),
         }
     }
 
     /// The transfers that put money into the wallets, before anything else.
     pub(super) fn funding(&self) -> Vec<Movement> {
         let fund = i64::from(self.spec.fund);
-        (0..self.spec.wallets).map(|n| pay(&format!("fund-{n}"), Transfers::BANK, &wallet(n), fund)).collect()
+        let wallets = (0..self.spec.wallets).zip(&self.wallets);
+        wallets.map(|(n, wallet)| self.pay(&format!("fund-{n}"), &self.bank, wallet, fund)).collect()
     }
 
     /// What is done next.
@@ -86,23 +98,17 @@ impl Clients {
         self.made += 1;
         if self.rng.chance_ppm(self.spec.withdrawals_ppm) {
             let (from, minor) = (self.wallet(), self.amount());
-            return Turn::Withdraw(pay(&format!("out-{number}"), &from, Transfers::BANK, minor));
+            return Turn::Withdraw(self.pay(&format!("out-{number}"), &from, &self.bank, minor));
         }
         let wish = if !self.answered.is_empty() && self.rng.chance_ppm(self.spec.repeats_ppm) {
             self.repeat()
         } else {
-            let scope = self.rng.between(0, u64::from(self.spec.scopes).saturating_sub(1));
+            let scope = pick(&mut self.rng, &self.scopes);
             let hot = self.rng.chance_ppm(self.spec.hot_ppm);
-            let from = if hot { wallet(0) } else { self.wallet() };
+            let from = if hot { self.wallets[0].clone() } else { self.wallet() };
             let (to, minor) = (self.other(&from), self.amount());
-            let movement = pay(&format!("k{number}"), &from, &to, minor);
-            Wish {
-                scope: name(Scope::new(&format!("s{scope}"))),
-                movement,
-                sent_to: None,
-                next_at: None,
-                waits: 0,
-            }
+            let movement = self.pay(&format!("k{number}"), &from, &to, minor);
+            Wish { scope, movement, sent_to: None, next_at: None, waits: 0, call: None }
         };
         self.wishes.insert(number, wish);
         Turn::Ask(number)
@@ -112,7 +118,7 @@ impl Clients {
     fn repeat(&mut self) -> Wish {
         let last = self.answered.len() as u64 - 1;
         let place = usize::try_from(self.rng.between(0, last)).unwrap_or(0);
-        let wish = Wish { next_at: None, waits: 0, ..self.answered[place].clone() };
+        let wish = Wish { next_at: None, waits: 0, call: None, ..self.answered[place].clone() };
         if !self.rng.chance_ppm(self.spec.conflicts_ppm) {
             return wish;
         }
@@ -123,15 +129,24 @@ impl Clients {
         Wish { movement: name(Movement::new(wish.movement.key().clone(), legs)), ..wish }
     }
 
-    fn wallet(&mut self) -> String {
-        let last = u64::from(self.spec.wallets).saturating_sub(1);
-        wallet(u16::try_from(self.rng.between(0, last)).unwrap_or(0))
+    /// An amount from one account to another.
+    fn pay(&self, key: &str, from: &Account, to: &Account, minor: i64) -> Movement {
+        let leg = |account: &Account, minor| Leg {
+            account: account.clone(),
+            currency: self.currency.clone(),
+            minor,
+        };
+        name(Movement::new(name(Key::new(key)), vec![leg(from, -minor), leg(to, minor)]))
     }
 
-    fn other(&mut self, from: &str) -> String {
+    fn wallet(&mut self) -> Account {
+        pick(&mut self.rng, &self.wallets)
+    }
+
+    fn other(&mut self, from: &Account) -> Account {
         loop {
             let to = self.wallet();
-            if to != from {
+            if to != *from {
                 return to;
             }
         }
@@ -147,7 +162,9 @@ impl Clients {
         if wish.next_at.is_some_and(|at| at != now) {
             return None;
         }
-        self.asked.retain(|_, asked| *asked != number);
+        if let Some(call) = wish.call.take() {
+            self.asked.remove(&call);
+        }
         let Wish { scope, movement, sent_to, .. } = wish;
         Some((Call::Record(scope.clone(), movement.clone()), scope.clone(), sent_to.take()))
     }
@@ -162,6 +179,9 @@ impl Clients {
     /// A call was made.
     pub(super) fn asked(&mut self, number: u64, host: HostIx, id: CallId) {
         self.asked.insert((host, id), number);
+        if let Some(wish) = self.wishes.get_mut(&number) {
+            wish.call = Some((host, id));
+        }
     }
 
     /// A host has ended: what it was asked is answered by nobody.
@@ -176,9 +196,9 @@ impl Clients {
             Ok(_) | Err(NettingError::InsufficientFunds { .. } | NettingError::Conflict(_)) => {
                 let wish = self.wishes.remove(&number)?;
                 if self.answered.len() == ANSWERED_MAX {
-                    self.answered.remove(0);
+                    self.answered.pop_front();
                 }
-                self.answered.push(wish);
+                self.answered.push_back(wish);
                 None
             }
             Err(NettingError::Misrouted { owner, .. }) => {
@@ -199,18 +219,8 @@ impl Clients {
     }
 }
 
-fn wallet(n: u16) -> String {
-    format!("wallet:{n}")
-}
-
-/// An amount from one account to another.
-fn pay(key: &str, from: &str, to: &str, minor: i64) -> Movement {
-    let leg = |account: &str, minor| Leg {
-        account: name(Account::new(account)),
-        currency: name(Currency::new(Transfers::CURRENCY)),
-        minor,
-    };
-    name(Movement::new(name(Key::new(key)), vec![leg(from, -minor), leg(to, minor)]))
+fn pick<T: Clone>(rng: &mut Rng, from: &[T]) -> T {
+    from[usize::try_from(rng.between(0, from.len() as u64 - 1)).unwrap_or(0)].clone()
 }
 
 /// What is made here keeps the rules.

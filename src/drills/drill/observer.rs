@@ -336,7 +336,8 @@ impl Watch for Observer<'_> {
         let watermarks = step.node.sizes().watermarks;
         let before = std::mem::replace(&mut self.watermarks[step.host.0], watermarks);
         self.reach.step(step, before, watermarks);
-        for event in step.events {
+        // Nearly all events are accepted frames, which no story tells and no scenario can name.
+        for event in step.events.iter().filter(|event| !matches!(event, Event::Accepted { .. })) {
             self.takeovers.event(step, event);
             if timeline::is_told(event) {
                 self.timeline.event(step.at, step.host, event);

@@ -62,6 +62,40 @@ pub(in crate::engine) struct Struck {
     pub(in crate::engine) lost: Option<LedgerState>,
 }
 
+/// Something that was done to the ledger.
+#[derive(Debug)]
+enum Change {
+    Handled(WallTime, Request),
+    Failed(WallTime, Request),
+    Tampered(SessionId, u64, Movement),
+}
+
+/// The way back to what is durable. Synced and unsynced writes may alternate thousands of times before one crash, so the
+/// ledger is copied once, and a crash repeats the durable changes on the copy.
+#[derive(Debug)]
+struct Backup {
+    ledger: LedgerState,
+    changes: Vec<Change>,
+    /// How many of the changes are durable, where that is not all, and the fault by which.
+    synced: Option<(usize, Option<FaultId>)>,
+}
+
+impl Backup {
+    /// What a crash leaves, and by which fault; `None` if it loses nothing.
+    fn restore(self, store: Store) -> Option<(LedgerState, Option<FaultId>)> {
+        let Self { mut ledger, changes, synced } = self;
+        let (durable, fault) = synced?;
+        for change in changes.into_iter().take(durable) {
+            match change {
+                Change::Handled(wall, request) => _ = (store.handle)(&mut ledger, wall, &request),
+                Change::Failed(wall, request) => (store.fail)(&mut ledger, wall, &request),
+                Change::Tampered(session, seq, altered) => _ = ledger.tamper(&session, seq, altered),
+            }
+        }
+        Some((ledger, fault))
+    }
+}
+
 /// The store and the ways to it.
 #[derive(Debug)]
 pub struct StoreServer {
@@ -69,8 +103,8 @@ pub struct StoreServer {
     store: Store,
     clock: HostClock,
     ways: Vec<Way>,
-    /// What is durable, where that is not all, and the fault by which.
-    synced: Option<(LedgerState, Option<FaultId>)>,
+    /// From the first unsynced write on, while a host finds the store unsynced.
+    backup: Option<Backup>,
     /// When it crashed.
     crashes: Vec<Instant>,
     crash: Option<FaultId>,
@@ -88,7 +122,7 @@ impl StoreServer {
             store,
             clock: HostClock::new(firedrill_world::WallTime::AT_START),
             ways: vec![Way::GOOD; hosts],
-            synced: None,
+            backup: None,
             crashes: Vec::new(),
             crash: None,
             back_at: Instant::ZERO,
@@ -116,7 +150,7 @@ impl StoreServer {
                     *way = Way { spec: *spec, fault: Some(fault) };
                 }
                 if self.ways.iter().all(|way| way.spec.state != StoreState::Unsynced) {
-                    self.synced = None;
+                    self.backup = None;
                 }
             }
             // Whatever is under way is lost, done or not, and nothing is done until it is back.
@@ -124,7 +158,7 @@ impl StoreServer {
                 self.crashes.push(now);
                 self.crash = Some(fault);
                 self.back_at = now.after(Duration::from_millis(self.rng.between(BACK_MS.0, BACK_MS.1)));
-                if let Some((synced, by)) = self.synced.take() {
+                if let Some((synced, by)) = self.backup.take().and_then(|backup| backup.restore(self.store)) {
                     let lost = std::mem::replace(&mut self.ledger, synced);
                     struck = Struck { felt: [Some(fault), by], lost: Some(lost) };
                 }
@@ -141,11 +175,22 @@ impl StoreServer {
 
     /// Carries out a request at once, for a caller outside the cluster.
     pub(in crate::engine) fn at_once(&mut self, now: Instant, request: &Request) -> Answer {
-        if !request.is_read() {
-            self.synced = None;
+        if let Some(backup) = self.backup.as_mut().filter(|_| !request.is_read()) {
+            backup.synced = None;
         }
+        self.handle(now, request)
+    }
+
+    fn handle(&mut self, now: Instant, request: &Request) -> Answer {
         let wall = self.wall(now);
+        self.note(|| Change::Handled(wall, request.clone()));
         (self.store.handle)(&mut self.ledger, wall, request)
+    }
+
+    fn note(&mut self, change: impl FnOnce() -> Change) {
+        if let Some(backup) = &mut self.backup {
+            backup.changes.push(change());
+        }
     }
 
     /// Alters the last movement that an unsettled session of the scope accepted; whether there is one.
@@ -161,6 +206,7 @@ impl StoreServer {
             .next_back()?;
         let movement = self.ledger.entries.get(&(session.clone(), seq))?.movement.clone();
         let altered = doubled(&movement)?;
+        self.note(|| Change::Tampered(session.clone(), seq, altered.clone()));
         self.ledger.tamper(&session, seq, altered).then_some(session)
     }
 
@@ -226,6 +272,7 @@ impl Service for StoreServer {
         if ticket.crashes != self.crashes.len() || now < self.back_at {
             felt(self.crash);
             let wall = self.wall(now);
+            self.note(|| Change::Failed(wall, request.clone()));
             (self.store.fail)(&mut self.ledger, wall, request);
             return Arrival { heard: self.broken(now, ticket), ..nothing };
         }
@@ -255,9 +302,10 @@ impl Service for StoreServer {
             felt(fault);
         }
         let answer = if spec.state == StoreState::Unsynced && !request.is_read() {
-            self.synced.get_or_insert_with(|| (self.ledger.clone(), fault));
-            let wall = self.wall(now);
-            (self.store.handle)(&mut self.ledger, wall, request)
+            let begin = || Backup { ledger: self.ledger.clone(), changes: Vec::new(), synced: None };
+            let backup = self.backup.get_or_insert_with(begin);
+            backup.synced.get_or_insert((backup.changes.len(), fault));
+            self.handle(now, request)
         } else {
             self.at_once(now, request)
         };

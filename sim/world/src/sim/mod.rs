@@ -512,9 +512,14 @@ impl<M: Uses<S>, S: Service> Sim<M, S> {
             self.feel_clock_faults(index);
         }
         self.schedule_wake(host, deadline);
-        self.send_left(host);
+        // Most inputs leave nothing to send or to write.
+        if !(self.effects.sends.is_empty() && self.effects.swallowed.is_empty()) {
+            self.send_left(host);
+        }
         self.ask_service(host);
-        self.write_left(host);
+        if !self.effects.writes.is_empty() {
+            self.write_left(host);
+        }
         let flow = self.report(index, now, (trigger, stuck), observer);
         if self.effects.departed {
             self.end(index, true, observer);
