@@ -438,7 +438,8 @@ impl Claimant {
 
     /// When [`Claimant::tick`] has something to send, if this stays the intent; `None` when it has nothing.
     pub fn next_wake(&self, now: Instant, intent: Intent) -> Option<Instant> {
-        match (intent, self.held(now)) {
+        let held = if matches!(intent, Intent::Nothing) { None } else { self.held(now) };
+        match (intent, held) {
             (Intent::Nothing, _) => None,
             (Intent::Hold(wanted), Some(held)) if held.epoch == wanted => {
                 Some(self.last_sent.map_or(now, |sent| sent.after(self.renewal())))

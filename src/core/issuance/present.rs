@@ -138,8 +138,9 @@ pub fn agreement(
     tolerance: Duration,
 ) -> Option<WallTime> {
     let others = others.into_iter().map(|told| told.wall.after(now.instant.since(told.at)));
-    let clocks: Vec<WallTime> = others.chain([now.wall]).collect();
-    let median = median(clocks.clone())?;
+    let mut clocks = Vec::with_capacity(others.size_hint().1.unwrap_or(0) + 1);
+    clocks.extend(others.chain([now.wall]));
+    let median = middle(&mut clocks)?;
     let agree = clocks.iter().filter(|clock| apart(**clock, median) <= tolerance).count();
     (agree >= CLOCKS_MIN && agree * 2 > clocks.len()).then_some(median)
 }
@@ -147,6 +148,10 @@ pub fn agreement(
 /// The time in the middle; if their number is even, the lower of the middle two: a row that is late costs less than
 /// one that is early.
 pub fn median(mut clocks: Vec<WallTime>) -> Option<WallTime> {
+    middle(&mut clocks)
+}
+
+fn middle(clocks: &mut [WallTime]) -> Option<WallTime> {
     clocks.sort_unstable();
     clocks.get(clocks.len().checked_sub(1)? / 2).copied()
 }

@@ -10,6 +10,7 @@
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::{String, ToString as _};
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt;
 
@@ -26,7 +27,7 @@ const NAMES_MAX: usize = 64;
 /// The shared settings of one node: each key of `[issuance]` with its value, as people write it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
-pub struct Settings(BTreeMap<String, String>);
+pub struct Settings(Arc<BTreeMap<String, String>>);
 
 /// A key that two nodes have different values for.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -76,11 +77,14 @@ impl Settings {
             eligible,
             String::from(fencing),
         ];
-        Self(Self::KEYS.map(String::from).into_iter().zip(values).collect())
+        Self(Arc::new(Self::KEYS.map(String::from).into_iter().zip(values).collect()))
     }
 
     /// Where a peer has another value. Keys that only one of the two tells are left out.
     pub fn differences(&self, peer: &Self) -> Vec<Difference> {
+        if self == peer {
+            return Vec::new();
+        }
         let both = self.0.iter().filter_map(|(key, here)| Some((key, here, peer.0.get(key)?)));
         both.filter(|(_, here, there)| here != there)
             .map(|(key, here, there)| Difference {
@@ -153,8 +157,8 @@ mod tests {
     fn a_difference_is_told_with_both_values_and_a_key_of_one_version_alone_is_none() {
         let here = Settings::of(&config("eligible = [\"b\", \"a\"]"));
         let mut there = Settings::of(&config("rate = \"2.5\"\neligible = [\"a\", \"b\"]"));
-        there.0.insert(String::from("later"), String::from("1"));
-        there.0.remove("width");
+        Arc::make_mut(&mut there.0).insert(String::from("later"), String::from("1"));
+        Arc::make_mut(&mut there.0).remove("width");
         let told: Vec<String> =
             here.differences(&there).iter().map(|difference| difference.to_string()).collect();
         assert_eq!(told, [r#"issuance.rate is "2.5" there and "0.999999999999" here"#]);
