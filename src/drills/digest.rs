@@ -12,6 +12,8 @@
 //! Absent: payload bytes (a frame is known by sender, incarnation and number) and metrics (they follow from
 //! the events).
 
+mod answer;
+
 use firedrill_core::id::NodeId;
 use firedrill_core::io::{Command, Event};
 use firedrill_core::issuance::event::IssuanceEvent;
@@ -132,7 +134,7 @@ impl Digest {
             bytes.text(transaction.request.name());
             // Every transaction shows everything that it did: these two, and with them the store, are the same as
             // before.
-            bytes.text(&format!("{:?}", transaction.answer));
+            bytes.answer(transaction.answer);
         });
     }
 
