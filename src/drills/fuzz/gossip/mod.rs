@@ -7,6 +7,9 @@
 //! A drill is at most 120 push intervals long. With a suspicion timeout of three push intervals, that is twice the
 //! reap memory, so the drill can outlast everything that the protocol remembers.
 //!
+//! Size has its price: the more a drill costs, the more often a small cluster takes its place. Any drill can still be
+//! drawn, but a few large ones do not take the time of a campaign.
+//!
 //! Useless cases are not drawn: a network that by itself always keeps some node silent for a suspicion timeout, a host
 //! that expects pushes more often than another one sends them, two hosts at one address.
 
@@ -19,6 +22,7 @@ use std::time::Duration;
 
 use firedrill_core::config::Secret;
 use firedrill_core::id::{ClusterName, CounterName};
+use firedrill_core::time::micros;
 
 use self::faults::Kind;
 use super::coverage::Goal;
@@ -31,9 +35,15 @@ use crate::scenario::model::{Action, Host, HostIx, LinkSpec, Scenario, Step, Tar
 
 /// Longest drill, in push intervals.
 const INTERVALS_MAX: u64 = 120;
-/// Most hosts of nearly all drills, and of one in twenty.
+/// Most hosts of nearly all drills, and of one in twenty before its price is looked at.
 const HOSTS_MAX: u64 = 5;
 const HOSTS_MAX_RARE: u64 = 16;
+/// Drills up to this price are always played. One of twice the price is played half as often, and so on.
+const PRICE_FREE: u64 = 4_000;
+/// Most hosts of the drill that takes the place of one that costs too much. Nearly every failure shrinks to so few.
+const HOSTS_CHEAP: u64 = 3;
+/// How many times as much a frame costs where real bytes travel.
+const BYTES_COST: u64 = 6;
 /// Longest latency over connections, in milliseconds: the event engine considers a connection broken if its round trip
 /// is above a second.
 const LATENCY_MAX_MS: u64 = 450;
@@ -52,7 +62,9 @@ impl Profile for Gossip {
     }
 
     fn draw(&self, seed: u64, venue: Venue) -> Scenario {
-        Sketch::new(seed, venue).scenario()
+        let drawn = Sketch::new(seed, venue, HOSTS_MAX_RARE);
+        let is_kept = Draw::new(seed, "price").between(1, drawn.price()) <= PRICE_FREE;
+        if is_kept { drawn } else { Sketch::new(seed, venue, HOSTS_CHEAP) }.scenario()
     }
 
     fn sometimes(&self) -> &'static [Goal] {
@@ -79,7 +91,7 @@ struct Sketch {
 }
 
 impl Sketch {
-    fn new(seed: u64, venue: Venue) -> Self {
+    fn new(seed: u64, venue: Venue, starters_max: u64) -> Self {
         let mut draw = Draw::new(seed, "gossip");
         // Turmoil's ticks are ten milliseconds here; a shorter interval would test the tick.
         let pushes: &[u64] =
@@ -110,12 +122,21 @@ impl Sketch {
             draw,
         };
         sketch.kinds = Kind::swarm(&mut sketch.draw, venue);
-        sketch.hosts(usize::try_from(starters).unwrap_or(2));
+        sketch.hosts(usize::try_from(starters.min(starters_max)).unwrap_or(2));
         sketch.net();
         sketch.workload();
         sketch.identities();
         sketch.drill();
         sketch
+    }
+
+    /// What it costs to play, roughly, in frames of the fast wire. A frame with a new count is merged, and costs two.
+    fn price(&self) -> u64 {
+        let hosts = self.hosts.len() as u64;
+        let rounds = hosts * (self.limit_ms / self.push_ms);
+        let turns = |workload: &Workload| self.limit_ms * 1_000 / micros(workload.every);
+        let increments: u64 = self.workloads.iter().map(turns).sum();
+        hosts * (rounds + 2 * increments) * if self.venue == Venue::Fast { 1 } else { BYTES_COST }
     }
 
     /// Names, seeds, paces, clocks; now and then a host that comes later.
@@ -383,7 +404,7 @@ mod tests {
             let intervals = scenario.time_limit.as_millis() / u128::from(slowest.unwrap_or(1));
             longest = longest.max(intervals);
         }
-        assert!((140..260).contains(&large), "{large} of 4,000 are large");
+        assert!((70..150).contains(&large), "{large} of 4,000 are large");
         assert!((110..=120).contains(&longest), "{longest}");
     }
 
