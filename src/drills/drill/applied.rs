@@ -148,6 +148,7 @@ fn told(fault: &Fault, scenario: &Scenario) -> String {
         Fault::Own(OwnFault::Forge { sender, to, count }) => {
             format!("forge {count} frames in the name of {sender} to {}", name(to))
         }
+        Fault::Own(OwnFault::Secrets { host, .. }) => format!("replace the secrets of {}", name(host)),
         Fault::Own(OwnFault::Flood { to, connections, garbage }) => {
             format!("flood {} with {connections} connections, {}", name(to), garbage.name())
         }

@@ -2,6 +2,7 @@
 
 use firedrill::drill::{Token, Trace};
 use firedrill::scenario::{Args, ways};
+use firedrill_core::config::Secret;
 use firedrill_core::io::{Command, Reply};
 use firedrill_core::netting::names::Scope;
 
@@ -9,6 +10,9 @@ use super::cluster::Cluster;
 use super::standing::Effect;
 use crate::engine::{Fault, OwnFault, StoreFault, Way};
 use crate::scenario::model::{Action, FloodKind, HostIx, Scenario, StoreSpec};
+
+/// What `rotate_secret` replaces the configured secret with.
+const NEXT_SECRET: &str = "the next secret for drills";
 
 /// A command from an operator to a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -112,6 +116,18 @@ fn strikes(verb: &str, args: &Args, scenario: &Scenario) -> Vec<Fault> {
             let garbage = FloodKind::of(args.text("send").unwrap_or_default());
             let flood = |&to| OwnFault::Flood { to, connections: args.size("connections"), garbage };
             args.hosts("to").iter().map(flood).collect()
+        }
+        "rotate_secret" => {
+            let rotate = |&host: &HostIx| {
+                let (old, next) = (scenario.hosts[host.0].config.secret.clone(), Secret::new(NEXT_SECRET));
+                let (signs, accepts) = match args.text("stage") {
+                    Some("install") => (old, vec![next]),
+                    Some("use") => (next, vec![old]),
+                    _ => (next, Vec::new()),
+                };
+                OwnFault::Secrets { host, signs, accepts }
+            };
+            args.hosts("target").iter().map(rotate).collect()
         }
         "crash_store" => vec![OwnFault::Store(StoreFault::Crash)],
         "store_clock_step" => {

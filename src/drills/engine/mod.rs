@@ -14,7 +14,7 @@ mod store_server;
 pub mod traffic;
 pub mod turmoil;
 
-use firedrill_core::config::IssuanceConfig;
+use firedrill_core::config::{IssuanceConfig, Secret};
 use firedrill_core::endpoint::Endpoint;
 use firedrill_core::id::NodeId;
 use firedrill_core::io::{Command, Event, Refusal, Reply};
@@ -210,6 +210,15 @@ pub enum OwnFault {
         to: HostIx,
         /// How many.
         count: usize,
+    },
+    /// A host has other secrets from now on, also after a restart.
+    Secrets {
+        /// Which.
+        host: HostIx,
+        /// The one that it signs with.
+        signs: Secret,
+        /// Those that it accepts, too.
+        accepts: Vec<Secret>,
     },
     /// Something is done to the store of the netting.
     Store(StoreFault),

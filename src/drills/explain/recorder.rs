@@ -354,7 +354,9 @@ fn touched(fault: &Fault) -> Vec<HostIx> {
         | Fault::ClockRate { host, .. }
         | Fault::ClockFreeze { host, .. }
         | Fault::Disk { host, .. }
-        | Fault::Own(OwnFault::Store(StoreFault::Way { host, .. })) => vec![*host],
+        | Fault::Own(OwnFault::Store(StoreFault::Way { host, .. }) | OwnFault::Secrets { host, .. }) => {
+            vec![*host]
+        }
         Fault::Own(OwnFault::Store(StoreFault::Crash | StoreFault::ClockStep(_) | StoreFault::Tamper(_))) => {
             Vec::new()
         }

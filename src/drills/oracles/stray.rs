@@ -102,9 +102,12 @@ impl Strays {
             | Fault::Link(..)
             | Fault::ClockRate { .. }
             | Fault::Corrupt(..)
-            | Fault::Own(OwnFault::HalfOpen(_) | OwnFault::Forge { .. } | OwnFault::Flood { .. }) => {
-                Stir::Other
-            }
+            | Fault::Own(
+                OwnFault::HalfOpen(_)
+                | OwnFault::Forge { .. }
+                | OwnFault::Flood { .. }
+                | OwnFault::Secrets { .. },
+            ) => Stir::Other,
         };
         self.stirs.push((at, stir));
     }

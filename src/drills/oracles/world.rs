@@ -280,7 +280,8 @@ impl World {
                 self.frame_delay(delay_max(spec));
                 self.history.loss_ppm = self.history.loss_ppm.max(spec.loss_ppm);
             }
-            Fault::Own(OwnFault::HalfOpen(_)) => self.history.half_open = true,
+            // A connection whose frames are refused carries nothing, either.
+            Fault::Own(OwnFault::HalfOpen(_) | OwnFault::Secrets { .. }) => self.history.half_open = true,
             Fault::ClockRate { host, rate_ppm } => {
                 let host = &mut self.hosts[host.0];
                 host.slowest_rate_ppm = host.slowest_rate_ppm.min(*rate_ppm);
@@ -548,7 +549,12 @@ impl World {
             | Fault::ClockFreeze { .. }
             | Fault::Replay { .. }
             | Fault::Corrupt(..)
-            | Fault::Own(OwnFault::HalfOpen(_) | OwnFault::Forge { .. } | OwnFault::Flood { .. }) => true,
+            | Fault::Own(
+                OwnFault::HalfOpen(_)
+                | OwnFault::Forge { .. }
+                | OwnFault::Flood { .. }
+                | OwnFault::Secrets { .. },
+            ) => true,
         }
     }
 

@@ -161,8 +161,11 @@ fn levers(fault: &Fault, scenario: &Scenario) -> (BTreeSet<Lever>, bool) {
         Fault::Own(OwnFault::Store(StoreFault::Crash | StoreFault::ClockStep(_) | StoreFault::Tamper(_)))
         | Fault::ClockStep { .. }
         | Fault::Replay { .. }
-        | Fault::Own(OwnFault::HalfOpen(_) | OwnFault::Forge { .. } | OwnFault::Flood { .. }) => {
-            (BTreeSet::new(), false)
-        }
+        | Fault::Own(
+            OwnFault::HalfOpen(_)
+            | OwnFault::Forge { .. }
+            | OwnFault::Flood { .. }
+            | OwnFault::Secrets { .. },
+        ) => (BTreeSet::new(), false),
     }
 }

@@ -205,7 +205,12 @@ impl Engine for Fake {
             | Fault::ClockFreeze { .. }
             | Fault::Replay { .. }
             | Fault::Corrupt(..)
-            | Fault::Own(OwnFault::HalfOpen(_) | OwnFault::Forge { .. } | OwnFault::Flood { .. }) => {}
+            | Fault::Own(
+                OwnFault::HalfOpen(_)
+                | OwnFault::Forge { .. }
+                | OwnFault::Flood { .. }
+                | OwnFault::Secrets { .. },
+            ) => {}
         }
         FaultId(self.applied.borrow().len() - 1)
     }

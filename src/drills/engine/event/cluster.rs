@@ -4,7 +4,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use firedrill_core::config::Config;
+use firedrill_core::config::{Config, Secret};
 use firedrill_core::endpoint::{Endpoint, LinkSizes};
 use firedrill_core::id::NodeId;
 use firedrill_core::io::{Alarm, Command, Event, Refusal, Reply};
@@ -89,6 +89,8 @@ pub(super) trait ClusterMachine:
     fn links(&self) -> LinkSizes;
     /// What the last delivery was.
     fn delivered(&self) -> Cause<'_>;
+    /// Signs with one secret from now on, and accepts these others.
+    fn replace_secrets(&mut self, signs: &Secret, accepts: &[Secret]);
     /// Present connections dialled to this address carry nothing any more.
     fn half_open(&mut self, to: SocketAddr, fault: FaultId);
     /// What a stranger sends to repeat these frames.
@@ -219,6 +221,15 @@ impl<M: ClusterMachine> EventEngine<M> {
         }
     }
 
+    /// The process of a host reads its secrets.
+    fn load_secrets(&mut self, host: HostIx) {
+        if let Some((machine, Config { cluster, .. })) =
+            self.sim.machine_mut(host).zip(self.configs.get(host.0))
+        {
+            machine.replace_secrets(&cluster.secret, &cluster.accepted_secrets);
+        }
+    }
+
     /// Captured frames are sent again, in the way of the wire.
     fn replay(
         &mut self,
@@ -249,6 +260,12 @@ impl<M: ClusterMachine> EventEngine<M> {
                 let captured = sim.captured_last(*to);
                 let script = M::flood(*garbage, *connections, captured, || sim.stranger(fault));
                 self.play(*to, script);
+            }
+            OwnFault::Secrets { host, signs, accepts } => {
+                let cluster = &mut configs[host.0].cluster;
+                (cluster.secret, cluster.accepted_secrets) = (signs.clone(), accepts.clone());
+                sim.mark(fault);
+                self.load_secrets(*host);
             }
             OwnFault::Store(what) => {
                 let now = sim.now();
@@ -316,6 +333,8 @@ impl<M: ClusterMachine> Engine for EventEngine<M> {
         let id = self.sim.apply_common(fault, &mut Adapter { watch, asked: None });
         if let Fault::Own(own) = fault {
             self.strike(own, id, watch);
+        } else if let Fault::Start { host, .. } = fault {
+            self.load_secrets(*host);
         }
         id
     }

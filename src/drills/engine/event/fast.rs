@@ -7,7 +7,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use firedrill_core::config::Config;
+use firedrill_core::config::{Config, Secret};
 use firedrill_core::endpoint::{Endpoint, LinkSizes};
 use firedrill_core::id::NodeId;
 use firedrill_core::io::{
@@ -183,6 +183,8 @@ impl ClusterMachine for FastNode {
     fn delivered(&self) -> Cause<'_> {
         self.last_header.as_ref().map_or(Cause::Wire, Cause::Frame)
     }
+
+    fn replace_secrets(&mut self, _signs: &Secret, _accepts: &[Secret]) {}
 
     fn half_open(&mut self, _to: SocketAddr, _fault: FaultId) {}
 

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
 
 use bytes::Bytes;
-use firedrill_core::config::Config;
+use firedrill_core::config::{Config, Secret};
 use firedrill_core::endpoint::{Endpoint, LinkSizes};
 use firedrill_core::id::NodeId;
 use firedrill_core::io::{
@@ -504,6 +504,10 @@ impl ClusterMachine for FullNode {
 
     fn delivered(&self) -> Cause<'_> {
         Cause::Wire
+    }
+
+    fn replace_secrets(&mut self, signs: &Secret, accepts: &[Secret]) {
+        self.endpoint.replace_secrets(signs, accepts);
     }
 
     fn half_open(&mut self, to: SocketAddr, fault: FaultId) {

@@ -294,6 +294,16 @@ impl TurmoilEngine {
             Fault::Own(OwnFault::Flood { to, connections, garbage }) => {
                 self.flood(fault, *to, *connections, *garbage)
             }
+            Fault::Own(OwnFault::Secrets { host, signs, accepts }) => {
+                let running = {
+                    let Place { config, handle, .. } = &mut self.fabric.lock().hosts[host.0];
+                    (config.cluster.secret, config.cluster.accepted_secrets) =
+                        (signs.clone(), accepts.clone());
+                    handle.clone()
+                };
+                running.inspect(|node| node.replace_secrets(signs, accepts));
+                return true;
+            }
             Fault::Own(OwnFault::Store(what)) => {
                 let lost = {
                     let state = &mut *self.fabric.lock();
@@ -356,7 +366,12 @@ impl TurmoilEngine {
             | Fault::ClockFreeze { .. }
             | Fault::Disk { .. }
             | Fault::Replay { .. }
-            | Fault::Own(OwnFault::Store(_) | OwnFault::Forge { .. } | OwnFault::Flood { .. }) => {}
+            | Fault::Own(
+                OwnFault::Store(_)
+                | OwnFault::Forge { .. }
+                | OwnFault::Flood { .. }
+                | OwnFault::Secrets { .. },
+            ) => {}
         }
         any
     }

@@ -59,6 +59,21 @@ const MEMBERSHIP: &[Verb] = &[
         need: Need::Running,
         ..Verb::PLAIN
     },
+    Verb {
+        name: "rotate_secret",
+        keys: &[
+            WHO,
+            need(
+                "stage",
+                Kind::choice(&["install", "use", "remove"]),
+                "Accept the next secret, sign with it, or stop accepting the old one.",
+            ),
+        ],
+        words: "rotate_secret {target}: {stage}",
+        example: "rotate_secret = { target = \"all\", stage = \"install\" }",
+        doc: "One stage of replacing the secret, as by `secrets_file`: it needs no restart, and outlasts one.",
+        ..Verb::PLAIN
+    },
 ];
 
 /// Commands from operators to nodes that issue.
@@ -152,7 +167,7 @@ const NETTING: &[Verb] = &[
 ];
 
 /// Verbs that act on bytes, which only the full wire has.
-const OF_BYTES: &[&str] = &["half_open", "corrupt_frames", "forge_frames", "flood"];
+const OF_BYTES: &[&str] = &["half_open", "corrupt_frames", "forge_frames", "flood", "rotate_secret"];
 
 /// What happens to requests to the store.
 const STORES: &[&str] = &["works", "away", "ambiguous", "full", "unsynced"];
