@@ -24,6 +24,7 @@ pub mod shrink;
 pub mod starter;
 pub mod system;
 pub mod terminal;
+pub mod why;
 
 pub use firedrill_world::{
     Duration, Effects, HostIx, Input, Instant, Machine, Now, RequestId, Rng, Seed, Source, Timers, WallTime,

@@ -23,6 +23,23 @@ pub fn seconds(us: u64) -> String {
     format!("{}.{:03}", us / 1_000_000, us / 1_000 % 1_000)
 }
 
+/// The same with microseconds, for races: `12.345678`.
+pub fn exact_seconds(us: u64) -> String {
+    format!("{}.{:06}", us / 1_000_000, us % 1_000_000)
+}
+
+/// A text with `…` for its numbers, times and ids, which differ from run to run. Short names such as `n12` stay.
+pub fn without_numbers(text: &str) -> String {
+    let varies = |word: &str| {
+        let digits = word.chars().filter(char::is_ascii_digit).count();
+        digits > 3 || digits > 0 && (word.contains('=') || !word.starts_with(char::is_alphabetic))
+    };
+    let mut words: Vec<&str> =
+        text.split_whitespace().map(|word| if varies(word) { "…" } else { word }).collect();
+    words.dedup_by(|word, before| *word == "…" && word == before);
+    words.join(" ")
+}
+
 /// `1 drill`, `2 drills`.
 pub fn counted(number: usize, thing: &str) -> String {
     format!("{number} {thing}{}", if number == 1 { "" } else { "s" })

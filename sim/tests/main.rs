@@ -4,3 +4,4 @@ mod command;
 mod eventual;
 mod findings;
 mod store;
+mod why;

@@ -11,6 +11,7 @@ use firedrill_drills::engine::{EngineKind, Wire};
 use firedrill_drills::sabotage::{self, Sabotage};
 use firedrill_drills::scenario::{Report as Problems, Scenario};
 
+use super::cli::CaseArgs;
 use super::files::Unreadable;
 use super::testbed::{self, Plan, Refused};
 use super::{problems_text, terminal_cells, text};
@@ -37,6 +38,18 @@ pub(crate) struct Wanted {
     pub(crate) wire: Option<Wire>,
     /// The guard to turn off; replaces the artifact's.
     pub(crate) sabotage: Option<&'static Sabotage>,
+}
+
+impl CaseArgs {
+    /// What they say about the run.
+    pub(crate) fn wanted(&self) -> Wanted {
+        Wanted {
+            seed: self.seed,
+            engine: self.engine.map(Into::into),
+            wire: self.wire.map(Into::into),
+            sabotage: self.sabotage,
+        }
+    }
 }
 
 /// Why a file is not a case.

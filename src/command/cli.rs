@@ -4,7 +4,7 @@
 //!
 //! Absent: defaults that depend on a scenario. A missing seed comes from the file, a missing wire from its verbs.
 
-use firedrill::command::{CampaignArgs, RunFormat, StoryFormat, seed, time};
+use firedrill::command::{CampaignArgs, RunFormat, SearchArgs, StoryFormat, seed, time};
 use firedrill::results::Format;
 use firedrill::seeds::Seeds;
 use firedrill::terminal::Speed;
@@ -55,6 +55,8 @@ pub(crate) enum Command {
     Shrink(ShrinkArgs),
     /// Tell the story of one drill: what broke, who believed what, and why
     Explain(ExplainArgs),
+    /// Find the moment at which a failure became inevitable, and what decided it
+    Why(WhyArgs),
     /// Draw one drill as a page: lanes, messages, faults, roles and numbers over time
     Report(ReportArgs),
     /// Run a recorded failure again: is it still the same run?
@@ -324,18 +326,9 @@ pub(crate) struct ShrinkArgs {
     pub(crate) keep_nodes: bool,
 }
 
-/// `firedrill explain`.
+/// One run to look at.
 #[derive(Debug, Clone, Args)]
-#[command(after_help = "\
-Examples:
-  firedrill explain scenarios/gossip/partition-heal.toml        what a healthy cluster survives
-  firedrill explain drill.toml --seed 7 --wire full             the failure that a run showed
-  firedrill explain scenarios/gossip/clock-back-restart.toml --sabotage refutation
-                                                                a failure on purpose
-  firedrill explain failure.json                                the run that an artifact recorded
-
-Ends as `firedrill run` does: 0 when the drill passed, 1 or 3 when it did not.")]
-pub(crate) struct ExplainArgs {
+pub(crate) struct CaseArgs {
     /// A scenario file, or an artifact of a run that failed (*.json)
     #[arg(value_name = "FILE")]
     pub(crate) file: PathBuf,
@@ -352,9 +345,49 @@ pub(crate) struct ExplainArgs {
     /// Turn off a guard of the protocol (`firedrill list sabotages`)
     #[arg(long, value_name = "NAME", value_parser = sabotages(), hide_possible_values = true)]
     pub(crate) sabotage: Option<&'static Sabotage>,
+}
+
+/// `firedrill explain`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = "\
+Examples:
+  firedrill explain scenarios/gossip/partition-heal.toml        what a healthy cluster survives
+  firedrill explain drill.toml --seed 7 --wire full             the failure that a run showed
+  firedrill explain scenarios/gossip/clock-back-restart.toml --sabotage refutation
+                                                                a failure on purpose
+  firedrill explain failure.json                                the run that an artifact recorded
+
+Ends as `firedrill run` does: 0 when the drill passed, 1 or 3 when it did not.")]
+pub(crate) struct ExplainArgs {
+    /// Which run.
+    #[command(flatten)]
+    pub(crate) case: CaseArgs,
     /// Output format
     #[arg(long, value_enum, default_value_t = StoryFormat::Text)]
     pub(crate) format: StoryFormat,
+}
+
+/// `firedrill why`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = "\
+Examples:
+  firedrill why drill.toml --seed 7                   when was it too late?
+  firedrill why drill.toml --report why.html          with a page: the curve above the lanes
+  firedrill why failure.json --futures 200            the run of an artifact, with smaller jumps too
+  firedrill why scenarios/gossip/clock-back-restart.toml --sabotage refutation
+                                                      a failure on purpose
+
+The drill is replayed up to many moments. From each it gets many other futures: other delays, losses and orders, and \
+steps that are left out, moved or shortened. Where the share of failing futures jumps, something was decided.
+
+Ends as `firedrill run` does when the drill fails, with 1 or 3, and with 4 when it passes.")]
+pub(crate) struct WhyArgs {
+    /// Which run.
+    #[command(flatten)]
+    pub(crate) case: CaseArgs,
+    /// How closely to look.
+    #[command(flatten)]
+    pub(crate) search: SearchArgs,
 }
 
 /// `firedrill report`.
@@ -370,25 +403,12 @@ Examples:
 The page is one file that needs no network: open it in a browser, attach it to an issue. The same run gives the same \
 bytes. Ends as `firedrill run` does: 0 when the drill passed, 1 or 3 when it did not.")]
 pub(crate) struct ReportArgs {
-    /// A scenario file, or an artifact of a run that failed (*.json)
-    #[arg(value_name = "FILE")]
-    pub(crate) file: PathBuf,
+    /// Which run.
+    #[command(flatten)]
+    pub(crate) case: CaseArgs,
     /// Where to write the page [default: a file with the scenario's name, in this folder]
     #[arg(long, short, value_name = "FILE")]
     pub(crate) out: Option<PathBuf>,
-    /// Seed of every random choice [default: the scenario's own, or the artifact's]
-    #[arg(long, value_name = "N", value_parser = seed, allow_negative_numbers = true)]
-    pub(crate) seed: Option<u64>,
-    /// What runs the cluster [default: event, or the artifact's]
-    #[arg(long, value_enum)]
-    pub(crate) engine: Option<EngineArg>,
-    /// What travels over the event engine's network [default: full where a verb needs bytes, else fast, or the
-    /// artifact's]
-    #[arg(long, value_enum)]
-    pub(crate) wire: Option<WireArg>,
-    /// Turn off a guard of the protocol (`firedrill list sabotages`)
-    #[arg(long, value_name = "NAME", value_parser = sabotages(), hide_possible_values = true)]
-    pub(crate) sabotage: Option<&'static Sabotage>,
 }
 
 /// `firedrill replay`.

@@ -14,7 +14,7 @@ use firedrill_drills::drill::RunError;
 use firedrill_drills::explain::Story;
 use serde::Serialize;
 
-use super::case::{Case, NoCase, Wanted};
+use super::case::{Case, NoCase};
 use super::cli::ExplainArgs;
 use super::json::NotRun;
 use super::report::{Report, Setting};
@@ -31,21 +31,15 @@ pub(crate) fn explain(
     out: &mut dyn Write,
     err: &mut dyn Write,
 ) -> io::Result<Exit> {
-    let mut teller = Teller { path: &args.file, format: args.format, out, err };
-    let wanted = Wanted {
-        seed: args.seed,
-        engine: args.engine.map(Into::into),
-        wire: args.wire.map(Into::into),
-        sabotage: args.sabotage,
-    };
-    let case = match Case::load(&args.file, wanted, cancel) {
+    let mut teller = Teller { path: &args.case.file, format: args.format, out, err };
+    let case = match Case::load(&args.case.file, args.case.wanted(), cancel) {
         Ok(case) => case,
         Err(no_case) => return teller.no_case(&no_case),
     };
     let run = if case.is_artifact { "explain" } else { "run" };
     let reproduce = |verb: &str, wire: Option<&str>| {
         let seed = case.plan.seed.unwrap_or(case.scenario.seed);
-        shell::repeat(program, verb, &args.file, &case.plan, seed, wire)
+        shell::repeat(program, verb, &args.case.file, &case.plan, seed, wire)
     };
     let told = catch_unwind(AssertUnwindSafe(|| testbed::explain(&case.scenario, &case.plan)));
     match told {

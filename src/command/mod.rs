@@ -1,6 +1,6 @@
 //! The command: from arguments to an exit code.
 //!
-//! [`main`] parses and dispatches. [`run`], [`fuzz`], [`shrink`], [`explain`], [`page`], [`replay`], [`merge`] and [`list`] do
+//! [`main`] parses and dispatches. [`run`], [`fuzz`], [`shrink`], [`explain`], [`why`], [`page`], [`replay`], [`merge`] and [`list`] do
 //! the work; [`show`] presents a single run, and [`guards`] plays one without each guard. [`case`] finds out what a
 //! file contains, and [`programs`] takes those that drill ordinary programs. [`text`], [`json`] and [`ci`] print results. [`testbed`] is the interface to the testbed. [`topics`] has the
 //! help texts, and [`usage`] helps with a wrong command line. Output goes to the writers that `main` is given, never to the
@@ -30,6 +30,7 @@ mod testbed;
 mod text;
 mod topics;
 mod usage;
+mod why;
 
 use std::ffi::OsString;
 use std::io::{self, Write};
@@ -130,6 +131,7 @@ fn dispatch(args: &[OsString], out: &mut dyn Write, err: &mut dyn Write) -> io::
         Some(Command::Fuzz(args)) => fuzz::fuzz(&args, &on_interrupt(), out, err),
         Some(Command::Shrink(args)) => shrink::run(&args, &program, &on_interrupt(), out, err),
         Some(Command::Explain(args)) => explain::explain(&args, &program, &on_interrupt(), out, err),
+        Some(Command::Why(args)) => why::why(&args, out, err),
         Some(Command::Report(args)) => page::report(&args, &on_interrupt(), out, err),
         Some(Command::Replay(args)) => replay::replay(&args, &program, &on_interrupt(), out, err),
         Some(Command::Merge(args)) => merge::merge(&args, out, err),

@@ -9,13 +9,14 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use firedrill::exit::Exit;
+use firedrill::why::Why;
 use firedrill_drills::outcome::Outcome;
 use firedrill_drills::refusal;
 use firedrill_drills::report::page::{About, page};
 use firedrill_drills::report::trace::Trace;
 use firedrill_drills::scenario::Scenario;
 
-use super::case::{Case, Wanted};
+use super::case::Case;
 use super::cli::ReportArgs;
 use super::testbed::Plan;
 use super::text::style::{BAD, FAINT, GOOD, paint};
@@ -28,13 +29,7 @@ pub(crate) fn report(
     out: &mut dyn Write,
     err: &mut dyn Write,
 ) -> io::Result<Exit> {
-    let wanted = Wanted {
-        seed: args.seed,
-        engine: args.engine.map(Into::into),
-        wire: args.wire.map(Into::into),
-        sabotage: args.sabotage,
-    };
-    let case = match Case::load(&args.file, wanted, cancel) {
+    let case = match Case::load(&args.case.file, args.case.wanted(), cancel) {
         Ok(case) => case,
         Err(no_case) => {
             write!(err, "{}", no_case.text())?;
@@ -46,14 +41,20 @@ pub(crate) fn report(
         write!(err, "{}", text::error(why))?;
         return Ok(Exit::Invalid);
     }
-    let (trace, ran) = match show::traced(&args.file, &case.scenario, &case.plan, err)? {
+    let (trace, ran) = match show::traced(&args.case.file, &case.scenario, &case.plan, err)? {
         Ok(seen) => seen,
         Err(exit) => return Ok(exit),
     };
     let outcome = ran.outcome;
     let verb = if case.is_artifact { "report" } else { "run" };
-    let drawn =
-        Drawn { verb, path: &args.file, scenario: &case.scenario, plan: &case.plan, outcome: &outcome };
+    let drawn = Drawn {
+        verb,
+        path: &args.case.file,
+        scenario: &case.scenario,
+        plan: &case.plan,
+        outcome: &outcome,
+        why: None,
+    };
     if !drawn.write(trace, &to, err)? {
         return Ok(Exit::Invalid);
     }
@@ -75,16 +76,18 @@ pub(crate) struct Drawn<'a> {
     pub(crate) plan: &'a Plan,
     /// Its result.
     pub(crate) outcome: &'a Outcome,
+    /// When its failure became inevitable, where somebody asked.
+    pub(crate) why: Option<&'a Why>,
 }
 
 impl Drawn<'_> {
     /// Writes its page, or prints why it cannot.
     pub(crate) fn write(&self, trace: Trace, to: &Path, err: &mut dyn Write) -> io::Result<bool> {
-        let Self { verb, path, scenario, plan, outcome } = self;
+        let Self { verb, path, scenario, plan, outcome, why } = *self;
         // The page is read on other machines, where the program is called by its name.
         let reproduce = shell::repeat("firedrill", verb, path, plan, outcome.seed, outcome.wire);
         let sabotage = plan.sabotage.map(|row| row.guard);
-        let about = About { about: &scenario.about, sabotage, reproduce: &reproduce };
+        let about = About { about: &scenario.about, sabotage, reproduce: &reproduce, why };
         put(to, &page(trace, outcome, about), err)
     }
 }

@@ -9,7 +9,7 @@ use firedrill::exit::Exit;
 use firedrill::file::nearest;
 
 /// The commands that know such files.
-const COMMANDS: [&str; 7] = ["run", "fuzz", "shrink", "explain", "report", "replay", "validate"];
+const COMMANDS: [&str; 8] = ["run", "fuzz", "shrink", "explain", "why", "report", "replay", "validate"];
 /// How deep files may include each other before nobody looks further.
 const INCLUDES: usize = 4;
 

@@ -256,6 +256,7 @@ pub(crate) mod samples {
                 unfired_steps: Vec::new(),
                 unfired_spans: Vec::new(),
                 ineffective_faults: Vec::new(),
+                changes: Vec::new(),
                 reach: Default::default(),
                 timeline: vec![
                     entry(0, None, EntryKind::Phase, "the drill begins"),

@@ -166,7 +166,7 @@ impl Teller<'_> {
         let plan = &Plan { seed: plan.seed.or(self.args.seeds.map(|_| ran.outcome.seed)), ..plan.clone() };
         let reproduce = self.reproduce(path, scenario, plan, ran.outcome.wire);
         if let Some((trace, to)) = seen.zip(self.args.report.as_deref()) {
-            let drawn = Drawn { verb: "run", path, scenario, plan, outcome: &ran.outcome };
+            let drawn = Drawn { verb: "run", path, scenario, plan, outcome: &ran.outcome, why: None };
             if !drawn.write(trace, to, self.err)? {
                 return Ok(Exit::Invalid);
             }

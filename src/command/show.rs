@@ -84,7 +84,8 @@ pub(crate) fn show(
     }
     out.flush()?;
     if let Some(to) = &args.report {
-        let drawn = page::Drawn { verb: "run", path, scenario: &scenario, plan, outcome: &report.outcome };
+        let drawn =
+            page::Drawn { verb: "run", path, scenario: &scenario, plan, outcome: &report.outcome, why: None };
         if !drawn.write(trace, to, err)? {
             return Ok(Exit::Invalid);
         }

@@ -19,6 +19,7 @@ use firedrill_drills::report::{self, trace::Trace};
 use firedrill_drills::sabotage::Sabotage;
 use firedrill_drills::scenario::{LoadOptions, Report as Problems, Scenario};
 use firedrill_drills::shrink::{self, Progress, ShrinkError, ShrinkLimits, Shrunk};
+use firedrill_drills::why::Failing;
 
 use super::cli::{EngineArg, WireArg};
 
@@ -164,6 +165,11 @@ pub(crate) fn explain(scenario: &Scenario, plan: &Plan) -> Result<(Story, Ran), 
 pub(crate) fn trace(scenario: &Scenario, plan: &Plan) -> Result<(Trace, Ran), RunError> {
     let ((trace, outcome), real) = timed(|| report::trace(scenario, &plan.options()))?;
     Ok((trace, Ran { outcome, real }))
+}
+
+/// The drill of a run that failed, ready for other futures.
+pub(crate) fn failing<'a>(scenario: &'a Scenario, plan: &Plan, outcome: &Outcome) -> Failing<'a> {
+    Failing::new(scenario, plan.options(), outcome)
 }
 
 /// Repeats a recorded run and compares it with the recording.

@@ -50,11 +50,12 @@ const TOPICS: [Topic; 11] = [
 
 /// What `help` explains besides topics. A constant, because the arguments cannot be queried while they are being
 /// built.
-const COMMANDS: [&str; 14] = [
+const COMMANDS: [&str; 15] = [
     "run",
     "fuzz",
     "shrink",
     "explain",
+    "why",
     "report",
     "replay",
     "merge",
@@ -76,6 +77,7 @@ First drill:
 
 When one fails:
   firedrill explain FILE        who believed what, and how it came to that
+  firedrill why FILE            when it was too late, and what decided it
   firedrill report FILE         the same drawn: lanes, messages, faults, in one page
 
 A drill of your own:

@@ -26,8 +26,9 @@ pub(crate) fn check(command: &cli::Command) -> Result<(), Error> {
     let (name, contradicts) = match command {
         C::Run(args) => ("run", args.engine == EngineArg::Turmoil && args.wire.is_some()),
         C::Shrink(args) => ("shrink", args.engine == turmoil && args.wire.is_some()),
-        C::Explain(args) => ("explain", args.engine == turmoil && args.wire.is_some()),
-        C::Report(args) => ("report", args.engine == turmoil && args.wire.is_some()),
+        C::Explain(args) => ("explain", args.case.engine == turmoil && args.case.wire.is_some()),
+        C::Why(args) => ("why", args.case.engine == turmoil && args.case.wire.is_some()),
+        C::Report(args) => ("report", args.case.engine == turmoil && args.case.wire.is_some()),
         C::Fuzz(args) => ("fuzz", args.engine == EngineMixArg::Turmoil && args.wire != WireMixArg::Mix),
         _ => return Ok(()),
     };

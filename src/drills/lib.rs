@@ -18,5 +18,6 @@ pub mod report;
 pub mod sabotage;
 pub mod scenario;
 pub mod shrink;
+pub mod why;
 
 pub use firedrill_runtime::refusal;

@@ -10,7 +10,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::digest::Mark;
 use crate::drill::reach::Reach;
+use firedrill::drill::Change;
 use firedrill::file::Span;
+use firedrill::scenario::StepIx;
 
 /// The whole result of one run.
 #[derive(Debug, Clone, Serialize)]
@@ -40,6 +42,9 @@ pub struct Outcome {
     pub unfired_spans: Vec<Span>,
     /// Faults that changed nothing, in the file's words, with their moment.
     pub ineffective_faults: Vec<String>,
+    /// What [another future](crate::drill::RunOptions::branch) did to the steps.
+    #[serde(skip)]
+    pub changes: Vec<(StepIx, Change)>,
     /// What the run reached; for the coverage of many.
     #[serde(skip)]
     pub reach: Reach,

@@ -17,7 +17,7 @@ const BYTES_MAX: usize = 2_000_000;
 
 fn drawn(path: &str, options: &RunOptions) -> String {
     let (trace, outcome) = seen(path, options);
-    page(trace, &outcome, About { about: "A story.", sabotage: None, reproduce: "firedrill run it" })
+    page(trace, &outcome, About { about: "A story.", reproduce: "firedrill run it", ..About::default() })
 }
 
 /// The middle of the first thing of a type that a condition on `item` holds for, in pixels of the window.
@@ -213,4 +213,36 @@ fn decoded(text: &str) -> Vec<u8> {
         bits.to_be_bytes().into_iter().skip(1).take(four.len() - 1).collect::<Vec<u8>>()
     };
     letters.chunks(4).flat_map(four).collect()
+}
+
+#[test]
+fn the_chance_of_failure_is_drawn_above_the_lanes_and_a_jump_leads_to_its_event() {
+    let Some(mut browser) = Browser::start("why") else { return };
+    let file = Path::new(env!("CARGO_TARGET_TMPDIR")).join("why-page.html");
+    let line = "why scenarios/gossip/clock-back-restart.toml --sabotage refutation --moments 4 --futures 30 --report";
+    let ran = Command::new(env!("CARGO_BIN_EXE_firedrill")).args(line.split(' ')).arg(&file).output();
+    assert_eq!(ran.expect("the binary runs").status.code(), Some(1));
+    browser.open("why", &std::fs::read_to_string(file).expect("the page is written"), "");
+    assert!(text(&mut browser, ".why").contains("too late at 11.050 s"));
+    assert!(text(&mut browser, ".jumps").contains("is left out"));
+
+    // Between the lines for 0% and 100% there is ink before the last jump, and none after it.
+    let ink = browser.ask(
+        "(() => { const canvas = document.querySelector('#curve canvas'); return [0.2, 0.9].map((x) => canvas.getContext('2d') \
+         .getImageData(x * canvas.width, 0.35 * canvas.height, 1, 0.5 * canvas.height).data.some(Boolean)); })()",
+    );
+    assert_eq!(ink, json!([true, false]));
+    let mark =
+        browser.ask("document.querySelector('#curve .jump:last-child').getBoundingClientRect().toJSON()");
+    let middle = |side: &str| mark[side].as_f64().expect("a mark is there") + 11.0;
+    assert!(
+        Some(middle("top"))
+            < browser.ask("document.getElementById('diagram').getBoundingClientRect().top").as_f64()
+    );
+    browser.click((middle("left"), middle("top")));
+    let (from, until) = seconds_seen(&mut browser);
+    assert!(from < 11.05 && 11.05 < until && until - from < 1.0, "{from}..{until}");
+    let told = text(&mut browser, "#tip.pinned");
+    assert!(told.contains("11.05") && told.contains("start"), "{told}");
+    assert_eq!(browser.errors, [""; 0]);
 }

@@ -43,6 +43,13 @@ const EXAMPLES: &[Examples] = &[
             ("explain scenarios/split.toml --seed 7 --format json", "the same for programs"),
         ],
     ),
+    (
+        "why",
+        &[
+            ("why findings/no-panic-7.toml", "when it was too late"),
+            ("why scenarios/split.toml --seed 7 --report why.html", "with a page that shows it"),
+        ],
+    ),
     ("report", &[("report scenarios/split.toml --out split.html", "a page that needs no server")]),
     ("replay", &[("replay scenarios", "is every drill the same the second time?")]),
     ("schema", &[("schema > scenarios/schema.json", "for editors that know TOML")]),

@@ -33,6 +33,7 @@ mod refused;
 mod replay;
 mod run;
 mod text;
+mod why;
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -53,6 +54,7 @@ pub(crate) use self::refused::Refused;
 pub use self::refused::render;
 use self::run::RunArgs;
 pub use self::text::told;
+pub use self::why::SearchArgs;
 use crate::drill::{self, Options, is_outcome, run_twice};
 use crate::exit::Exit;
 use crate::schema::schema;
@@ -65,7 +67,7 @@ Exit codes:
   1  an invariant broke, or an expectation failed
   2  wrong usage, or an invalid scenario
   3  the cluster did not recover in time
-  4  nothing ran, or there was nothing to shrink
+  4  nothing ran, or there was no failure to look into
   5  not deterministic: two runs of one seed differ";
 
 /// Drills this system: breaks its network, clocks, disks and processes under simulated time.
@@ -91,6 +93,13 @@ enum Command {
         /// Output format
         #[arg(long, value_enum, default_value_t = StoryFormat::Text)]
         format: StoryFormat,
+    },
+    /// Find the moment at which a failure became inevitable, and what decided it
+    Why {
+        #[command(flatten)]
+        one: OneArgs,
+        #[command(flatten)]
+        search: SearchArgs,
     },
     /// Draw one drill as a page: lanes, messages, faults and beliefs over time
     Report {
@@ -222,6 +231,9 @@ fn perform<S: System>(
         Command::Explain { one, format } => {
             let scenario = load_one::<S>(&one.file)?;
             explain::explain(system, &scenario, one.seed, format, out)
+        }
+        Command::Why { one, search } => {
+            why::why(system, &load_one::<S>(&one.file)?, one.seed, &search, out, err)
         }
         Command::Report { one, out: file } => {
             let scenario = load_one::<S>(&one.file)?;

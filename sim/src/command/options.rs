@@ -71,7 +71,6 @@ impl CampaignArgs {
 
     /// How many simulations run at a time.
     pub fn jobs(&self) -> usize {
-        let cores = || std::thread::available_parallelism().map_or(1, usize::from);
         self.jobs.map_or_else(cores, usize::from).min(usize::from(JOBS_MAX))
     }
 }
@@ -159,8 +158,13 @@ pub fn time(text: &str) -> Result<Duration, String> {
     humantime::parse_duration(text).map_err(|_| "write a number and its unit, such as 30s or 5min".to_owned())
 }
 
+/// How many simulations this machine runs at a time.
+pub(super) fn cores() -> usize {
+    std::thread::available_parallelism().map_or(1, usize::from)
+}
+
 /// Reads `--jobs`.
-fn jobs(text: &str) -> Result<u16, String> {
+pub(super) fn jobs(text: &str) -> Result<u16, String> {
     let jobs = text.parse().ok().filter(|jobs| (1..=JOBS_MAX).contains(jobs));
     jobs.ok_or_else(|| format!("it is a whole number from 1 to {JOBS_MAX}"))
 }

@@ -55,7 +55,8 @@ pub(super) fn ending(scenario: &Scenario, outcome: &Outcome) -> String {
     );
     text.push_str(&verdict(scenario, outcome));
     if outcome.verdict() != Verdict::Pass {
-        let _ = writeln!(text, "  Why:    {} explain {} --seed {}", name(), path(scenario), outcome.seed);
+        let _ = writeln!(text, "  Story:  {} explain {} --seed {}", name(), path(scenario), outcome.seed);
+        let _ = writeln!(text, "  Cause:  {} why {} --seed {}", name(), path(scenario), outcome.seed);
     }
     text.push('\n');
     text

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 
 use firedrill_world::{HostIx, Instant};
 
+use super::branch::Branch;
 use super::standing::Token;
 use crate::scenario::StepIx;
 
@@ -27,6 +28,8 @@ impl Task for std::convert::Infallible {
 /// A place among what is due at the same moment, in this order. Tasks give their kind, and which of it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Place {
+    /// Another future begins.
+    Branch,
     /// An expectation closes.
     Close(usize),
     /// An expectation about events opens.
@@ -48,6 +51,8 @@ pub enum Place {
 /// Something that the conductor does at a moment.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Due<T> {
+    /// Another future begins.
+    Branch(Branch),
     /// An expectation counts from here.
     Open(usize),
     /// An expectation counts until here.
@@ -95,9 +100,22 @@ impl<T: Task> Agenda<T> {
         self.items.first_entry().filter(|entry| entry.key().0 <= now).map(|entry| entry.remove())
     }
 
+    /// Takes out the steps that are due, with their moments.
+    pub(super) fn take_steps(&mut self) -> Vec<(StepIx, Instant, Option<HostIx>)> {
+        let mut steps = Vec::new();
+        self.items.retain(|(at, ..), due| {
+            let Due::Step(step, there) = due else { return true };
+            steps.push((*step, *at, *there));
+            false
+        });
+        steps
+    }
+
     /// Drops everything that belongs to the drill proper; expectations go on.
     pub(super) fn end_drill(&mut self) {
-        self.items.retain(|_, due| matches!(due, Due::Open(_) | Due::Close(_) | Due::Deadline(..)));
+        self.items.retain(|_, due| {
+            matches!(due, Due::Branch(_) | Due::Open(_) | Due::Close(_) | Due::Deadline(..))
+        });
     }
 
     /// The last deadline that is still ahead.

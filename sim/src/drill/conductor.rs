@@ -11,6 +11,7 @@ use std::time::Duration;
 use firedrill_world::{DiskHealth, Fault, HostIx, Instant, LinkSpec, Rng, Seed};
 
 use super::agenda::{Agenda, Due, Place};
+use super::branch::{Branch, Change, Variation};
 use super::expect::Demand as _;
 use super::levers::{Levers, Run, Trace};
 use super::standing::{Standing, Token};
@@ -55,15 +56,26 @@ struct Progress {
     next: usize,
 }
 
+/// A fault that has begun and can end.
+#[derive(Debug)]
+struct Lasting {
+    step: StepIx,
+    /// With its targets found.
+    action: Action,
+    /// When its `for` or the drill is over.
+    until: Instant,
+}
+
 /// One run of a drill.
 #[derive(Debug)]
 pub struct Conductor<'s, L: Levers> {
     script: Script<'s, L::Event, L::Fact>,
+    seed: Seed,
     /// What each step draws from.
     seeds: Vec<Seed>,
     standing: Standing,
-    /// What began with a time that it lasts, its targets found.
-    lasting: BTreeMap<Token, Action>,
+    lasting: BTreeMap<Token, Lasting>,
+    variation: Variation,
     progress: Vec<Progress>,
     firings: Vec<(StepIx, Instant, Vec<Trace>)>,
     /// What is due.
@@ -76,6 +88,8 @@ impl<'s, L: Levers> Conductor<'s, L> {
     /// At the start of a run. Symbols are drawn from the seed.
     pub fn new(script: Script<'s, L::Event, L::Fact>, seed: &Seed, levers: L) -> Self {
         Self {
+            seed: seed.clone(),
+            variation: Variation::default(),
             seeds: seeds(&script, seed),
             standing: Standing::new(script.net, script.disk),
             lasting: BTreeMap::new(),
@@ -85,6 +99,15 @@ impl<'s, L: Levers> Conductor<'s, L> {
             levers,
             script,
         }
+    }
+
+    /// The same run with another future, if there is one. Its seeds have to come from [`Branch::seed`].
+    #[must_use]
+    pub fn branching(mut self, branch: Option<Branch>) -> Self {
+        if let Some(branch) = branch {
+            self.agenda.enter(branch.at, Place::Branch, Due::Branch(branch));
+        }
+        self
     }
 
     /// Puts on the agenda what the file gives a time for.
@@ -175,10 +198,35 @@ impl<'s, L: Levers> Conductor<'s, L> {
         (0..self.progress.len()).filter(|ix| self.progress[*ix].last.is_none()).map(StepIx)
     }
 
+    /// What the future of a [`Branch`] did to the steps.
+    pub fn changes(&self) -> Vec<(StepIx, Change)> {
+        self.variation.changes.iter().copied().collect()
+    }
+
+    /// Another future begins, also for steps that are due and faults that stand.
+    fn branch(&mut self, Branch { future, varies_steps, .. }: Branch) {
+        self.seed.branch(future);
+        if varies_steps {
+            self.variation = Variation::of(future, self.script.steps, self.script.time_limit);
+            self.agenda.take_steps().into_iter().for_each(|(step, at, there)| self.schedule(step, at, there));
+            self.standing.tokens().into_iter().for_each(|token| self.shorten(token));
+        }
+    }
+
+    /// Has a fault end sooner, if this future does.
+    fn shorten(&mut self, token: Token) {
+        if let Some(Lasting { step, until, .. }) = self.lasting.get(&token)
+            && let Some(at) = self.variation.early_end(*step, self.levers.now(), *until)
+        {
+            self.agenda.enter(at, Place::End(token), Due::End(token, *step));
+        }
+    }
+
     fn fire_until(&mut self, until: Instant) -> Run {
         while let Some(due) = self.agenda.pop_due(until) {
             let now = self.levers.now();
             match due {
+                Due::Branch(branch) => self.branch(branch),
                 Due::Open(expect) => self.open(expect, now),
                 Due::Close(expect) => self.levers.close(expect, now),
                 Due::End(token, step) => self.end_step(token, step),
@@ -240,7 +288,12 @@ impl<'s, L: Levers> Conductor<'s, L> {
 
     /// Nothing fires at the time limit or after it.
     fn schedule(&mut self, step: StepIx, at: Instant, there: Option<HostIx>) {
-        if at < Instant::ZERO.after(self.script.time_limit) {
+        let limit = Instant::ZERO.after(self.script.time_limit);
+        if at < limit {
+            let at = self
+                .variation
+                .moment(step, self.levers.now(), at)
+                .min(Instant::from_micros(limit.as_micros() - 1));
             self.agenda.enter(at, Place::Step(step), Due::Step(step, there));
         }
     }
@@ -256,11 +309,22 @@ impl<'s, L: Levers> Conductor<'s, L> {
             for expect in expects_at(self.script.expects, ix, |expect| expect.until.as_ref()) {
                 self.levers.close(expect, now);
             }
-            self.open_at(ix, now, true);
         }
         let mut rng = self.seeds[ix.0].fork_index("firing", self.progress[ix.0].firings).rng();
         self.progress[ix.0].firings += 1;
         let action = self.settle(ix, &placed(&step.action, there), &mut rng);
+        if self.variation.leaves_out(ix) {
+            // The steps after it keep their moments. What is expected because of it never begins to count.
+            let faults = if let Act::Does(faults) = action.verb.act {
+                faults(&action.args, self.cast(now))
+            } else {
+                Vec::new()
+            };
+            return self.variation.left_out(ix, &faults);
+        }
+        if first {
+            self.open_at(ix, now, true);
+        }
         let text = || {
             let text = self.script.say(&action);
             step.lasts.map_or_else(|| text.clone(), |lasts| format!("{text} for {}", time(lasts)))
@@ -322,8 +386,12 @@ impl<'s, L: Levers> Conductor<'s, L> {
         }
     }
 
+    fn cast(&self, now: Instant) -> Cast {
+        Cast { hosts: self.script.hosts.len(), now: now.since(Instant::ZERO) }
+    }
+
     fn act(&mut self, ix: StepIx, action: &Action, now: Instant) -> Vec<Trace> {
-        let cast = Cast { hosts: self.script.hosts.len(), now: now.since(Instant::ZERO) };
+        let cast = self.cast(now);
         match action.verb.act {
             Act::Holds(settings) => {
                 let faults = self.stand(ix, action, settings(&action.args, cast), now).1;
@@ -350,9 +418,14 @@ impl<'s, L: Levers> Conductor<'s, L> {
         now: Instant,
     ) -> (Token, Vec<Fault>) {
         let (token, faults) = self.standing.begin(settings);
-        if let Some(lasts) = self.script.steps[ix.0].lasts {
-            self.lasting.insert(token, action.clone());
-            self.agenda.enter(now.after(lasts), Place::End(token), Due::End(token, ix));
+        let end = self.script.steps[ix.0].lasts.map(|lasts| now.after(lasts));
+        if let Some(end) = end {
+            self.agenda.enter(end, Place::End(token), Due::End(token, ix));
+        }
+        if action.verb.lasts() {
+            let until = end.unwrap_or(Instant::ZERO.after(self.script.time_limit));
+            self.lasting.insert(token, Lasting { step: ix, action: action.clone(), until });
+            self.shorten(token);
         }
         (token, faults)
     }
@@ -365,12 +438,12 @@ impl<'s, L: Levers> Conductor<'s, L> {
             }
             self.levers.apply(fault, &mut self.agenda)
         };
-        faults.into_iter().map(apply).collect()
+        faults.into_iter().filter(|fault| self.variation.admits(fault)).map(apply).collect()
     }
 
     /// The time that `for` gave is over.
     fn end_step(&mut self, token: Token, step: StepIx) {
-        let Some(action) = self.lasting.remove(&token) else { return };
+        let Some(Lasting { action, .. }) = self.lasting.remove(&token) else { return };
         // Something like `heal` may have ended it already.
         if self.standing.stands(token) {
             let text = || format!("end of {}", self.script.say(&action));

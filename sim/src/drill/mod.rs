@@ -8,6 +8,7 @@
 //! scheduled.
 
 mod agenda;
+mod branch;
 mod conductor;
 mod expect;
 mod levers;
@@ -30,6 +31,7 @@ mod windows;
 pub(crate) mod words;
 
 pub use agenda::{Agenda, Place, Task};
+pub use branch::{Branch, Change};
 pub use conductor::{Conductor, Firing, Script};
 pub(crate) use expect::NEVER_OPENED;
 pub use expect::{Decision, Demand, Expectations, Witnesses};

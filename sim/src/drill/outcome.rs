@@ -5,10 +5,12 @@ use std::time::Duration;
 
 use firedrill_world::{Instant, Passage, Stats};
 
+use super::branch::{Branch, Change};
+use super::conductor::Firing;
 use super::trail::Mark;
 use crate::clients::Operation;
 use crate::outcome::{Entry, EntryKind, ExpectationResult, Failure, Verdict, Violation};
-use crate::scenario::Scenario;
+use crate::scenario::{Scenario, StepIx};
 
 /// What a story says of a process that begins, ends, or ends by itself.
 pub(crate) const BOOTS: &str = "boots";
@@ -28,11 +30,14 @@ pub struct Options {
     pub marks: bool,
     /// The run fails after so many inputs: a cluster that talks itself to death never ends by itself.
     pub inputs_max: Option<u64>,
+    /// Gives the run another future from a moment on.
+    pub branch: Option<Branch>,
 }
 
 impl Options {
     /// Keeps everything that people are shown of a run.
-    pub const TOLD: Self = Self { seed: None, story: true, trace: true, marks: false, inputs_max: None };
+    pub const TOLD: Self =
+        Self { seed: None, story: true, trace: true, marks: false, inputs_max: None, branch: None };
 }
 
 /// What came of a run.
@@ -50,6 +55,10 @@ pub struct Outcome {
     pub unfired: Vec<usize>,
     /// Steps that fired and changed nothing, by position.
     pub idle: Vec<usize>,
+    /// Every step that fired, in that order.
+    pub firings: Vec<Firing>,
+    /// What [`Options::branch`] did to the steps.
+    pub changes: Vec<(StepIx, Change)>,
     /// How long the cluster took to recover after the last fault, in microseconds.
     pub recovered_us: Option<u64>,
     /// How long it may take, in microseconds.
@@ -108,6 +117,8 @@ impl Outcome {
             violation: Some(violation),
             unfired: Vec::new(),
             idle: Vec::new(),
+            firings: Vec::new(),
+            changes: Vec::new(),
             recovered_us: None,
             recovers_within_us: 0,
             end: Instant::ZERO,

@@ -5,8 +5,9 @@ use std::cell::{Cell, RefCell};
 use std::panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind};
 use std::time::Duration;
 
-use firedrill_world::{Instant, Seed};
+use firedrill_world::Instant;
 
+use super::branch::Branch;
 use super::conductor::Conductor;
 use super::levers::{Levers, Run};
 use super::outcome::{Options, Outcome, Phases};
@@ -48,14 +49,15 @@ pub fn run<S: System>(system: &S, scenario: &Scenario, options: Options) -> Resu
     let _alone = S::alone();
     let options = Options { inputs_max: options.inputs_max.or(Some(inputs_max::<S>(scenario))), ..options };
     let words = Words::of_system();
-    let seed = Seed::from_u64(options.seed.unwrap_or(scenario.seed)).fork("drill");
-    let began = caught(|| Simulated::new(system, scenario, settings, &words, options));
+    let seed = Branch::seed(options.branch, options.seed.unwrap_or(scenario.seed));
+    let began = caught(|| Simulated::new(system, scenario, settings, &words, &seed, options));
     let cluster = match began {
         Ok(cluster) => cluster,
         // Nodes boot when a run begins.
         Err(panic) => return Ok(Outcome::of_no_run(options.seed.unwrap_or(scenario.seed), *panic)),
     };
-    let mut conductor = Conductor::new(script(scenario), &seed, cluster);
+    let mut conductor =
+        Conductor::new(script(scenario), &seed.fork("drill"), cluster).branching(options.branch);
     let mut phases = Phases { within: recovers_within::<S>(scenario), ..Phases::default() };
     if let Err(panic) = caught(|| play(&mut conductor, scenario, &mut phases)) {
         conductor.levers.panicked(*panic);

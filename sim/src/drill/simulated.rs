@@ -87,6 +87,7 @@ impl<'s, S: System> Simulated<'s, S> {
         scenario: &'s Scenario,
         settings: Settings<S::Config>,
         words: &'s Words<S>,
+        seed: &Seed,
         options: Options,
     ) -> Self {
         let mut hosts = HostSpec::cluster(u16::try_from(scenario.hosts.len()).unwrap_or(u16::MAX));
@@ -113,7 +114,6 @@ impl<'s, S: System> Simulated<'s, S> {
                 written_ago: boot.written_ago,
             })
         };
-        let seed = Seed::from_u64(options.seed.unwrap_or(scenario.seed));
         let serves = settings.configs.lock().is_ok_and(|configs| configs.iter().all(S::serves_clients));
         let clients = S::clients().filter(|_| serves && scenario.clients.count > 0);
         let clients =
@@ -503,8 +503,8 @@ pub(super) fn script(scenario: &Scenario) -> Script<'_, Pattern, Fact> {
 /// What came of a run.
 pub(super) fn outcome<S: System>(conductor: Conductor<'_, Simulated<'_, S>>, phases: &Phases) -> Outcome {
     let unfired: Vec<usize> = conductor.unfired().map(|step| step.0).collect();
-    let acted: Vec<StepIx> =
-        conductor.firings().filter(|firing| firing.acted).map(|firing| firing.step).collect();
+    let (firings, changes): (Vec<_>, _) = (conductor.firings().collect(), conductor.changes());
+    let acted: Vec<StepIx> = firings.iter().filter(|firing| firing.acted).map(|firing| firing.step).collect();
     let mut cluster = conductor.levers;
     let is_idle = |ix: &usize| !unfired.contains(ix) && !acted.contains(&StepIx(*ix));
     let scenario = cluster.scenario;
@@ -512,6 +512,8 @@ pub(super) fn outcome<S: System>(conductor: Conductor<'_, Simulated<'_, S>>, pha
         seed: cluster.options.seed.unwrap_or(scenario.seed),
         idle: (0..scenario.steps.len()).filter(is_idle).collect(),
         unfired,
+        firings,
+        changes,
         recovered_us: phases.recovered.map(micros),
         recovers_within_us: micros(phases.within),
         end: cluster.sim.now(),

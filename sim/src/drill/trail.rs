@@ -1,6 +1,8 @@
 //! Every input of a run, short enough to keep them all.
 
-use firedrill_world::{Instant, Trigger};
+use firedrill_world::{HostIx, Instant, Trigger};
+
+use crate::scenario::Scenario;
 
 /// How many inputs of a run are kept to be compared.
 const MARKS_MAX: usize = 1 << 20;
@@ -14,6 +16,14 @@ pub struct Mark {
     pub(super) frames: u64,
     /// The fingerprint of the run so far.
     pub(super) digest: u64,
+}
+
+impl Mark {
+    /// Its moment and what it was, if it is of a kind that no story shows: a timer, or the answer of a disk.
+    pub(crate) fn untold(&self, scenario: &Scenario) -> Option<(Instant, String)> {
+        let is_untold = matches!(self.trigger, Trigger::Wake | Trigger::Persisted(_));
+        is_untold.then(|| (self.at, happens(self.trigger, scenario.name_of(HostIx(self.host)))))
+    }
 }
 
 /// The inputs of a run, where they are kept.

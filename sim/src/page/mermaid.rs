@@ -318,6 +318,7 @@ mod tests {
     use super::*;
 
     const RUN: Summary<'_> = Summary {
+        why: None,
         name: "storm",
         path: "",
         about: "",

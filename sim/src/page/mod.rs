@@ -22,5 +22,5 @@ pub use html::{COMMON, html};
 pub use legend::{Frames, Leads, Legend, Sign};
 pub use render::page;
 pub use run::{draw, of_run};
-pub(crate) use run::{legend, trace as trace_of};
+pub(crate) use run::{legend, of_failure, trace as trace_of};
 pub use summary::Summary;

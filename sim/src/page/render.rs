@@ -18,13 +18,16 @@ const RUN: &[&str] = &[
     include_str!("charts.js"),
     include_str!("details.js"),
     include_str!("search.js"),
+    include_str!("why.js"),
     include_str!("run.js"),
 ];
 
 /// The page of one run.
 pub fn page(mut trace: Trace, legend: &Legend, run: &Summary<'_>) -> String {
     let strips = strips(&trace);
-    let thinned = thin(&mut trace, &failures(run.expectations, run.violation));
+    let mut moments = failures(run.expectations, run.violation);
+    moments.extend(run.why.iter().flat_map(|why| &why.jumps).map(|jump| jump.before.at_us));
+    let thinned = thin(&mut trace, &moments);
     let data = Data::new(&trace, strips, &thinned, run, legend.into());
     html(run.name, &data, &[&[COMMON], RUN].concat())
 }

@@ -13,6 +13,7 @@ function drawDiagram() {
   drawGrid(pen, place);
   drawFaults(pen, place);
   lanes.forEach((lane) => drawStrip(pen, place, lane));
+  drawJumps(pen, place);
   drawArrows(pen, place);
   lanes.forEach((lane) => drawLife(pen, place, lane));
   drawHandovers(pen, place);
@@ -118,6 +119,7 @@ const stops = [...new Set([
   ...data.spans.flatMap((fault) => [fault.from_us, fault.until_us]),
   ...marks.filter((mark) => SIGNS[mark.kind].rank >= 5).map((mark) => mark.at),
   ...data.expectations.filter((check) => !check.held).map((check) => check.at),
+  ...jumps.map((jump) => jump.before.at_us),
   ...(data.violation ? [data.violation.at_us] : []),
 ])].sort((one, other) => one - other);
 
@@ -220,11 +222,11 @@ function checks() {
     make("ul", {}, data.expectations.map(item), run.unfired.map((text) => make("li", { class: "bad" }, make("span", {}, "✗"), make("time"), `never came: ${text}`))));
 }
 
-document.body.append(make("main", {}, header(), facts(), broken(), filters(),
-  make("div", { class: "sheet" }, overview, diagram), note,
+document.body.append(make("main", {}, header(), facts(), broken(), whySummary(), filters(),
+  make("div", { class: "sheet" }, overview, curveSheet, diagram), note, jumpList(),
   make("div", { class: "charts" }, chartSheets), checks(),
   make("p", { class: "again" }, "Run it again: ", make("code", {}, run.reproduce), make("br"), "digest ", make("code", {}, run.digest))), tip);
-painters.push(drawDiagram, drawOverview, () => charts.forEach(drawChart));
+painters.push(drawDiagram, drawOverview, drawCurve, () => charts.forEach(drawChart));
 new ResizeObserver(repaint).observe(diagram);
 addEventListener("hashchange", recall);
 view.width = diagram.clientWidth;

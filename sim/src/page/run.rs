@@ -1,14 +1,16 @@
 //! The page of a run of any system: its steps, events, frames and beliefs.
 
-use std::collections::BTreeMap;
-
 use super::drawing::Drawing;
 use super::legend::Legend;
 use super::render::page;
 use super::summary::Summary;
 use super::trace::{Band, DOWN, Fate, Lane, Mark, Message, Span, Trace};
-use crate::drill::{Outcome, words};
-use crate::scenario::{Scenario, Start, earliest};
+use crate::drill::{Firing, Outcome, words};
+use crate::scenario::Scenario;
+use crate::why::Why;
+
+/// Firings that are drawn: a step may fire after every answer.
+const SPANS_MAX: usize = 1_000;
 
 /// How any system is shown.
 pub(crate) fn legend() -> Legend {
@@ -19,6 +21,13 @@ pub(crate) fn legend() -> Legend {
 /// shows it again.
 pub fn of_run(scenario: &Scenario, outcome: &Outcome, reproduce: &str) -> String {
     summarised(scenario, outcome, reproduce, |summary| page(trace(scenario, outcome), &legend(), summary))
+}
+
+/// The same with the chance of failure over time.
+pub(crate) fn of_failure(scenario: &Scenario, outcome: &Outcome, reproduce: &str, why: &Why) -> String {
+    summarised(scenario, outcome, reproduce, |summary| {
+        page(trace(scenario, outcome), &legend(), &Summary { why: Some(why), ..*summary })
+    })
 }
 
 /// Such a run for another tool.
@@ -55,6 +64,7 @@ fn summarised(
         ineffective: &ineffective,
         sabotage: None,
         reproduce,
+        why: None,
         expectations: &outcome.expectations,
         violation: outcome.violation.as_ref(),
     };
@@ -136,13 +146,8 @@ fn bands(marks: &[Mark], lane: usize, end_us: u64) -> Vec<Band> {
 /// Every step that fired, for as long as it stood.
 fn spans(scenario: &Scenario, outcome: &Outcome) -> Vec<Span> {
     let limit_us = outcome.drill_end.map_or(outcome.end, |end| end).as_micros();
-    let moments: BTreeMap<usize, u64> =
-        earliest(&scenario.steps).into_iter().map(firedrill_world::micros).enumerate().collect();
-    let fired = scenario.steps.iter().enumerate().filter(|(ix, step)| {
-        matches!(step.start, Start::At(_) | Start::AfterStep(..)) && !outcome.unfired.contains(ix)
-    });
-    let span = |(ix, step): (usize, &crate::scenario::Step)| {
-        let from_us = moments[&ix];
+    let span = |Firing { step, at, .. }: &Firing| {
+        let (step, from_us) = (&scenario.steps[step.0], at.as_micros());
         let until_us = match step.lasts {
             Some(lasts) => from_us + firedrill_world::micros(lasts),
             None if step.action.verb.lasts() => limit_us,
@@ -157,5 +162,5 @@ fn spans(scenario: &Scenario, outcome: &Outcome) -> Vec<Span> {
             momentary: !step.action.verb.lasts(),
         }
     };
-    fired.map(span).collect()
+    outcome.firings.iter().take(SPANS_MAX).map(span).collect()
 }

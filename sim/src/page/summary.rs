@@ -3,6 +3,7 @@
 use serde::Serialize;
 
 use crate::outcome::{ExpectationResult, Verdict, Violation};
+use crate::why::Why;
 
 /// What a page says of a run beside what happened.
 #[derive(Debug, Clone, Serialize)]
@@ -43,6 +44,8 @@ pub struct Summary<'a> {
     pub sabotage: Option<&'a str>,
     /// The command that shows the run again.
     pub reproduce: &'a str,
+    /// When its failure became inevitable, where somebody asked.
+    pub why: Option<&'a Why>,
     /// Each expectation and whether it held.
     #[serde(skip)]
     pub expectations: &'a [ExpectationResult],

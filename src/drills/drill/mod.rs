@@ -49,7 +49,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use firedrill::drill::{Conductor, Levers as _, Run, Script};
+use firedrill::drill::{Branch, Conductor, Levers as _, Run, Script};
 use firedrill_core::time::Instant;
 use firedrill_world::{DiskHealth, Seed};
 
@@ -96,6 +96,8 @@ pub struct RunOptions {
     /// The run fails after this many handled inputs: a cluster that endlessly exchanges messages never ends by itself.
     /// Sent data counts too, by its size ([`effort`](crate::outcome::effort)).
     pub inputs_max: Option<u64>,
+    /// Gives the run another future from a moment on.
+    pub branch: Option<Branch>,
     /// Ends the run soon after it becomes true.
     pub cancel: Option<Arc<AtomicBool>>,
 }
@@ -113,6 +115,7 @@ impl Default for RunOptions {
             tell_event: None,
             timeline: true,
             inputs_max: None,
+            branch: None,
             cancel: None,
         }
     }
@@ -173,7 +176,8 @@ pub fn run_before<'s>(
     options: &RunOptions,
     witness: Option<&'s mut dyn Witness>,
 ) -> Result<Outcome, RunError> {
-    let seed = Seed::from_u64(options.seed.unwrap_or(scenario.seed)).fork("engine");
+    let root = Branch::seed(options.branch, options.seed.unwrap_or(scenario.seed));
+    let seed = root.fork("engine");
     let (hosts, sabotage) = (staggered(scenario), options.sabotage);
     let replays = |step: &Step| {
         step.action.is("replay_frames") || step.action.args.text("send") == Some(FloodKind::Captured.name())
@@ -191,12 +195,12 @@ pub fn run_before<'s>(
                 Wire::Fast => {
                     let label = EngineLabel { engine: "event", wire: Some("fast"), tick_ms: None };
                     let mut engine = EventEngine::fast(&hosts, scenario.net, seed, engine_options);
-                    conduct_before(scenario, &mut engine, label, options, witness)
+                    conduct_before(scenario, &mut engine, label, &root, options, witness)
                 }
                 Wire::Full => {
                     let label = EngineLabel { engine: "event", wire: Some("full"), tick_ms: None };
                     let mut engine = EventEngine::full(&hosts, scenario.net, seed, engine_options);
-                    conduct_before(scenario, &mut engine, label, options, witness)
+                    conduct_before(scenario, &mut engine, label, &root, options, witness)
                 }
             }
         }
@@ -205,7 +209,7 @@ pub fn run_before<'s>(
             let tick_ms = Some(options.tick_ms);
             let label = EngineLabel { engine: "turmoil", wire: None, tick_ms };
             let mut engine = TurmoilEngine::new(&hosts, scenario.net, seed, engine_options);
-            conduct_before(scenario, &mut engine, label, options, witness)
+            conduct_before(scenario, &mut engine, label, &root, options, witness)
         }
     }
 }
@@ -232,13 +236,15 @@ pub fn conduct(
     label: EngineLabel,
     options: &RunOptions,
 ) -> Result<Outcome, RunError> {
-    conduct_before(scenario, engine, label, options, None)
+    let seed = Branch::seed(options.branch, options.seed.unwrap_or(scenario.seed));
+    conduct_before(scenario, engine, label, &seed, options, None)
 }
 
 fn conduct_before<'s>(
     scenario: &'s Scenario,
     engine: &mut dyn Engine,
     label: EngineLabel,
+    seed: &Seed,
     options: &RunOptions,
     witness: Option<&'s mut dyn Witness>,
 ) -> Result<Outcome, RunError> {
@@ -256,9 +262,9 @@ fn conduct_before<'s>(
     if witness_follows {
         engine.record_traffic();
     }
-    let seed = Seed::from_u64(number);
-    let cluster = Cluster::new(scenario, engine, &seed, observer, log);
-    let mut conductor = Conductor::new(script(scenario), &seed.fork("drill"), cluster);
+    let cluster = Cluster::new(scenario, engine, seed, observer, log);
+    let mut conductor =
+        Conductor::new(script(scenario), &seed.fork("drill"), cluster).branching(options.branch);
     let mut settled = Settled { connections: label.wire != Some("fast"), ..Settled::default() };
 
     // Whatever a panic leaves behind is only read: the engine's clock and counts, and what the observer saw.

@@ -18,6 +18,7 @@ const NEIGHBOURS_MAX: usize = 16;
 pub(super) fn of(conductor: Drill<'_, '_>, label: EngineLabel, seed: u64, settled: Settled) -> Outcome {
     let firings: Vec<Firing> = conductor.firings().collect();
     let unfired: Vec<StepIx> = conductor.unfired().collect();
+    let changes = conductor.changes();
     let cluster = conductor.levers;
     let (scenario, engine) = (cluster.scenario, &*cluster.engine);
     let mut reach = cluster.observer.reach.clone();
@@ -63,6 +64,7 @@ pub(super) fn of(conductor: Drill<'_, '_>, label: EngineLabel, seed: u64, settle
         unfired_steps: unfired.iter().map(|step| words::step(scenario, *step)).collect(),
         unfired_spans: unfired.iter().map(|step| scenario.steps[step.0].span).collect(),
         ineffective_faults: ineffective(scenario, &firings),
+        changes,
         reach,
         timeline: observer.timeline.into_entries(),
         issuance,

@@ -43,7 +43,7 @@ pub(super) fn step_name(scenario: &Scenario, step: StepIx) -> String {
 }
 
 /// A step with its verb and when it was to fire.
-pub(super) fn step(scenario: &Scenario, ix: StepIx) -> String {
+pub(crate) fn step(scenario: &Scenario, ix: StepIx) -> String {
     let Some(step) = scenario.steps.get(ix.0) else { return step_name(scenario, ix) };
     let start = match &step.start {
         Start::At(at) => format!("at {}", time(*at)),

@@ -81,7 +81,7 @@ pub fn options(scenario: &Scenario, venue: Venue, sabotage: Option<&'static Sabo
         tick_ms: venue.tick_ms(),
         sabotage,
         timeline: false,
-        inputs_max: Some(expected_inputs(scenario).saturating_mul(INPUTS_BEYOND_EXPECTED)),
+        inputs_max: Some(inputs_max(scenario)),
         ..RunOptions::default()
     }
 }
@@ -117,6 +117,11 @@ fn tested(seed: u64, venue: Venue, scenario: &Scenario, outcome: Outcome) -> Tes
 /// A run that needs this many times the expected inputs, or the bytes that cost as much, is cut short. Nudges, replays
 /// and floods may turn one input into dozens, and a frame of the largest size counts as a hundred.
 const INPUTS_BEYOND_EXPECTED: u64 = 1_000;
+
+/// After so many inputs, a run of this drill counts as one that never ends.
+pub(crate) fn inputs_max(scenario: &Scenario) -> u64 {
+    expected_inputs(scenario).saturating_mul(INPUTS_BEYOND_EXPECTED)
+}
 
 /// Inputs that the pushes of a drill alone make, roughly: one wake and one frame a peer in each push interval.
 fn expected_inputs(scenario: &Scenario) -> u64 {

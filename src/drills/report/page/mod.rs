@@ -3,6 +3,7 @@
 pub mod campaign;
 
 use firedrill::page::{Drawing, Summary};
+use firedrill::why::Why;
 
 use super::kinds::LEGEND;
 use super::trace::Trace;
@@ -17,6 +18,8 @@ pub struct About<'a> {
     pub sabotage: Option<&'a str>,
     /// The command that shows the run again.
     pub reproduce: &'a str,
+    /// When its failure became inevitable, where somebody asked.
+    pub why: Option<&'a Why>,
 }
 
 /// The page of one run.
@@ -50,6 +53,7 @@ fn summary<'a>(outcome: &'a Outcome, about: About<'a>) -> Summary<'a> {
         ineffective: &outcome.ineffective_faults,
         sabotage: about.sabotage,
         reproduce: about.reproduce,
+        why: about.why,
         expectations: &outcome.expectations,
         violation: outcome.violation.as_ref(),
     }

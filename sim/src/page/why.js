@@ -1,0 +1,100 @@
+// The chance of failure above the lanes, on their time axis. Each jump is a numbered mark that leads to its event.
+
+const { why } = data.run;
+const CURVE = 112;
+/** Pixels from the middle of a mark to the middle of the next, at least. */
+const JUMPS_APART = 24;
+const CURVES = { luck: { name: "steps as written", ink: "--bad" }, steps: { name: "steps varied", ink: "--accent" } };
+const jumps = why?.jumps ?? [];
+const curve = make("canvas", { role: "img", "aria-label": "The chance of failure over time" });
+
+/** What a jump leads to: a step or a report of a node if there is one, else a message. */
+const eventOf = (jump) => jump.events.find(({ kind }) => kind === "step" || kind === "node")
+  ?? jump.events.find(({ kind }) => kind === "sent") ?? jump.next ?? { at_us: jump.before.at_us };
+
+/** The same event as the diagram knows it. */
+function targetOf({ at_us: at, kind, text }) {
+  const found = (type, item) => (item === undefined || item === -1 ? null : { type, item });
+  const isSent = (sent, index) => sent === at && text.startsWith(`${lanes[messages.from[index]].name} sends `)
+    && text.includes(` to ${lanes[messages.to[index]].name},`);
+  if (kind === "sent") return found("message", messages.sent.findIndex(isSent));
+  if (kind === "node") return found("mark", marks.find((mark) => mark.at === at && text === `${lanes[mark.lane].name}: ${mark.text}`));
+  return kind === "step" ? found("fault", data.spans.find((fault) => fault.from_us === at)) : null;
+}
+
+/** Zooms in on a jump and one of its events, and says what that is. */
+function showJump(jump, event = eventOf(jump)) {
+  goTo(event.at_us, Math.max(end / 100, 3 * Math.abs(event.at_us - jump.before.at_us)));
+  curveSheet.parentElement.scrollIntoView({ block: "nearest" });
+  // A restart is no fault in the diagram, but the boot at the same moment is a mark.
+  view.pinned = [event, ...jump.events.filter((other) => other.at_us === event.at_us)].map(targetOf).find(Boolean) ?? null;
+  const { left, top } = diagram.getBoundingClientRect();
+  tell(view.pinned, left + xOf(event.at_us) + 60, top);
+}
+
+const jumpButton = (jump, index) =>
+  make("button", { class: "jump", style: `background:var(${CURVES[jump.varied].ink})`, title: jump.text, click: () => showJump(jump) }, String(index + 1));
+const jumpMarks = jumps.map(jumpButton);
+const curveSheet = why ? make("div", { id: "curve" }, curve, jumpMarks) : null;
+
+function drawCurve() {
+  if (!why) return;
+  const pen = surface(curve, CURVE);
+  const yOf = (share) => CURVE - 8 - share * (CURVE - 38);
+  pen.fillStyle = colour("--ink");
+  pen.fillText("Chance of failure", 12, 14);
+  pen.fillStyle = colour("--soft");
+  for (const [share, text] of [[0, "0%"], [1, "100%"]]) {
+    line(pen, GUTTER, yOf(share), view.width - MARGIN, yOf(share), colour("--line"));
+    pen.fillText(text, GUTTER - 8 - textWidth(pen, text), yOf(share));
+  }
+  why.curves.forEach(({ varied, points }, index) => {
+    pen.fillStyle = pen.strokeStyle = colour(CURVES[varied].ink);
+    pen.fillText(CURVES[varied].name, 12, 58 + 16 * index);
+    pen.save();
+    pen.beginPath();
+    pen.rect(GUTTER, 0, plotWidth(), CURVE);
+    pen.clip();
+    pen.beginPath();
+    for (const point of points) pen.lineTo(xOf(point.at_us), yOf(point.failed / point.futures));
+    pen.lineWidth = varied === "luck" ? 3 : 1.6;
+    pen.stroke();
+    pen.restore();
+  });
+  let free = 0;
+  jumps.forEach((jump, index) => {
+    const mark = jumpMarks[index];
+    mark.hidden = jump.after.at_us < view.from || jump.before.at_us > view.until;
+    if (mark.hidden) return;
+    const x = Math.max(free, GUTTER, xOf(jump.before.at_us));
+    mark.style.left = `${x}px`;
+    free = x + JUMPS_APART;
+  });
+}
+
+/** A line across the lanes at each jump. */
+function drawJumps(pen, place) {
+  for (const { before, varied } of jumps.filter(({ before }) => before.at_us >= view.from && before.at_us <= view.until)) {
+    line(pen, xOf(before.at_us), 0, xOf(before.at_us), place.axisTop, colour(CURVES[varied].ink));
+  }
+}
+
+/** The answer in a few sentences. */
+const whySummary = () => (why ? make("section", { class: "why" }, make("h2", {}, "When was it too late?"),
+  data.violation ? null : make("p", {}, `At ${moment(why.failed_us)}, ${why.failure}.`),
+  why.summary.map((sentence) => make("p", {}, sentence))) : null);
+
+/** Every jump with its events, and what the futures that survived did differently. */
+function jumpList() {
+  const titled = (title, items) => (items.length ? [make("small", {}, title), make("ul", {}, items)] : []);
+  const card = (jump, index) => {
+    const event = (one) => make("li", {}, make("button", { click: () => showJump(jump, one) }, moment(one.at_us)), one.text);
+    const difference = (one) => make("li", {}, make("span", {}, `${one.survived_percent}% : ${one.failed_percent}%`), one.text);
+    return make("section", {}, make("h2", {}, jumpButton(jump, index), jump.text),
+      jump.steps.filter((step) => step.lasted).map((step) => make("p", {}, `By then ${step.text} had lasted long enough.`)),
+      titled("In between", jump.events.map(event)),
+      titled("What a node reported next", jump.next ? [event(jump.next)] : []),
+      titled("In futures that survived, against those that failed", jump.differences.map(difference)));
+  };
+  return jumps.length ? make("div", { class: "jumps" }, jumps.map(card)) : null;
+}

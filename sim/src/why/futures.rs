@@ -1,0 +1,123 @@
+//! Plays futures on every core, and remembers how each ended.
+//!
+//! Absent: kept states. Each future is replayed from the start, which works for every system. Half of a future lies before its
+//! moment on average, so a kept state would at best halve the time.
+
+use std::collections::BTreeMap;
+
+use firedrill_world::Instant;
+
+use super::answer::{Point, Varied};
+use super::run::{Broken, Run, Symptom};
+use crate::drill::Branch;
+use crate::system::Apart;
+
+/// A drill that can be played again and again.
+pub trait Replay: Sync {
+    /// Its steps in words, in the order of the file.
+    fn steps(&self) -> Vec<String>;
+
+    /// Plays one future, [with its story](Run::with_story) if that is asked for. `None` if the run says nothing of the system.
+    fn play(&self, branch: Branch, story: bool) -> Option<Run>;
+
+    /// As [`System::apart`](crate::System::apart).
+    fn apart(&self) -> Option<Apart> {
+        None
+    }
+}
+
+/// The futures of one failure.
+pub(super) struct Futures<'a> {
+    drill: &'a dyn Replay,
+    symptom: &'a Symptom,
+    jobs: usize,
+    /// Of each moment, by their numbers. `None` where a run said nothing.
+    played: BTreeMap<(Varied, u64), Vec<Option<Run>>>,
+}
+
+impl<'a> Futures<'a> {
+    pub(super) fn new(drill: &'a dyn Replay, symptom: &'a Symptom, jobs: usize) -> Self {
+        Self { drill, symptom, jobs: jobs.max(1), played: BTreeMap::new() }
+    }
+
+    /// Whether each of the first `count` futures of a moment fails. Those that are new are played, and keep their story from
+    /// the moment `story` on.
+    pub(super) fn fail(&mut self, varied: Varied, at_us: u64, count: usize, story: Option<u64>) -> Vec<bool> {
+        let branch = |future: usize| Branch {
+            at: Instant::from_micros(at_us),
+            future: future as u64,
+            varies_steps: varied == Varied::Steps,
+        };
+        let new: Vec<Branch> = (self.of(varied, at_us).len()..count).map(branch).collect();
+        let runs = self.play_all(&new, story);
+        self.played.entry((varied, at_us)).or_default().extend(runs);
+        self.of(varied, at_us)[..count]
+            .iter()
+            .map(|run| run.as_ref().is_some_and(|run| self.fails(run)))
+            .collect()
+    }
+
+    pub(super) fn fails(&self, run: &Run) -> bool {
+        run.failure(&self.symptom.of).is_some()
+    }
+
+    /// The futures of a moment that were played.
+    pub(super) fn of(&self, varied: Varied, at_us: u64) -> &[Option<Run>] {
+        self.played.get(&(varied, at_us)).map_or(&[], Vec::as_slice)
+    }
+
+    pub(super) fn point(&self, varied: Varied, at_us: u64) -> Point {
+        let runs = || self.of(varied, at_us).iter().flatten();
+        Point { at_us, futures: runs().count(), failed: runs().filter(|run| self.fails(run)).count() }
+    }
+
+    /// Every moment that was looked at.
+    pub(super) fn points(&self, varied: Varied) -> Vec<Point> {
+        self.played
+            .keys()
+            .filter(|(of, _)| *of == varied)
+            .map(|(_, at_us)| self.point(varied, *at_us))
+            .collect()
+    }
+
+    /// Every future that was played.
+    pub(super) fn all(&self) -> impl Iterator<Item = Option<&Run>> {
+        self.played.values().flatten().map(Option::as_ref)
+    }
+
+    /// The invariants that futures broke and the original run did not, and how often.
+    pub(super) fn other_failures(&self) -> BTreeMap<&str, usize> {
+        let mut others = BTreeMap::new();
+        for broken in self.all().flatten().filter_map(|run| run.failure(&self.symptom.of)) {
+            if let Broken::Invariant(name) = broken
+                && *broken != self.symptom.of
+            {
+                *others.entry(name.as_str()).or_default() += 1;
+            }
+        }
+        others
+    }
+
+    fn play_all(&self, branches: &[Branch], story: Option<u64>) -> Vec<Option<Run>> {
+        std::thread::scope(|scope| {
+            let parts = branches.chunks(branches.len().div_ceil(self.jobs).max(1));
+            let threads: Vec<_> =
+                parts.map(|part| scope.spawn(move || self.play_part(part, story))).collect();
+            let joined = threads.into_iter().map(std::thread::ScopedJoinHandle::join);
+            joined.flat_map(|runs| runs.unwrap_or_else(|panic| std::panic::resume_unwind(panic))).collect()
+        })
+    }
+
+    fn play_part(&self, branches: &[Branch], story: Option<u64>) -> Vec<Option<Run>> {
+        let play = |branch: &Branch| {
+            let mut run = self.drill.play(*branch, story.is_some())?;
+            run.trim(story.unwrap_or(0), self.symptom.at_us);
+            Some(run)
+        };
+        let play_all = || branches.iter().map(play).collect::<Vec<_>>();
+        let Some(apart) = self.drill.apart() else { return play_all() };
+        let said = apart(&mut || serde_json::to_vec(&play_all()).unwrap_or_default());
+        // A process that ended early has said nothing.
+        serde_json::from_slice(&said).unwrap_or_else(|_| vec![None; branches.len()])
+    }
+}
