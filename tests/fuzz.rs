@@ -382,3 +382,48 @@ fn an_interrupted_campaign_does_not_say_that_it_passed() {
     let annotations = text(&interrupted("github").stdout);
     assert!(annotations.contains("stopped after"), "{annotations}");
 }
+
+#[test]
+fn a_steered_campaign_is_the_same_on_any_number_of_threads_and_ends_when_it_is_quiet() {
+    let campaign = |more: &[&str]| {
+        report(&output(
+            command(&["fuzz", "--engine=event", "--wire=fast", "--format=json", "--until-quiet=30"])
+                .args(more),
+        ))
+    };
+    let alone = campaign(&["--steer", "--jobs=1"]);
+    assert!(
+        alone["corpora"][0]["is_quiet"] == true && alone["corpora"][0]["quiet_for"] == 30,
+        "{}",
+        alone["corpora"]
+    );
+    assert_eq!(campaign(&["--steer", "--jobs=5"]), alone);
+    assert_ne!(campaign(&[])["totals"], alone["totals"]);
+}
+
+#[test]
+fn a_corpus_keeps_what_was_reached_drops_copies_and_grows() {
+    let (corpus, found) = (folder("corpus"), folder("corpus-found"));
+    let night = |seeds: &str| {
+        let mut command = command(&["fuzz", "--engine=event", "--format=json", "--seeds", seeds]);
+        output(command.arg("--corpus").arg(&corpus).arg("--keep").arg(&found))
+    };
+    let number = |night: &Output, name: &str| report(night)["corpora"][0][name].as_u64().expect("a number");
+    let first = night("0..20");
+    let files: Vec<PathBuf> = fs::read_dir(&corpus).unwrap().map(|file| file.unwrap().path()).collect();
+    assert_eq!(files.len() as u64, number(&first, "kept"));
+    ended(&output(command(&["run"]).arg(&corpus)), 0);
+
+    // Only its files are played: shrunk as they are, they reach everything again.
+    let [copy, own] = ["reaches-zzz.toml", "written-by-hand.toml"].map(|name| corpus.join(name));
+    fs::copy(&files[0], &copy).and_then(|_| fs::copy(&files[0], &own)).unwrap();
+    let again = night(&format!("0..{}", files.len() + 2));
+    assert!(number(&again, "new") == 0 && number(&again, "reached") >= number(&first, "reached"));
+    assert!(!copy.exists() && own.exists());
+
+    let fails = "name = \"fails\"\nabout = \"No.\"\ntime_limit = \"1s\"\nnodes.count = 2\n[[expect]]\nby = \"1s\"\nevent = { left = \"b\" }";
+    fs::write(&copy, fails).unwrap();
+    let next = night("100..140");
+    ended(&next, 1);
+    assert!(number(&next, "reached") > number(&again, "reached") && copy.exists(), "a file that fails stays");
+}

@@ -14,6 +14,7 @@ use crate::fuzz::{self, Limits};
 use crate::outcome::Failure;
 use crate::scenario::{Campaign, Scenario};
 use crate::seeds::{SEEDS_VAR, Seeds, Shard};
+use crate::steer::Corpus;
 use crate::system::System;
 
 /// Where the drills of failures are kept.
@@ -125,12 +126,12 @@ fn play<S: System>(system: &S, path: &Path, seed: Option<u64>) -> Result<(), Fai
 
 /// Plays drills drawn from seeds, and fails with the smallest that fails.
 fn fuzz<S: System>(system: &S, seeds: Seeds, like: Option<&Scenario>) -> Result<(), Failed> {
-    let found = command::campaign(system, seeds, like, NO_LIMITS, Path::new(FINDINGS));
+    let found = command::campaign(system, seeds, like, NO_LIMITS, &Corpus::default(), Path::new(FINDINGS));
     let found = found.map_err(|refused| refused.to_string())?;
     let mut text = String::new();
     for finding in &found.findings {
         let _ = writeln!(text, "{}\n{}", finding.told(found.played), finding.text);
-        let _ = writeln!(text, "  Why:  {} explain {}", command::name(), finding.file.display());
+        let _ = writeln!(text, "  Story:  {} explain {}", command::name(), finding.file.display());
     }
     text.extend(found.refused.as_ref().map(command::render));
     if text.is_empty() { Ok(()) } else { Err(text.into()) }

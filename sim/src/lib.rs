@@ -22,6 +22,7 @@ pub mod schema;
 pub mod seeds;
 pub mod shrink;
 pub mod starter;
+pub mod steer;
 pub mod system;
 pub mod terminal;
 pub mod why;

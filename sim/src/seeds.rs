@@ -81,6 +81,11 @@ impl Seeds {
 }
 
 impl Shard {
+    /// The place of one of its seeds among them, from 0.
+    pub const fn place(self, seeds: Seeds, seed: u64) -> u64 {
+        seed.saturating_sub(seeds.from) / self.of
+    }
+
     /// All of a campaign.
     pub const WHOLE: Self = Self { index: 1, of: 1 };
 

@@ -395,3 +395,28 @@ fn a_path_that_leads_nowhere_is_shown_with_the_folder_it_counts_from() {
         assert!(exit == Exit::Invalid && err.starts_with(&says), "{line}: {err}");
     }
 }
+
+#[test]
+fn a_campaign_ends_when_it_is_quiet_and_its_corpus_has_states_in_the_words_of_the_system() {
+    let folder = Folder::new("corpus").drill("good", "none", "");
+    let corpus = |more: &str| {
+        let (exit, mut said) = folder
+            .objects(&format!("fuzz FOLDER/good.toml --keep FOLDER/found --steer -q --format json {more}"));
+        assert_eq!(exit, Exit::Pass, "{said:?}");
+        said[0]["corpus"].take()
+    };
+    let first = corpus("--until-quiet=40 --jobs 1 --corpus FOLDER/kept");
+    assert!(first["is_quiet"] == true && first["quiet_for"] == 40, "{first}");
+    assert_eq!(corpus("--until-quiet=40 --jobs 3"), first);
+
+    let files = fs::read_dir(folder.0.join("kept"))
+        .unwrap()
+        .map(|file| fs::read_to_string(file.unwrap().path()).unwrap());
+    assert!(files.into_iter().any(|text| text.contains("first to reach") && text.contains("; keys")));
+    assert_eq!(folder.call("run FOLDER/kept").0, Exit::Pass);
+    let again = corpus(&format!("--seeds 0..{} --corpus FOLDER/kept", first["kept"]));
+    assert!(
+        again["new"] == 0 && again["reached"].as_u64() >= first["reached"].as_u64(),
+        "{again} after {first}"
+    );
+}

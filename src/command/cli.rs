@@ -148,6 +148,7 @@ The cluster that comes with firedrill:
   firedrill fuzz                                      2,000 seeds on all cores: a few seconds
   firedrill fuzz --budget 5min --seed-from-commit     five minutes, with new seeds for every commit
   firedrill fuzz --seeds 0..100000 --shard 1/4        the first of four equal parts
+  firedrill fuzz --corpus corpus --until-quiet        until nothing new comes; keeps what was new
   firedrill fuzz --seeds 4711 --engine event          one seed again
   firedrill fuzz --sabotage refutation                until a drill notices that the guard is off
   firedrill fuzz --sabotage all                       the same for every guard, as a table

@@ -16,9 +16,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use firedrill::exit::Exit;
 use firedrill::results::{self, Format};
 use firedrill::seeds::Seeds;
+use firedrill::steer::{self, Drills as _};
 use firedrill_drills::drill::RunError;
-use firedrill_drills::fuzz::campaign::{Plan, Progress, Wish, play};
+use firedrill_drills::fuzz::campaign::{Plan, Progress, Wish, play_with};
 use firedrill_drills::fuzz::finding::{Finding, look};
+use firedrill_drills::fuzz::steer::Corpus;
 use firedrill_drills::fuzz::{Mix, PROFILES, Report, sabotage};
 use firedrill_drills::refusal;
 use firedrill_drills::report::page::campaign;
@@ -31,7 +33,7 @@ use super::cli::FuzzArgs;
 use super::pace::{Meter, Patience, Watch};
 use super::text::campaign::{Page, Sabotages};
 use super::text::style::{BAD, FAINT, paint};
-use super::{files, terminal_cells, text};
+use super::{files, problems_text, terminal_cells, testbed, text};
 
 /// Seeds of a campaign that sets neither a range nor a budget.
 const SEEDS_DEFAULT: Seeds = Seeds { from: 0, to: 2_000 };
@@ -51,6 +53,10 @@ pub(crate) fn fuzz(
         write!(err, "{}", text::error(why))?;
         return Ok(Exit::Invalid);
     }
+    let corpus = match corpus(args) {
+        Ok(corpus) => Arc::new(corpus),
+        Err(why) => return write!(err, "{why}").map(|()| Exit::Invalid),
+    };
     if args.sabotage.as_ref().is_some_and(|sabotage| sabotage.guard.is_none()) {
         return sabotages(args, cancel, out, err);
     }
@@ -66,10 +72,10 @@ pub(crate) fn fuzz(
         "seeds",
         plan.shard.count(plan.seeds),
         args.campaign.quiet,
-        watch.shows_a_bar(args.seeds.is_some()),
+        args.seeds.is_some() || !args.campaign.is_open_ended(),
     );
     let mut unwritten = Ok(());
-    let played = play(&plan, &mut |progress: &Progress<'_>| {
+    let played = play_with(&plan, &corpus, &mut |progress: &Progress<'_>| {
         let failures = progress.report.failures.iter().map(|failed| failed.seeds.len()).sum();
         let told = meter.tell(progress.report.totals.seeds, failures, watch.elapsed(), err);
         if let (Err(error), true) = (told, unwritten.is_ok()) {
@@ -94,12 +100,42 @@ pub(crate) fn fuzz(
     // Ctrl-C after the last seed interrupts nothing.
     let interrupted = cancel.load(Ordering::Relaxed) && !report.complete;
     let demand = if interrupted { Demand::Interrupted } else { Demand::ItsShards };
-    let closer = keep(&plan, args, &mut report, cancel, err)?;
+    let closer = keep(&plan, &corpus, args, &mut report, cancel, err)?;
     tell(args, &report, demand, &closer.lost, out, err)?;
     if !draw(args, || campaign::campaign(&report, &args.campaign.keep.to_string_lossy()), err)? {
         return Ok(Exit::Invalid);
     }
-    Ok(closer.exit.max(ci::campaign::exit(&report, demand)))
+    let exit = closer.exit.max(ci::campaign::exit(&report, demand));
+    let hurry = || cancel.load(Ordering::Relaxed) || args.campaign.is_overdue(watch.elapsed());
+    match steer::save(&corpus, &plan, report.totals.seeds, &hurry) {
+        Ok(()) => Ok(exit),
+        Err(why) => write!(err, "{}", text::error(why)).map(|()| exit.max(Exit::Invalid)),
+    }
+}
+
+/// The corpus that the campaign begins with, or the message that says why there is none.
+fn corpus(args: &FuzzArgs) -> Result<Corpus, String> {
+    let steering = args.campaign.steering();
+    if args.sabotage.is_some() && steering.folder.is_some() {
+        return Err(text::error(
+            "a corpus keeps what the real protocol reaches: leave out --corpus or --sabotage",
+        ));
+    }
+    let mut drills = Vec::new();
+    for file in
+        steering.folder.as_deref().map(steer::files).transpose().map_err(text::error)?.into_iter().flatten()
+    {
+        let drill = testbed::load_kept(&file, mix(args))
+            .map_err(|problems| problems_text(&problems, terminal_cells()))?;
+        drills.extend(drill.map(|drill| (file, drill)));
+    }
+    let corpus = Corpus::new(steering, drills);
+    if corpus.is_on() && args.sabotage.is_some_and(|sabotage| sabotage.guard.is_none()) {
+        return Err(text::error(
+            "the table of all guards counts plain seeds: name one guard, or leave out --steer and --until-quiet",
+        ));
+    }
+    Ok(corpus)
 }
 
 /// Why there are no random drills like this file: those of servers never get here.
@@ -211,6 +247,7 @@ struct Closer {
 /// reported.
 fn keep(
     plan: &Plan,
+    corpus: &Corpus,
     args: &FuzzArgs,
     report: &mut Report,
     cancel: &Arc<AtomicBool>,
@@ -218,12 +255,17 @@ fn keep(
 ) -> io::Result<Closer> {
     let stop = || cancel.load(Ordering::Relaxed);
     let mut closer = Closer { lost: BTreeSet::new(), exit: Exit::Pass };
+    // Its seed alone would not bring such a drill back.
+    for seed in report.failures.iter().flat_map(|failed| &failed.hung).filter(|_| !report.follows_seeds()) {
+        let drill = plan.write(&plan.drill(corpus, *seed), &format!("hangs-{seed}"), "It never ended.");
+        writeln!(err, "the drill of seed {seed}:\n{drill}")?;
+    }
     for failed in &mut report.failures {
         let Some(seed) = failed.first_that_ends() else { continue };
         if !args.campaign.quiet {
             writeln!(err, "{}", paint(FAINT, format!("shrinking seed {seed}: {}", failed.failure)))?;
         }
-        let finding = match look(plan, seed, &failed.failure, &stop) {
+        let finding = match look(plan, corpus, seed, &failed.failure, &stop) {
             Ok(finding) => finding,
             Err(RunError::Cancelled { .. }) => break,
             Err(error) => {

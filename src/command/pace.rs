@@ -50,11 +50,6 @@ impl Watch {
         self.start.elapsed()
     }
 
-    /// Whether the end is known: there is a range of seeds, not only a budget.
-    pub(crate) const fn shows_a_bar(&self, seeds_given: bool) -> bool {
-        seeds_given || self.budget.is_none()
-    }
-
     /// Checks what each thread is doing.
     pub(crate) fn look(&mut self, running: &[Option<u64>]) -> Patience {
         self.look_at(self.elapsed(), running)

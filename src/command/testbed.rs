@@ -12,6 +12,7 @@ use firedrill_drills::artifact::Artifact;
 use firedrill_drills::drill::{self, RunError, RunOptions};
 use firedrill_drills::engine::{EngineKind, Wire};
 use firedrill_drills::explain::{self, Story};
+use firedrill_drills::fuzz::{Mix, steer};
 use firedrill_drills::oracles::RULES;
 use firedrill_drills::outcome::{Outcome, Verdict};
 use firedrill_drills::replay::{self, Replay, ReplayError};
@@ -124,6 +125,11 @@ pub(crate) fn load(path: &Path, engine: EngineKind, wire: Option<Wire>) -> Resul
             Err(_) => Refused::Invalid(problems),
         }
     })
+}
+
+/// Reads a file of a corpus. `None` if it runs on an engine or wire that is not in the mix.
+pub(crate) fn load_kept(path: &Path, mix: Mix) -> Result<Option<steer::Drill>, Problems> {
+    steer::load(path, mix, LoadOptions { engine: EngineKind::Event, wire: None, oracles: &ORACLES })
 }
 
 /// A run and the real time it took.

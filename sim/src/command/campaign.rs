@@ -13,13 +13,14 @@ use super::text::{kept, now, path, seen};
 use crate::drill::{Options, Outcome, run, run_twice};
 use crate::exit::Exit;
 use crate::file::Report;
-use crate::fuzz::{self, Found, Limits, Pace, Played, Progress};
+use crate::fuzz::{self, Found, Generator, Limits, Pace, Played, Progress};
 use crate::outcome::Failure;
 use crate::say::counted;
 use crate::scenario::Scenario;
 use crate::seeds::{Seeds, Shard};
 use crate::shrink::{ShrinkLimits, shrink};
-use crate::system::{System, Words};
+use crate::steer::{Corpus, Summary};
+use crate::system::System;
 
 /// How long each failure is made smaller in a campaign without a budget: most are as small as they get within a second.
 const SHRINKS_FOR: Duration = Duration::from_secs(60);
@@ -38,6 +39,8 @@ pub(crate) struct Campaign {
     pub(crate) findings: Vec<Finding>,
     /// Why the run of a seed says nothing of the system.
     pub(crate) refused: Option<Report>,
+    /// What it reached, if anybody looked.
+    pub(super) corpus: Option<Summary>,
 }
 
 /// A kind of failure, and the smallest drill that shows it.
@@ -66,10 +69,13 @@ pub(super) fn again(seed: u64, like: Option<&Scenario>) -> String {
 #[expect(clippy::print_stderr, reason = "libtest shows the output of tests only where they end")]
 pub(crate) fn progress(progress: Progress<'_>) {
     match progress {
-        Progress::Goes(Pace { played: 0, a_minute, left }) => {
+        Progress::Goes(Pace { played, a_minute, left: None }) => {
+            eprintln!("  … {played} random drills so far, {a_minute} a minute");
+        }
+        Progress::Goes(Pace { played: 0, a_minute, left: Some(left) }) => {
             eprintln!("  … about {a_minute} random drills a minute: this takes about {}", rounded(left));
         }
-        Progress::Goes(Pace { played, a_minute, left }) => {
+        Progress::Goes(Pace { played, a_minute, left: Some(left) }) => {
             eprintln!("  … {played} random drills so far, {a_minute} a minute: about {} left", rounded(left));
         }
         Progress::Fails(Found { seed, failure }) => {
@@ -92,10 +98,11 @@ pub(crate) fn campaign<S: System>(
     seeds: Seeds,
     like: Option<&Scenario>,
     limits: Limits,
+    corpus: &Corpus<Scenario>,
     keep: &Path,
 ) -> Result<Campaign, Refused> {
-    let words = Words::<S>::of_system();
-    let draw = |seed| fuzz::draw(seed, words.vocabulary(), like);
+    let generator = Generator::new(system, like);
+    let draw = |seed| corpus.drill(&generator, limits.shard.place(seeds, seed), seed);
     let first = draw(limits.shard.nth(seeds, 0).unwrap_or(seeds.from));
     let began = now();
     run_twice(system, &first, Options::default())??;
@@ -103,10 +110,10 @@ pub(crate) fn campaign<S: System>(
     let drill = began.elapsed() / 2 / u32::try_from(limits.jobs()).unwrap_or(u32::MAX);
     let pace = limits.pace(seeds, 0, drill, Duration::ZERO);
     let progress = limits.progress.unwrap_or(|_| ());
-    if pace.left >= TAKES_ITS_TIME {
+    if pace.left >= Some(TAKES_ITS_TIME) {
         progress(Progress::Goes(pace));
     }
-    let Played { seeds: played, found, refused } = fuzz::campaign(system, seeds, like, limits);
+    let Played { seeds: played, found, refused } = fuzz::campaign_with(system, seeds, like, limits, corpus);
     // The report has to be made again, as it may come from another process.
     let refused = refused.and_then(|seed| run(system, &draw(seed), Options::default()).err());
     let kinds = found.iter().map(|found| &found.failure).collect::<BTreeSet<_>>().len();
@@ -117,7 +124,11 @@ pub(crate) fn campaign<S: System>(
             known.seeds.push(*seed);
             continue;
         }
-        let origin = origin(*seed, like);
+        let origin = match corpus.file(limits.shard.place(seeds, *seed)) {
+            Some((file, _)) => file.display().to_string(),
+            None if corpus.steers() => format!("{} in a steered campaign", origin(*seed, like)),
+            None => origin(*seed, like),
+        };
         let name = format!("{}-{seed}", failure.to_string().replace([' ', '_'], "-"));
         let (name, file) = place(keep, &name, &origin);
         let scenario = Scenario { name, about: format!("Drawn from {origin}."), ..draw(*seed) };
@@ -161,7 +172,7 @@ pub(crate) fn campaign<S: System>(
             is_small: shrunk.finished,
         });
     }
-    Ok(Campaign { seeds, shard: limits.shard, played, findings, refused })
+    Ok(Campaign { seeds, shard: limits.shard, played, findings, refused, corpus: corpus.summary(played) })
 }
 
 /// Where a random drill comes from: `seed 7 of kv.toml`.
@@ -231,6 +242,7 @@ impl Campaign {
             "seeds": self.seeds,
             "shard": self.shard,
             "played": self.played,
+            "corpus": self.corpus,
             "exit_code": self.exit().code(),
             "refused": self.refused.as_ref().map(render),
             "failures": failures.collect::<Vec<_>>(),
@@ -354,7 +366,8 @@ mod tests {
         let limits = Limits { jobs: Some(1), budget: Some(budget), ..Limits::default() };
         let folder = std::env::temp_dir().join(format!("firedrill-slowly-{}", std::process::id()));
         let seeds = Seeds { from: 0, to: 1_000 };
-        let found = campaign(&FailsSlowly, seeds, None, limits, &folder).expect("each fails again");
+        let found = campaign(&FailsSlowly, seeds, None, limits, &Corpus::default(), &folder)
+            .expect("each fails again");
         std::fs::remove_dir_all(&folder).expect("the drills are kept");
         let runs: u64 = found.findings.iter().map(|finding| finding.runs).sum();
         let kinds = u32::try_from(found.findings.len()).expect("few");
@@ -371,7 +384,14 @@ mod tests {
         // Two runs compare the first seed with itself. The third is the first of the campaign.
         let limits = Limits { jobs: Some(1), ..Limits::default() };
         let folder = std::env::temp_dir().join("firedrill-fails-once");
-        let found = campaign(&FailsOnce::default(), Seeds { from: 0, to: 3 }, None, limits, &folder);
+        let found = campaign(
+            &FailsOnce::default(),
+            Seeds { from: 0, to: 3 },
+            None,
+            limits,
+            &Corpus::default(),
+            &folder,
+        );
         let refused = found.expect_err("a failure that nobody can replay is no finding");
         assert!(matches!(refused, Refused::FailedOnce(0, _)), "{refused}");
         assert!(!folder.join("repeats-0.toml").exists(), "and no drill of it is kept");

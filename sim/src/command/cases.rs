@@ -2,6 +2,7 @@
 
 use std::io::{self, Write};
 
+use super::called::name;
 use super::campaign::{Campaign, Finding as Small, again};
 use super::text;
 use crate::drill::{Outcome, Parting, words};
@@ -99,10 +100,17 @@ fn drill<'a>(scenario: &'a Scenario, again: &'a str) -> Drill<'a> {
 /// A campaign: a case for each invariant, whether it broke or not, so that tools can show its history.
 pub(super) fn campaign<S: System>(campaign: &Campaign, like: Option<&Scenario>) -> Results {
     let rules = rules::<S>();
+    let reproduce = |small: &Small| {
+        if campaign.corpus.is_none_or(|corpus| corpus.follows_seeds()) {
+            again(small.seeds[0], like)
+        } else {
+            format!("{} run {}", name(), small.file.display())
+        }
+    };
     let case = |rule: &Rule| {
         let broke = |small: &&Small| small.failure == Failure::Invariant(rule.name.to_owned());
         let findings = campaign.findings.iter().filter(broke);
-        let findings: Vec<Finding> = findings.map(|small| finding(rule, small, like)).collect();
+        let findings: Vec<Finding> = findings.map(|small| finding(rule, small, reproduce(small))).collect();
         let verdict = if findings.is_empty() { Verdict::Passed } else { Verdict::Failed };
         Case {
             suite: "fuzz/invariants".to_owned(),
@@ -129,7 +137,7 @@ pub(super) fn campaign<S: System>(campaign: &Campaign, like: Option<&Scenario>) 
 }
 
 /// A kind of failure.
-fn finding(rule: &Rule, small: &Small, like: Option<&Scenario>) -> Finding {
+fn finding(rule: &Rule, small: &Small, reproduce: String) -> Finding {
     let file = from_root(&small.file.to_string_lossy());
     let many = counted(small.seeds.len(), "seed");
     let named: Vec<String> = small.seeds.iter().take(SEEDS_NAMED).map(ToString::to_string).collect();
@@ -147,7 +155,7 @@ fn finding(rule: &Rule, small: &Small, like: Option<&Scenario>) -> Finding {
     Finding {
         place: Some(Place { file, line: 1, column: 1 }),
         details,
-        reproduce: small.seeds.first().map(|seed| again(*seed, like)),
+        reproduce: Some(reproduce),
         text: Some(small.text.clone()),
         ..Finding::error(rule.name, message)
     }

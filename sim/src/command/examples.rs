@@ -29,6 +29,10 @@ const EXAMPLES: &[Examples] = &[
             ),
             ("fuzz scenarios/split.toml --budget 5min", "as many as that time allows"),
             ("fuzz scenarios/split.toml --seeds 4711", "one of them again"),
+            (
+                "fuzz --corpus corpus --until-quiet",
+                "until nothing new comes; the next one goes on from there",
+            ),
             ("fuzz --budget 5min --seed-from-commit", "other seeds for every commit, as for CI"),
         ],
     ),

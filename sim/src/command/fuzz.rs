@@ -14,10 +14,12 @@ use super::options::CampaignArgs;
 use super::refused::{Refused, render};
 use super::text::now;
 use crate::exit::Exit;
-use crate::fuzz::Limits;
+use crate::fuzz::{Generator, Limits};
 use crate::results::Format;
 use crate::seeds::{SEEDS_VAR, Seeds};
+use crate::steer::{self, Corpus};
 use crate::system::System;
+use crate::terminal::{self, wrap::hanging};
 
 /// Ctrl-C ends a campaign with the report so far, and at once when it comes again.
 static IS_INTERRUPTED: AtomicBool = AtomicBool::new(false);
@@ -62,6 +64,9 @@ pub(super) fn fuzz<S: System>(
         stop: Some(&IS_INTERRUPTED),
         progress: (!args.campaign.quiet).then_some(progress),
     };
+    let files = args.campaign.corpus.as_deref().map(steer::files).transpose().map_err(Refused::Usage)?;
+    let files = files.into_iter().flatten().map(|file| load_one::<S>(&file).map(|drill| (file, drill)));
+    let corpus = Corpus::new(args.campaign.steering(), files.collect::<Result<_, _>>()?);
     // Whoever has a handler already ends this process in another way.
     let _ = ctrlc::set_handler(|| {
         if IS_INTERRUPTED.swap(true, Ordering::Relaxed) {
@@ -70,7 +75,7 @@ pub(super) fn fuzz<S: System>(
     });
     let began = now();
     let campaign =
-        campaign(system, seeds, like.as_ref(), limits, &args.campaign.keep).or_else(|refused| {
+        campaign(system, seeds, like.as_ref(), limits, &corpus, &args.campaign.keep).or_else(|refused| {
             if refused.exit() == Exit::NotDeterministic {
                 cases::publish(args.format, &cases::campaign_parted::<S>(&refused.to_string()), out, err)?;
             }
@@ -84,6 +89,11 @@ pub(super) fn fuzz<S: System>(
                 "  {played} random {} in {took:.1} s",
                 if played == 1 { "drill" } else { "drills" }
             )?;
+            if let Some(summary) = &campaign.corpus {
+                for (label, text) in [("corpus", summary.corpus()), ("quiet", summary.quiet())] {
+                    writeln!(out, "  {label:<8}{}", hanging(&text, 10, terminal::cells()))?;
+                }
+            }
             for finding in &campaign.findings {
                 write!(out, "{}", finding.told(campaign.played))?;
                 writeln!(out, "    Again:  {} explain {}", name(), finding.file.display())?;
@@ -108,5 +118,8 @@ pub(super) fn fuzz<S: System>(
     let results = cases::campaign::<S>(&campaign, like.as_ref());
     cases::publish(args.format, &results, out, err)?;
     let is_interrupted = campaign.findings.is_empty() && IS_INTERRUPTED.load(Ordering::Relaxed);
+    let hurry = || IS_INTERRUPTED.load(Ordering::Relaxed) || args.campaign.is_overdue(began.elapsed());
+    steer::save(&corpus, &Generator::new(system, like.as_ref()), campaign.played, &hurry)
+        .map_err(Refused::Usage)?;
     Ok(if is_interrupted { Exit::Interrupted } else { campaign.exit() })
 }

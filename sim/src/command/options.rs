@@ -11,11 +11,17 @@ use clap::{Args, ValueEnum};
 use crate::page::Drawing;
 use crate::results::Format;
 use crate::seeds::{Seeds, SeedsError, Shard};
+use crate::steer::Steering;
 
 /// Most simulations at a time: each is a thread of its own, and machines have hundreds of cores at most.
 pub const JOBS_MAX: u16 = 1_024;
 /// Bits of a commit's hash that make the first seed; they leave room for any range above it.
 const COMMIT_BITS: u32 = 48;
+
+/// Over the options that look at what drills reach.
+const STEERING: &str = "Steering and stopping";
+/// Fewer drills without news say nothing.
+const QUIET_MIN: u64 = 30;
 
 /// Which seeds `fuzz` plays, on how many cores and machines, and where it keeps what it finds.
 #[derive(Debug, Clone, Args)]
@@ -35,6 +41,16 @@ pub struct CampaignArgs {
     /// Print no progress
     #[arg(long, short)]
     pub quiet: bool,
+    /// Let every other drill be a variation of one that reached something new
+    #[arg(long, help_heading = STEERING)]
+    pub steer: bool,
+    /// Keep the drills that reached something new in this folder, and begin with those that are there
+    #[arg(long, help_heading = STEERING, value_name = "FOLDER")]
+    pub corpus: Option<PathBuf>,
+    /// Stop once N drills in a row have reached nothing new [default N: 10000]
+    #[arg(long, help_heading = STEERING, value_name = "N", value_parser = quiet_drills)]
+    #[arg(num_args = 0..=1, require_equals = true, default_missing_value = "10000")]
+    pub until_quiet: Option<u64>,
     /// Simulations to run in parallel, at most 1,024 [default: the number of cores]
     #[arg(long, short, help_heading = "Over cores and machines", value_name = "N", value_parser = jobs, allow_negative_numbers = true)]
     pub jobs: Option<u16>,
@@ -49,12 +65,27 @@ impl CampaignArgs {
     /// # Errors
     /// Why there are none.
     pub fn seeds(&self, asked: Option<Seeds>, usual: Seeds) -> Result<Seeds, String> {
-        let seeds = match (asked, self.budget) {
+        let seeds = match (asked, self.is_open_ended()) {
             (Some(seeds), _) => seeds,
-            (None, Some(_)) => Seeds { from: 0, to: 1 << COMMIT_BITS },
-            (None, None) => usual,
+            (None, true) => Seeds { from: 0, to: 1 << COMMIT_BITS },
+            (None, false) => usual,
         };
         if self.seed_from_commit { counted_from(commit_seed()?, seeds) } else { Ok(seeds) }
+    }
+
+    /// Whether something else than its last seed can end a campaign in which nothing fails.
+    pub const fn is_open_ended(&self) -> bool {
+        self.budget.is_some() || self.until_quiet.is_some()
+    }
+
+    /// Whether the time for shrinking is used up, too.
+    pub fn is_overdue(&self, took: Duration) -> bool {
+        self.budget.is_some_and(|budget| took / 2 >= budget)
+    }
+
+    /// What to do with drills that reach something new.
+    pub fn steering(&self) -> Steering {
+        Steering { varies: self.steer, until_quiet: self.until_quiet, folder: self.corpus.clone() }
     }
 
     /// The part of them that is played here.
@@ -156,6 +187,12 @@ pub fn seed(text: &str) -> Result<u64, String> {
 /// What it has to be.
 pub fn time(text: &str) -> Result<Duration, String> {
     humantime::parse_duration(text).map_err(|_| "write a number and its unit, such as 30s or 5min".to_owned())
+}
+
+/// Reads `--until-quiet`.
+fn quiet_drills(text: &str) -> Result<u64, String> {
+    let drills = text.parse().ok().filter(|drills| *drills >= QUIET_MIN);
+    drills.ok_or_else(|| format!("it is a number of drills, at least {QUIET_MIN}; for a time, use --budget"))
 }
 
 /// How many simulations this machine runs at a time.

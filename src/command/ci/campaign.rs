@@ -261,8 +261,11 @@ fn first_and_more(many: &[impl ToString]) -> String {
     }
 }
 
-/// The command that plays a failure's seed as the campaign did.
+/// The command that plays a failure's seed as the campaign did. There is none where a corpus had a say in its drill.
 pub(crate) fn command(report: &Report, failed: &Failed) -> Option<String> {
+    if !report.follows_seeds() {
+        return None;
+    }
     let seed = failed.found.as_ref().map(|found| found.seed).or(failed.seeds.first().copied())?;
     let mut command = format!("firedrill fuzz --profile {} --seeds {seed}", report.profile);
     match report.mix.engine {

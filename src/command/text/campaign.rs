@@ -44,6 +44,12 @@ impl Display for Page<'_> {
         line("played", &played(report))?;
         line("simulated", &simulated(report))?;
         line("reached", &reached(report))?;
+        // Of several shards, the one that is furthest from quiet.
+        if let Some(summary) = report.corpora.iter().min_by_key(|summary| summary.quiet_for) {
+            let of = if report.corpora.len() > 1 { "in the least quiet shard, " } else { "" };
+            line("corpus", &format!("{of}{}", summary.corpus()))?;
+            line("quiet", &summary.quiet())?;
+        }
         if let Some(busiest) = report.busiest.first() {
             let times = format!("{}.{} times", busiest.tenths / 10, busiest.tenths % 10);
             line("busiest", &format!("seed {}: {times} the inputs of its pushes alone", busiest.seed))?;
@@ -158,7 +164,12 @@ fn seeds(report: &Report) -> String {
         }
         [] => {}
     }
-    if !report.complete {
+    if report.corpora.iter().any(|summary| summary.steered) {
+        text.push_str(", steered");
+    }
+    if !report.corpora.is_empty() && report.corpora.iter().all(|summary| summary.is_quiet) {
+        text.push_str(", until quiet");
+    } else if !report.complete {
         text.push_str(", stopped before the end");
     }
     text

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use firedrill::drill::Firing;
+use firedrill::steer;
 use firedrill_core::time::{Instant, micros};
 
 use super::reach::Reach;
@@ -11,9 +12,6 @@ use super::{Drill, EngineLabel, stored, words};
 use crate::engine::{HostState, clocks};
 use crate::outcome::{Numbers, Outcome, Verdict};
 use crate::scenario::model::{HostIx, Scenario, StepIx};
-
-/// How many earlier firings a firing is paired with at most.
-const NEIGHBOURS_MAX: usize = 16;
 
 pub(super) fn of(conductor: Drill<'_, '_>, label: EngineLabel, seed: u64, settled: Settled) -> Outcome {
     let firings: Vec<Firing> = conductor.firings().collect();
@@ -80,18 +78,13 @@ pub(super) fn of(conductor: Drill<'_, '_>, label: EngineLabel, seed: u64, settle
 /// Which verbs fired and had an effect, and which followed one another closely.
 fn reach_by_steps(reach: &mut Reach, scenario: &Scenario, firings: &[Firing], near: std::time::Duration) {
     let verb = |firing: &Firing| scenario.steps[firing.step.0].action.verb.name;
-    for (ix, firing) in firings.iter().enumerate() {
+    for firing in firings {
         reach.fired.insert(verb(firing));
         if firing.acted {
             reach.effective.insert(verb(firing));
         }
-        for before in &firings[ix.saturating_sub(NEIGHBOURS_MAX)..ix] {
-            let lasts = scenario.steps[before.step.0].lasts.unwrap_or_default();
-            if firing.at <= before.at.after(lasts.saturating_add(near)) {
-                reach.pairs.insert((verb(before), verb(firing)));
-            }
-        }
     }
+    reach.pairs = steer::pairs(&scenario.steps, firings, near);
 }
 
 /// Steps that changed nothing, with their moments, in the file's words.

@@ -17,7 +17,8 @@ use std::time::Duration;
 use firedrill::seeds::{Seeds, Shard};
 
 use super::report::Report;
-use super::{Mix, Profile, Tested, try_seed};
+use super::steer::{Corpus, Drill};
+use super::{Mix, Profile, Tested, try_drill};
 use crate::drill::RunError;
 use crate::sabotage::Sabotage;
 
@@ -43,6 +44,13 @@ pub struct Plan {
     pub jobs: usize,
     /// Ends at the first failure.
     pub fail_fast: bool,
+}
+
+impl Plan {
+    /// The drill that a seed stood for in a campaign with this corpus.
+    pub fn drill(&self, corpus: &Corpus, seed: u64) -> Drill {
+        corpus.drill(self, self.shard.place(self.seeds, seed), seed)
+    }
 }
 
 /// How far a campaign has come.
@@ -79,7 +87,29 @@ pub enum Wish {
 /// # Panics
 /// If a generator panics; a panic inside a drill is a failure of that drill.
 pub fn play(plan: &Plan, watch: &mut dyn FnMut(&Progress<'_>) -> Wish) -> Result<Report, RunError> {
-    let crew = Crew::hire(plan);
+    play_with(plan, &Arc::default(), watch)
+}
+
+/// The same with a corpus, which may steer the campaign, and end it.
+///
+/// # Errors
+/// As [`play`].
+pub fn play_with(
+    plan: &Plan,
+    corpus: &Arc<Corpus>,
+    watch: &mut dyn FnMut(&Progress<'_>) -> Wish,
+) -> Result<Report, RunError> {
+    let mut report = gather(plan, corpus, watch)?;
+    report.corpora.extend(corpus.summary(report.totals.seeds));
+    Ok(report)
+}
+
+fn gather(
+    plan: &Plan,
+    corpus: &Arc<Corpus>,
+    watch: &mut dyn FnMut(&Progress<'_>) -> Wish,
+) -> Result<Report, RunError> {
+    let crew = Crew::hire(plan, corpus);
     let mut report = Report::new(plan);
     let seeds = plan.shard.count(plan.seeds);
     let mut early = Early::new();
@@ -93,7 +123,7 @@ pub fn play(plan: &Plan, watch: &mut dyn FnMut(&Progress<'_>) -> Wish) -> Result
             let tested = tested?;
             let failed = tested.failure.is_some();
             report.add(&tested);
-            if failed && plan.fail_fast {
+            if failed && plan.fail_fast || corpus.is_quiet_after(next) {
                 crew.stop();
                 report.finish(next == seeds);
                 return Ok(report);
@@ -107,7 +137,7 @@ pub fn play(plan: &Plan, watch: &mut dyn FnMut(&Progress<'_>) -> Wish) -> Result
             Wish::Finish => crew.stop(),
             Wish::Abandon { seed } => {
                 early.extend(crew.results.try_iter());
-                let place = place(plan, seed);
+                let place = plan.shard.place(plan.seeds, seed);
                 if place < next || early.contains_key(&place) {
                     continue;
                 }
@@ -129,11 +159,6 @@ pub fn play(plan: &Plan, watch: &mut dyn FnMut(&Progress<'_>) -> Wish) -> Result
 /// What is done and waits for a seed before it, by its place among the seeds.
 type Early = BTreeMap<u64, Result<Tested, RunError>>;
 
-/// The place of a seed among those of its shard, from 0.
-const fn place(plan: &Plan, seed: u64) -> u64 {
-    seed.saturating_sub(plan.seeds.from) / plan.shard.of
-}
-
 /// The threads that play.
 struct Crew {
     threads: Vec<JoinHandle<()>>,
@@ -143,15 +168,15 @@ struct Crew {
 }
 
 impl Crew {
-    fn hire(plan: &Plan) -> Self {
+    fn hire(plan: &Plan, corpus: &Arc<Corpus>) -> Self {
         let (sender, results) = channel();
         let jobs = plan.jobs.max(1);
         let playing: Arc<Vec<AtomicU64>> = Arc::new((0..jobs).map(|_| AtomicU64::new(IDLE)).collect());
         let (stop, next) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicU64::new(0)));
         let hire = |job| {
-            let (plan, sender) = (*plan, sender.clone());
+            let (plan, corpus, sender) = (*plan, Arc::clone(corpus), sender.clone());
             let (playing, stop, next) = (Arc::clone(&playing), Arc::clone(&stop), Arc::clone(&next));
-            std::thread::spawn(move || work(&plan, &next, &stop, &playing[job], &sender))
+            std::thread::spawn(move || work(&plan, &corpus, &next, &stop, &playing[job], &sender))
         };
         let threads = (0..jobs).map(hire).collect();
         Self { threads, results, playing, stop }
@@ -180,6 +205,7 @@ impl Crew {
 /// One thread: seed after seed, until there are no more.
 fn work(
     plan: &Plan,
+    corpus: &Corpus,
     next: &AtomicU64,
     stop: &AtomicBool,
     playing: &AtomicU64,
@@ -188,14 +214,21 @@ fn work(
     while !stop.load(Ordering::Relaxed) {
         let nth = next.fetch_add(1, Ordering::Relaxed);
         let Some(seed) = plan.shard.nth(plan.seeds, nth) else { break };
+        let turn = corpus.turn(nth);
         playing.store(seed, Ordering::Relaxed);
-        let tested = try_seed(plan.profile, seed, plan.mix, plan.sabotage);
+        let drill = plan.drill(corpus, seed);
+        let tested = try_drill(seed, &drill, plan.sabotage);
+        // The corpus hears of it first: the report asks it when to end.
+        match tested.as_ref().ok().filter(|_| corpus.is_on()).and_then(Tested::reached) {
+            Some(reached) => turn.passed(drill, reached),
+            None => drop(turn),
+        }
         if results.send((nth, tested)).is_err() {
             break; // nobody wants to know any more
         }
+        // Only now: when a thread is at nothing, all its results can be had.
+        playing.store(IDLE, Ordering::Release);
     }
-    // Only now: when a thread is at nothing, all its results can be had.
-    playing.store(IDLE, Ordering::Release);
 }
 
 #[cfg(test)]

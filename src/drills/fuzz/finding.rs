@@ -5,6 +5,7 @@
 
 use super::campaign::Plan;
 use super::report::Found;
+use super::steer::Corpus;
 use super::{Venue, options};
 use crate::artifact::Artifact;
 use crate::drill::{RunError, RunOptions, run};
@@ -36,13 +37,22 @@ pub struct Finding {
 ///
 /// # Errors
 /// [`RunError`] when the profile drew a drill that its venue cannot run.
-pub fn look(plan: &Plan, seed: u64, failure: &Failure, stop: &dyn Fn() -> bool) -> Result<Finding, RunError> {
-    let venue = plan.mix.venue(seed);
-    let drawn = plan.profile.draw(seed, venue);
+pub fn look(
+    plan: &Plan,
+    corpus: &Corpus,
+    seed: u64,
+    failure: &Failure,
+    stop: &dyn Fn() -> bool,
+) -> Result<Finding, RunError> {
+    let (drawn, venue) = plan.drill(corpus, seed);
     let options = options(&drawn, venue, plan.sabotage);
     let limits = ShrinkLimits { inputs_max: inputs_max(venue), stop, ..ShrinkLimits::default() };
     let name = name(failure, seed);
-    let found_in = format!("seed {seed} of profile {}", plan.profile.name());
+    let found_in = match corpus.file(plan.shard.place(plan.seeds, seed)) {
+        Some((file, _)) => file.display().to_string(),
+        None if corpus.steers() => format!("a steered campaign of profile {}", plan.profile.name()),
+        None => format!("seed {seed} of profile {}", plan.profile.name()),
+    };
     let sabotage = plan.sabotage.map(|sabotage| sabotage.guard);
     let command = command(&name, venue, sabotage);
     let origin = Origin { found_in: &found_in, sabotage, command: &command };

@@ -20,6 +20,7 @@ mod netting;
 mod planned;
 pub mod report;
 pub mod sabotage;
+pub mod steer;
 mod venue;
 
 use serde::Serialize;
@@ -97,9 +98,17 @@ pub fn try_seed(
     sabotage: Option<&'static Sabotage>,
 ) -> Result<Tested, RunError> {
     let venue = mix.venue(seed);
-    let scenario = profile.draw(seed, venue);
-    let outcome = run(&scenario, &options(&scenario, venue, sabotage))?;
-    Ok(tested(seed, venue, &scenario, outcome))
+    try_drill(seed, &(profile.draw(seed, venue), venue), sabotage)
+}
+
+/// Plays the drill that stands for a seed.
+fn try_drill(
+    seed: u64,
+    (scenario, venue): &steer::Drill,
+    sabotage: Option<&'static Sabotage>,
+) -> Result<Tested, RunError> {
+    let outcome = run(scenario, &options(scenario, *venue, sabotage))?;
+    Ok(tested(seed, *venue, scenario, outcome))
 }
 
 fn tested(seed: u64, venue: Venue, scenario: &Scenario, outcome: Outcome) -> Tested {

@@ -7,6 +7,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use firedrill::seeds::{Seeds, Shard};
+use firedrill::steer::Summary;
 use serde::{Deserialize, Serialize};
 
 use super::campaign::Plan;
@@ -47,6 +48,9 @@ pub struct Report {
     pub venues: BTreeMap<Venue, u64>,
     /// What was reached.
     pub coverage: Coverage,
+    /// The corpus of each shard that kept one.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub corpora: Vec<Summary>,
     /// Goals that no drill reached, in words; empty too when the seeds were too few to demand any.
     pub missed: Vec<String>,
     /// What failed, grouped by cause; the gravest news first is the caller's business.
@@ -160,6 +164,7 @@ impl Report {
             totals: Totals::default(),
             venues: BTreeMap::new(),
             coverage: Coverage::new(),
+            corpora: Vec::new(),
             missed: Vec::new(),
             failures: Vec::new(),
             pace: BTreeMap::new(),
@@ -203,6 +208,11 @@ impl Report {
         self.totals.seeds >= GOALS_FROM_SEEDS && self.is_whole()
     }
 
+    /// Whether every seed stood for its own random drill, so that it can be played alone.
+    pub fn follows_seeds(&self) -> bool {
+        self.corpora.iter().all(Summary::follows_seeds)
+    }
+
     /// Whether this is the report of all shards.
     pub fn is_whole(&self) -> bool {
         self.shards.first().is_some_and(|shard| self.shards.len() as u64 == shard.of)
@@ -236,6 +246,8 @@ impl Report {
         for (venue, seeds) in other.venues {
             *self.venues.entry(venue).or_default() += seeds;
         }
+        self.corpora.extend(other.corpora);
+        self.corpora.sort_unstable();
         self.coverage.merge(&other.coverage);
         for failed in other.failures {
             let own = self.failed(&failed.failure);

@@ -13,6 +13,7 @@ use serde::Serialize;
 
 use super::campaign::Plan;
 use super::finding::{Finding, look};
+use super::steer::Corpus;
 use super::{Mix, PROFILES, Profile, Venue, try_seed};
 use crate::drill::RunError;
 use crate::outcome::Failure;
@@ -157,7 +158,7 @@ fn shrunk(
 ) -> Result<Finding, RunError> {
     let plan =
         Plan { profile, mix, sabotage: Some(sabotage), seeds, shard: Shard::WHOLE, jobs: 1, fail_fast: true };
-    look(&plan, seed, failure, stop)
+    look(&plan, &Corpus::default(), seed, failure, stop)
 }
 
 #[cfg(test)]

@@ -30,7 +30,7 @@ pub use self::comment::{Origin, comment, file};
 use self::missed::Missed;
 use self::remap::keep_steps;
 pub use self::tree::tree;
-use self::valid::settled;
+pub(crate) use self::valid::settled;
 use crate::drill::{RunError, RunOptions, run};
 use crate::engine::{EngineKind, Wire};
 use crate::oracles::progress;

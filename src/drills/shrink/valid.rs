@@ -19,7 +19,7 @@ use crate::scenario::model::{
 use crate::scenario::{before_genesis, impossible, reread_issuance, strangers};
 
 /// The scenario without what nothing speaks of any more; `None` when no file could say it.
-pub(super) fn settled(mut scenario: Scenario) -> Option<Scenario> {
+pub(crate) fn settled(mut scenario: Scenario) -> Option<Scenario> {
     drop_hosts_nobody_starts(&mut scenario);
     name_steps(&mut scenario);
     let counted: BTreeSet<_> = scenario.workloads.iter().flat_map(Workload::counters).collect();

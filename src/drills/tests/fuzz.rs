@@ -64,7 +64,8 @@ fn what_is_kept_of_a_failure_is_small_and_replays() {
         let campaign = Plan { fail_fast: true, ..without(guard, 0, 2_000) };
         let report = played(&campaign);
         let failed = report.failures.first().expect("the lack of the guard is noticed");
-        let finding = look(&campaign, failed.seeds[0], &failed.failure, &|| false).expect("it runs");
+        let finding = look(&campaign, &Default::default(), failed.seeds[0], &failed.failure, &|| false)
+            .expect("it runs");
         let (steps, hosts) = (finding.found.steps.1, finding.found.hosts.1);
         assert!(steps <= 6 && hosts <= 3, "{guard}: {steps} steps, {hosts} hosts");
         assert_eq!(finding.artifact.failure.as_ref(), Some(&failed.failure), "{guard}");

@@ -1,0 +1,45 @@
+//! What a run of any system has reached, read from its story and from what its nodes believed.
+
+use std::time::Duration;
+
+use super::drills::{Reached, faults, pairs};
+use crate::drill::{Firing, Outcome};
+use crate::outcome::EntryKind;
+use crate::scenario::Scenario;
+
+/// Two faults that are no further apart are a pair.
+const NEAR: Duration = Duration::from_secs(2);
+/// Words of an event or a state that count. The end of a long line of a log is detail.
+const WORDS_MAX: usize = 10;
+
+/// Of a run that was played with [`Options::TOLD`](crate::drill::Options::TOLD).
+pub(crate) fn reached(scenario: &Scenario, outcome: &Outcome) -> Reached {
+    let events = outcome.story.iter().filter(|entry| entry.kind == EntryKind::Event);
+    let events = events.map(|entry| general(&entry.text, scenario));
+    let beliefs = outcome.beliefs.iter().flatten().flat_map(|(subject, changes)| {
+        changes.iter().map(move |(_, belief)| general(&format!("{subject} {belief}"), scenario))
+    });
+    let acted: Vec<Firing> = outcome.firings.iter().filter(|firing| firing.acted).copied().collect();
+    let effective = acted.iter().map(|firing| scenario.steps[firing.step.0].action.verb.name).collect();
+    Reached {
+        states: events.chain(beliefs).filter(|state| !state.is_empty()).collect(),
+        faults: faults(&effective, &pairs(&scenario.steps, &acted, NEAR)),
+        cost: outcome.stats.events,
+    }
+}
+
+/// A text without numbers, names of hosts and dates. With them nearly every run would be new, and no campaign ever quiet.
+fn general(text: &str, scenario: &Scenario) -> String {
+    const DATES: &str = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec Mon Tue Wed Thu Fri Sat Sun";
+    let is_general = |word: &&str| {
+        !word.is_empty()
+            && !word.contains(char::is_numeric)
+            && !DATES.split(' ').any(|date| date == *word)
+            && !scenario.hosts.iter().any(|host| host.name == *word)
+    };
+    let words = text.split(|char: char| !char.is_alphanumeric() && !['_', '-'].contains(&char));
+    let mut words: Vec<&str> = words.filter(is_general).collect();
+    words.dedup();
+    words.truncate(WORDS_MAX);
+    words.join(" ")
+}

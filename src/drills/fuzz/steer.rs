@@ -1,0 +1,98 @@
+//! The drills of a profile, as a [corpus](firedrill::steer) keeps and varies them.
+
+use std::path::Path;
+
+use firedrill::steer::{self, Drills, Outline, Reached};
+
+use super::campaign::Plan;
+use super::{Mix, Tested, Venue, try_drill};
+use crate::scenario::model::EventPattern;
+use crate::scenario::{LoadOptions, Report, Scenario};
+use crate::shrink::settled;
+
+/// An input costs about so many times more where it is bytes.
+const COST_OF_BYTES: u64 = 9;
+
+/// A drill, and where it runs.
+pub type Drill = (Scenario, Venue);
+
+/// The drills of a campaign that reached something new.
+pub type Corpus = steer::Corpus<Drill>;
+
+/// The last sentence of `about` says where a kept drill runs: a scenario has no key for that.
+const fn remark(venue: Venue) -> &'static str {
+    match venue {
+        Venue::Fast => "",
+        Venue::Full => " Play it with --wire full.",
+        Venue::Turmoil => " Play it with --engine turmoil.",
+    }
+}
+
+/// Reads a file of a corpus. `None` if it runs where this campaign does not.
+///
+/// # Errors
+/// A [`Report`] with everything that is wrong.
+pub fn load(path: &Path, mix: Mix, options: LoadOptions) -> Result<Option<Drill>, Report> {
+    let scenario = Scenario::load(path, options)?;
+    let named =
+        [Venue::Full, Venue::Turmoil].into_iter().find(|venue| scenario.about.ends_with(remark(*venue)));
+    let venue = named.unwrap_or(if scenario.needs_full() { Venue::Full } else { Venue::Fast });
+    Ok(mix.reaches(venue).then_some((scenario, venue)))
+}
+
+/// Whether two steps move hosts to one address. Only one of them can be reached there, so the cluster could never agree.
+fn shares_an_address(scenario: &Scenario) -> bool {
+    let addresses: Vec<_> = scenario.steps.iter().filter_map(|step| step.action.args.0.get("addr")).collect();
+    addresses.iter().enumerate().any(|(ix, address)| addresses[..ix].contains(address))
+}
+
+impl Tested {
+    /// What it reached, if it passed.
+    pub(super) fn reached(&self) -> Option<Reached> {
+        let reach = &self.reach;
+        self.failure.is_none().then(|| Reached {
+            states: reach.events.iter().chain(&reach.traces).map(|name| (*name).to_owned()).collect(),
+            faults: steer::faults(&reach.effective, &reach.pairs),
+            cost: self.events * if self.venue == Venue::Fast { 1 } else { COST_OF_BYTES },
+        })
+    }
+}
+
+impl Drills for Plan {
+    type Drill = Drill;
+    type Event = EventPattern;
+
+    fn draw(&self, seed: u64) -> Drill {
+        let venue = self.mix.venue(seed);
+        (self.profile.draw(seed, venue), venue)
+    }
+
+    fn outline(&self, (scenario, _): &Drill) -> Outline<EventPattern> {
+        let Scenario { seed, steps, hosts, time_limit, .. } = scenario;
+        Outline { seed: *seed, steps: steps.clone(), hosts: hosts.len(), time_limit: *time_limit }
+    }
+
+    fn rebuild(
+        &self,
+        (scenario, venue): &Drill,
+        Outline { seed, steps, .. }: Outline<EventPattern>,
+    ) -> Option<Drill> {
+        let scenario = settled(Scenario { seed, steps, expects: Vec::new(), ..scenario.clone() })?;
+        let can_run = match venue {
+            Venue::Fast => !scenario.needs_full(),
+            Venue::Full => true,
+            // One such run takes as long as hundreds of others.
+            Venue::Turmoil => false,
+        };
+        (can_run && !shares_an_address(&scenario)).then_some((scenario, *venue))
+    }
+
+    fn reach(&self, drill: &Drill) -> Option<Reached> {
+        try_drill(drill.0.seed, drill, self.sabotage).ok()?.reached()
+    }
+
+    fn write(&self, (scenario, venue): &Drill, name: &str, about: &str) -> String {
+        Scenario { name: name.to_owned(), about: format!("{about}{}", remark(*venue)), ..scenario.clone() }
+            .to_toml()
+    }
+}
