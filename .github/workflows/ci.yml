@@ -64,10 +64,10 @@ jobs:
           FIREDRILL_TEST_ALL: 1
           FIREDRILL_TEST_SEEDS: 1000
         run: .ci/servers cargo test --release --locked --package firedrill-host
-      - name: Every drill on turmoil
+      - name: Every drill on turmoil, and every published answer of why
         env:
           FIREDRILL_TEST_NIGHTLY: 1
-        run: cargo test --release --locked --test suite scenarios
+        run: cargo test --release --locked --test suite -- scenarios why
       - name: The binary that ships
         env:
           FIREDRILL_TEST_OUTSIDE: ""

@@ -98,6 +98,12 @@ jobs:
         run: |
           chmod +x bin/firedrill
           echo "$PWD/bin" >> "$GITHUB_PATH"
+      # A cache never changes, so each night saves a new one and begins with the latest.
+      - uses: actions/cache@v4
+        with:
+          path: corpus
+          key: corpus-${{ matrix.profile }}-${{ matrix.shard }}-${{ github.run_id }}
+          restore-keys: corpus-${{ matrix.profile }}-${{ matrix.shard }}-
       - name: Play
         env:
           PROFILE: ${{ matrix.profile }}
@@ -108,7 +114,7 @@ jobs:
           if [ -n "$SEEDS" ]; then
             firedrill fuzz --profile "$PROFILE" --seeds "$SEEDS" --shard "$SHARD" --budget "$BUDGET" --keep found --format json > report.json
           else
-            firedrill fuzz --profile "$PROFILE" --seed-from-commit --shard "$SHARD" --budget "$BUDGET" --keep found --format json > report.json
+            firedrill fuzz --profile "$PROFILE" --seed-from-commit --corpus corpus --until-quiet=50000 --shard "$SHARD" --budget "$BUDGET" --keep found --format json > report.json
           fi
       - uses: actions/upload-artifact@v4
         if: ${{ !cancelled() }}

@@ -256,6 +256,7 @@ pub(crate) mod samples {
                 unfired_steps: Vec::new(),
                 unfired_spans: Vec::new(),
                 ineffective_faults: Vec::new(),
+                firings: Vec::new(),
                 changes: Vec::new(),
                 reach: Default::default(),
                 timeline: vec![

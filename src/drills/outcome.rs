@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::digest::Mark;
 use crate::drill::reach::Reach;
-use firedrill::drill::Change;
+use firedrill::drill::{Change, Firing};
 use firedrill::file::Span;
 use firedrill::scenario::StepIx;
 
@@ -42,6 +42,9 @@ pub struct Outcome {
     pub unfired_spans: Vec<Span>,
     /// Faults that changed nothing, in the file's words, with their moment.
     pub ineffective_faults: Vec<String>,
+    /// Every step that fired, in that order.
+    #[serde(skip)]
+    pub firings: Vec<Firing>,
     /// What [another future](crate::drill::RunOptions::branch) did to the steps.
     #[serde(skip)]
     pub changes: Vec<(StepIx, Change)>,

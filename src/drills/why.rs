@@ -29,7 +29,7 @@ impl<'a> Failing<'a> {
 
     /// One of its runs, with the story.
     pub fn story(&self, trace: &Trace, outcome: &Outcome) -> Run {
-        self.ending(outcome).with_story(&outcome.timeline, trace, Vec::new())
+        self.ending(outcome).with_story(&outcome.firings, &outcome.timeline, trace, Vec::new())
     }
 
     fn ending(&self, outcome: &Outcome) -> Run {

@@ -159,6 +159,7 @@ impl<S: System> Drill<'_, S> {
         let inputs = outcome.marks.iter().filter_map(|mark| mark.untold(self.scenario));
         let inputs = inputs.map(|(at, text)| Event { at_us: at.as_micros(), kind: EventKind::Input, text });
         run.with_story(
+            &outcome.firings,
             &outcome.story,
             &page::trace_of(self.scenario, outcome),
             outcome.history.iter().map(call).chain(inputs).collect(),

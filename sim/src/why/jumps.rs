@@ -13,7 +13,7 @@ pub(super) const LIKELY: usize = 3;
 /// The same for a rise that is reported: once in 400 times.
 pub(super) const CERTAIN: usize = 8;
 /// Where nothing visible happens, the search ends at a stretch of this length.
-const GRAIN_US: u64 = 1_000;
+pub(super) const GRAIN_US: u64 = 1_000;
 /// A rise that no single moment explains is still a jump if it takes no more than one such part of the time until the failure.
 const PARTS: u64 = 100;
 

@@ -20,7 +20,7 @@ use std::collections::BTreeSet;
 pub use self::answer::{Curve, Decider, Difference, Event, EventKind, Jump, Point, Varied, Why};
 use self::futures::Futures;
 pub use self::futures::Replay;
-use self::jumps::{CERTAIN, LIKELY, Rise, Search, Stretch};
+use self::jumps::{CERTAIN, GRAIN_US, LIKELY, Rise, Search, Stretch};
 pub use self::run::Run;
 pub use self::text::told;
 use crate::drill::Change;
@@ -135,6 +135,10 @@ impl Inquiry<'_> {
             if is_too_late { &mut too_late } else { &mut others }.push(before);
         }
         let changes = differences::typical_changes([&too_late, &others]).into_iter();
+        // A step that is still to come stands out, too, if it would do the same damage later. Turmoil fires up to a tick late.
+        let changes = changes.filter(|(step, _)| {
+            self.original.fired.get(&step.0).is_some_and(|at_us| *at_us < until + GRAIN_US)
+        });
         let decider = |step: usize, lasted| Decider { step, text: self.steps[step].clone(), lasted };
         changes.map(|(step, change)| decider(step.0, change == Change::Shortened)).collect()
     }

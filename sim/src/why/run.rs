@@ -1,9 +1,11 @@
 //! One run, of whatever system, as far as the search looks at it.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use super::answer::{Event, EventKind};
-use crate::drill::{Change, NEVER_OPENED};
+use crate::drill::{Change, Firing, NEVER_OPENED};
 use crate::outcome::{Entry, EntryKind, ExpectationResult, Violation};
 use crate::page::trace::{Fate, Trace};
 use crate::say::time;
@@ -15,6 +17,8 @@ pub struct Run {
     /// The gravest first.
     pub(super) symptoms: Vec<Symptom>,
     pub(super) changes: Vec<(StepIx, Change)>,
+    /// When each step fired first.
+    pub(super) fired: BTreeMap<usize, u64>,
     pub(super) events: Vec<Event>,
     pub(super) messages: Vec<Message>,
 }
@@ -78,9 +82,9 @@ impl Run {
         Self { symptoms, changes: changes.to_vec(), ..Self::default() }
     }
 
-    /// The same with what happened: the steps of a timeline, the marks and messages of a trace, and `more`.
+    /// The same with what happened: the steps that fired and their lines in a timeline, the marks and messages of a trace, and `more`.
     #[must_use]
-    pub fn with_story(self, timeline: &[Entry], trace: &Trace, more: Vec<Event>) -> Self {
+    pub fn with_story(self, firings: &[Firing], timeline: &[Entry], trace: &Trace, more: Vec<Event>) -> Self {
         let name = |lane: usize| trace.lanes[lane].name.clone();
         let steps = timeline.iter().filter(|entry| entry.kind == EntryKind::Fault);
         let steps =
@@ -99,7 +103,8 @@ impl Run {
             sent_us: message.sent_us,
             arrived_us: (message.fate != Fate::Lost).then_some(message.ended_us),
         });
-        Self { events, messages: messages.collect(), ..self }
+        let fired = firings.iter().rev().map(|firing| (firing.step.0, firing.at.as_micros())).collect();
+        Self { fired, events, messages: messages.collect(), ..self }
     }
 
     /// Whether an invariant broke, an expectation was missed, or a step never fired.

@@ -62,6 +62,7 @@ pub(super) fn of(conductor: Drill<'_, '_>, label: EngineLabel, seed: u64, settle
         unfired_steps: unfired.iter().map(|step| words::step(scenario, *step)).collect(),
         unfired_spans: unfired.iter().map(|step| scenario.steps[step.0].span).collect(),
         ineffective_faults: ineffective(scenario, &firings),
+        firings,
         changes,
         reach,
         timeline: observer.timeline.into_entries(),
