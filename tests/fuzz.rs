@@ -409,21 +409,24 @@ fn a_corpus_keeps_what_was_reached_drops_copies_and_grows() {
         output(command.arg("--corpus").arg(&corpus).arg("--keep").arg(&found))
     };
     let number = |night: &Output, name: &str| report(night)["corpora"][0][name].as_u64().expect("a number");
-    let first = night("0..20");
+    let first = night("100..120");
     let files: Vec<PathBuf> = fs::read_dir(&corpus).unwrap().map(|file| file.unwrap().path()).collect();
     assert_eq!(files.len() as u64, number(&first, "kept"));
     ended(&output(command(&["run"]).arg(&corpus)), 0);
 
-    // Only its files are played: shrunk as they are, they reach everything again.
+    ended(&night("0..3"), 2);
+
+    // Its files and one seed of the first night: shrunk as they are, they reach everything again.
     let [copy, own] = ["reaches-zzz.toml", "written-by-hand.toml"].map(|name| corpus.join(name));
     fs::copy(&files[0], &copy).and_then(|_| fs::copy(&files[0], &own)).unwrap();
-    let again = night(&format!("0..{}", files.len() + 2));
+    let again = night(&format!("{}..120", 120 - files.len() - 3));
     assert!(number(&again, "new") == 0 && number(&again, "reached") >= number(&first, "reached"));
     assert!(!copy.exists() && own.exists());
 
     let fails = "name = \"fails\"\nabout = \"No.\"\ntime_limit = \"1s\"\nnodes.count = 2\n[[expect]]\nby = \"1s\"\nevent = { left = \"b\" }";
     fs::write(&copy, fails).unwrap();
-    let next = night("100..140");
+    let next = night("200..240");
     ended(&next, 1);
+    assert!(text(&next.stdout).contains("fails expects by 1 s"));
     assert!(number(&next, "reached") > number(&again, "reached") && copy.exists(), "a file that fails stays");
 }

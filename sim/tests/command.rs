@@ -403,6 +403,7 @@ fn a_campaign_ends_when_it_is_quiet_and_its_corpus_has_states_in_the_words_of_th
         let (exit, mut said) = folder
             .objects(&format!("fuzz FOLDER/good.toml --keep FOLDER/found --steer -q --format json {more}"));
         assert_eq!(exit, Exit::Pass, "{said:?}");
+        said[0]["corpus"]["played"] = said[0]["played"].take();
         said[0]["corpus"].take()
     };
     let first = corpus("--until-quiet=40 --jobs 1 --corpus FOLDER/kept");
@@ -414,9 +415,16 @@ fn a_campaign_ends_when_it_is_quiet_and_its_corpus_has_states_in_the_words_of_th
         .map(|file| fs::read_to_string(file.unwrap().path()).unwrap());
     assert!(files.into_iter().any(|text| text.contains("first to reach") && text.contains("; keys")));
     assert_eq!(folder.call("run FOLDER/kept").0, Exit::Pass);
-    let again = corpus(&format!("--seeds 0..{} --corpus FOLDER/kept", first["kept"]));
+    let again = corpus(&format!("--seeds 0..{} --corpus FOLDER/kept", first["kept"].as_u64().unwrap() + 1));
     assert!(
         again["new"] == 0 && again["reached"].as_u64() >= first["reached"].as_u64(),
         "{again} after {first}"
     );
+
+    // What was kept is played with the configuration of today.
+    let folder = folder.drill("good", "panics", "");
+    let (_, said) = folder.objects(
+        "fuzz FOLDER/good.toml --keep FOLDER/found --corpus FOLDER/kept --fail-fast -q --format json",
+    );
+    assert!(said[0]["failures"][0]["scenario"].to_string().contains("kept/reaches-"), "{said:?}");
 }

@@ -145,9 +145,10 @@ fn of_three_cuts_the_one_that_decides_is_named_with_the_moment_at_which_it_had_l
 }
 
 #[test]
-fn an_expectation_is_traced_to_the_kill_and_not_to_the_restart_that_would_have_had_the_same_effect() {
+fn an_expectation_is_traced_to_the_kill_and_neither_to_its_restart_nor_to_the_step_that_it_counts_from() {
     let drill = "config = { one = 0, many = 0 }\n[[step]]\nat = \"7s\"\nkill = \"b\"\n[[step]]\nat = \"15s\"\nrestart = \"b\"\n\
-                 [[expect]]\nat_end = { numbers = { at_least = 300, on = \"b\" } }";
+                 [[step]]\nid = \"late\"\nat = \"20s\"\nkill = \"c\"\n\
+                 [[expect]]\nfrom = \"late\"\nby = \"31s\"\nnumbers = { at_least = 300, on = \"b\" }";
     let answer = why("expected", drill, 2);
     says(&answer, "decided by step 1 (kill b at 7 s). It was too late at 7.000 s");
 }

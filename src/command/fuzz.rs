@@ -46,21 +46,27 @@ pub(crate) fn fuzz(
     err: &mut dyn Write,
 ) -> io::Result<Exit> {
     if let Some(file) = &args.file {
-        write!(err, "{}", text::error(no_server(file)))?;
+        write!(
+            err,
+            "{}",
+            text::error(args.campaign.check(Some(file)).err().unwrap_or_else(|| no_server(file)))
+        )?;
         return Ok(Exit::Invalid);
     }
     if let Some(Err(why)) = args.report.as_deref().map(files::writable) {
         write!(err, "{}", text::error(why))?;
         return Ok(Exit::Invalid);
     }
-    let corpus = match corpus(args) {
+    let corpus = match corpus(args, err) {
         Ok(corpus) => Arc::new(corpus),
         Err(why) => return write!(err, "{why}").map(|()| Exit::Invalid),
     };
     if args.sabotage.as_ref().is_some_and(|sabotage| sabotage.guard.is_none()) {
         return sabotages(args, cancel, out, err);
     }
-    let plan = match plan(args).and_then(|plan| usable(&args.campaign.keep).map(|()| plan)) {
+    let check =
+        |plan: &Plan| usable(&args.campaign.keep).and(corpus.leaves_room(plan.shard.count(plan.seeds)));
+    let plan = match plan(args).and_then(|plan| check(&plan).map(|()| plan)) {
         Ok(plan) => plan,
         Err(why) => {
             write!(err, "{}", text::error(why))?;
@@ -114,7 +120,7 @@ pub(crate) fn fuzz(
 }
 
 /// The corpus that the campaign begins with, or the message that says why there is none.
-fn corpus(args: &FuzzArgs) -> Result<Corpus, String> {
+fn corpus(args: &FuzzArgs, err: &mut dyn Write) -> Result<Corpus, String> {
     let steering = args.campaign.steering();
     if args.sabotage.is_some() && steering.folder.is_some() {
         return Err(text::error(
@@ -122,11 +128,17 @@ fn corpus(args: &FuzzArgs) -> Result<Corpus, String> {
         ));
     }
     let mut drills = Vec::new();
-    for file in
-        steering.folder.as_deref().map(steer::files).transpose().map_err(text::error)?.into_iter().flatten()
-    {
+    for file in args.campaign.corpus_files().map_err(text::error)? {
         let drill = testbed::load_kept(&file, mix(args))
             .map_err(|problems| problems_text(&problems, terminal_cells()))?;
+        if drill.is_none() {
+            // A warning that cannot be written is no reason to stop.
+            let _unwritten = writeln!(
+                err,
+                "warning: {} is not played: it needs another --engine or --wire",
+                file.display()
+            );
+        }
         drills.extend(drill.map(|drill| (file, drill)));
     }
     let corpus = Corpus::new(steering, drills);

@@ -143,6 +143,11 @@ impl Endpoint {
         self.run_due(now, out);
     }
 
+    /// As [`Node::branch`].
+    pub const fn branch(&mut self, salt: u64) {
+        self.node.branch(salt);
+    }
+
     /// Signs with this secret from now on, and accepts these others. Frames that are under way stay as they are, so no peer
     /// should hear from a secret before it accepts it.
     pub fn replace_secrets(&mut self, secret: &Secret, accepted: &[Secret]) {

@@ -52,18 +52,27 @@ impl Seed {
 
     /// A generator that draws from this seed.
     pub fn rng(&self) -> Rng {
-        Rng(ChaCha8Rng::from_seed(self.0))
+        Rng { stream: ChaCha8Rng::from_seed(self.0), factor: 1 }
     }
 }
 
 /// A stream of draws from one [`Seed`].
 #[derive(Debug, Clone)]
-pub struct Rng(ChaCha8Rng);
+pub struct Rng {
+    stream: ChaCha8Rng,
+    /// Odd, so that every number stays as likely as any other.
+    factor: u64,
+}
 
 impl Rng {
     /// A number over the whole range.
     pub fn u64(&mut self) -> u64 {
-        self.0.next_u64()
+        self.stream.next_u64().wrapping_mul(self.factor)
+    }
+
+    /// Draws other numbers from now on, which depend on this one.
+    pub(crate) const fn branch(&mut self, salt: u64) {
+        self.factor = salt | 1;
     }
 
     /// A number in `low..=high`. `low` itself when the range is empty.

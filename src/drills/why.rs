@@ -1,6 +1,4 @@
 //! A failing drill of our cluster, as the testbed's [search for the deciding moment](firedrill::why) plays it.
-//!
-//! Absent: the draws of the core itself, such as the jitter of its rounds. It has its own generator, which no future changes.
 
 use firedrill::drill::Branch;
 use firedrill::page::trace::Trace;

@@ -19,7 +19,7 @@ use crate::say::counted;
 use crate::scenario::Scenario;
 use crate::seeds::{Seeds, Shard};
 use crate::shrink::{ShrinkLimits, shrink};
-use crate::steer::{Corpus, Summary};
+use crate::steer::{Corpus, Drills as _, Summary};
 use crate::system::System;
 
 /// How long each failure is made smaller in a campaign without a budget: most are as small as they get within a second.
@@ -103,7 +103,7 @@ pub(crate) fn campaign<S: System>(
 ) -> Result<Campaign, Refused> {
     let generator = Generator::new(system, like);
     let draw = |seed| corpus.drill(&generator, limits.shard.place(seeds, seed), seed);
-    let first = draw(limits.shard.nth(seeds, 0).unwrap_or(seeds.from));
+    let first = generator.draw(limits.shard.nth(seeds, 0).unwrap_or(seeds.from));
     let began = now();
     run_twice(system, &first, Options::default())??;
     // Two drills on one core say how long the others take.

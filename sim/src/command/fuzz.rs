@@ -16,6 +16,7 @@ use super::text::now;
 use crate::exit::Exit;
 use crate::fuzz::{Generator, Limits};
 use crate::results::Format;
+use crate::scenario::Scenario;
 use crate::seeds::{SEEDS_VAR, Seeds};
 use crate::steer::{self, Corpus};
 use crate::system::System;
@@ -52,6 +53,7 @@ pub(super) fn fuzz<S: System>(
     out: &mut dyn Write,
     err: &mut dyn Write,
 ) -> Result<Exit, Refused> {
+    args.campaign.check(args.file.as_deref()).map_err(Refused::Usage)?;
     let like = args.like.as_deref().or(args.file.as_deref()).map(load_one::<S>).transpose()?;
     let of_file = like.as_ref().and_then(|like| like.campaign.as_ref());
     let usual = of_file.map_or(SEEDS_DEFAULT, |campaign| Seeds { from: 0, to: campaign.seeds });
@@ -64,9 +66,8 @@ pub(super) fn fuzz<S: System>(
         stop: Some(&IS_INTERRUPTED),
         progress: (!args.campaign.quiet).then_some(progress),
     };
-    let files = args.campaign.corpus.as_deref().map(steer::files).transpose().map_err(Refused::Usage)?;
-    let files = files.into_iter().flatten().map(|file| load_one::<S>(&file).map(|drill| (file, drill)));
-    let corpus = Corpus::new(args.campaign.steering(), files.collect::<Result<_, _>>()?);
+    let corpus = corpus::<S>(&args.campaign, like.as_ref())?;
+    corpus.leaves_room(limits.shard.count(seeds)).map_err(Refused::Usage)?;
     // Whoever has a handler already ends this process in another way.
     let _ = ctrlc::set_handler(|| {
         if IS_INTERRUPTED.swap(true, Ordering::Relaxed) {
@@ -122,4 +123,23 @@ pub(super) fn fuzz<S: System>(
     steer::save(&corpus, &Generator::new(system, like.as_ref()), campaign.played, &hurry)
         .map_err(Refused::Usage)?;
     Ok(if is_interrupted { Exit::Interrupted } else { campaign.exit() })
+}
+
+/// The corpus that a campaign begins with.
+fn corpus<S: System>(args: &CampaignArgs, like: Option<&Scenario>) -> Result<Corpus<Scenario>, Refused> {
+    let mut drills = Vec::new();
+    for file in args.corpus_files().map_err(Refused::Usage)? {
+        let mut drill = load_one::<S>(&file)?;
+        // The campaign is about today's program and settings, not about those of the night that kept the file.
+        if let Some(like) = like.filter(|_| steer::is_generated(&file)) {
+            drill = Scenario {
+                config: like.config.clone(),
+                off: like.off.clone(),
+                files: like.files.clone(),
+                ..drill
+            };
+        }
+        drills.push((file, drill));
+    }
+    Ok(Corpus::new(args.steering(), drills))
 }

@@ -1,6 +1,6 @@
 //! Options that the command of every system has, our own cluster's too, and what they are read as.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::str::FromStr;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use clap::{Args, ValueEnum};
 use crate::page::Drawing;
 use crate::results::Format;
 use crate::seeds::{Seeds, SeedsError, Shard};
-use crate::steer::Steering;
+use crate::steer::{self, Steering};
 
 /// Most simulations at a time: each is a thread of its own, and machines have hundreds of cores at most.
 pub const JOBS_MAX: u16 = 1_024;
@@ -47,7 +47,7 @@ pub struct CampaignArgs {
     /// Keep the drills that reached something new in this folder, and begin with those that are there
     #[arg(long, help_heading = STEERING, value_name = "FOLDER")]
     pub corpus: Option<PathBuf>,
-    /// Stop once N drills in a row have reached nothing new [default N: 10000]
+    /// Stop once N drills in a row have reached nothing new; at least 30 [default N: 10000]
     #[arg(long, help_heading = STEERING, value_name = "N", value_parser = quiet_drills)]
     #[arg(num_args = 0..=1, require_equals = true, default_missing_value = "10000")]
     pub until_quiet: Option<u64>,
@@ -81,6 +81,25 @@ impl CampaignArgs {
     /// Whether the time for shrinking is used up, too.
     pub fn is_overdue(&self, took: Duration) -> bool {
         self.budget.is_some_and(|budget| took / 2 >= budget)
+    }
+
+    /// Checks that the argument for a file is not the number that belongs to `--until-quiet`.
+    ///
+    /// # Errors
+    /// How to write it.
+    pub fn check(&self, file: Option<&Path>) -> Result<(), String> {
+        let number = self.until_quiet.and_then(|_| file?.to_str()?.parse::<u64>().ok());
+        number.map_or(Ok(()), |number| {
+            Err(format!("{number} is read as the name of a file: write --until-quiet={number}"))
+        })
+    }
+
+    /// The files of `--corpus`, in order.
+    ///
+    /// # Errors
+    /// What is wrong with the folder.
+    pub fn corpus_files(&self) -> Result<Vec<PathBuf>, String> {
+        self.corpus.as_deref().map_or(Ok(Vec::new()), steer::files)
     }
 
     /// What to do with drills that reach something new.

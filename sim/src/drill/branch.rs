@@ -9,7 +9,7 @@ use std::time::Duration;
 use firedrill_world::{Fault, HostIx, Instant, Rng, Seed, micros};
 use serde::{Deserialize, Serialize};
 
-use crate::scenario::{Act, Step, StepIx, Verb};
+use crate::scenario::{Act, Action, Cast, StepIx};
 
 /// Where a run leaves the course that its seed gives it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -61,13 +61,12 @@ enum Plan {
 }
 
 impl Plan {
-    fn draw(verb: &Verb, time_limit: Duration, rng: &mut Rng) -> Self {
+    fn draw(time_limit: Duration, rng: &mut Rng) -> Self {
         // A race needs a millisecond, a timeout seconds.
         let most_us = (micros(time_limit) / 10) >> rng.between(0, 10);
         let by = Duration::from_micros(rng.between(most_us / 2, most_us));
         match rng.between(1, 100) {
-            // Without its `heal` a drill has more faults, and fails for reasons that the original does not have.
-            1..=40 if !matches!(verb.act, Act::Ends(_)) => Self::LeaveOut,
+            1..=40 => Self::LeaveOut,
             41..=46 => Self::Advance(by),
             47..=52 => Self::Delay(by),
             53..=58 => Self::Shorten(u32::try_from(rng.between(10, 90)).unwrap_or(50)),
@@ -86,9 +85,9 @@ pub(super) struct Variation {
 }
 
 impl Variation {
-    pub(super) fn of<E>(future: u64, steps: &[Step<E>], time_limit: Duration) -> Self {
+    pub(super) fn of(future: u64, steps: usize, time_limit: Duration) -> Self {
         let mut rng = Seed::from_u64(future).fork("steps").rng();
-        let plans = steps.iter().map(|step| Plan::draw(step.action.verb, time_limit, &mut rng));
+        let plans = (0..steps).map(|_| Plan::draw(time_limit, &mut rng));
         Self { plans: plans.collect(), ..Self::default() }
     }
 
@@ -121,10 +120,11 @@ impl Variation {
         self.plan(step) == Plan::LeaveOut
     }
 
-    /// A step is left out that would have applied these faults.
-    pub(super) fn left_out(&mut self, step: StepIx, faults: &[Fault]) {
+    /// Takes note that a step does not act.
+    pub(super) fn leave_out(&mut self, step: StepIx, action: &Action, cast: Cast) {
         self.changes.insert((step, Change::LeftOut));
-        for fault in faults {
+        let Act::Does(faults) = action.verb.act else { return };
+        for fault in &faults(&action.args, cast) {
             if let Fault::Kill(host) | Fault::Stop(host) = fault {
                 self.spared.insert(*host);
             }

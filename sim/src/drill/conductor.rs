@@ -206,8 +206,9 @@ impl<'s, L: Levers> Conductor<'s, L> {
     /// Another future begins, also for steps that are due and faults that stand.
     fn branch(&mut self, Branch { future, varies_steps, .. }: Branch) {
         self.seed.branch(future);
+        self.levers.branch(self.seed.fork("branch").rng().u64());
         if varies_steps {
-            self.variation = Variation::of(future, self.script.steps, self.script.time_limit);
+            self.variation = Variation::of(future, self.script.steps.len(), self.script.time_limit);
             self.agenda.take_steps().into_iter().for_each(|(step, at, there)| self.schedule(step, at, there));
             self.standing.tokens().into_iter().for_each(|token| self.shorten(token));
         }
@@ -309,29 +310,23 @@ impl<'s, L: Levers> Conductor<'s, L> {
             for expect in expects_at(self.script.expects, ix, |expect| expect.until.as_ref()) {
                 self.levers.close(expect, now);
             }
+            self.open_at(ix, now, true);
         }
         let mut rng = self.seeds[ix.0].fork_index("firing", self.progress[ix.0].firings).rng();
         self.progress[ix.0].firings += 1;
         let action = self.settle(ix, &placed(&step.action, there), &mut rng);
         if self.variation.leaves_out(ix) {
-            // The steps after it keep their moments. What is expected because of it never begins to count.
-            let faults = if let Act::Does(faults) = action.verb.act {
-                faults(&action.args, self.cast(now))
-            } else {
-                Vec::new()
+            // It still marks its moment, for the steps after it and for expectations.
+            self.variation.leave_out(ix, &action, self.cast(now));
+        } else {
+            let text = || {
+                let text = self.script.say(&action);
+                step.lasts.map_or_else(|| text.clone(), |lasts| format!("{text} for {}", time(lasts)))
             };
-            return self.variation.left_out(ix, &faults);
+            self.levers.fires(ix, &action, &text, &mut self.agenda);
+            let traces = self.act(ix, &action, now);
+            self.firings.push((ix, now, traces));
         }
-        if first {
-            self.open_at(ix, now, true);
-        }
-        let text = || {
-            let text = self.script.say(&action);
-            step.lasts.map_or_else(|| text.clone(), |lasts| format!("{text} for {}", time(lasts)))
-        };
-        self.levers.fires(ix, &action, &text, &mut self.agenda);
-        let traces = self.act(ix, &action, now);
-        self.firings.push((ix, now, traces));
         if let (Some(every), Some(until)) = (step.every, step.until)
             && now.after(every) <= Instant::ZERO.after(until)
         {

@@ -69,6 +69,9 @@ pub trait Levers {
     /// Ends what [`Levers::own`] let stand, if it did.
     fn end_own(&mut self, _token: Token) {}
 
+    /// Another future begins. Generators that do not come from a [`Seed`](firedrill_world::Seed) can branch by this random number.
+    fn branch(&mut self, _salt: u64) {}
+
     /// Carries out a task that is due.
     fn carry_out(&mut self, task: Self::Task, agenda: &mut Agenda<Self::Task>);
 

@@ -1,4 +1,4 @@
-// The chance of failure above the lanes, on their time axis. Each jump is a numbered mark that leads to its event.
+// The chance of failure above the lanes, on their time axis. Each jump is a mark that leads to its event.
 
 const { why } = data.run;
 const CURVE = 112;
@@ -33,7 +33,7 @@ function showJump(jump, event = eventOf(jump)) {
 }
 
 const jumpButton = (jump, index) =>
-  make("button", { class: "jump", style: `background:var(${CURVES[jump.varied].ink})`, title: jump.text, click: () => showJump(jump) }, String(index + 1));
+  make("button", { class: "jump", style: `background:var(${CURVES[jump.varied].ink})`, title: jump.text, click: () => showJump(jump) }, String.fromCharCode(65 + (index % 26)));
 const jumpMarks = jumps.map(jumpButton);
 const curveSheet = why ? make("div", { id: "curve" }, curve, jumpMarks) : null;
 
@@ -82,19 +82,21 @@ function drawJumps(pen, place) {
 /** The answer in a few sentences. */
 const whySummary = () => (why ? make("section", { class: "why" }, make("h2", {}, "When was it too late?"),
   data.violation ? null : make("p", {}, `At ${moment(why.failed_us)}, ${why.failure}.`),
-  why.summary.map((sentence) => make("p", {}, sentence))) : null);
+  why.summary.map((sentence) => make("p", {}, sentence)),
+  make("small", {}, "A future is this run up to some moment, with other delays, losses and orders from then on. ",
+    "Under “steps varied”, the remaining steps are also left out, moved or shortened. Click a letter to see what made the curve jump.")) : null);
 
 /** Every jump with its events, and what the futures that survived did differently. */
 function jumpList() {
   const titled = (title, items) => (items.length ? [make("small", {}, title), make("ul", {}, items)] : []);
   const card = (jump, index) => {
-    const event = (one) => make("li", {}, make("button", { click: () => showJump(jump, one) }, moment(one.at_us)), one.text);
+    const event = (one) => make("li", {}, make("button", { click: () => showJump(jump, one) }, moment(one.at_us, 1)), one.text);
     const difference = (one) => make("li", {}, make("span", {}, `${one.survived_percent}% : ${one.failed_percent}%`), one.text);
     return make("section", {}, make("h2", {}, jumpButton(jump, index), jump.text),
       jump.steps.filter((step) => step.lasted).map((step) => make("p", {}, `By then ${step.text} had lasted long enough.`)),
-      titled("In between", jump.events.map(event)),
-      titled("What a node reported next", jump.next ? [event(jump.next)] : []),
-      titled("In futures that survived, against those that failed", jump.differences.map(difference)));
+      titled("What happened then", jump.events.map(event)),
+      titled("What that led to", jump.next ? [event(jump.next)] : []),
+      titled("How often in futures that survived : in those that failed", jump.differences.map(difference)));
   };
   return jumps.length ? make("div", { class: "jumps" }, jumps.map(card)) : null;
 }

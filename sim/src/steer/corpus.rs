@@ -46,9 +46,9 @@ pub(super) struct State<D> {
     /// Drills that wait for an earlier one; `None` for one that did not pass.
     early: BTreeMap<u64, Option<(D, Reached)>>,
     /// The numbers of the files that did not pass.
-    pub(super) not_passed: BTreeSet<u64>,
+    not_passed: BTreeSet<u64>,
     seen: BTreeSet<String>,
-    pub(super) kept: Vec<Kept<D>>,
+    kept: Vec<Kept<D>>,
     /// After how many drills it was quiet.
     quiet_after: Option<u64>,
 }
@@ -113,6 +113,20 @@ impl<D> Corpus<D> {
         *varies || until_quiet.is_some() || folder.is_some()
     }
 
+    /// Checks that a campaign of so many seeds gets past the files.
+    ///
+    /// # Errors
+    /// That it would pass without a single new drill, and what to do.
+    pub fn leaves_room(&self, seeds: u64) -> Result<(), String> {
+        match self.files.len() as u64 {
+            files if files > 0 && files >= seeds => Err(format!(
+                "the files of a corpus take the place of the first seeds, and {files} of them leave none of {seeds} for a new \
+                 drill: ask for more --seeds, or play the folder with `run`"
+            )),
+            _ => Ok(()),
+        }
+    }
+
     /// Whether drills of the corpus are varied.
     pub const fn steers(&self) -> bool {
         self.steering.varies
@@ -153,9 +167,15 @@ impl<D> Corpus<D> {
         self.files.get(usize::try_from(number).ok()?)
     }
 
-    /// Whether the campaign ends after so many drills, because nothing new has come for long enough.
+    /// Whether the campaign ends after so many drills, because nothing new has come for long enough. Waits for the drills before
+    /// if that depends on them, so that no thread plays past the end.
     pub fn is_quiet_after(&self, drills: u64) -> bool {
-        self.state().quiet_after.is_some_and(|after| after <= drills)
+        let Some(enough) = self.steering.until_quiet else { return false };
+        let is_open = |state: &mut State<D>| {
+            state.quiet_after.is_none() && state.next < drills && self.quiet_for(state, drills) >= enough
+        };
+        let state = self.grown.wait_while(self.state(), is_open).unwrap_or_else(PoisonError::into_inner);
+        state.quiet_after.is_some_and(|after| after <= drills)
     }
 
     /// What the first so many drills came to, if anybody looked.
@@ -166,6 +186,10 @@ impl<D> Corpus<D> {
         self.is_on().then(|| Summary {
             steered: self.steering.varies,
             files: self.files.len(),
+            redundant: (0..played)
+                .take(self.files.len())
+                .filter(|number| state.is_redundant(*number))
+                .count(),
             kept: kept.len(),
             new: kept.iter().filter(|kept| self.file(kept.number).is_none()).count(),
             reached: kept.iter().map(|kept| kept.news.len()).sum(),
@@ -217,6 +241,11 @@ impl<D> State<D> {
     /// What was kept of the first so many drills.
     pub(super) fn kept_of(&self, drills: u64) -> &[Kept<D>] {
         &self.kept[..self.kept.partition_point(|kept| kept.number < drills)]
+    }
+
+    /// Whether the file of this number, which was played, passed and reached nothing new.
+    pub(super) fn is_redundant(&self, number: u64) -> bool {
+        !self.not_passed.contains(&number) && self.kept.iter().all(|kept| kept.number != number)
     }
 
     fn consider(&mut self, number: u64, drill: D, reached: &Reached) {

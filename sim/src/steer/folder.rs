@@ -49,10 +49,8 @@ pub fn save<G: Drills>(
     let played = state.counted(played);
     let kept = state.kept_of(played);
     for ((file, _), number) in corpus.files.iter().zip(0..played) {
-        let is_ours = file.file_name().is_some_and(|name| name.to_string_lossy().starts_with(PREFIX));
-        let is_needed = state.not_passed.contains(&number) || kept.iter().any(|kept| kept.number == number);
         // Another shard may have been first.
-        if is_ours && !is_needed && file.exists() {
+        if is_generated(file) && state.is_redundant(number) && file.exists() {
             fs::remove_file(file).map_err(|error| unusable(folder, &error))?;
         }
     }
@@ -65,6 +63,11 @@ pub fn save<G: Drills>(
         write(&folder.join(format!("{name}.toml")), &text).map_err(|error| unusable(folder, &error))?;
     }
     Ok(())
+}
+
+/// Whether a campaign wrote this file.
+pub(crate) fn is_generated(file: &Path) -> bool {
+    file.file_name().is_some_and(|name| name.to_string_lossy().starts_with(PREFIX))
 }
 
 /// All of it or nothing: half a file would stop the next campaign.

@@ -13,6 +13,7 @@ mod vary;
 
 pub use self::corpus::{Corpus, Steering, Turn};
 pub use self::drills::{Drills, Outline, Reached, faults, pairs};
+pub(crate) use self::folder::is_generated;
 pub use self::folder::{files, save};
 pub use self::summary::Summary;
 pub(crate) use self::system::reached;

@@ -12,6 +12,8 @@ pub struct Summary {
     pub steered: bool,
     /// Files that it began with. They took the place of its first seeds.
     pub files: usize,
+    /// Those of them that were played, passed, and reached nothing beyond the files before them.
+    pub redundant: usize,
     /// Drills that reached something first.
     pub kept: usize,
     /// Those of them that were no files yet.
@@ -33,20 +35,27 @@ impl Summary {
     /// What is in the corpus.
     pub fn corpus(&self) -> String {
         let (drills, reached) = (counted(self.kept, "drill"), count(self.reached as u64));
+        let text = format!("{drills} for {reached} events, states, faults and pairs of faults");
+        if self.files == 0 {
+            return text;
+        }
         format!(
-            "{drills}, {} of them new, for {reached} events, states, faults and pairs of faults",
-            self.new
+            "{text}: {} new, and {} of the {} that came first, in place of seeds; {} added nothing",
+            self.new,
+            self.kept - self.new,
+            counted(self.files, "file"),
+            self.redundant
         )
     }
 
     /// What the silence means, by the rule of three: what never happened in n tries has a chance below 3/n, with 95% confidence.
     pub fn quiet(&self) -> String {
-        let drills = count(self.quiet_for);
+        let drills = format!("{} drill{}", count(self.quiet_for), if self.quiet_for == 1 { "" } else { "s" });
         if !self.is_quiet {
-            return format!("the last drill that reached something new was followed by {drills} more");
+            return format!("not yet: something new came {drills} before the end");
         }
         format!(
-            "nothing new in the last {drills} drills: with 95% confidence, fewer than 1 in {} further ones would reach something \
+            "nothing new in the last {drills}: with 95% confidence, fewer than 1 in {} further ones would reach something \
              new. They may still fail",
             count(self.quiet_for / 3)
         )

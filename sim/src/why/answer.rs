@@ -71,7 +71,7 @@ pub struct Jump {
     pub steps: Vec<Decider>,
     /// What happened in between.
     pub events: Vec<Event>,
-    /// What a node reported next, if none reported anything in between.
+    /// If no node reported anything in between: the first later report that the surviving futures avoid.
     pub next: Option<Event>,
     /// What the futures that survived did differently, the strongest difference first.
     pub differences: Vec<Difference>,

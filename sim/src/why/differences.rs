@@ -62,11 +62,12 @@ fn changes(groups: [&[&Run]; 2]) -> Vec<(StepIx, Change, Contrast)> {
     all.into_iter().map(contrast).filter(|(.., contrast)| contrast.is_real(DEVIATIONS_OF_STEPS)).collect()
 }
 
-/// The changes to steps that are typical of the first group, the strongest of each step.
+/// The changes to steps that are typical of the first group, one for each step. A step that repeats may be both left out and
+/// shortened, and then the fault that stood is what matters.
 pub(super) fn typical_changes(groups: [&[&Run]; 2]) -> BTreeMap<StepIx, Change> {
     let mut changes = changes(groups);
     changes.retain(|(.., contrast)| contrast.percents()[0] >= 40);
-    changes.sort_by_key(|(.., contrast)| contrast.strength());
+    changes.sort_by_key(|(_, change, _)| *change == Change::Shortened);
     changes.into_iter().map(|(step, change, _)| (step, change)).collect()
 }
 

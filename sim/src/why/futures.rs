@@ -42,7 +42,13 @@ impl<'a> Futures<'a> {
 
     /// Whether each of the first `count` futures of a moment fails. Those that are new are played, and keep their story from
     /// the moment `story` on.
-    pub(super) fn fail(&mut self, varied: Varied, at_us: u64, count: usize, story: Option<u64>) -> Vec<bool> {
+    pub(super) fn fail(
+        &mut self,
+        varied: Varied,
+        at_us: u64,
+        count: usize,
+        story: Option<u64>,
+    ) -> Vec<Option<bool>> {
         let branch = |future: usize| Branch {
             at: Instant::from_micros(at_us),
             future: future as u64,
@@ -51,10 +57,7 @@ impl<'a> Futures<'a> {
         let new: Vec<Branch> = (self.of(varied, at_us).len()..count).map(branch).collect();
         let runs = self.play_all(&new, story);
         self.played.entry((varied, at_us)).or_default().extend(runs);
-        self.of(varied, at_us)[..count]
-            .iter()
-            .map(|run| run.as_ref().is_some_and(|run| self.fails(run)))
-            .collect()
+        self.of(varied, at_us)[..count].iter().map(|run| run.as_ref().map(|run| self.fails(run))).collect()
     }
 
     pub(super) fn fails(&self, run: &Run) -> bool {

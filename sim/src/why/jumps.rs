@@ -28,9 +28,10 @@ pub(super) struct Rise {
 }
 
 impl Rise {
-    pub(super) fn between(before: &[bool], after: &[bool]) -> Self {
-        let count =
-            |pair| before.iter().zip(after).filter(|(before, after)| (**before, **after) == pair).count();
+    pub(super) fn between(before: &[Option<bool>], after: &[Option<bool>]) -> Self {
+        let count = |pair| {
+            before.iter().zip(after).filter(|(before, after)| before.zip(**after) == Some(pair)).count()
+        };
         Self { futures: before.len(), up: count((false, true)), down: count((true, false)) }
     }
 
@@ -47,8 +48,8 @@ impl Rise {
 
 /// The search on one curve.
 pub(super) struct Search<'a> {
-    /// Whether each future of a moment fails.
-    pub(super) fail: &'a mut dyn FnMut(u64) -> Vec<bool>,
+    /// Whether each future of a moment fails; `None` where its run said nothing.
+    pub(super) fail: &'a mut dyn FnMut(u64) -> Vec<Option<bool>>,
     /// The moments right before and right after everything that happened, in order.
     pub(super) cuts: &'a [u64],
     /// The first moment at which the failure is a fact.
@@ -101,7 +102,7 @@ mod tests {
 
     /// The jumps in a minute, where so many of 50 futures fail at each moment.
     fn jumps(cuts: &[u64], failing: fn(u64) -> u64) -> Vec<Stretch> {
-        let fail = &mut |at_us| (0..50).map(|future| future < failing(at_us)).collect();
+        let fail = &mut |at_us| (0..50).map(|future| Some(future < failing(at_us))).collect();
         Search { fail, cuts, end_us: 60_000_000 }.run(40)
     }
 

@@ -24,6 +24,8 @@ use self::jumps::{CERTAIN, GRAIN_US, LIKELY, Rise, Search, Stretch};
 pub use self::run::Run;
 pub use self::text::told;
 use crate::drill::Change;
+use crate::say::{seconds, without_numbers};
+use crate::scenario::StepIx;
 
 /// How many events of a jump are reported.
 const EVENTS_MAX: usize = 5;
@@ -89,7 +91,7 @@ impl Inquiry<'_> {
     fn jumps(&mut self, varied: Varied) -> Vec<Jump> {
         let fail = &mut |at_us| self.futures.fail(varied, at_us, self.effort.futures, None);
         // A curve that begins at the top has nowhere to jump to.
-        let moments = if fail(0).contains(&false) { self.effort.moments } else { 2 };
+        let moments = if fail(0).contains(&Some(false)) { self.effort.moments } else { 2 };
         let mut found = Search { fail, cuts: &self.cuts, end_us: self.end_us }.run(moments);
         found.retain(|stretch| self.confirm(varied, *stretch));
         found.into_iter().map(|stretch| self.describe(varied, stretch)).collect()
@@ -111,8 +113,6 @@ impl Inquiry<'_> {
         events.truncate(EVENTS_MAX);
         // A node gets an input first, and then acts.
         events.sort_by_key(|event| (event.at_us, event.kind != EventKind::Input));
-        let is_next =
-            |event: &&Event| event.kind == EventKind::Node && (until..self.end_us).contains(&event.at_us);
         let is_silent = events.iter().all(|event| event.kind > EventKind::Node);
         Jump {
             varied,
@@ -121,9 +121,23 @@ impl Inquiry<'_> {
             text: text::jump(before, after),
             steps: self.deciders(varied, (from, until)),
             events,
-            next: self.original.events.iter().find(is_next).filter(|_| is_silent).cloned(),
+            next: if is_silent { self.next(varied, (from, until)) } else { None },
             differences: self.differences(varied, (from, until)),
         }
+    }
+
+    /// The first report of a node after a jump that hardly any of the surviving futures has.
+    fn next(&self, varied: Varied, (from, until): Stretch) -> Option<Event> {
+        let told = self.futures.of(varied, from)[self.effort.futures..].iter().flatten();
+        let reports = |run: &Run| run.events.iter().map(|event| without_numbers(&event.text)).collect();
+        let survivors: Vec<BTreeSet<String>> =
+            told.filter(|run| !self.futures.fails(run)).map(reports).collect();
+        let is_avoided = |text: String| {
+            survivors.iter().filter(|reports| reports.contains(&text)).count() * 4 < survivors.len()
+        };
+        let mut later =
+            self.original.events.iter().filter(|event| (until..self.end_us).contains(&event.at_us));
+        later.find(|event| event.kind == EventKind::Node && is_avoided(without_numbers(&event.text))).cloned()
     }
 
     /// The steps whose change saved a future before a jump, and no longer after it.
@@ -135,12 +149,24 @@ impl Inquiry<'_> {
             if is_too_late { &mut too_late } else { &mut others }.push(before);
         }
         let changes = differences::typical_changes([&too_late, &others]).into_iter();
-        // A step that is still to come stands out, too, if it would do the same damage later. Turmoil fires up to a tick late.
-        let changes = changes.filter(|(step, _)| {
-            self.original.fired.get(&step.0).is_some_and(|at_us| *at_us < until + GRAIN_US)
-        });
-        let decider = |step: usize, lasted| Decider { step, text: self.steps[step].clone(), lasted };
-        changes.map(|(step, change)| decider(step.0, change == Change::Shortened)).collect()
+        changes.filter_map(|(step, change)| self.decider(step, change, until)).collect()
+    }
+
+    /// `None` for a step that had not fired yet. Such a step stands out, too, if it would do the same damage later.
+    fn decider(&self, step: StepIx, change: Change, until: u64) -> Option<Decider> {
+        let firings = || self.original.fired.iter().filter(|(fired, _)| *fired == step);
+        // Turmoil fires up to a tick late.
+        let (_, at_us) = firings().rfind(|(_, at_us)| *at_us < until + GRAIN_US)?;
+        let which = if firings().count() > 1 {
+            format!(" as it fired at {} s", seconds(*at_us))
+        } else {
+            String::new()
+        };
+        Some(Decider {
+            step: step.0,
+            text: format!("{}{which}", self.steps[step.0]),
+            lasted: change == Change::Shortened,
+        })
     }
 
     fn differences(&self, varied: Varied, (from, until): Stretch) -> Vec<Difference> {

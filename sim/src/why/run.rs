@@ -1,7 +1,5 @@
 //! One run, of whatever system, as far as the search looks at it.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 
 use super::answer::{Event, EventKind};
@@ -17,8 +15,8 @@ pub struct Run {
     /// The gravest first.
     pub(super) symptoms: Vec<Symptom>,
     pub(super) changes: Vec<(StepIx, Change)>,
-    /// When each step fired first.
-    pub(super) fired: BTreeMap<usize, u64>,
+    /// Every step that fired, and when.
+    pub(super) fired: Vec<(StepIx, u64)>,
     pub(super) events: Vec<Event>,
     pub(super) messages: Vec<Message>,
 }
@@ -103,7 +101,7 @@ impl Run {
             sent_us: message.sent_us,
             arrived_us: (message.fate != Fate::Lost).then_some(message.ended_us),
         });
-        let fired = firings.iter().rev().map(|firing| (firing.step.0, firing.at.as_micros())).collect();
+        let fired = firings.iter().map(|firing| (firing.step, firing.at.as_micros())).collect();
         Self { fired, events, messages: messages.collect(), ..self }
     }
 

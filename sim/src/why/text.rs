@@ -27,7 +27,8 @@ fn share(Point { futures, failed, .. }: Point) -> String {
 pub(super) fn jump(before: Point, after: Point) -> String {
     let (from, until) = (seconds(before.at_us), seconds(after.at_us));
     let then = if from == until { "from then on".to_owned() } else { format!("from {until} s on") };
-    let failed = if after.failed == after.futures { "all".to_owned() } else { after.failed.to_string() };
+    let failed =
+        if after.failed == after.futures { "all did".to_owned() } else { format!("{} did", after.failed) };
     format!("Until {from} s, {} failed; {then}, {failed}.", share(before))
 }
 
@@ -117,14 +118,19 @@ pub fn told(why: &Why, cells: usize) -> String {
     let runs = paint(FAINT, format!("from {} futures", count(why.runs as u64)));
     let _ = writeln!(text, "\n  {}  {runs}", paint(STRONG, "Chance of failure"));
     chart(why, cells.saturating_sub(LABEL + 2).clamp(20, 72), &mut text);
-    for (number, jump) in (1..).zip(&why.jumps) {
-        let _ = writeln!(text, "\n  {number:<2} {}", paint(STRONG, hanging(&jump.text, 5, cells)));
+    for (letter, jump) in letters().zip(&why.jumps) {
+        let _ = writeln!(text, "\n  {letter:<2} {}", paint(STRONG, hanging(&jump.text, 5, cells)));
         details(jump, cells, &mut text);
     }
     text
 }
 
-/// Each curve in a line, with the numbers of its jumps below it.
+/// Jumps have letters, as steps have numbers.
+fn letters() -> impl Iterator<Item = char> {
+    ('A'..='Z').cycle()
+}
+
+/// Each curve in a line, with the letters of its jumps below it.
 fn chart(why: &Why, columns: usize, text: &mut String) {
     const BARS: [char; 9] = ['_', '▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
     let column_of =
@@ -140,9 +146,9 @@ fn chart(why: &Why, columns: usize, text: &mut String) {
         let label = if curve.varied == Varied::Luck { "  steps as written" } else { "  steps varied" };
         let _ = writeln!(text, "{label:LABEL$}{}", (0..columns).map(bar).collect::<String>());
         let mut marks = String::new();
-        for (number, jump) in (1..).zip(&why.jumps).filter(|(_, jump)| jump.varied == curve.varied) {
+        for (letter, jump) in letters().zip(&why.jumps).filter(|(_, jump)| jump.varied == curve.varied) {
             let column = LABEL + column_of(jump.after.at_us);
-            marks = format!("{marks:column$}{number} ");
+            marks = format!("{marks:column$}{letter} ");
         }
         if !marks.is_empty() {
             let _ = writeln!(text, "{}", marks.trim_end());
@@ -168,13 +174,14 @@ fn details(jump: &Jump, cells: usize, text: &mut String) {
         let unseen = "In between something was drawn that the story does not show, such as the delay of a disk or a store.";
         let _ = writeln!(text, "     {}", hanging(unseen, 5, cells));
     } else if !jump.events.is_empty() {
-        let _ = write!(text, "     In between:\n{}", jump.events.iter().map(line).collect::<String>());
+        let _ =
+            write!(text, "     What happened then:\n{}", jump.events.iter().map(line).collect::<String>());
     }
     if let Some(next) = &jump.next {
-        let _ = write!(text, "     What a node reported next:\n{}", line(next));
+        let _ = write!(text, "     What that led to:\n{}", line(next));
     }
     if !jump.differences.is_empty() {
-        text.push_str("     In futures that survived, against those that failed:\n");
+        text.push_str("     How often in futures that survived : in those that failed\n");
     }
     for Difference { text: what, survived_percent, failed_percent } in &jump.differences {
         let _ = writeln!(text, "{survived_percent:>9}% : {failed_percent:>3}%  {}", hanging(what, 19, cells));

@@ -35,9 +35,13 @@ impl Seed {
         Self { bytes, salt: None }
     }
 
-    /// Its 32 bytes, to seed a generator of another kind. Such a generator does not branch.
-    pub const fn to_bytes(&self) -> [u8; 32] {
-        self.bytes
+    /// Its 32 bytes, to seed a generator of another kind. They differ once the seed has branched, but a generator that was made
+    /// before that goes on as it was.
+    pub fn to_bytes(&self) -> [u8; 32] {
+        self.salt
+            .as_deref()
+            .and_then(OnceLock::get)
+            .map_or(self.bytes, |salt| self.fork_index("branch", *salt).bytes)
     }
 
     /// A seed from a number: the number is what people paste.

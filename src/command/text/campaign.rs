@@ -50,7 +50,7 @@ impl Display for Page<'_> {
             line("corpus", &format!("{of}{}", summary.corpus()))?;
             line("quiet", &summary.quiet())?;
         }
-        if let Some(busiest) = report.busiest.first() {
+        if let Some(busiest) = report.busiest.first().filter(|_| report.follows_seeds()) {
             let times = format!("{}.{} times", busiest.tenths / 10, busiest.tenths % 10);
             line("busiest", &format!("seed {}: {times} the inputs of its pushes alone", busiest.seed))?;
         }

@@ -40,7 +40,7 @@ pub(super) struct Gossip {
     own_counts: VecDeque<(Beat, u16)>,
     /// What the counts in the document add up to.
     sums: CountSums,
-    picks: Rng,
+    pub(super) picks: Rng,
 }
 
 /// What the counts in one version of the document add up to.

@@ -227,6 +227,14 @@ impl Node {
         self.membership.presume_silent(now, self.replica.get(), addr);
     }
 
+    /// From now on, the jitter of rounds, the partners of gossip and the leaps of refutations depend on this random number, too. So a
+    /// simulation can give one past several futures.
+    pub const fn branch(&mut self, salt: u64) {
+        self.jitter.branch(salt);
+        self.gossip.picks.branch(salt);
+        self.leaps.branch(salt);
+    }
+
     /// The incarnation of a boot: its wall clock in Unix milliseconds, 0 before the epoch.
     pub(crate) fn boot(wall: WallTime) -> Incarnation {
         Incarnation(u64::try_from(wall.unix_ms()).unwrap_or(0))

@@ -286,6 +286,10 @@ impl Levers for Cluster<'_, '_> {
         self.operate(&hushed, Order::Resume);
     }
 
+    fn branch(&mut self, salt: u64) {
+        self.engine.branch(salt);
+    }
+
     fn carry_out(&mut self, task: Due, agenda: &mut Agenda<Due>) {
         match task {
             Due::Boot(host) => {

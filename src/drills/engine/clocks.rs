@@ -20,7 +20,7 @@ pub(super) const fn now(now: firedrill_world::Now) -> Now {
 }
 
 /// A seed of the simulator, for the cluster.
-pub(super) const fn seed(seed: &firedrill_world::Seed) -> Seed {
+pub(super) fn seed(seed: &firedrill_world::Seed) -> Seed {
     Seed::from_bytes(seed.to_bytes())
 }
 

@@ -301,6 +301,9 @@ pub trait Engine {
     /// Counts so far.
     fn stats(&self) -> Stats;
 
+    /// Lets every running node [branch](Node::branch), if the engine can reach into them.
+    fn branch(&mut self, _salt: u64) {}
+
     /// Keeps a record of frames from now on, for [`Engine::take_traffic`].
     fn record_traffic(&mut self) {}
 

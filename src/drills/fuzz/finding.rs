@@ -47,9 +47,10 @@ pub fn look(
     let (drawn, venue) = plan.drill(corpus, seed);
     let options = options(&drawn, venue, plan.sabotage);
     let limits = ShrinkLimits { inputs_max: inputs_max(venue), stop, ..ShrinkLimits::default() };
-    let name = name(failure, seed);
-    let found_in = match corpus.file(plan.shard.place(plan.seeds, seed)) {
-        Some((file, _)) => file.display().to_string(),
+    let file_of_corpus = corpus.file(plan.shard.place(plan.seeds, seed)).map(|(file, _)| file);
+    let name = name(failure, &if file_of_corpus.is_some() { drawn.name.clone() } else { seed.to_string() });
+    let found_in = match file_of_corpus {
+        Some(file) => file.display().to_string(),
         None if corpus.steers() => format!("a steered campaign of profile {}", plan.profile.name()),
         None => format!("seed {seed} of profile {}", plan.profile.name()),
     };
@@ -91,6 +92,13 @@ fn found(
             violation.source,
             violation.at_us,
         ),
+        None if let Some(missed) = outcome.expectations.iter().find(|result| !result.held) => (
+            missed.seen.clone().unwrap_or_default(),
+            format!("{} expects {}", drawn.name, missed.text),
+            "a drill goes as its file demands",
+            "",
+            missed.at_us,
+        ),
         None if !outcome.unfired_steps.is_empty() => (
             format!("never fired: {}", outcome.unfired_steps.join("; ")),
             "a step that never fires tests nothing".to_owned(),
@@ -122,13 +130,13 @@ fn found(
 }
 
 /// The name of its files: `views-agree-4973`.
-fn name(failure: &Failure, seed: u64) -> String {
+fn name(failure: &Failure, drill: &str) -> String {
     let words = match failure {
         Failure::Invariant(oracle) => oracle.replace('_', "-"),
         Failure::Expectation => "expectation".to_owned(),
         Failure::StepNeverFired => "step-never-fired".to_owned(),
     };
-    format!("{words}-{seed}")
+    format!("{words}-{drill}")
 }
 
 /// The command that shows it again, in the folder of its file.

@@ -89,6 +89,8 @@ pub(super) trait ClusterMachine:
     fn links(&self) -> LinkSizes;
     /// What the last delivery was.
     fn delivered(&self) -> Cause<'_>;
+    /// As [`Node::branch`].
+    fn branch(&mut self, salt: u64);
     /// Signs with one secret from now on, and accepts these others.
     fn replace_secrets(&mut self, signs: &Secret, accepts: &[Secret]);
     /// Present connections dialled to this address carry nothing any more.
@@ -360,6 +362,14 @@ impl<M: ClusterMachine> Engine for EventEngine<M> {
 
     fn stats(&self) -> Stats {
         self.sim.stats()
+    }
+
+    fn branch(&mut self, salt: u64) {
+        for host in (0..self.configs.len()).map(HostIx) {
+            if let Some(machine) = self.sim.machine_mut(host) {
+                machine.branch(salt);
+            }
+        }
     }
 
     fn record_traffic(&mut self) {

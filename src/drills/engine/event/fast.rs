@@ -184,6 +184,10 @@ impl ClusterMachine for FastNode {
         self.last_header.as_ref().map_or(Cause::Wire, Cause::Frame)
     }
 
+    fn branch(&mut self, salt: u64) {
+        self.node.branch(salt);
+    }
+
     fn replace_secrets(&mut self, _signs: &Secret, _accepts: &[Secret]) {}
 
     fn half_open(&mut self, _to: SocketAddr, _fault: FaultId) {}

@@ -506,6 +506,10 @@ impl ClusterMachine for FullNode {
         Cause::Wire
     }
 
+    fn branch(&mut self, salt: u64) {
+        self.endpoint.branch(salt);
+    }
+
     fn replace_secrets(&mut self, signs: &Secret, accepts: &[Secret]) {
         self.endpoint.replace_secrets(signs, accepts);
     }

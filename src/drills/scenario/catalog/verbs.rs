@@ -66,12 +66,13 @@ const MEMBERSHIP: &[Verb] = &[
             need(
                 "stage",
                 Kind::choice(&["install", "use", "remove"]),
-                "Accept the next secret, sign with it, or stop accepting the old one.",
+                "They accept the next secret, too; sign with it and accept the old one; or have only the next.",
             ),
         ],
         words: "rotate_secret {target}: {stage}",
         example: "rotate_secret = { target = \"all\", stage = \"install\" }",
-        doc: "One stage of replacing the secret, as by `secrets_file`: it needs no restart, and outlasts one.",
+        doc: "Puts hosts at one stage of replacing their secret: install, use, then remove. It needs no restart, and outlasts \
+              one. A drill has one next secret.",
         ..Verb::PLAIN
     },
 ];
