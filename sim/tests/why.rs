@@ -116,7 +116,7 @@ fn of_hundreds_of_lost_messages_the_one_that_matters_is_named() {
     let answer = why("one", drill, 1);
     let jump = only_jump(&answer);
     assert_eq!([&jump["before"]["at_us"], &jump["after"]["at_us"]], [19_100_000, 19_100_001]);
-    assert_eq!(jump["events"][0]["text"], "a sends message to b, which is lost");
+    assert_eq!(jump["events"][1]["text"], "a sends message to b, which is lost");
     let saved = json!([{ "text": "the next message from a to b arrives", "survived_percent": 100, "failed_percent": 0 }]);
     assert_eq!(jump["differences"], saved, "the message to c left at the same moment, and does not matter");
     says(&answer, "too late at 19.100 s, 11.9 s before");

@@ -114,6 +114,13 @@ impl<'a, S: System> Generator<'a, S> {
     pub(crate) fn new(system: &'a S, like: Option<&'a Scenario>) -> Self {
         Self { system, like, words: Words::of_system() }
     }
+
+    /// Whether the reader accepts it. Not everything that is drawn gets past it, such as a partition of a single node.
+    fn can_be_a_file(&self, drill: &Scenario) -> bool {
+        let no_includes = |_: &Path| Err(std::io::ErrorKind::NotFound.into());
+        Scenario::parse(&drill.to_toml(""), Path::new("drill.toml"), &no_includes, self.words.vocabulary())
+            .is_ok()
+    }
 }
 
 impl<S: System> Drills for Generator<'_, S> {
@@ -132,10 +139,7 @@ impl<S: System> Drills for Generator<'_, S> {
         let words = self.words.vocabulary();
         let drill =
             Scenario { seed, steps, expects: Vec::new(), fails: None, campaign: None, ..drill.clone() };
-        // What fails is kept as a file, so the reader decides what is valid.
-        let no_includes = |_: &Path| Err(std::io::ErrorKind::NotFound.into());
-        Scenario::parse(&drill.to_toml(""), Path::new("varied.toml"), &no_includes, words).ok()?;
-        (!may_end_below_quorum(&drill, words)).then_some(drill)
+        (self.can_be_a_file(&drill) && !may_end_below_quorum(&drill, words)).then_some(drill)
     }
 
     fn reach(&self, drill: &Scenario) -> Option<Reached> {
@@ -228,7 +232,7 @@ pub fn campaign_with<S: System>(
                 },
             };
             for ((turn, drill), reached) in turns.into_iter().zip(drills).zip(part.reached) {
-                if let Some(reached) = reached {
+                if let Some(reached) = reached.filter(|_| generator.can_be_a_file(&drill)) {
                     turn.passed(drill, reached);
                 }
             }

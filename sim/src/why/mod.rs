@@ -29,6 +29,8 @@ use crate::scenario::StepIx;
 
 /// How many events of a jump are reported.
 const EVENTS_MAX: usize = 5;
+/// Where many small things add up, some of them come in a row. That is no moment to point at unless the chance rises by so much.
+const LUCK_MIN_PERCENT: usize = 20;
 /// Fewer futures are no group to compare with.
 const GROUP_MIN: usize = 5;
 
@@ -59,8 +61,11 @@ pub fn why(drill: &dyn Replay, original: &Run, effort: Effort) -> Option<Why> {
     let varied: &[Varied] =
         if inquiry.steps.is_empty() { &[Varied::Luck] } else { &[Varied::Luck, Varied::Steps] };
     let mut jumps: Vec<Jump> = varied.iter().flat_map(|varied| inquiry.jumps(*varied)).collect();
-    // The first curve shows better what luck decided.
-    jumps.retain(|jump| jump.varied == Varied::Luck || !jump.steps.is_empty());
+    jumps.retain(|jump| match jump.varied {
+        Varied::Luck => jump.after.percent() >= jump.before.percent() + LUCK_MIN_PERCENT,
+        // Without a step it is luck, which the other curve shows better.
+        Varied::Steps => !jump.steps.is_empty(),
+    });
     jumps.sort_by_key(|jump| jump.before.at_us);
     let futures = inquiry.futures;
     let mut why = Why {

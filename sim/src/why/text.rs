@@ -48,6 +48,9 @@ pub(super) fn summary(why: &Why) -> Vec<String> {
 fn of_luck(why: &Why, start: Point, jumps: &[&Jump]) -> String {
     let fail = format!("as the drill is written, {} fail", share(start));
     match jumps.last() {
+        Some(last) if last.before.at_us == 0 => format!(
+            "It takes bad luck: {fail}. The luck is in what the nodes drew as they started, such as the phases of their timers."
+        ),
         Some(last) => format!("It takes bad luck: {fail}. {}", too_late(why, last)),
         None if start.percent() == 100 => format!("It fails whatever the network does: {fail}."),
         None if start.percent() >= NEARLY_ALL_PERCENT => format!("Luck hardly matters: {fail}."),
@@ -72,7 +75,7 @@ fn of_steps(why: &Why, start: Point, jumps: &[&Jump]) -> String {
         }
     }
     let steps = steps.join(" and ");
-    if why.jumps.iter().any(|jump| jump.varied == Varied::Luck) {
+    if why.jumps.iter().any(|jump| jump.varied == Varied::Luck && jump.before.at_us > 0) {
         format!("It also takes {steps}.")
     } else {
         format!("It was decided by {steps}. {}", too_late(why, last))

@@ -1,0 +1,98 @@
+//! `firedrill why` on the drills of this repository: its answers are those of docs/why.md, and they are right.
+
+use std::process::Command;
+
+use firedrill::drill::Branch;
+use firedrill::say::seconds;
+use firedrill_drills::drill::{RunOptions, run};
+use firedrill_drills::engine::{EngineKind, Wire};
+use firedrill_drills::sabotage;
+use firedrill_drills::scenario::model::Start;
+use firedrill_drills::scenario::{LoadOptions, Scenario};
+use firedrill_world::Instant;
+use serde_json::Value;
+
+use crate::common;
+
+fn load(name: &str) -> Scenario {
+    let path = common::scenarios().into_iter().find(|path| path.file_stem().is_some_and(|stem| stem == name));
+    Scenario::load(&path.expect("the drill is there"), LoadOptions::for_engine(EngineKind::Event))
+        .expect("it is valid")
+}
+
+/// One row of the table: the command names these steps and this moment, and without the steps that failure is gone.
+fn check(row: &str) {
+    let cells: Vec<&str> = row.split('|').map(|cell| cell.trim().trim_matches('`')).collect();
+    let [_, name, guard, steps, moment, ..] = cells[..] else { panic!("no row: {row}") };
+    let mut scenario = load(name);
+    let options = ["--sabotage", guard, "--moments=8", "--futures=50", "--format=json"];
+    let said = Command::new(env!("CARGO_BIN_EXE_firedrill"))
+        .args(["why", &scenario.files[0].path])
+        .args(options)
+        .output();
+    let said: Value = serde_json::from_slice(&said.expect("the binary runs").stdout).expect("it is JSON");
+    let last = said["why"]["jumps"].as_array().and_then(|jumps| jumps.last()).expect("there is a jump");
+    let named = last["steps"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter_map(|step| usize::try_from(step["step"].as_u64()?).ok());
+    let named: Vec<usize> = named.collect();
+    assert_eq!(named.iter().map(|ix| (ix + 1).to_string()).collect::<Vec<_>>().join(", "), steps, "{name}");
+    assert_eq!(last["after"]["at_us"].as_u64().map(seconds).as_deref(), Some(moment), "{name}");
+
+    let options = RunOptions { sabotage: sabotage::find(guard), ..RunOptions::default() };
+    let broken_us =
+        |scenario: &Scenario| run(scenario, &options).expect("it runs").violation.map(|broken| broken.at_us);
+    let before = broken_us(&scenario);
+    // Nothing fires at the time limit.
+    named.iter().for_each(|ix| scenario.steps[*ix].start = Start::At(scenario.time_limit));
+    assert!(
+        broken_us(&scenario).is_none_or(|at_us| Some(at_us) > before),
+        "{name} fails without step {steps}"
+    );
+}
+
+#[test]
+fn the_published_answers_are_given_and_the_failures_go_away_without_the_steps_that_they_name() {
+    let rows: Vec<&str> =
+        include_str!("../docs/why.md").lines().filter(|line| line.starts_with("| `")).collect();
+    assert!(rows.len() >= 30);
+    let most = if std::env::var_os("FIREDRILL_TEST_NIGHTLY").is_some() { rows.len() } else { 3 };
+    rows.into_iter().take(most).for_each(check);
+}
+
+#[test]
+fn a_future_has_the_past_of_the_original_run_on_every_engine() {
+    let scenario = load("kill-restart");
+    let at = Instant::from_micros(9_000_000);
+    for (engine, wire) in [
+        (EngineKind::Event, Some(Wire::Fast)),
+        (EngineKind::Event, Some(Wire::Full)),
+        (EngineKind::Turmoil, None),
+    ] {
+        let play = |branch| {
+            run(&scenario, &RunOptions { engine, wire, branch, ..RunOptions::default() }).expect("it runs")
+        };
+        let [mut original, mut future] =
+            [None, Some(Branch { at, future: 0, varies_steps: false })].map(play);
+        assert_ne!(future.digest, original.digest, "{engine:?} {wire:?}");
+        for outcome in [&mut original, &mut future] {
+            outcome.timeline.retain(|entry| entry.at_us < at.as_micros());
+        }
+        assert_eq!(future.timeline, original.timeline, "{engine:?} {wire:?}");
+    }
+}
+
+#[test]
+fn the_jitter_of_rounds_is_luck_that_futures_vary() {
+    // On a network without any chance, only the jitter can move the moment at which the dead node is noticed.
+    let mut scenario = load("kill-suspicion");
+    scenario.net.latency_max = scenario.net.latency_min;
+    let play =
+        |branch| run(&scenario, &RunOptions { branch, ..RunOptions::default() }).expect("it runs").timeline;
+    assert_ne!(
+        play(Some(Branch { at: Instant::from_micros(1_000_000), future: 0, varies_steps: false })),
+        play(None)
+    );
+}
