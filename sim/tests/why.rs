@@ -152,6 +152,8 @@ fn an_expectation_is_traced_to_the_kill_and_neither_to_its_restart_nor_to_the_st
                  [[expect]]\nfrom = \"late\"\nby = \"31s\"\nnumbers = { at_least = 300, on = \"b\" }";
     let answer = why("expected", drill, 2);
     says(&answer, "decided by step 1 (kill b at 7 s). It was too late at 7.000 s");
+    let before = &only_jump(&answer)["before"];
+    assert!(before["failed"].as_u64() < Some(70), "every future without the kill survives: {before}");
 }
 
 #[test]
