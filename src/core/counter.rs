@@ -7,70 +7,17 @@
 //!
 //! Spec: docs/protocol.md, Counters; New counter cell; Bounds before the merge.
 
-use alloc::collections::BTreeMap;
-use alloc::sync::Arc;
-use core::ops::{Deref, DerefMut};
-
-use serde::{Deserialize, Serialize};
+use alloc::vec::Vec;
 
 use crate::id::{Cell, CounterName};
+use crate::map::SharedMap;
 use crate::replica;
 
 /// All counters, cell by cell.
-pub(crate) type Counters = BTreeMap<CounterName, Cells>;
+pub type Counters = SharedMap<CounterName, Cells>;
 
-/// The cells of one counter. Copies share them until one changes, so it costs little to copy a document, or to see that two agree.
-#[derive(Debug, Clone, Default, Eq, Serialize, Deserialize)]
-#[serde(transparent)]
-pub struct Cells(Arc<BTreeMap<Cell, u64>>);
-
-impl Cells {
-    /// Whether both are copies of the same cells. If not, they may still be equal.
-    pub fn shares(&self, other: &Self) -> bool {
-        Arc::ptr_eq(&self.0, &other.0)
-    }
-}
-
-impl PartialEq for Cells {
-    fn eq(&self, other: &Self) -> bool {
-        self.shares(other) || self.0 == other.0
-    }
-}
-
-impl Deref for Cells {
-    type Target = BTreeMap<Cell, u64>;
-
-    fn deref(&self) -> &Self::Target {
-        &self.0
-    }
-}
-
-impl DerefMut for Cells {
-    fn deref_mut(&mut self) -> &mut Self::Target {
-        Arc::make_mut(&mut self.0)
-    }
-}
-
-impl FromIterator<(Cell, u64)> for Cells {
-    fn from_iter<I: IntoIterator<Item = (Cell, u64)>>(cells: I) -> Self {
-        Self(Arc::new(cells.into_iter().collect()))
-    }
-}
-
-impl<const N: usize> From<[(Cell, u64); N]> for Cells {
-    fn from(cells: [(Cell, u64); N]) -> Self {
-        cells.into_iter().collect()
-    }
-}
-
-impl<'a> IntoIterator for &'a Cells {
-    type Item = (&'a Cell, &'a u64);
-    type IntoIter = alloc::collections::btree_map::Iter<'a, Cell, u64>;
-
-    fn into_iter(self) -> Self::IntoIter {
-        self.0.iter()
-    }
-}
+/// The cells of one counter.
+pub type Cells = SharedMap<Cell, u64>;
 
 /// The value of a counter.
 pub(crate) fn total(counters: &Counters, name: &CounterName) -> u64 {
@@ -132,14 +79,21 @@ pub(crate) fn merge(ours: &mut Counters, theirs: &Counters, most: usize, combine
             ours.insert(name.clone(), their_cells.clone());
             continue;
         };
+        if cells.shares(their_cells) {
+            continue;
+        }
+        let mut new = Vec::new();
         for (cell, value) in their_cells {
-            // Only a change ends the sharing.
-            let present = cells.get(cell).copied();
-            let merged = present.map_or(*value, |present| combine(present, *value));
-            if present != Some(merged) {
-                cells.insert(cell.clone(), merged);
+            match cells.get(cell).map(|present| (*present, combine(*present, *value))) {
+                None => new.push((cell.clone(), *value)),
+                // Only a change ends the sharing.
+                Some((present, merged)) if present == merged => {}
+                Some((_, merged)) => {
+                    cells.insert(cell.clone(), merged);
+                }
             }
         }
+        cells.extend(new);
     }
 }
 
@@ -165,6 +119,7 @@ mod tests {
             cells,
             0..4,
         )
+        .prop_map(Counters::from_iter)
     }
 
     fn merged(a: &Counters, b: &Counters) -> Counters {

@@ -11,11 +11,10 @@
 //!
 //! Spec: docs/protocol.md, Folded boots.
 
-use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use crate::counter::Counters;
+use crate::counter::{Cells, Counters};
 use crate::id::{Cell, Incarnation, NodeId};
 use crate::wire::message::{Document, Folds};
 
@@ -76,13 +75,10 @@ pub(crate) fn cells<'a>(document: &'a Document, node: &NodeId) -> impl Iterator<
 }
 
 /// The cells of a node's boots before `end`.
-fn below<'a>(
-    cells: &'a BTreeMap<Cell, u64>,
-    node: &NodeId,
-    end: Incarnation,
-) -> impl Iterator<Item = (&'a Cell, &'a u64)> {
-    let first = Cell { node: node.clone(), incarnation: Incarnation(0) };
-    cells.range(first..).take_while(move |(cell, _)| cell.node == *node && cell.incarnation < end)
+fn below<'a>(cells: &'a Cells, node: &NodeId, end: Incarnation) -> impl Iterator<Item = (&'a Cell, &'a u64)> {
+    cells
+        .iter_from(|cell| cell.node < *node)
+        .take_while(move |(cell, _)| cell.node == *node && cell.incarnation < end)
 }
 
 /// Replaces what is folded, and the sum of all cells below it, by what `combine` makes of the two. Returns how many cells went.
@@ -199,7 +195,7 @@ mod tests {
                     self.counted += by;
                     for documents in [&mut self.documents, &mut self.plain] {
                         let cell = Cell { node: own(), incarnation: self.cell };
-                        *documents[0].counters.entry(name()).or_default().entry(cell).or_default() += by;
+                        *documents[0].counters.get_or_default(name()).get_or_default(cell) += by;
                     }
                 }
                 Act::Push(from, to) => self.push(from, to),

@@ -24,6 +24,7 @@ pub mod io;
 pub mod issuance;
 pub mod limits;
 pub mod link;
+pub mod map;
 mod membership;
 pub mod metrics;
 pub mod netting;

@@ -47,7 +47,10 @@ impl Turn {
         let first = Cell { node: own.clone(), incarnation: boot };
         let is_own = |(cell, _): &(&Cell, _)| cell.node == *own;
         let mut own_cells = whole.counters.iter().flat_map(|(name, cells)| {
-            cells.range(&first..).take_while(is_own).map(move |(cell, value)| (name, cell, *value))
+            cells
+                .iter_from(|cell| *cell < first)
+                .take_while(is_own)
+                .map(move |(cell, value)| (name, cell, *value))
         });
         while own_cells.next().is_some_and(|(name, cell, value)| part.add_cell(name, cell, value, left)) {}
 
@@ -119,7 +122,7 @@ impl Part<'_> {
         }
         let fits = self.take(entry, left);
         if fits {
-            self.document.counters.entry(name.clone()).or_default().insert(cell.clone(), value);
+            self.document.counters.get_or_default(name.clone()).insert(cell.clone(), value);
             if let (Some(folds), Some(up_to)) = (&mut self.document.folds, fold) {
                 folds.insert(cell.node.clone(), *up_to);
             }
@@ -207,8 +210,7 @@ mod tests {
             for (name, cells) in &part.counters {
                 arrived
                     .counters
-                    .entry(name.clone())
-                    .or_default()
+                    .get_or_default(name.clone())
                     .extend(cells.iter().map(|(cell, value)| (cell.clone(), *value)));
             }
             parts.push(part);

@@ -7,12 +7,12 @@
 //! Invariant: a remembered document is below or equal to the copy. Code that removes something from the copy, or lifts
 //! a refusal, calls [`Replica::forget_known`].
 
-use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::cmp::Ordering;
 
-use crate::wire::message::{Document, Measure, Message};
+use crate::map::SharedMap;
+use crate::wire::message::{Counters, Document, Measure, Message, encode_counters};
 
 /// How many documents that add nothing are remembered.
 const KNOWN_MAX: usize = 8;
@@ -23,13 +23,22 @@ pub(crate) struct Replica {
     document: Arc<Document>,
     version: u64,
     measured: Option<(u64, Measure)>,
+    /// The document without its counters, as last measured. Most changes leave that as it is.
+    uncounted: Option<(Arc<Document>, Measure)>,
     known: Vec<Arc<Document>>,
     oldest_known: usize,
 }
 
 impl Replica {
     pub(crate) fn new(document: Document) -> Self {
-        Self { document: Arc::new(document), version: 0, measured: None, known: Vec::new(), oldest_known: 0 }
+        Self {
+            document: Arc::new(document),
+            version: 0,
+            measured: None,
+            uncounted: None,
+            known: Vec::new(),
+            oldest_known: 0,
+        }
     }
 
     pub(crate) fn get(&self) -> &Document {
@@ -63,10 +72,22 @@ impl Replica {
         let message = Message::push(Arc::clone(&self.document));
         let measure = match self.measured {
             Some((version, measure)) if version == self.version => measure,
-            _ => message.measure(),
+            _ => self.measure(),
         };
         self.measured = Some((self.version, measure));
         (message, measure)
+    }
+
+    fn measure(&mut self) -> Measure {
+        let now = &*self.document;
+        self.uncounted.take_if(|(then, _)| !then.members.shares(&now.members) || then.folds != now.folds);
+        let (_, uncounted) = self.uncounted.get_or_insert_with(|| {
+            let document = Arc::new(Document { counters: Counters::new(), ..now.clone() });
+            (Arc::clone(&document), Message::push(document).measure())
+        });
+        let mut measure = *uncounted;
+        encode_counters(&now.counters, &mut measure);
+        measure
     }
 
     /// Whether merging `document` is known to change nothing.
@@ -96,8 +117,8 @@ const FEW: usize = 8;
 
 /// Calls `visit` for every key of `theirs`, in order, with the values that each holds. Returns whether `ours` has other keys, too.
 pub(crate) fn compare<K: Ord, V>(
-    ours: &BTreeMap<K, V>,
-    theirs: &BTreeMap<K, V>,
+    ours: &SharedMap<K, V>,
+    theirs: &SharedMap<K, V>,
     mut visit: impl FnMut(&K, Option<&V>, &V),
 ) -> bool {
     let mut common = 0;
@@ -132,16 +153,34 @@ mod tests {
 
     #[test]
     fn every_key_of_theirs_is_visited_once_in_order() {
-        let theirs = BTreeMap::from([(2, 'x'), (3, 'y'), (9, 'z')]);
+        let theirs = SharedMap::from([(2, 'x'), (3, 'y'), (9, 'z')]);
         // Whether keys are looked up or read side by side.
         for more in [0, 100] {
-            let mut ours = BTreeMap::from([(3, 'b')]);
+            let mut ours = SharedMap::from([(3, 'b')]);
             ours.extend((10..10 + more).map(|key| (key, 'c')));
             let mut seen = Vec::new();
             let has_others =
                 compare(&ours, &theirs, |key, our, their| seen.push((*key, our.copied(), *their)));
             assert_eq!(seen, [(2, None, 'x'), (3, Some('b'), 'y'), (9, None, 'z')]);
             assert_eq!(has_others, more > 0);
+        }
+    }
+
+    #[test]
+    fn the_measure_follows_every_table() {
+        let text = r#"{"members":{"a":{"incarnation":1,"status":"left"}},"counters":{"c":{"a#1":5}},"folds":{"a":1}}"#;
+        let full: Document = serde_json::from_str(text).unwrap();
+        let mut replica = Replica::new(Document::default());
+        let edits: [&dyn Fn(&mut Document); 4] = [
+            &|_| {},
+            &|document| document.counters = full.counters.clone(),
+            &|document| document.members = full.members.clone(),
+            &|document| document.folds = full.folds.clone(),
+        ];
+        for edit in edits {
+            edit(replica.edit());
+            let (message, measure) = replica.push();
+            assert_eq!(measure, message.measure());
         }
     }
 

@@ -247,6 +247,12 @@ impl Membership {
         notes: &mut Vec<Note>,
     ) -> Arrivals {
         let mut arrivals = Arrivals::default();
+        if ours.members.shares(&theirs.members) {
+            if let Some(own) = theirs.members.get(&self.id) {
+                self.about_self(now, own, notes);
+            }
+            return arrivals;
+        }
         let mut records = ours.members.len();
         let knows_more = replica::compare(&ours.members, &theirs.members, |id, our, their| match our {
             our if *id == self.id => {

@@ -18,6 +18,7 @@ use crate::fold;
 use crate::id::NodeId;
 use crate::io::{Lane, NodeOutput, Outbox};
 use crate::limits::{FAREWELLS, NEWS_ROUNDS, WHOLE_MAX};
+use crate::map::SharedMap;
 use crate::replica;
 use crate::rng::Rng;
 use crate::time::Instant;
@@ -198,8 +199,7 @@ impl Node {
             return self.send_among(targets, Lane::Gossip, message, measure, out);
         }
         let Message::StatePush { state: whole, inventory } = message else { return };
-        let state =
-            Document { members: BTreeMap::from([own]), folds: Some(Folds::new()), ..Document::default() };
+        let state = Document { members: [own].into(), folds: Some(Folds::new()), ..Document::default() };
         let alone = Message::StatePush { state: Arc::new(state), inventory };
         let measure = alone.measure();
         self.send_among(Arc::clone(&targets), Lane::Gossip, alone, measure, out);
@@ -275,7 +275,7 @@ fn add_counts(part: &mut Document, whole: &Document, of: impl Fn(&NodeId) -> boo
         let cells = cells.iter().filter(|(cell, _)| of(&cell.node));
         let mut cells = cells.map(|(cell, value)| (cell.clone(), *value)).peekable();
         if cells.peek().is_some() {
-            part.counters.entry(name.clone()).or_default().extend(cells);
+            part.counters.get_or_default(name.clone()).extend(cells);
         }
     }
     add_folds(part, whole);
@@ -285,7 +285,7 @@ fn add_counts(part: &mut Document, whole: &Document, of: impl Fn(&NodeId) -> boo
 fn changes(before: &Document, now: &Document) -> Document {
     let mut news = Document {
         members: new_entries(&before.members, &now.members).collect(),
-        counters: BTreeMap::new(),
+        counters: SharedMap::new(),
         folds: Some(new_entries(before.folds(), now.folds()).collect()),
     };
     for (name, cells) in &now.counters {
@@ -304,15 +304,17 @@ fn changes(before: &Document, now: &Document) -> Document {
 
 /// What `now` has and `before` had not, or had otherwise.
 fn new_entries<K: Ord + Clone, V: PartialEq + Clone>(
-    before: &BTreeMap<K, V>,
-    now: &BTreeMap<K, V>,
+    before: &SharedMap<K, V>,
+    now: &SharedMap<K, V>,
 ) -> impl Iterator<Item = (K, V)> {
     let mut new = Vec::new();
-    replica::compare(before, now, |key, had, has| {
-        if had != Some(has) {
-            new.push((key.clone(), has.clone()));
-        }
-    });
+    if !before.shares(now) {
+        replica::compare(before, now, |key, had, has| {
+            if had != Some(has) {
+                new.push((key.clone(), has.clone()));
+            }
+        });
+    }
     new.into_iter()
 }
 

@@ -411,8 +411,8 @@ impl Node {
             return Err(Refusal::TooManyCounters);
         }
         let cell = Cell { node: self.id().clone(), incarnation: self.cell_incarnation() };
-        let cells = self.replica.edit().counters.entry(counter.clone()).or_default();
-        let value = cells.entry(cell).or_default();
+        let cells = self.replica.edit().counters.get_or_default(counter.clone());
+        let value = cells.get_or_default(cell);
         *value = value.saturating_add(by);
         let earliest = self.last_nudge.map_or(now, |last| now.max(last.after(self.timing.nudge_floor)));
         self.nudge_at = self.nudge_at.or(Some(earliest));

@@ -223,7 +223,7 @@ mod tests {
         for (node, boot, value) in cells {
             let cell = Cell { node: NodeId::new(node).unwrap(), incarnation: Incarnation(*boot) };
             let counter = CounterName::new("c").unwrap();
-            document.counters.entry(counter).or_default().insert(cell, *value);
+            document.counters.get_or_default(counter).insert(cell, *value);
         }
         document
     }

@@ -8,7 +8,6 @@
 //!
 //! Spec: docs/protocol.md, Wire and envelope; Optional fields.
 
-use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::sync::Arc;
 use core::fmt::{self, Write as _};
@@ -17,13 +16,14 @@ use core::net::SocketAddr;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::facts::Facts;
-use crate::id::{Cell, CounterName, Incarnation, NodeId};
+use crate::id::{Cell, Incarnation, NodeId};
 use crate::issuance::fence::{Reply, Request};
 use crate::issuance::message::{Page, Probe, Pull, Standing};
 use crate::limits::ADDR_BYTES_MAX;
 use crate::wire::inventory::Inventory;
 
-pub use crate::counter::Cells;
+pub use crate::counter::{Cells, Counters};
+use crate::map::SharedMap;
 
 /// A member's advertised address. Kept as text: a node has to pass on unchanged what it cannot dial itself.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Default)]
@@ -127,17 +127,20 @@ pub struct MemberRecord {
 }
 
 /// By node, the cell that holds what all its boots up to there counted.
-pub type Folds = BTreeMap<NodeId, Incarnation>;
+pub type Folds = SharedMap<NodeId, Incarnation>;
+
+/// The record of each member.
+pub type Members = SharedMap<NodeId, MemberRecord>;
 
 /// The replicated document, or the part of it that a push carries.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Document {
     /// Every member known, tombstones included.
     #[serde(default)]
-    pub members: BTreeMap<NodeId, MemberRecord>,
+    pub members: Members,
     /// Every counter, cell by cell.
     #[serde(default)]
-    pub counters: BTreeMap<CounterName, Cells>,
+    pub counters: Counters,
     /// Which boots are folded; `None` if the sender knows of no folding.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub folds: Option<Folds>,
@@ -389,21 +392,9 @@ impl Document {
 
     fn encode(&self, out: &mut impl Sink) {
         out.raw(r#"{"members":{"#);
-        for (position, (id, record)) in self.members.iter().enumerate() {
-            separate(out, position);
-            encode_member(id, record, out);
-        }
+        encode_members(&self.members, out);
         out.raw(r#"},"counters":{"#);
-        for (position, (name, cells)) in self.counters.iter().enumerate() {
-            separate(out, position);
-            out.string(name.as_str());
-            out.raw(":{");
-            for (position, (cell, value)) in cells.iter().enumerate() {
-                separate(out, position);
-                encode_cell(cell, *value, out);
-            }
-            out.raw("}");
-        }
+        encode_counters(&self.counters, out);
         out.raw("}");
         if let Some(folds) = &self.folds {
             out.raw(r#","folds":{"#);
@@ -414,6 +405,14 @@ impl Document {
             out.raw("}");
         }
         out.raw("}");
+    }
+}
+
+/// Writes the entries of a document's members.
+fn encode_members(members: &Members, out: &mut impl Sink) {
+    for (position, (id, record)) in members.iter().enumerate() {
+        separate(out, position);
+        encode_member(id, record, out);
     }
 }
 
@@ -439,6 +438,20 @@ pub(crate) fn encode_member(id: &NodeId, record: &MemberRecord, out: &mut impl S
         out.raw("}");
     }
     out.raw("}");
+}
+
+/// Writes the entries of a document's counters.
+pub(crate) fn encode_counters(counters: &Counters, out: &mut impl Sink) {
+    for (position, (name, cells)) in counters.iter().enumerate() {
+        separate(out, position);
+        out.string(name.as_str());
+        out.raw(":{");
+        for (position, (cell, value)) in cells.iter().enumerate() {
+            separate(out, position);
+            encode_cell(cell, *value, out);
+        }
+        out.raw("}");
+    }
 }
 
 /// Writes one entry of a counter.
@@ -467,6 +480,7 @@ fn separate(out: &mut impl Sink, position: usize) {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::id::CounterName;
     use proptest::prelude::*;
 
     #[test]

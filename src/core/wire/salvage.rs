@@ -8,7 +8,6 @@
 //!
 //! Spec: docs/protocol.md, Receive path (step 7); Optional fields.
 
-use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::sync::Arc;
@@ -16,9 +15,8 @@ use core::fmt::Display;
 
 use serde_json::{Map, Value};
 
-use crate::counter::Cells;
 use crate::id::{Cell, CounterName, Incarnation, NodeId};
-use crate::wire::message::{Document, Folds, MemberRecord, Message};
+use crate::wire::message::{Counters, Document, Folds, Members, Message};
 
 /// Longest description of an entry, in bytes: its sender controls the content.
 const DESCRIPTION_BYTES_MAX: usize = 200;
@@ -70,7 +68,7 @@ fn table(state: &mut Map<String, Value>, name: &str) -> Option<Map<String, Value
     }
 }
 
-fn members(table: Map<String, Value>, bad: &mut Bad) -> BTreeMap<NodeId, MemberRecord> {
+fn members(table: Map<String, Value>, bad: &mut Bad) -> Members {
     let member = |(name, value): (String, Value)| {
         let id = bad.check("member", &name, NodeId::new(&name))?;
         Some((id, bad.check("member", &name, serde_json::from_value(value))?))
@@ -78,8 +76,8 @@ fn members(table: Map<String, Value>, bad: &mut Bad) -> BTreeMap<NodeId, MemberR
     table.into_iter().filter_map(member).collect()
 }
 
-fn counters(table: Map<String, Value>, bad: &mut Bad) -> BTreeMap<CounterName, Cells> {
-    let mut counters = BTreeMap::new();
+fn counters(table: Map<String, Value>, bad: &mut Bad) -> Counters {
+    let mut counters = Counters::new();
     for (name, value) in table {
         let Some(counter) = bad.check("counter", &name, CounterName::new(&name)) else { continue };
         let cells = if let Value::Object(cells) = value { Ok(cells) } else { Err("is no table of cells") };

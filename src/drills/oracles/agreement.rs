@@ -13,10 +13,10 @@ use firedrill_core::id::{Cell, CounterName, Incarnation, NodeId};
 use firedrill_core::issuance::spine::Spine;
 use firedrill_core::limits::COUNTERS_MAX;
 use firedrill_core::time::Instant;
-use firedrill_core::wire::message::{Document, MemberRecord, RecordStatus};
+use firedrill_core::wire::message::{Counters, Document, MemberRecord, RecordStatus};
 
 use super::closing::{self, Closing};
-use super::folds::{Counters, folded, holds, joined};
+use super::folds::{folded, holds, joined};
 use super::sight::Subject;
 use super::tracker::Tracker;
 use super::world::World;

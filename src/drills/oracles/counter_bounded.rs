@@ -1,10 +1,10 @@
 //! No cell holds more than was written into it, so no counter exceeds the increments of all boots.
 
-use firedrill_core::id::{Cell, CounterName, Incarnation};
+use firedrill_core::id::{Cell, CounterName};
 use firedrill_core::io::Command;
-use firedrill_core::wire::message::Folds;
+use firedrill_core::wire::message::{Counters, Folds};
 
-use super::folds::{Counters, holds};
+use super::folds::holds;
 use super::sight::{Sight, Subject};
 use super::world::World;
 use super::{Broken, Oracle, Rule, When};
@@ -43,7 +43,7 @@ impl Oracle for CounterBounded {
         let sound = &mut self.sound[sight.look.host.0];
         if *folds != self.folds[sight.look.host.0] {
             self.folds[sight.look.host.0] = folds.clone();
-            sound.clear();
+            *sound = Counters::new();
         }
         for (name, cells) in &node.document().counters {
             // What was written only grows, so what was no more than that still is.
@@ -52,23 +52,20 @@ impl Oracle for CounterBounded {
             }
             let truth = sight.world.counters().get(name);
             let pending = pending(sight, name);
-            let mut written = truth.into_iter().flat_map(|truth| &truth.cells).peekable();
+            let mut written = truth.map_or(&[][..], |truth| truth.cells.as_slice());
             let mut total: u64 = 0;
             for (cell, &value) in cells {
                 total = total.saturating_add(value);
-                // Nearly always the next cell written is this one: that is asked first.
-                let same = written.next_if(|(other, _)| *other == cell).or_else(|| {
-                    while written.next_if(|(other, _)| *other < cell).is_some() {}
-                    written.next_if(|(other, _)| *other == cell)
-                });
+                // Both are sorted, so one walk pairs them.
+                while written.first().is_some_and(|(other, _)| other < cell) {
+                    written = &written[1..];
+                }
+                let same = written.first().filter(|(other, _)| other == cell);
                 let mut known = same.map_or(0, |(_, truth)| truth.value);
                 if holds(folds, cell) {
                     // One cell holds all up to there, and whatever else is there would be counted twice.
                     let is_fold = folds.get(&cell.node) == Some(&cell.incarnation);
-                    let first = Cell { node: cell.node.clone(), incarnation: Incarnation(0) };
-                    let held = truth.filter(|_| is_fold).map(|truth| truth.cells.range(first..=cell.clone()));
-                    let held = held.into_iter().flatten();
-                    known = held.fold(0, |sum, (_, truth)| sum.saturating_add(truth.value));
+                    known = truth.filter(|_| is_fold).map_or(0, |truth| truth.up_to(cell));
                 }
                 let is_own = cell.incarnation == node.cell_incarnation() && cell.node == *node.id();
                 let allowed = known.saturating_add(if is_own { pending } else { 0 });
@@ -84,9 +81,10 @@ impl Oracle for CounterBounded {
                     format!("all increments of {name} by all boots together are {allowed}"),
                 ));
             }
-            if pending == 0 {
-                sound.insert(name.clone(), cells.clone());
-            }
+        }
+        // The harness has not counted the increment of this step yet, and may never.
+        if !matches!(sight.look.cause, Cause::Command(Command::Increment { .. })) {
+            sound.clone_from(&node.document().counters);
         }
         Ok(())
     }

@@ -1,9 +1,9 @@
 //! A counter never falls within a boot: cells only grow, and leave only for a sum that is no less.
 
 use firedrill_core::id::{Cell, CounterName};
-use firedrill_core::wire::message::Folds;
+use firedrill_core::wire::message::{Cells, Counters, Folds};
 
-use super::folds::{Counters, folded, further};
+use super::folds::{folded, further};
 use super::sight::{Sight, Subject};
 use super::world::World;
 use super::{Broken, Oracle, Rule, When};
@@ -37,7 +37,7 @@ impl Oracle for CounterMonotonic {
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let seen = &mut self.seen[sight.look.host.0];
         if sight.changed.boot {
-            seen.clear();
+            *seen = Counters::new();
         }
         let folds = sight.look.node.document().folds();
         if *folds != self.folds[sight.look.host.0] {
@@ -50,10 +50,10 @@ impl Oracle for CounterMonotonic {
             if cells.is_some_and(|cells| cells.shares(known)) {
                 continue;
             }
-            let mut shown = cells.into_iter().flatten();
+            let mut shown = cells.map_or(&[][..], Cells::as_slice).iter();
             for (cell, before) in known {
                 // Both sides are sorted: whatever comes before this cell is new, and past the end it is gone.
-                let now = shown.by_ref().find(|(other, _)| *other == cell).map(|(_, value)| *value);
+                let now = shown.by_ref().find(|(other, _)| other == cell).map(|(_, value)| *value);
                 match now {
                     Some(now) if now >= *before => {}
                     Some(now) => return Err(fell(sight, name, cell, *before, &format!("holds {now}"))),
@@ -61,11 +61,7 @@ impl Oracle for CounterMonotonic {
                 }
             }
         }
-        if seen.keys().eq(counters.keys()) {
-            seen.values_mut().zip(counters.values()).for_each(|(seen, cells)| seen.clone_from(cells));
-        } else {
-            seen.clone_from(counters);
-        }
+        seen.clone_from(counters);
         Ok(())
     }
 }
@@ -104,7 +100,7 @@ mod tests {
     fn a_dropped_counter_fires_and_a_reboot_starts_afresh() {
         let mut bench = Bench::new(&["a"]);
         bench.increment(0, 5, "c", 3).unwrap();
-        bench.nodes[0].document.counters.clear();
+        bench.nodes[0].document.counters = [].into();
         bench.nodes[0].document_version += 1;
         assert_eq!(bench.wake(0, 6).unwrap_err().oracle, "counter_monotonic");
 

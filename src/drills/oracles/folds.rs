@@ -4,13 +4,8 @@
 //!
 //! Spec: docs/protocol.md, Folded boots.
 
-use std::collections::BTreeMap;
-
-use firedrill_core::id::{Cell, CounterName, Incarnation, NodeId};
-use firedrill_core::wire::message::{Cells, Folds};
-
-/// Cell by cell.
-pub(super) type Counters = BTreeMap<CounterName, Cells>;
+use firedrill_core::id::{Cell, Incarnation, NodeId};
+use firedrill_core::wire::message::{Cells, Counters, Folds};
 
 /// Whether a fold holds this cell's count.
 pub(super) fn holds(folds: &Folds, cell: &Cell) -> bool {
@@ -23,11 +18,15 @@ pub(super) fn folded(counters: &Counters, folds: &Folds) -> Counters {
         let mut folded = cells.clone();
         for (node, up_to) in folds {
             let at = |incarnation| Cell { node: node.clone(), incarnation };
-            let single: Vec<Cell> =
-                cells.range(at(Incarnation(0))..at(*up_to)).map(|(cell, _)| cell.clone()).collect();
+            let single: Vec<Cell> = cells
+                .iter_from(|cell| cell.node < *node)
+                .map(|(cell, _)| cell)
+                .take_while(|cell| **cell < at(*up_to))
+                .cloned()
+                .collect();
             if !single.is_empty() {
                 let sum = single.iter().filter_map(|cell| folded.remove(cell)).fold(0, u64::saturating_add);
-                let all = folded.entry(at(*up_to)).or_default();
+                let all = folded.get_or_default(at(*up_to));
                 *all = all.saturating_add(sum);
             }
         }
@@ -46,7 +45,7 @@ pub(super) fn further(before: &Folds, now: &Folds) -> Folds {
 pub(super) fn joined(one: &Folds, other: &Folds) -> Folds {
     let mut joined = one.clone();
     for (node, up_to) in other {
-        let known = joined.entry(node.clone()).or_insert(*up_to);
+        let known = joined.get_or_default(node.clone());
         *known = (*known).max(*up_to);
     }
     joined

@@ -207,7 +207,7 @@ impl Puppet {
     }
 
     fn set_cell(&mut self, counter: &CounterName, cell: Cell, value: u64) {
-        self.document.counters.entry(counter.clone()).or_default().insert(cell, value);
+        self.document.counters.get_or_default(counter.clone()).insert(cell, value);
         self.document_version += 1;
     }
 }

@@ -412,7 +412,9 @@ pub(super) const TABLE: &[Sabotage] = &[
         rules: Rules {
             targets: |places| {
                 let mut document = places.document.clone();
-                document.members.retain(|_, record| record.status == RecordStatus::Alive);
+                let members = document.members.into_iter();
+                document.members =
+                    members.filter(|(_, record)| record.status == RecordStatus::Alive).collect();
                 Places { document: &document, ..places.clone() }.targets()
             },
             ..Rules::PROTOCOL

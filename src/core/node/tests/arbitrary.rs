@@ -19,7 +19,7 @@ fn arbitrary_message() -> impl Strategy<Value = Message> {
             MemberRecord { addr: Addr::new(&addr), incarnation, status, facts: Facts::default() }
         },
     );
-    let members = proptest::collection::btree_map(name.clone(), record, 0..4);
+    let members = proptest::collection::btree_map(name.clone(), record, 0..4).prop_map(SharedMap::from_iter);
     let cells = proptest::collection::btree_map(
         (name, incarnation).prop_map(|(node, incarnation)| Cell { node, incarnation }),
         any::<u64>(),
@@ -27,7 +27,8 @@ fn arbitrary_message() -> impl Strategy<Value = Message> {
     );
     let cells = cells.prop_map(Cells::from_iter);
     let counters =
-        proptest::collection::btree_map("[ab]".prop_map(|n| CounterName::new(&n).unwrap()), cells, 0..3);
+        proptest::collection::btree_map("[ab]".prop_map(|n| CounterName::new(&n).unwrap()), cells, 0..3)
+            .prop_map(SharedMap::from_iter);
     prop_oneof![
         1 => Just(Message::Leave {}),
         6 => (members, counters).prop_map(|(members, counters)| Message::push(Document { members, counters, folds: None })),

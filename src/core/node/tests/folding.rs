@@ -12,8 +12,8 @@ fn push(node: &str, counts: &[(u64, u64)], folds: Option<&[(&str, u64)]>) -> Mes
     let cells = counts.iter().map(|(boot, value)| (cell(*boot), *value)).collect();
     let folds =
         folds.map(|folds| folds.iter().map(|(node, up_to)| (id(node), Incarnation(*up_to))).collect());
-    let members = BTreeMap::from([(id("b"), alive(5))]);
-    Message::push(Document { members, counters: BTreeMap::from([(counter_name(), cells)]), folds })
+    let members = SharedMap::from([(id("b"), alive(5))]);
+    Message::push(Document { members, counters: SharedMap::from([(counter_name(), cells)]), folds })
 }
 
 fn cells(rig: &Rig) -> Vec<(u64, u64)> {

@@ -18,7 +18,7 @@ fn addr(number: usize) -> core::net::SocketAddr {
 fn knows(members: usize) -> Rig {
     let mut rig = Rig::new();
     let cells = Cells::from([(Cell { node: id("n0"), incarnation: Incarnation(5) }, 3)]);
-    let counters = BTreeMap::from([(CounterName::new("c").unwrap(), cells)]);
+    let counters = SharedMap::from([(CounterName::new("c").unwrap(), cells)]);
     let members = (0..members).map(member).collect();
     rig.hear("n0", 5, Message::push(Document { members, counters, folds: Some(Folds::new()) }));
     rig
@@ -55,7 +55,7 @@ fn inventory(rig: &Rig) -> Inventory {
 /// `n0` pushes its own record and an inventory.
 fn beat(rig: &mut Rig, inventory: Inventory) {
     let state =
-        Document { members: BTreeMap::from([member(0)]), folds: Some(Folds::new()), ..Document::default() };
+        Document { members: SharedMap::from([member(0)]), folds: Some(Folds::new()), ..Document::default() };
     let message = Message::StatePush { state: Arc::new(state), inventory: Some(Arc::new(inventory)) };
     assert_eq!(rig.hear("n0", 5, message), None);
 }
@@ -143,7 +143,7 @@ fn a_goodbye_is_passed_on_and_a_burial_hides_nobody() {
     }
     let left = |number| (member(number).0, MemberRecord { status: RecordStatus::Left, ..member(number).1 });
     let state = Document {
-        members: BTreeMap::from([left(1), left(2)]),
+        members: SharedMap::from([left(1), left(2)]),
         folds: Some(Folds::new()),
         ..Document::default()
     };
@@ -167,7 +167,7 @@ fn an_answer_that_is_too_long_goes_in_parts_and_a_part_asks_for_nothing() {
     let mut rig = knows(WHOLE_MAX);
     let long = "x".repeat(50);
     let cells = (0..900).map(|n| (Cell { node: id(&long), incarnation: Incarnation(n) }, u64::MAX)).collect();
-    let counters = BTreeMap::from([(CounterName::new("d").unwrap(), cells)]);
+    let counters = SharedMap::from([(CounterName::new("d").unwrap(), cells)]);
     rig.hear("n0", 5, Message::push(Document { counters, folds: Some(Folds::new()), ..Document::default() }));
     round(&mut rig);
     let answer = &rig.sent[..2];

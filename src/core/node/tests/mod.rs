@@ -18,6 +18,7 @@ use crate::config::Secret;
 use crate::facts::Facts;
 use crate::io::Outgoing;
 use crate::limits::{COUNTERS_MAX, FRAME_BYTES_MAX, MEMBERS_MAX, REFUTATION_LEAP_MAX, WATERMARKS_MAX};
+use crate::map::SharedMap;
 use crate::time::WallTime;
 use crate::wire::message::{Addr, MemberRecord};
 
@@ -523,7 +524,7 @@ fn pushed(outgoing: &Outgoing) -> &Document {
 #[test]
 fn tables_refuse_what_exceeds_their_bounds_and_count_it() {
     let mut rig = Rig::new();
-    let crowd = |range: core::ops::Range<usize>| -> BTreeMap<NodeId, MemberRecord> {
+    let crowd = |range: core::ops::Range<usize>| -> SharedMap<NodeId, MemberRecord> {
         range.map(|n| (id(&format!("n{n:05}")), alive(1))).collect()
     };
     for start in [0, 300] {
@@ -551,7 +552,7 @@ fn tables_refuse_what_exceeds_their_bounds_and_count_it() {
 fn a_pushed_document_that_dominates_is_shared_not_copied() {
     let mut rig = Rig::new();
     let own = rig.node.document().members[&id("self")].clone();
-    let members = BTreeMap::from([(id("b"), alive(5)), (id("self"), own)]);
+    let members = SharedMap::from([(id("b"), alive(5)), (id("self"), own)]);
     let state = Arc::new(Document { members, folds: Some(Folds::new()), ..Document::default() });
     rig.hear("b", 5, Message::push(Arc::clone(&state)));
     assert!(core::ptr::eq(&raw const *state, rig.node.document()));

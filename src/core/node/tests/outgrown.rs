@@ -6,10 +6,10 @@ use super::*;
 fn outgrown() -> Rig {
     let mut rig = Rig::new();
     let long = "x".repeat(50);
-    let mut counters = BTreeMap::new();
+    let mut counters = SharedMap::new();
     let cells = (0..900).map(|n| (Cell { node: id(&long), incarnation: Incarnation(n) }, u64::MAX)).collect();
     counters.insert(CounterName::new("c").unwrap(), cells);
-    let state = Arc::new(Document { members: BTreeMap::from([(id("b"), alive(5))]), counters, folds: None });
+    let state = Arc::new(Document { members: SharedMap::from([(id("b"), alive(5))]), counters, folds: None });
     rig.hear("b", 5, Message::push(state));
     rig
 }

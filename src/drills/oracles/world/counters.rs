@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use firedrill_core::facts::Facts;
 use firedrill_core::id::{Cell, CounterName, Incarnation};
+use firedrill_core::map::SharedMap;
 use firedrill_core::wire::message::{Addr, Document, MemberRecord, Message, RecordStatus};
 
 use super::World;
@@ -26,7 +27,15 @@ pub struct CounterTruth {
     /// All increments of all boots; saturates.
     pub total: u64,
     /// The same, by cell.
-    pub cells: BTreeMap<Cell, CellTruth>,
+    pub cells: SharedMap<Cell, CellTruth>,
+}
+
+impl CounterTruth {
+    /// What the node of a cell wrote into it and into its earlier ones.
+    pub fn up_to(&self, last: &Cell) -> u64 {
+        let cells = self.cells.iter_from(|cell| cell.node < last.node).take_while(|(cell, _)| *cell <= last);
+        cells.fold(0, |sum, (_, truth)| sum.saturating_add(truth.value))
+    }
 }
 
 impl World {
@@ -41,9 +50,12 @@ impl World {
         }
         if let Some(truth) = self.counters.get_mut(counter) {
             truth.total = truth.total.saturating_add(by);
-            let truth = truth.cells.entry(cell).or_insert(CellTruth { value: 0, writer, shared: false });
-            truth.value = truth.value.saturating_add(by);
-            truth.shared |= truth.writer != writer;
+            if let Some(truth) = truth.cells.get_mut(&cell) {
+                truth.value = truth.value.saturating_add(by);
+                truth.shared |= truth.writer != writer;
+            } else {
+                truth.cells.insert(cell, CellTruth { value: by, writer, shared: false });
+            }
         }
     }
 
