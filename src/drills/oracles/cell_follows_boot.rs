@@ -9,7 +9,7 @@ use firedrill_core::io::Event;
 
 use super::sight::{Sight, Subject};
 use super::world::World;
-use super::{Broken, Oracle, Rule};
+use super::{Broken, Oracle, Rule, When};
 
 /// Per host: where its boot went when it refuted the incarnation that it began with.
 #[derive(Debug)]
@@ -32,8 +32,8 @@ impl Oracle for CellFollowsBoot {
         source: "docs/protocol.md, Counters; New counter cell",
         liveness: false,
     };
+    const WHEN: When = When::News;
 
-    #[inline]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let Some(boot) = sight.host().running() else { return Ok(()) };
         let first = boot.incarnation;

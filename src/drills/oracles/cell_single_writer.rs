@@ -11,7 +11,7 @@ use firedrill_core::io::Command;
 
 use super::sight::{Sight, Subject};
 use super::world::World;
-use super::{Broken, Oracle, Rule};
+use super::{Broken, Oracle, Rule, When};
 use crate::engine::Cause;
 use crate::scenario::model::HostIx;
 
@@ -36,8 +36,8 @@ impl Oracle for CellSingleWriter {
         source: "docs/protocol.md, Counters (a node adds to its present cell alone); New counter cell; Boots a millisecond apart",
         liveness: false,
     };
+    const WHEN: When = When::Active;
 
-    #[inline]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         if sight.world.reuse_allowed() {
             return Ok(());

@@ -73,9 +73,15 @@ impl Clocks {
         if boots {
             clock.booted_at = now.instant;
         }
-        if clock.is_right() {
-            return;
+        if !clock.is_right() {
+            self.note_wrong(world, host, at, now);
         }
+    }
+
+    #[inline(never)]
+    fn note_wrong(&mut self, world: &World, host: HostIx, at: Instant, now: Now) {
+        let clock = &mut self.hosts[host.0];
+        let off_us = clock.off_us;
         let Some(config) = strictest(world, host) else { return };
         clock.began_wrong |= now.instant.since(clock.booted_at) <= config.boot_grace_z.duration();
         let silence_us = micros(config.silence_z.duration());

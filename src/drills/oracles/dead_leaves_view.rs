@@ -38,10 +38,23 @@ impl Oracle for DeadLeavesView {
         liveness: false,
     };
 
-    #[inline]
+    #[inline(always)]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
+        let is_due = sight.changed.view || sight.look.at > self.due[sight.look.host.0];
+        if is_due { self.check(sight) } else { Ok(()) }
+    }
+
+    fn down(&mut self, _world: &World, _host: HostIx) {
+        // Rare: every view is looked at once more at its node's next step.
+        self.due.fill(Instant::ZERO);
+    }
+}
+
+impl DeadLeavesView {
+    #[inline(never)]
+    fn check<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let at = sight.look.at;
-        if (!sight.changed.view && at <= self.due[sight.look.host.0]) || sight.look.node.has_departed() {
+        if sight.look.node.has_departed() {
             return Ok(());
         }
         let delay = sight.world.news_delay();
@@ -61,11 +74,6 @@ impl Oracle for DeadLeavesView {
         }
         self.due[sight.look.host.0] = due;
         Ok(())
-    }
-
-    fn down(&mut self, _world: &World, _host: HostIx) {
-        // Rare: every view is looked at once more at its node's next step.
-        self.due.fill(Instant::ZERO);
     }
 }
 

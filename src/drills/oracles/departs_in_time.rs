@@ -7,7 +7,7 @@ use firedrill_core::time::Instant;
 
 use super::sight::{Sight, Subject};
 use super::world::World;
-use super::{Broken, Oracle, Rule, clock, span};
+use super::{Broken, Oracle, Rule, When, clock, span};
 use crate::engine::Cause;
 
 /// A departure under way.
@@ -40,8 +40,8 @@ impl Oracle for DepartsInTime {
         source: "docs/protocol.md, Departure",
         liveness: false,
     };
+    const WHEN: When = When::News;
 
-    #[inline]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         if !sight.look.node.has_departed() {
             return Ok(());

@@ -12,7 +12,7 @@ use firedrill_core::time::Instant;
 
 use super::sight::{Sight, Subject};
 use super::world::World;
-use super::{Broken, Oracle, Rule, span};
+use super::{Broken, Oracle, Rule, When, span};
 use crate::engine::Cause;
 
 /// What one boot has shown so far.
@@ -47,8 +47,8 @@ impl Oracle for DuplicateTold {
         source: "docs/protocol.md, Duplicate id",
         liveness: false,
     };
+    const WHEN: When = When::News;
 
-    #[inline]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let node = sight.look.node;
         let own = &mut self.hosts[sight.look.host.0];

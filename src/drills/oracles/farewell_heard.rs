@@ -9,10 +9,10 @@ use firedrill_core::id::{Incarnation, Seq};
 use firedrill_core::io::{Command, Event};
 use firedrill_core::wire::message::RecordStatus;
 
-use super::sight::{Sight, Subject};
+use super::sight::{Accepted, Sight, Subject};
 use super::tracker::Held;
 use super::world::{PeerIx, World};
-use super::{Broken, Oracle, Rule};
+use super::{Broken, Oracle, Rule, When};
 use crate::engine::Cause;
 
 /// The last push, and the leave.
@@ -52,8 +52,8 @@ impl Oracle for FarewellHeard {
         source: "docs/protocol.md, Departure; View; Leave without a record",
         liveness: false,
     };
+    const WHEN: When = When::Active;
 
-    #[inline]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let host = sight.look.host;
         let node = sight.look.node;
@@ -78,18 +78,26 @@ impl Oracle for FarewellHeard {
             }
         }
         // Those of this step first: a node that was held hears last words and reaps their record in one step.
-        for (event, peer) in sight.events() {
+        for (event, peer) in sight.news_by_peer() {
             if let (Event::MemberReaped { incarnation, .. }, Some(peer)) = (event, peer) {
                 let reaped = &mut self.reaped[host.0][peer.0];
                 *reaped = (*reaped).max(Some(*incarnation));
             }
         }
-        for (event, peer) in sight.events() {
+        for (event, peer) in sight.news_by_peer() {
             if let (Event::Accepted { incarnation, seq, .. }, Some(peer)) = (event, peer) {
                 self.judge(sight, peer, *incarnation, *seq)?;
             }
         }
         Ok(())
+    }
+
+    #[inline(always)]
+    fn accepted<S: Subject>(&mut self, sight: &Sight<'_, S>, frame: Accepted) -> Result<(), Box<Broken>> {
+        if self.goodbyes.is_empty() {
+            return Ok(());
+        }
+        self.judge(sight, frame.peer, frame.incarnation, frame.seq)
     }
 }
 

@@ -28,7 +28,7 @@ impl Oracle for FoldedWhenTold {
         source: "docs/protocol.md, Folded boots",
         liveness: false,
     };
-    const WHEN: When = When::Document;
+    const WHEN: When = When::News;
 
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let node = sight.look.node;

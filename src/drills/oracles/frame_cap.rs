@@ -5,7 +5,7 @@ use firedrill_core::limits::FRAME_BYTES_MAX;
 
 use super::sight::{Sight, Subject};
 use super::world::World;
-use super::{Broken, Oracle, Rule};
+use super::{Broken, Oracle, Rule, When};
 
 /// Compares the bytes that leave with the cap.
 #[derive(Debug)]
@@ -27,8 +27,8 @@ impl Oracle for FrameCap {
         source: "docs/protocol.md, Wire and envelope (a sender holds the same cap)",
         liveness: false,
     };
+    const WHEN: When = When::Active;
 
-    #[inline]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let (frames, bytes) = (sight.look.frames_sent, sight.look.bytes_sent);
         // The frames of a step carry one message or two of about its size, so their sum tells.

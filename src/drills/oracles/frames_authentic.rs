@@ -6,14 +6,15 @@
 use firedrill_core::id::{ClusterName, Incarnation, NodeId, Seq};
 use firedrill_core::io::Event;
 
-use super::sight::{Sight, Subject};
+use super::sight::{Accepted, Sight, Subject};
 use super::world::{PeerIx, World};
-use super::{Broken, Oracle, Rule};
+use super::{Broken, Oracle, Rule, When};
 
 /// How far one host has numbered its frames, over all its boots.
 #[derive(Debug, Clone, Default)]
 struct Sent {
-    cluster: Option<ClusterName>,
+    /// The place of its cluster in [`FramesAuthentic::clusters`].
+    cluster: usize,
     /// Each incarnation it ran at, with the number that the next frame takes; the present one last.
     minted: Vec<(Incarnation, Seq)>,
 }
@@ -22,11 +23,12 @@ struct Sent {
 #[derive(Debug)]
 pub(super) struct FramesAuthentic {
     hosts: Vec<Sent>,
+    clusters: Vec<ClusterName>,
 }
 
 impl FramesAuthentic {
     pub(super) fn new(world: &World) -> Self {
-        Self { hosts: vec![Sent::default(); world.hosts().len()] }
+        Self { hosts: vec![Sent::default(); world.hosts().len()], clusters: Vec::new() }
     }
 }
 
@@ -40,16 +42,29 @@ impl Oracle for FramesAuthentic {
         source: "docs/protocol.md, Wire and envelope; Receive path (steps 3 to 5)",
         liveness: false,
     };
+    const WHEN: When = When::Active;
 
-    #[inline]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
-        self.hosts[sight.look.host.0].note(sight);
-        for (event, peer) in sight.events() {
+        let sent = &mut self.hosts[sight.look.host.0];
+        if sight.changed.news {
+            let name = sight.look.node.cluster();
+            sent.cluster = self.clusters.iter().position(|known| known == name).unwrap_or_else(|| {
+                self.clusters.push(name.clone());
+                self.clusters.len() - 1
+            });
+        }
+        sent.note(sight);
+        for (event, peer) in sight.news_by_peer() {
             if let Event::Accepted { sender, incarnation, seq } = event {
                 self.judge(sight, sender, peer, (*incarnation, *seq))?;
             }
         }
         Ok(())
+    }
+
+    #[inline(always)]
+    fn accepted<S: Subject>(&mut self, sight: &Sight<'_, S>, frame: Accepted) -> Result<(), Box<Broken>> {
+        self.judge(sight, sight.world.id(frame.peer), Some(frame.peer), (frame.incarnation, frame.seq))
     }
 }
 
@@ -59,10 +74,7 @@ impl Sent {
         let now = (node.incarnation(), node.next_seq());
         match self.minted.last_mut() {
             Some(last) if last.0 == now.0 && !sight.changed.boot => last.1 = now.1,
-            Some(_) | None => {
-                self.cluster = Some(node.cluster().clone());
-                self.minted.push(now);
-            }
+            Some(_) | None => self.minted.push(now),
         }
     }
 
@@ -72,6 +84,7 @@ impl Sent {
 }
 
 impl FramesAuthentic {
+    #[inline(always)]
     fn judge<S: Subject>(
         &self,
         sight: &Sight<'_, S>,
@@ -82,23 +95,34 @@ impl FramesAuthentic {
         let ours = &self.hosts[sight.look.host.0].cluster;
         let bearers = peer.map_or(&[][..], |peer| sight.world.hosts_of(peer));
         let mut sent = bearers.iter().map(|host| &self.hosts[host.0]).filter(|sent| sent.covers(frame));
-        let why = if sender == sight.look.node.id() {
-            String::from("that is its own id, and no node hears itself")
-        } else if let Some(source) = sent.next() {
-            if source.cluster == *ours {
-                return Ok(());
-            }
-            format!("{sender} belongs to another cluster")
-        } else {
-            format!("{sender} sent no such frame")
-        };
-        let (incarnation, Seq(seq)) = frame;
-        Err(Broken::new(
-            vec![sight.name(), sender.to_string()],
-            format!("{} accepted a frame of {sender}: incarnation {incarnation}, number {seq}", sight.name()),
-            why,
-        ))
+        let source = sent.next();
+        if sender != sight.look.node.id() && source.is_some_and(|source| source.cluster == *ours) {
+            return Ok(());
+        }
+        Err(broken(sight, sender, frame, source.is_some()))
     }
+}
+
+#[cold]
+fn broken<S: Subject>(
+    sight: &Sight<'_, S>,
+    sender: &NodeId,
+    frame: (Incarnation, Seq),
+    was_sent: bool,
+) -> Box<Broken> {
+    let why = if sender == sight.look.node.id() {
+        String::from("that is its own id, and no node hears itself")
+    } else if was_sent {
+        format!("{sender} belongs to another cluster")
+    } else {
+        format!("{sender} sent no such frame")
+    };
+    let (incarnation, Seq(seq)) = frame;
+    Broken::new(
+        vec![sight.name(), sender.to_string()],
+        format!("{} accepted a frame of {sender}: incarnation {incarnation}, number {seq}", sight.name()),
+        why,
+    )
 }
 
 #[cfg(test)]

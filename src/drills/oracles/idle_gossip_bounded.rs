@@ -57,12 +57,16 @@ impl Oracle for IdleGossipBounded {
         liveness: false,
     };
 
-    #[inline]
+    #[inline(always)]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
+        if sight.world.is_large() { self.check(sight) } else { Ok(()) }
+    }
+}
+
+impl IdleGossipBounded {
+    #[inline(never)]
+    fn check<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let (world, look) = (sight.world, sight.look);
-        if !world.is_large() {
-            return Ok(());
-        }
         if let Cause::Command(Command::Increment { .. }) = look.cause {
             self.counted_at = look.at;
         }

@@ -7,7 +7,7 @@ use firedrill_core::time::Instant;
 
 use super::sight::{Sight, Subject};
 use super::world::World;
-use super::{Broken, Oracle, Rule, clock, span};
+use super::{Broken, Oracle, Rule, When, clock, span};
 
 /// Per host: the incarnation last seen, and when it last rose on the host's own clock.
 #[derive(Debug, Clone, Default)]
@@ -39,8 +39,8 @@ impl Oracle for IncarnationRises {
         source: "docs/protocol.md, Refutation; New counter cell; Duplicate id",
         liveness: false,
     };
+    const WHEN: When = When::News;
 
-    #[inline]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let own = &mut self.hosts[sight.look.host.0];
         let now = sight.look.node.incarnation();

@@ -12,15 +12,15 @@ use super::sight::{Sight, Subject};
 use super::world::World;
 use super::{Broken, Oracle, Rule, span};
 
-/// Keeps when each host last handled an input, on its own clock.
+/// Keeps the moment, on each host's own clock, up to which no gap can be too long.
 #[derive(Debug)]
 pub(super) struct LateRound {
-    last: Vec<Instant>,
+    due: Vec<Instant>,
 }
 
 impl LateRound {
     pub(super) fn new(world: &World) -> Self {
-        Self { last: vec![Instant::ZERO; world.hosts().len()] }
+        Self { due: vec![Instant::ZERO; world.hosts().len()] }
     }
 }
 
@@ -34,12 +34,20 @@ impl Oracle for LateRound {
         liveness: false,
     };
 
-    #[inline]
+    #[inline(always)]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
+        let is_due = sight.changed.news || sight.look.now.instant > self.due[sight.look.host.0];
+        if is_due { self.check(sight) } else { Ok(()) }
+    }
+}
+
+impl LateRound {
+    #[inline(never)]
+    fn check<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let now = sight.look.now.instant;
-        let before = std::mem::replace(&mut self.last[sight.look.host.0], now);
-        let gap = now.since(before);
+        let gap = now.since(sight.told().previous);
         let timing = &sight.host().facts.timing;
+        self.due[sight.look.host.0] = now.after(timing.suspicion);
         let said = sight.news().iter().any(|event| matches!(event, Event::RoundLate { .. }));
         if said && gap <= timing.suspicion && !sight.changed.boot {
             return Err(Broken::new(

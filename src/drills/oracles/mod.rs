@@ -1,11 +1,11 @@
 //! Oracles: what must hold at every moment, whatever the drill does.
 //!
-//! An
-//! [`Oracle`] is one invariant of the spec in one file. [`Oracles`] holds them all and shows each handled input to each of them, by static dispatch; a step that changed nothing costs only comparisons. Shared data is kept once: [`World`] is the truth as the harness knows it, [`Tracker`]
-//! is what the steps showed.
+//! An [`Oracle`] is one invariant of the spec in one file. [`Oracles`] holds them all, and shows each handled input to those that
+//! [watch for it](When). Shared data is kept once: [`World`] is the truth as the harness knows it, [`Tracker`] is what the steps
+//! showed.
 //!
-//! Order of calls: inform
-//! [`World`] first (a boot, a fault, a node down), then show the step with [`Oracles::after`]. At the end [`Oracles::at_end`] checks every running node once more, in full, and evaluates the liveness oracles. The first [`Violation`]
+//! Order of calls: inform [`World`] first (a boot, a fault, a node down), then show the step with [`Oracles::after`]. At the end
+//! [`Oracles::at_end`] checks every running node once more, in full, and evaluates the liveness oracles. The first [`Violation`]
 //! ends a run.
 //!
 //! Absent: expectations of a scenario (the drill has those), and any time limit that the spec does not set. A panic is
@@ -77,6 +77,7 @@ mod seals_by_sane_clock;
 mod seals_caught_up;
 mod seals_one_by_one;
 mod seq_monotone;
+mod set;
 pub mod sight;
 mod silence_alone;
 mod silent_buried;
@@ -109,7 +110,8 @@ use firedrill_core::time::{Instant, micros};
 
 use self::agreement::Agreement;
 use self::money::Audit;
-use self::sight::{Changed, Look, Sight, Subject};
+use self::set::{NODE_RULES, Set};
+use self::sight::{Accepted, Changed, Look, Sight, Subject};
 use self::tracker::Tracker;
 pub use self::world::World;
 use crate::engine::{Cause, Step, Transaction};
@@ -144,49 +146,27 @@ pub struct Broken {
 
 impl Broken {
     /// Boxed, because a finding is rare and a verdict is returned after every step.
+    #[cold]
     pub fn new(nodes: Vec<String>, fact: String, contradiction: String) -> Box<Self> {
         Box::new(Self { nodes, fact, contradiction })
     }
 }
 
-/// The steps that an oracle sees: it learns of no other, and keeps nothing that another one could change.
+/// The steps that [`Oracle::after`] sees. Another step must not be able to break the invariant, or to change what the oracle keeps.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum When {
-    /// Every step.
+    /// Every step. The oracle has a quick test that is inlined, and keeps the rest out of line.
     Always,
-    /// Steps that reported something or changed a record, the first of a boot, and the last look.
-    Events,
-    /// The same without those that only accepted frames, which are nearly all.
+    /// Steps with [news](Changed::news).
     News,
+    /// Steps with news, and those that took a command or sent something.
+    Active,
     /// Steps that changed the document, the first of a boot, and the last look.
     Document,
     /// Steps in which the issuance did something: [`Sight::turn`] has it.
     Turn,
     /// Steps of an engine that has connections.
     Connections,
-}
-
-/// What a step has, for [`When`].
-#[derive(Debug, Clone, Copy)]
-struct Has {
-    events: bool,
-    news: bool,
-    document: bool,
-    turn: bool,
-    connections: bool,
-}
-
-impl Has {
-    const fn shows(self, when: When) -> bool {
-        match when {
-            When::Always => true,
-            When::Events => self.events,
-            When::News => self.news,
-            When::Document => self.document,
-            When::Turn => self.turn,
-            When::Connections => self.connections,
-        }
-    }
 }
 
 /// One invariant, watched over a whole run.
@@ -196,11 +176,20 @@ pub trait Oracle {
     /// When it is asked.
     const WHEN: When = When::Always;
 
-    /// Checks what a step changed. Where most steps ask, it is `#[inline]`: a call costs more than finding nothing.
+    /// Checks what a step changed.
     ///
     /// # Errors
     /// The two facts that contradict each other.
     fn after<S: Subject>(&mut self, _sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
+        Ok(())
+    }
+
+    /// Checks a frame that was accepted in a step without news. If there is news, the order of the events matters, and
+    /// [`Oracle::after`] has to go through them.
+    ///
+    /// # Errors
+    /// The two facts that contradict each other.
+    fn accepted<S: Subject>(&mut self, _sight: &Sight<'_, S>, _frame: Accepted) -> Result<(), Box<Broken>> {
         Ok(())
     }
 
@@ -225,128 +214,6 @@ pub type Nodes<'a> = dyn Fn(HostIx, &mut dyn FnMut(&Node)) + 'a;
 pub struct UnknownOracle {
     /// The name.
     pub name: String,
-}
-
-macro_rules! oracles {
-    ($($module:ident :: $oracle:ident),* $(,)?) => {
-        /// The rule of every oracle of nodes, safety first, in the order they are asked.
-        const NODE_RULES: &[Rule] = &[$($module::$oracle::RULE),*];
-
-        #[derive(Debug)]
-        struct Set { $($module: Option<$module::$oracle>),* }
-
-        impl Set {
-            fn new(world: &World) -> Self {
-                Self { $($module: Some($module::$oracle::new(world))),* }
-            }
-
-            fn turn_off(&mut self, name: &str) {
-                $(if name == $module::$oracle::RULE.name {
-                    self.$module = None;
-                })*
-            }
-
-            fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), (Rule, Box<Broken>)> {
-                let Changed { boot, document, issuance, news, sweep, .. } = sight.changed;
-                let news = news || boot || sweep || !sight.records().is_empty();
-                let has = Has {
-                    events: news || !sight.look.events.is_empty(),
-                    news,
-                    document,
-                    turn: issuance,
-                    connections: sight.look.connections.is_some(),
-                };
-                $(if has.shows($module::$oracle::WHEN) && let Some(oracle) = &mut self.$module {
-                    oracle.after(sight).map_err(|broken| ($module::$oracle::RULE, broken))?;
-                })*
-                Ok(())
-            }
-
-            fn down(&mut self, world: &World, host: HostIx) {
-                $(if let Some(oracle) = &mut self.$module {
-                    oracle.down(world, host);
-                })*
-            }
-
-            fn at_end(&mut self, world: &World, nodes: &Agreement) -> Result<(), (Rule, Box<Broken>)> {
-                $(if let Some(oracle) = &mut self.$module {
-                    oracle.at_end(world, nodes).map_err(|broken| ($module::$oracle::RULE, broken))?;
-                })*
-                Ok(())
-            }
-        }
-    };
-}
-
-oracles! {
-    no_alarm::NoAlarm,
-    progress::Progress,
-    counter_monotonic::CounterMonotonic,
-    counter_bounded::CounterBounded,
-    cell_single_writer::CellSingleWriter,
-    view_no_down::ViewNoDown,
-    dead_leaves_view::DeadLeavesView,
-    tables_bounded::TablesBounded,
-    incarnation_rises::IncarnationRises,
-    records_monotone::RecordsMonotone,
-    left_by_own_word::LeftByOwnWord,
-    late_round::LateRound,
-    silent_buried::SilentBuried,
-    rounds_paced::RoundsPaced,
-    idle_gossip_bounded::IdleGossipBounded,
-    no_false_suspicion::NoFalseSuspicion,
-    seq_monotone::SeqMonotone,
-    frame_cap::FrameCap,
-    frames_authentic::FramesAuthentic,
-    refused_unread::RefusedUnread,
-    no_false_replay::NoFalseReplay,
-    silence_alone::SilenceAlone,
-    farewell_heard::FarewellHeard,
-    tombstones_kept::TombstonesKept,
-    incarnation_from_clock::IncarnationFromClock,
-    refutation_told::RefutationTold,
-    duplicate_told::DuplicateTold,
-    cell_follows_boot::CellFollowsBoot,
-    folded_when_told::FoldedWhenTold,
-    nudges_spaced::NudgesSpaced,
-    unheard_redialled::UnheardRedialled,
-    dials_paced::DialsPaced,
-    farewell_first::FarewellFirst,
-    departs_in_time::DepartsInTime,
-    strangers_make_room::StrangersMakeRoom,
-    idle_closed::IdleClosed,
-    strikes_close::StrikesClose,
-    seals_above_tip::SealsAboveTip,
-    seals_one_by_one::SealsOneByOne,
-    sealed_by_issuer::SealedByIssuer,
-    holder_is_issuer::HolderIsIssuer,
-    seals_caught_up::SealsCaughtUp,
-    begins_complete::BeginsComplete,
-    seals_by_sane_clock::SealsBySaneClock,
-    only_future_aside::OnlyFutureAside,
-    tip_in_time::TipInTime,
-    numbers_once::NumbersOnce,
-    one_row_a_window::OneRowAWindow,
-    fold_exact::FoldExact,
-    durable_first::DurableFirst,
-    promoted_in_silence::PromotedInSilence,
-    no_idle_takeover::NoIdleTakeover,
-    promoted_by_rule::PromotedByRule,
-    decided_by_answers::DecidedByAnswers,
-    promotions_lapse::PromotionsLapse,
-    unable_asks_nothing::UnableAsksNothing,
-    outvoted_seals_nothing::OutvotedSealsNothing,
-    calendars_apart::CalendarsApart,
-    fence_excludes::FenceExcludes,
-    epochs_once::EpochsOnce,
-    supply_bounded::SupplyBounded,
-    audit_exact::AuditExact,
-    views_agree::ViewsAgree,
-    documents_agree::DocumentsAgree,
-    counters_exact::CountersExact,
-    leases_agree::LeasesAgree,
-    spines_agree::SpinesAgree,
-    issuer_seals::IssuerSeals,
 }
 
 /// Every oracle's rule: those of nodes, then those of money.
@@ -484,13 +351,13 @@ impl Oracles {
             }
         }
         self.agreement.close(world, &self.tracker, at, &spines);
-        self.set.at_end(world, &self.agreement).map_err(|(rule, broken)| violation(rule, *broken, at))
+        self.set.at_end(world, &self.agreement).map_err(|(rule, broken)| violation(*rule, *broken, at))
     }
 
     fn judge<S: Subject>(&mut self, world: &World, look: &Look<'_, S>) -> Result<(), Box<Violation>> {
         let changed = self.tracker.take_in(world, look);
         let sight = Sight { look, world, tracker: &self.tracker, changed };
-        self.set.after(&sight).map_err(|(rule, broken)| violation(rule, *broken, look.at))
+        self.set.after(&sight).map_err(|(rule, broken)| violation(*rule, *broken, look.at))
     }
 
     /// Judges a node at its last handled instant, whatever its versions say.
@@ -513,12 +380,21 @@ impl Oracles {
         };
         self.tracker.take_in(world, &look);
         let issuance = node.issuance().is_some();
-        let changed = Changed { boot: false, document: true, view: true, news: false, issuance, sweep: true };
+        let changed = Changed {
+            boot: false,
+            document: true,
+            view: true,
+            news: true,
+            active: true,
+            issuance,
+            sweep: true,
+        };
         let sight = Sight { look: &look, world, tracker: &self.tracker, changed };
-        self.set.after(&sight).map_err(|(rule, broken)| violation(rule, *broken, at))
+        self.set.after(&sight).map_err(|(rule, broken)| violation(*rule, *broken, at))
     }
 }
 
+#[cold]
 fn violation(rule: Rule, broken: Broken, at: Instant) -> Box<Violation> {
     Box::new(Violation {
         oracle: rule.name,

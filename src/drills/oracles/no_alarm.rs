@@ -2,7 +2,7 @@
 
 use super::sight::{Sight, Subject};
 use super::world::World;
-use super::{Broken, Oracle, Rule};
+use super::{Broken, Oracle, Rule, When};
 
 /// The rule, for the harness to report a panic under.
 pub const RULE: Rule = NoAlarm::RULE;
@@ -26,8 +26,8 @@ impl Oracle for NoAlarm {
         source: "docs/protocol.md, Receive path (three kinds of trouble, and a node never panics)",
         liveness: false,
     };
+    const WHEN: When = When::News;
 
-    #[inline]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let Some(alarm) = sight.look.alarms.first() else { return Ok(()) };
         Err(Broken::new(

@@ -11,7 +11,7 @@ use firedrill_core::wire::message::RecordStatus;
 use firedrill_core::wire::{Header, Reject};
 
 use super::seq_monotone::record_before;
-use super::sight::{Sight, Subject};
+use super::sight::{Accepted, Sight, Subject};
 use super::world::{PeerIx, World};
 use super::{Broken, Oracle, Rule, When};
 use crate::engine::Cause;
@@ -45,32 +45,39 @@ impl Oracle for NoFalseReplay {
         source: "docs/protocol.md, Receive path (step 6); Tables forget; Unmoved watermark",
         liveness: false,
     };
-    const WHEN: When = When::Events;
+    const WHEN: When = When::News;
 
-    #[inline]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
-        let rows = &mut self.rows[sight.look.host.0];
+        let host = sight.look.host.0;
         if sight.changed.boot {
-            rows.fill(Row::default());
+            self.rows[host].fill(Row::default());
         }
-        for (event, peer) in sight.events() {
+        for (event, peer) in sight.news_by_peer() {
             if let (Event::Rejected { reason: Reject::Replay, .. }, Cause::Frame(head)) =
                 (event, sight.look.cause)
             {
                 let peer = sight.world.peer(&head.sender);
-                let accepted = peer.and_then(|peer| rows[peer.0].accepted);
+                let accepted = peer.and_then(|peer| self.rows[host][peer.0].accepted);
                 if accepted.is_none_or(|accepted| (head.incarnation, head.seq) > accepted) {
                     return Err(broken(sight, head, accepted));
                 }
             }
             let Some(peer) = peer else { continue };
             if let Event::Accepted { incarnation, seq, .. } = event {
-                if !is_refused(sight, peer, &rows[peer.0], *incarnation) {
-                    rows[peer.0].accepted = rows[peer.0].accepted.max(Some((*incarnation, *seq)));
-                }
+                self.accepted(sight, Accepted { peer, incarnation: *incarnation, seq: *seq })?;
             } else if let Event::MemberReaped { incarnation, .. } = event {
-                rows[peer.0] = Row { accepted: None, noted: Some((*incarnation, sight.look.now.instant)) };
+                self.rows[host][peer.0] =
+                    Row { accepted: None, noted: Some((*incarnation, sight.look.now.instant)) };
             }
+        }
+        Ok(())
+    }
+
+    #[inline(always)]
+    fn accepted<S: Subject>(&mut self, sight: &Sight<'_, S>, frame: Accepted) -> Result<(), Box<Broken>> {
+        let row = &mut self.rows[sight.look.host.0][frame.peer.0];
+        if row.noted.is_none() || !is_refused(sight, frame.peer, row, frame.incarnation) {
+            row.accepted = row.accepted.max(Some((frame.incarnation, frame.seq)));
         }
         Ok(())
     }

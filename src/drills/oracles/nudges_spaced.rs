@@ -6,7 +6,7 @@ use firedrill_core::time::Instant;
 
 use super::sight::{Sight, Subject};
 use super::world::World;
-use super::{Broken, Oracle, Rule, clock, span};
+use super::{Broken, Oracle, Rule, When, clock, span};
 
 /// Pushes within one nudge floor that are too many where it is as long as a round: a nudge and two rounds are due.
 const PUSHES_KEPT: usize = 3;
@@ -42,8 +42,8 @@ impl Oracle for NudgesSpaced {
         source: "docs/protocol.md, Counters; Limits (nudge floor)",
         liveness: false,
     };
+    const WHEN: When = When::Active;
 
-    #[inline]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let pace = &mut self.hosts[sight.look.host.0];
         if sight.changed.boot {
@@ -59,7 +59,7 @@ impl Oracle for NudgesSpaced {
             return Ok(());
         }
         let now = sight.look.now.instant;
-        let timing = sight.host().facts.timing;
+        let timing = &sight.host().facts.timing;
         let floor = timing.nudge_floor;
         // Rounds are at least 0.8 P apart, so a floor below that sees one of them at the most.
         let due = if floor < timing.push / 5 * 4 { 2 } else { 3 };

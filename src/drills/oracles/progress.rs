@@ -42,11 +42,19 @@ impl Oracle for Progress {
         liveness: false,
     };
 
-    #[inline]
+    #[inline(always)]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
-        if self.at != sight.look.at {
-            (self.at, self.handled) = (sight.look.at, 0);
+        if self.at == sight.look.at {
+            return self.check(sight);
         }
+        (self.at, self.handled) = (sight.look.at, 1);
+        Ok(())
+    }
+}
+
+impl Progress {
+    #[inline(never)]
+    fn check<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         self.handled += 1;
         if self.handled <= AT_ONCE_MAX {
             return Ok(());

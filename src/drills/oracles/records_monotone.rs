@@ -47,7 +47,7 @@ impl Oracle for RecordsMonotone {
         if sight.changed.boot {
             notes.fill(None);
         }
-        for (event, peer) in sight.events() {
+        for (event, peer) in sight.news_by_peer() {
             if let (Event::MemberReaped { incarnation, .. }, Some(peer)) = (event, peer) {
                 notes[peer.0] = Some(Note { incarnation: *incarnation, at: sight.look.now.instant });
             }
@@ -87,7 +87,7 @@ fn answered<S: Subject>(sight: &Sight<'_, S>, peer: PeerIx, noted: Incarnation) 
         let Event::Accepted { incarnation, .. } = event else { return None };
         (subject == Some(peer) && *incarnation > noted).then_some(*incarnation)
     };
-    let Some(incarnation) = sight.events().find_map(above) else { return Ok(()) };
+    let Some(incarnation) = sight.news_by_peer().find_map(above) else { return Ok(()) };
     let id = sight.world.id(peer);
     Err(Broken::new(
         vec![sight.name(), id.to_string()],
@@ -134,7 +134,7 @@ fn went_back<S: Subject>(sight: &Sight<'_, S>, peer: PeerIx, before: Held, now: 
 }
 
 fn told<S: Subject>(sight: &Sight<'_, S>, peer: PeerIx, is: impl Fn(&Event) -> bool) -> bool {
-    sight.events().any(|(event, subject)| subject == Some(peer) && is(event))
+    sight.news_by_peer().any(|(event, subject)| subject == Some(peer) && is(event))
 }
 
 fn words(held: Held) -> String {

@@ -34,14 +34,19 @@ impl Oracle for RefusedUnread {
         liveness: false,
     };
 
-    #[inline]
+    #[inline(always)]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
+        let has_read = sight.look.node.payloads_read() != self.read[sight.look.host.0];
+        if has_read || sight.changed.boot { self.check(sight) } else { Ok(()) }
+    }
+}
+
+impl RefusedUnread {
+    #[inline(never)]
+    fn check<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let now = sight.look.node.payloads_read();
         let before = std::mem::replace(&mut self.read[sight.look.host.0], now);
         let read = if sight.changed.boot { now } else { now - before };
-        if read == 0 {
-            return Ok(());
-        }
         let due = sight.look.events.iter().filter(|event| passed_replay_check(event)).count() as u64;
         if read <= due {
             return Ok(());

@@ -5,7 +5,7 @@ use firedrill_core::time::Instant;
 
 use super::sight::{Sight, Subject};
 use super::world::World;
-use super::{Broken, Oracle, Rule, clock, span};
+use super::{Broken, Oracle, Rule, When, clock, span};
 use crate::engine::Cause;
 
 /// Pushes outside the nudge that one interval may see: two rounds at the shortest jitter, one refutation.
@@ -48,8 +48,8 @@ impl Oracle for RoundsPaced {
         source: "docs/protocol.md, Bounds after a heal (steady state); Limits (push jitter)",
         liveness: false,
     };
+    const WHEN: When = When::Active;
 
-    #[inline]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let pace = &mut self.hosts[sight.look.host.0];
         if sight.changed.boot {

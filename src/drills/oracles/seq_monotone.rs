@@ -12,10 +12,10 @@ use firedrill_core::time::Instant;
 use firedrill_core::wire::message::RecordStatus;
 
 use super::late_round::longest_interval;
-use super::sight::{Sight, Subject};
+use super::sight::{Accepted, Sight, Subject};
 use super::tracker::Held;
 use super::world::{PeerIx, World};
-use super::{Broken, Oracle, Rule};
+use super::{Broken, Oracle, Rule, When};
 
 /// What a node must remember of one sender.
 #[derive(Debug, Clone, Copy, Default)]
@@ -30,14 +30,12 @@ struct Row {
 #[derive(Debug)]
 pub(super) struct SeqMonotone {
     rows: Vec<Vec<Row>>,
-    /// When each host last handled an input, on its own clock.
-    last: Vec<Instant>,
 }
 
 impl SeqMonotone {
     pub(super) fn new(world: &World) -> Self {
         let hosts = world.hosts().len();
-        Self { rows: vec![vec![Row::default(); world.ids().len()]; hosts], last: vec![Instant::ZERO; hosts] }
+        Self { rows: vec![vec![Row::default(); world.ids().len()]; hosts] }
     }
 }
 
@@ -50,32 +48,42 @@ impl Oracle for SeqMonotone {
         source: "docs/protocol.md, Receive path (step 6); Tables forget; Unmoved watermark",
         liveness: false,
     };
+    const WHEN: When = When::News;
 
-    #[inline]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let rows = &mut self.rows[sight.look.host.0];
-        let before = std::mem::replace(&mut self.last[sight.look.host.0], sight.look.now.instant);
         if sight.changed.boot {
             rows.fill(Row::default());
         }
-        for (event, peer) in sight.events() {
+        for (event, peer) in sight.news_by_peer() {
             let Some(peer) = peer else { continue };
             let row = &mut rows[peer.0];
             if let Event::Accepted { incarnation, seq, .. } = event {
-                accept(sight, peer, row, before, (*incarnation, *seq))?;
+                accept(sight, peer, row, (*incarnation, *seq))?;
             } else if let Event::MemberReaped { incarnation, .. } = event {
                 *row = Row { noted: Some((*incarnation, sight.look.now.instant)), ..Row::default() };
             }
         }
         Ok(())
     }
+
+    #[inline(always)]
+    fn accepted<S: Subject>(&mut self, sight: &Sight<'_, S>, frame: Accepted) -> Result<(), Box<Broken>> {
+        let row = &mut self.rows[sight.look.host.0][frame.peer.0];
+        let number = (frame.incarnation, frame.seq);
+        if row.noted.is_some() || row.watermark >= Some(number) {
+            return accept(sight, frame.peer, row, number);
+        }
+        (row.watermark, row.moved_at) = (Some(number), sight.look.now.instant);
+        Ok(())
+    }
 }
 
+#[inline(never)]
 fn accept<S: Subject>(
     sight: &Sight<'_, S>,
     peer: PeerIx,
     row: &mut Row,
-    before: Instant,
     frame: (Incarnation, Seq),
 ) -> Result<(), Box<Broken>> {
     let now = sight.look.now.instant;
@@ -92,7 +100,7 @@ fn accept<S: Subject>(
     }
     // A round drops the notes that have lapsed, and the last one was at most 1.2 P before the step before this.
     let patience = || timing.reap_memory.saturating_add(longest_interval(timing.push));
-    let noted = row.noted.filter(|(_, at)| before.since(*at) <= patience());
+    let noted = row.noted.filter(|(_, at)| sight.told().previous.since(*at) <= patience());
     let refused = noted.is_some_and(|(noted, _)| {
         let answer = Held { incarnation: noted, status: RecordStatus::Left };
         frame.0 <= noted && record.is_none_or(|held| held.status == RecordStatus::Left && held <= answer)

@@ -178,12 +178,26 @@ pub struct Changed {
     pub document: bool,
     /// The view's version moved.
     pub view: bool,
-    /// The node reported more than that it accepted frames.
+    /// The step was not routine. A routine step accepts frames of other hosts, sends or counts. It reports nothing else,
+    /// and leaves records, folds, the view, and the node's incarnation and cell as they were.
     pub news: bool,
+    /// The node took a command, or sent something.
+    pub active: bool,
     /// The node's issuance did something.
     pub issuance: bool,
     /// Nothing happened: it is the final check of everything.
     pub sweep: bool,
+}
+
+/// A frame that a node accepted.
+#[derive(Debug, Clone, Copy)]
+pub struct Accepted {
+    /// Its sender.
+    pub peer: PeerIx,
+    /// The sender's incarnation.
+    pub incarnation: Incarnation,
+    /// Its number.
+    pub seq: Seq,
 }
 
 /// A step in which a node's issuance did something.
@@ -240,12 +254,12 @@ impl<'a, S: Subject> Sight<'a, S> {
         self.tracker.host(self.look.host)
     }
 
-    /// The step's events, each with the index of the id it is about.
-    pub fn events(&self) -> impl Iterator<Item = (&'a Event, Option<PeerIx>)> {
-        self.look.events.iter().zip(self.tracker.subjects().iter().copied())
+    /// The same as [`Sight::news`], each event with the index of the id it is about.
+    pub fn news_by_peer(&self) -> impl Iterator<Item = (&'a Event, Option<PeerIx>)> {
+        self.news().iter().zip(self.tracker.subjects().iter().copied())
     }
 
-    /// The step's events, or none if it only accepted frames.
+    /// The step's events, or none if it has no news.
     pub fn news(&self) -> &'a [Event] {
         if self.changed.news { self.look.events } else { &[] }
     }

@@ -36,7 +36,7 @@ impl Oracle for SilenceAlone {
 
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let timing = sight.host().facts.timing;
-        for (event, peer) in sight.events() {
+        for (event, peer) in sight.news_by_peer() {
             let (limit, buried, became) = if let Event::MemberSuspect { .. } = event {
                 (timing.near.suspect, false, "made a suspect of")
             } else if let Event::MemberDown { .. } = event {

@@ -36,11 +36,24 @@ impl Oracle for SilentBuried {
         liveness: false,
     };
 
-    #[inline]
+    #[inline(always)]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
+        let is_due = sight.changed.boot
+            || !sight.records().is_empty()
+            || sight.look.now.instant > self.due[sight.look.host.0];
+        if is_due { self.check(sight) } else { Ok(()) }
+    }
+
+    fn down(&mut self, _world: &World, _host: HostIx) {
+        self.due.fill(Instant::ZERO);
+    }
+}
+
+impl SilentBuried {
+    #[inline(never)]
+    fn check<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let now = sight.look.now.instant;
-        let nobody_due = sight.records().is_empty() && now <= self.due[sight.look.host.0];
-        if (nobody_due && !sight.changed.boot) || sight.look.node.has_departed() {
+        if sight.look.node.has_departed() {
             return Ok(());
         }
         let timing = &sight.host().facts.timing;
@@ -83,10 +96,6 @@ impl Oracle for SilentBuried {
         }
         self.due[sight.look.host.0] = due;
         Ok(())
-    }
-
-    fn down(&mut self, _world: &World, _host: HostIx) {
-        self.due.fill(Instant::ZERO);
     }
 }
 

@@ -28,7 +28,7 @@ impl Oracle for TablesBounded {
         liveness: false,
     };
 
-    #[inline]
+    #[inline(always)]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let sizes = sight.look.node.sizes();
         let links = sight.look.links;
@@ -37,12 +37,13 @@ impl Oracle for TablesBounded {
             && sizes.reap_notes <= REAP_NOTES_MAX
             && sizes.counters <= COUNTERS_MAX
             && links.inbound <= INBOUND_MAX
-            && links.links <= MEMBERS_MAX + sight.host().facts.seeds.len()
+            && (links.links <= MEMBERS_MAX || links.links <= MEMBERS_MAX + sight.host().facts.seeds.len())
             && links.queue_longest <= SEND_QUEUE_FRAMES;
         if within { Ok(()) } else { Err(overfull(sight)) }
     }
 }
 
+#[cold]
 fn overfull<S: Subject>(sight: &Sight<'_, S>) -> Box<Broken> {
     let sizes = sight.look.node.sizes();
     let links = sight.look.links;

@@ -496,7 +496,7 @@ impl Bench {
         self.oracles
             .set
             .at_end(&self.world, &agreement)
-            .map_err(|(rule, broken)| violation(rule, *broken, ms(99_999)))
+            .map_err(|(rule, broken)| violation(*rule, *broken, ms(99_999)))
     }
 
     fn judge(

@@ -7,7 +7,7 @@ use firedrill_core::io::Event;
 use firedrill_core::time::Instant;
 use firedrill_core::wire::message::RecordStatus;
 
-use super::sight::{Sight, Subject};
+use super::sight::{Accepted, Sight, Subject};
 use super::world::{PeerIx, World};
 use super::{Broken, Oracle, Rule, When, span};
 
@@ -20,6 +20,19 @@ struct Row {
     heard: Option<Instant>,
     /// The highest incarnation reaped: frames up to it may be refused by the reap memory, and are no sign of life.
     reaped: Option<Incarnation>,
+}
+
+impl Row {
+    #[inline(always)]
+    fn hear<S: Subject>(&mut self, sight: &Sight<'_, S>, peer: PeerIx, incarnation: Incarnation) {
+        let record = sight.told().pairs[peer.0].record;
+        let refused = self.reaped.is_some_and(|reaped| incarnation <= reaped);
+        // Last words are no sign of life: a node that accepts them removes the member from its view.
+        let lives = sight.told().pairs[peer.0].in_view;
+        if record.is_some_and(|held| held.incarnation <= incarnation) && !refused {
+            self.heard = lives.then_some(sight.look.now.instant);
+        }
+    }
 }
 
 /// Keeps the age of every tombstone.
@@ -43,26 +56,19 @@ impl Oracle for TombstonesKept {
         source: "docs/protocol.md, Tombstones and reap memory",
         liveness: false,
     };
-    const WHEN: When = When::Events;
+    const WHEN: When = When::News;
 
-    #[inline]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let rows = &mut self.rows[sight.look.host.0];
         if sight.changed.boot {
             rows.fill(Row::default());
         }
         let now = sight.look.now.instant;
-        for (event, peer) in sight.events() {
+        for (event, peer) in sight.news_by_peer() {
             let Some(peer) = peer else { continue };
             let row = &mut rows[peer.0];
             if let Event::Accepted { incarnation, .. } = event {
-                let record = sight.told().pairs[peer.0].record;
-                let refused = row.reaped.is_some_and(|reaped| *incarnation <= reaped);
-                // Last words are no sign of life: a node that accepts them removes the member from its view.
-                let lives = sight.told().view.contains(&peer);
-                if record.is_some_and(|held| held.incarnation <= *incarnation) && !refused {
-                    row.heard = lives.then_some(now);
-                }
+                row.hear(sight, peer, *incarnation);
             } else if let Event::MemberLeft { .. } = event {
                 row.heard = None;
             } else if let Event::MemberReaped { incarnation, .. } = event {
@@ -77,6 +83,12 @@ impl Oracle for TombstonesKept {
                 Some(_) | None => (held.incarnation, now),
             });
         }
+        Ok(())
+    }
+
+    #[inline(always)]
+    fn accepted<S: Subject>(&mut self, sight: &Sight<'_, S>, frame: Accepted) -> Result<(), Box<Broken>> {
+        self.rows[sight.look.host.0][frame.peer.0].hear(sight, frame.peer, frame.incarnation);
         Ok(())
     }
 }

@@ -8,15 +8,16 @@
 
 use std::collections::BTreeSet;
 
-use firedrill_core::id::{Incarnation, NodeId};
+use firedrill_core::id::{Incarnation, NodeId, Seq};
 use firedrill_core::io::Event;
 use firedrill_core::time::{Instant, Now};
-use firedrill_core::wire::message::RecordStatus;
+use firedrill_core::wire::message::{Folds, Members, RecordStatus};
 
 use super::all_rows::AllRows;
 use super::clocks::Clocks;
-use super::sight::{Changed, Look, Subject};
+use super::sight::{Accepted, Changed, Look, Subject};
 use super::world::{PeerIx, World};
+use crate::engine::Cause;
 use crate::scenario::model::HostIx;
 
 /// A record as an oracle remembers it: the part that the merge orders by.
@@ -47,6 +48,8 @@ pub struct Pair {
     pub adopted: Option<Moment>,
     /// The record now.
     pub record: Option<Held>,
+    /// Whether it is in [`HostTracker::view`].
+    pub in_view: bool,
 }
 
 /// What one host's steps showed, since its last boot.
@@ -55,6 +58,14 @@ pub struct HostTracker {
     boot: Option<u32>,
     document_version: u64,
     view_version: u64,
+    members: Members,
+    folds: Folds,
+    /// Its incarnation, that of its cell, and how often it reported a second host with one id.
+    identity: (Incarnation, Incarnation, u64),
+    /// The number of its next frame, and its pushes so far.
+    sent: (Seq, u64),
+    /// When it handled the input before the last, on its own clock; at a boot, when it booted.
+    pub previous: Instant,
     /// Its clocks when it last handled an input, in true time and its own.
     pub last: Option<(Instant, Now)>,
     /// Its last late round, which restarts every silence clock (the "hearsay hides nobody" rule).
@@ -82,6 +93,7 @@ impl HostTracker {
 pub struct Tracker {
     hosts: Vec<HostTracker>,
     subjects: Vec<Option<PeerIx>>,
+    accepted: Vec<Accepted>,
     records: Vec<(PeerIx, Option<Held>, Option<Held>)>,
     /// At which incarnations somebody has held a peer as left, by [`PeerIx`].
     buried: Vec<BTreeSet<Incarnation>>,
@@ -95,6 +107,7 @@ impl Tracker {
         Self {
             hosts: vec![HostTracker::default(); world.hosts().len()],
             subjects: Vec::new(),
+            accepted: Vec::new(),
             records: Vec::new(),
             buried: vec![BTreeSet::new(); world.ids().len()],
             all_rows: AllRows::new(world),
@@ -122,9 +135,14 @@ impl Tracker {
         &self.clocks
     }
 
-    /// The node that each event of the last step is about, in their order.
+    /// The node that each event of the last step is about, in their order, if the step had news.
     pub fn subjects(&self) -> &[Option<PeerIx>] {
         &self.subjects
+    }
+
+    /// The frames that the last step accepted, if it had no news.
+    pub fn accepted(&self) -> &[Accepted] {
+        &self.accepted
     }
 
     /// The records that the last step changed.
@@ -134,57 +152,95 @@ impl Tracker {
 
     /// Takes a step in and says what it changed.
     pub fn take_in<S: Subject>(&mut self, world: &World, look: &Look<'_, S>) -> Changed {
-        let told = &mut self.hosts[look.host.0];
-        let mut changed = Changed::default();
-        if told.boot != Some(look.boot) {
-            *told = HostTracker { boot: Some(look.boot), ..HostTracker::default() };
-            told.pairs.resize(world.ids().len(), Pair::default());
-            changed = Changed { boot: true, document: true, view: true, ..changed };
+        let (told, node) = (&mut self.hosts[look.host.0], look.node);
+        let boot = told.boot != Some(look.boot);
+        if boot {
+            told.start(world, look.boot);
         }
-        told.last = Some((look.at, look.now));
-        self.subjects.clear();
+        told.previous = told.last.replace((look.at, look.now)).map_or(look.now, |(_, now)| now).instant;
+        let moment = Moment { own: look.now.instant, at: look.at };
+
+        let identity = (node.incarnation(), node.cell_incarnation(), node.metrics().duplicate_node_id);
+        let document = update(&mut told.document_version, node.document_version()) || boot;
+        let view = update(&mut told.view_version, node.view_version()) || boot;
+        let active = update(&mut told.sent, (node.next_seq(), node.metrics().pushes_sent))
+            || look.bytes_sent > 0
+            || matches!(look.cause, Cause::Command(_));
+        let mut news = update(&mut told.identity, identity)
+            || view
+            || node.has_departed()
+            || !look.alarms.is_empty()
+            || matches!(look.cause, Cause::Frame(header) if header.sender == *node.id());
+
+        self.accepted.clear();
         for event in look.events {
-            changed.news |= !matches!(event, Event::Accepted { .. });
-            let subject = subject_of(event).and_then(|id| world.peer(id));
-            self.subjects.push(subject);
-            told.hear(event, subject, Moment { own: look.now.instant, at: look.at });
-        }
-        self.records.clear();
-        let document_version = look.node.document_version();
-        if changed.document || document_version != told.document_version {
-            changed.document = true;
-            told.document_version = document_version;
-            told.read_records(world, look, &mut self.records);
-            for (peer, _, now) in &self.records {
-                if let Some(Held { incarnation, status: RecordStatus::Left }) = now {
-                    self.buried[peer.0].insert(*incarnation);
-                }
+            if let Event::Accepted { sender, incarnation, seq } = event
+                && let Some(peer) = world.peer(sender)
+            {
+                told.hear(peer, *incarnation, moment);
+                self.accepted.push(Accepted { peer, incarnation: *incarnation, seq: *seq });
+            } else {
+                told.note(world, event, moment);
+                news = true;
             }
         }
-        let view_version = look.node.view_version();
-        if changed.view || view_version != told.view_version {
-            changed.view = true;
-            told.view_version = view_version;
-            told.read_view(world, look.node);
+        if view {
+            told.read_view(world, node);
         }
-        self.clocks.note(world, look.host, changed.boot, look.at, look.now);
-        changed.issuance = self.all_rows.take_in(look, changed.boot);
-        changed
+        self.records.clear();
+        news |= document && self.read_document(world, look);
+        if news {
+            self.subjects.clear();
+            self.subjects.extend(look.events.iter().map(|event| world.peer(subject_of(event)?)));
+        }
+        self.clocks.note(world, look.host, boot, look.at, look.now);
+        let issuance = node.issuance().is_some() && self.all_rows.take_in(look, boot);
+        Changed { boot, document, view, news, active, issuance, sweep: false }
+    }
+
+    /// Returns whether records or folds have changed.
+    #[inline(never)]
+    fn read_document<S: Subject>(&mut self, world: &World, look: &Look<'_, S>) -> bool {
+        let (told, document) = (&mut self.hosts[look.host.0], look.node.document());
+        if !told.members.shares(&document.members) {
+            told.members = document.members.clone();
+            told.read_records(world, look, &mut self.records);
+        }
+        for (peer, _, now) in &self.records {
+            if let Some(Held { incarnation, status: RecordStatus::Left }) = now {
+                self.buried[peer.0].insert(*incarnation);
+            }
+        }
+        update(&mut told.folds, document.folds().clone()) || !self.records.is_empty()
     }
 }
 
+/// Replaces what is known, and returns whether that changed it.
+fn update<T: PartialEq>(known: &mut T, now: T) -> bool {
+    std::mem::replace(known, now) != *known
+}
+
 impl HostTracker {
-    fn hear(&mut self, event: &Event, subject: Option<PeerIx>, moment: Moment) {
+    #[cold]
+    fn start(&mut self, world: &World, boot: u32) {
+        *self = Self { boot: Some(boot), pairs: vec![Pair::default(); world.ids().len()], ..Self::default() };
+    }
+
+    fn hear(&mut self, peer: PeerIx, incarnation: Incarnation, moment: Moment) {
+        let pair = &mut self.pairs[peer.0];
+        if pair.record.is_none_or(|record| incarnation >= record.incarnation) {
+            pair.heard = Some(moment);
+        }
+    }
+
+    #[cold]
+    fn note(&mut self, world: &World, event: &Event, moment: Moment) {
         if let Event::RoundLate { .. } = event {
             self.late = Some(moment);
-        }
-        let Some(pair) = subject.and_then(|peer| self.pairs.get_mut(peer.0)) else { return };
-        if let Event::Accepted { incarnation, .. } = event {
-            if pair.record.is_none_or(|record| *incarnation >= record.incarnation) {
-                pair.heard = Some(moment);
-            }
-        } else if let Event::MemberReaped { .. } = event {
-            pair.heard = None;
+        } else if let Event::MemberReaped { id, .. } = event
+            && let Some(peer) = world.peer(id)
+        {
+            self.pairs[peer.0].heard = None;
         }
     }
 
@@ -215,12 +271,16 @@ impl HostTracker {
         }
     }
 
+    #[cold]
     fn read_view<S: Subject>(&mut self, world: &World, node: &S) {
-        self.view.clear();
+        self.view.drain(..).for_each(|peer| self.pairs[peer.0].in_view = false);
         self.strangers.clear();
         for (id, _) in node.peers_in_view() {
             match world.peer(id) {
-                Some(peer) => self.view.push(peer),
+                Some(peer) => {
+                    self.view.push(peer);
+                    self.pairs[peer.0].in_view = true;
+                }
                 None => self.strangers.push(id.clone()),
             }
         }

@@ -36,10 +36,18 @@ impl Oracle for ViewNoDown {
         liveness: false,
     };
 
-    #[inline]
+    #[inline(always)]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
+        let is_due = sight.changed.view || sight.look.now.instant > self.due[sight.look.host.0];
+        if is_due { self.check(sight) } else { Ok(()) }
+    }
+}
+
+impl ViewNoDown {
+    #[inline(never)]
+    fn check<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let now = sight.look.now.instant;
-        if (!sight.changed.view && now <= self.due[sight.look.host.0]) || sight.look.node.has_departed() {
+        if sight.look.node.has_departed() {
             return Ok(());
         }
         let told = sight.told();

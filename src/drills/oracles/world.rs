@@ -351,8 +351,14 @@ impl World {
     }
 
     /// The index of an id, if a host of the drill has it.
+    #[inline]
     pub fn peer(&self, id: &NodeId) -> Option<PeerIx> {
-        self.ids.binary_search(id).ok().map(PeerIx)
+        let place = if self.is_large() {
+            self.ids.binary_search(id).ok()
+        } else {
+            self.ids.iter().position(|other| other == id)
+        };
+        place.map(PeerIx)
     }
 
     /// An id.
