@@ -37,21 +37,30 @@ fn check(name: &str, separator_allowed: bool) -> Result<(), NameError> {
     }
 }
 
-/// The first eight bytes of a name, as a number with the same order. Tables are searched by name for every frame; if
-/// the heads differ, and mostly they do, no text has to be read.
+/// A name of up to so many bytes is known by its [`head`] alone.
+const SHORT_MAX: u8 = 7;
+
+/// A name as a number with the same order: its first bytes, then its length, or that it is longer. Tables are searched by name for
+/// every frame, and only long names that begin alike have to be read for that.
 fn head(name: &str) -> u64 {
     let mut head = [0; 8];
     for (place, byte) in head.iter_mut().zip(name.bytes()) {
         *place = byte;
     }
+    head[7] = u8::try_from(name.len()).unwrap_or(u8::MAX).min(SHORT_MAX + 1);
     u64::from_be_bytes(head)
 }
 
-/// The order of two names that have the same [`head`].
+/// The order of two names that both have this [`head`].
 #[inline]
-fn cmp_rest(one: &str, other: &str) -> Ordering {
-    let is_read = one.len().min(other.len()) <= size_of::<u64>() || core::ptr::eq(one, other);
-    if is_read { one.len().cmp(&other.len()) } else { one.cmp(other) }
+fn cmp_rest(head: u64, one: &str, other: &str) -> Ordering {
+    let is_short = head & 0xff <= u64::from(SHORT_MAX);
+    if is_short || core::ptr::eq(one, other) { Ordering::Equal } else { cmp_texts(one, other) }
+}
+
+#[cold]
+fn cmp_texts(one: &str, other: &str) -> Ordering {
+    one.cmp(other)
 }
 
 macro_rules! name {
@@ -83,7 +92,7 @@ macro_rules! name {
         impl PartialEq for $name {
             #[inline]
             fn eq(&self, other: &Self) -> bool {
-                self.head == other.head && cmp_rest(&self.text, &other.text).is_eq()
+                self.head == other.head && cmp_rest(self.head, &self.text, &other.text).is_eq()
             }
         }
 
@@ -100,7 +109,7 @@ macro_rules! name {
         impl Ord for $name {
             #[inline]
             fn cmp(&self, other: &Self) -> Ordering {
-                self.head.cmp(&other.head).then_with(|| cmp_rest(&self.text, &other.text))
+                self.head.cmp(&other.head).then_with(|| cmp_rest(self.head, &self.text, &other.text))
             }
         }
 
@@ -258,6 +267,9 @@ mod tests {
             "ab",
             "b",
             "node-00",
+            "node-00\0",
+            "node-001",
+            "node-002",
             "node-0000a",
             "node-0000b",
             "node-0000b\0",

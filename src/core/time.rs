@@ -44,14 +44,7 @@ impl Instant {
 
 /// A duration in whole microseconds; stops at `u64::MAX` (584,000 years).
 pub const fn micros(duration: Duration) -> u64 {
-    let micros = duration.as_micros();
-    if micros > u64::MAX as u128 {
-        u64::MAX
-    } else {
-        #[expect(clippy::cast_possible_truncation, reason = "checked on the line above")]
-        let micros = micros as u64;
-        micros
-    }
+    duration.as_secs().saturating_mul(1_000_000).saturating_add(duration.subsec_micros() as u64)
 }
 
 /// A reading of the wall clock, in microseconds since the Unix epoch. May be negative, may go back.

@@ -270,9 +270,9 @@ impl<M: Machine> Effects<M> {
         self.bytes_sent
     }
 
-    /// Forgets everything about the call.
+    /// Forgets the call, once what it left is sent and written.
+    #[inline]
     pub(crate) fn clear(&mut self) {
-        self.swallowed.clear();
         self.responses.clear();
         self.events.clear();
         self.departed = false;

@@ -319,6 +319,11 @@ impl<T> Network<T> {
         (ended > 0).then_some(held)
     }
 
+    /// Whether any frame is cut or held for its kind.
+    pub(crate) const fn has_sieves(&self) -> bool {
+        self.sieves > 0
+    }
+
     /// Whether a frame is cut, or held, for its kind. What is no frame has none.
     pub fn sifts(
         &self,
@@ -327,9 +332,6 @@ impl<T> Network<T> {
         kind: impl FnOnce() -> Option<&'static str>,
         log: &mut FaultLog,
     ) -> bool {
-        if self.sieves == 0 {
-            return false;
-        }
         let faults = self.links[from as usize * self.hosts + to as usize].faults.as_deref();
         let Some(faults) = faults.filter(|faults| !faults.sieves.is_empty()) else { return false };
         let kind = kind();

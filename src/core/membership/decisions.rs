@@ -79,8 +79,9 @@ pub(crate) fn refreshed_at(heard: Instant, adopted: Instant) -> Instant {
 /// "echo exemption" rule).
 pub(crate) fn refutes(told: &MemberRecord, own: &MemberRecord) -> bool {
     // A peer that knows of no facts passes on the rest.
-    let is_echo = told.facts.is_empty() && *told == MemberRecord { facts: Facts::default(), ..own.clone() };
-    told != own && !is_echo
+    let is_echo =
+        || told.facts.is_empty() && *told == MemberRecord { facts: Facts::default(), ..own.clone() };
+    told != own && !is_echo()
 }
 
 /// The incarnation of a refutation: above the highest received record, and `leap` further.

@@ -120,12 +120,13 @@ impl Membership {
         says_left: impl FnOnce() -> bool,
         notes: &mut Vec<Note>,
     ) {
-        if let Ok(place) = self.peers.place(sender) {
+        if let Some(place) = self.peers.place(sender) {
             self.heard_peer(now, place, incarnation, document, says_left, notes);
         }
     }
 
     /// The same of the peer at this place.
+    #[inline]
     pub(super) fn heard_peer(
         &mut self,
         now: Instant,
@@ -145,8 +146,16 @@ impl Membership {
         peer.said_goodbye |= left && incarnation == peer.incarnation && says_left();
         if (self.rules.is_gone)(peer.said_goodbye, left) {
             let id = id.clone();
-            return self.leave_view(&id, notes);
+            self.leave_view(&id, notes);
+        } else if peer.presence != Presence::Alive {
+            self.enter_view(now, place, document, notes);
         }
+    }
+
+    /// The peer at this place was absent or a suspect, and is heard.
+    #[cold]
+    fn enter_view(&mut self, now: Instant, place: usize, document: &Document, notes: &mut Vec<Note>) {
+        let (id, peer) = self.peers.at(place);
         let event = match peer.presence {
             Presence::Alive => return,
             Presence::Suspect => Event::MemberRecovered { id: id.clone() },
@@ -177,10 +186,8 @@ impl Membership {
     }
 
     /// Moves members over the thresholds that their silence has passed.
+    #[inline(never)]
     pub(crate) fn check_silence(&mut self, now: Instant, notes: &mut Vec<Note>) {
-        if self.next_check.is_none_or(|at| at > now) {
-            return;
-        }
         self.next_check = None;
         let patience = self.patience(now);
         for (id, peer) in self.peers.iter_mut() {

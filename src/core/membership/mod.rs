@@ -72,8 +72,8 @@ pub(crate) enum Note {
 #[derive(Debug, Clone)]
 pub(crate) struct Membership {
     id: NodeId,
-    addr: Addr,
-    facts: Facts,
+    /// Our own record, alive.
+    record: MemberRecord,
     timing: Timing,
     rules: &'static Rules,
     own: Own,
@@ -117,8 +117,12 @@ impl Membership {
     ) -> Self {
         let mut new = Self {
             id,
-            addr: Addr::from(config.advertised()),
-            facts: config.facts.clone(),
+            record: MemberRecord {
+                addr: Addr::from(config.advertised()),
+                incarnation: boot,
+                status: RecordStatus::Alive,
+                facts: config.facts.clone(),
+            },
             timing,
             rules,
             own: Own::new(boot, rules),
@@ -135,13 +139,14 @@ impl Membership {
             inventory_at: None,
             partners: None,
         };
-        new.sum_up_self();
+        new.renew_record();
         new
     }
 
-    /// Our record has changed.
-    fn sum_up_self(&mut self) {
-        self.own_sum = record_sum(&self.id, &self.own_record());
+    /// Our incarnation has changed.
+    fn renew_record(&mut self) {
+        self.record.incarnation = self.own.incarnation;
+        self.own_sum = record_sum(&self.id, &self.record);
     }
 
     pub(crate) fn id(&self) -> &NodeId {
@@ -161,13 +166,8 @@ impl Membership {
     }
 
     /// This node's own record, alive.
-    pub(crate) fn own_record(&self) -> MemberRecord {
-        MemberRecord {
-            addr: self.addr.clone(),
-            incarnation: self.own.incarnation,
-            status: RecordStatus::Alive,
-            facts: self.facts.clone(),
-        }
+    pub(crate) fn own_record(&self) -> &MemberRecord {
+        &self.record
     }
 
     /// Whether this boot ever ran at `incarnation`.
@@ -213,7 +213,7 @@ impl Membership {
     /// silent since its record came.
     pub(crate) fn longest_silence(&self, now: Instant) -> Duration {
         let here = self.peers.values().filter(|peer| peer.left_at.is_none());
-        here.map(|peer| now.since(peer.heard_at.unwrap_or(peer.adopted_at))).max().unwrap_or_default()
+        now.since(here.map(|peer| peer.heard_at.unwrap_or(peer.adopted_at)).min().unwrap_or(now))
     }
 
     /// The last frame heard from anybody whose record holds `addr`.
@@ -373,11 +373,11 @@ impl Membership {
         if record.incarnation < self.own.incarnation {
             return;
         }
-        let elsewhere = !record.addr.as_str().is_empty() && record.addr != self.addr;
+        let elsewhere = !record.addr.as_str().is_empty() && record.addr != self.record.addr;
         if record.incarnation == self.own.incarnation && elsewhere {
             self.duplicate_of_self(now, notes);
         }
-        if (self.rules.refutes)(record, &self.own_record()) {
+        if (self.rules.refutes)(record, &self.record) {
             self.own.request(now, record.incarnation, record.status == RecordStatus::Left);
         }
     }
@@ -478,7 +478,7 @@ impl Membership {
     pub(crate) fn refute(&mut self, now: Instant, leap: u64, notes: &mut Vec<Note>) -> bool {
         let Some(made) = self.own.refute(now, leap, &self.timing, self.rules) else { return false };
         let Refutation { told, from, again } = made;
-        self.sum_up_self();
+        self.renew_record();
         self.view_version += 1;
         let to = self.own.incarnation;
         if to <= from {

@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 
 use super::liveness::Peer;
 use crate::id::NodeId;
+use crate::map;
 use crate::wire::inventory::find_from;
 
 /// One peer for each id.
@@ -19,8 +20,13 @@ impl Peers {
     }
 
     /// Where the peer is, or where it would be.
-    pub(super) fn place(&self, id: &NodeId) -> Result<usize, usize> {
-        self.0.binary_search_by(|(other, _)| other.cmp(id))
+    pub(super) fn search(&self, id: &NodeId) -> Result<usize, usize> {
+        map::search(&self.0, id)
+    }
+
+    #[inline]
+    pub(super) fn place(&self, id: &NodeId) -> Option<usize> {
+        map::position(&self.0, id)
     }
 
     pub(super) fn at(&mut self, place: usize) -> (&NodeId, &mut Peer) {
@@ -29,16 +35,16 @@ impl Peers {
     }
 
     pub(super) fn get(&self, id: &NodeId) -> Option<&Peer> {
-        self.place(id).ok().map(|place| &self.0[place].1)
+        self.place(id).map(|place| &self.0[place].1)
     }
 
     pub(super) fn get_mut(&mut self, id: &NodeId) -> Option<&mut Peer> {
-        self.place(id).ok().map(|place| &mut self.0[place].1)
+        self.place(id).map(|place| &mut self.0[place].1)
     }
 
     /// The peer, which is `new` if there was none.
     pub(super) fn get_or_insert(&mut self, id: &NodeId, new: impl FnOnce() -> Peer) -> &mut Peer {
-        let place = self.place(id).unwrap_or_else(|place| {
+        let place = self.search(id).unwrap_or_else(|place| {
             self.0.insert(place, (id.clone(), new()));
             place
         });
@@ -46,7 +52,7 @@ impl Peers {
     }
 
     pub(super) fn remove(&mut self, id: &NodeId) {
-        if let Ok(place) = self.place(id) {
+        if let Some(place) = self.place(id) {
             self.0.remove(place);
         }
     }

@@ -76,7 +76,9 @@ impl ReapMemory {
     /// Drops notes older than `memory`; true when any went.
     pub(super) fn expire(&mut self, now: Instant, memory: Duration) -> bool {
         let before = self.0.len();
-        self.0.retain(|_, note| now.since(note.taken_at) <= memory);
+        if before > 0 {
+            self.0.retain(|_, note| now.since(note.taken_at) <= memory);
+        }
         self.0.len() < before
     }
 }

@@ -59,7 +59,7 @@ impl Membership {
             answers: self.peers.values().filter_map(|peer| peer.answer_at).collect(),
             rumours: rumours.map(|(_, addr)| addr).collect(),
         });
-        if let Some(own) = self.addr.socket() {
+        if let Some(own) = self.record.addr.socket() {
             addrs.remove(&own);
         }
         let targets: Arc<[SocketAddr]> = addrs.into_iter().collect();

@@ -27,6 +27,7 @@ pub(crate) struct Partners {
 
 impl Membership {
     /// A push of this member was merged.
+    #[inline]
     pub(crate) fn told(
         &mut self,
         sender: &NodeId,
@@ -90,7 +91,7 @@ impl Membership {
 
     /// What this node has of each member, at its own `beat`, with what their counts add up to.
     pub(crate) fn items(&self, beat: Beat, counts: &[u16]) -> Vec<Item> {
-        let own = self.peers.place(&self.id).unwrap_or_else(|place| place);
+        let own = self.peers.search(&self.id).unwrap_or_else(|place| place);
         let known =
             |peer: &Peer| (peer.record_sum, if peer.said_goodbye { Beat::GOODBYE } else { peer.beat });
         let before = self.peers.values().take(own).map(known);

@@ -101,6 +101,7 @@ impl Node {
     }
 
     /// Answers those who have asked. In a round it also asks; between rounds it has news, and tells somebody in any case.
+    #[inline(never)]
     pub(super) fn push_some(&mut self, is_round: bool, out: &mut Outbox<NodeOutput>) {
         self.gossip.beat = self.gossip.beat.next();
         let has_grown = is_round && self.gossip.past.is_empty();
@@ -190,7 +191,7 @@ impl Node {
             return;
         }
         let targets: Arc<[SocketAddr]> = targets.into();
-        let own = (self.id().clone(), self.membership.own_record());
+        let own = (self.id().clone(), self.membership.own_record().clone());
         let mut state = Document { folds: state.folds.or_else(|| Some(Folds::new())), ..state };
         state.members.insert(own.0.clone(), own.1.clone());
         let message = Message::StatePush { state: Arc::new(state), inventory: Some(Arc::clone(inventory)) };
@@ -224,8 +225,8 @@ impl Node {
 
     /// The cluster is small: everybody gets everything.
     pub(super) fn rest_gossip(&mut self) {
-        self.gossip.past.clear();
-        if !self.gossip.asked.is_empty() {
+        if !(self.gossip.past.is_empty() && self.gossip.asked.is_empty()) {
+            self.gossip.past.clear();
             self.gossip.asked.clear();
         }
     }

@@ -15,10 +15,8 @@ use crate::wire::message::{Document, RecordStatus};
 
 impl Node {
     /// Merges a pushed document (step 8).
+    #[inline(never)]
     pub(super) fn merge(&mut self, now: Instant, sender: &NodeId, pushed: &Arc<Document>) {
-        if self.replica.knows(pushed) {
-            return;
-        }
         let known = pushed;
         let pushed = &self.align(pushed);
         let room = (self.rules.room)(Table::Counters);
@@ -54,6 +52,9 @@ impl Node {
 
     /// Folds in either document what the other one has folded: only then do their cells compare.
     fn align(&mut self, pushed: &Arc<Document>) -> Arc<Document> {
+        if pushed.folds == self.replica.get().folds {
+            return Arc::clone(pushed);
+        }
         let news = fold::news(self.replica.get(), pushed);
         if !news.is_empty() {
             // Whoever has not heard of the boot that folds cannot have told it anything.
@@ -85,9 +86,9 @@ impl Node {
         let is_young = now.since(self.booted_at) <= self.timing.suspicion;
         let pushes = 2 * (self.metrics.document_bytes / PAGE_BYTES_MAX as u64 + 1);
         if (self.rules.folds)(!is_young && self.membership.have_told(now, pushes)) {
-            let (id, cell) = (self.id().clone(), self.cell_incarnation());
-            if let Some(up_to) = fold::due(self.replica.get(), &id, cell) {
-                fold::fold(self.replica.edit(), &id, up_to);
+            let (id, cell) = (self.membership.id(), self.cell_incarnation());
+            if let Some(up_to) = fold::due(self.replica.get(), id, cell) {
+                fold::fold(self.replica.edit(), id, up_to);
                 self.renew_cell();
             }
         }

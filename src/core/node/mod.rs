@@ -139,7 +139,7 @@ impl Node {
             Box::new(Netting::new(id, netting, (rules.patience)(netting), nonce, now.instant))
         });
         let mut document = Document::default();
-        document.members.insert(membership.id().clone(), membership.own_record());
+        document.members.insert(membership.id().clone(), membership.own_record().clone());
         document.folds = Some(Folds::new());
         let mut node = Self {
             cluster: config.cluster_name.clone(),
@@ -182,7 +182,9 @@ impl Node {
         if self.departed {
             return refuse_departed(input, out);
         }
-        self.notice_lateness(now, out);
+        if self.next_round < now {
+            self.notice_lateness(now, out);
+        }
         match input {
             NodeInput::Wake => {}
             NodeInput::Frame { header, payload } => self.frame(clocks, header, payload, out),
@@ -204,6 +206,7 @@ impl Node {
     }
 
     /// When to call again at the latest, and why.
+    #[inline]
     pub fn next_wake(&self) -> Option<(Instant, Wake)> {
         if self.departed {
             return None;
@@ -293,9 +296,13 @@ impl Node {
         let said = match message {
             Message::StatePush { state, inventory } => {
                 self.metrics.pushes_received = self.metrics.pushes_received.saturating_add(1);
-                self.merge(now, &sender, &state);
+                if !self.replica.knows(&state) {
+                    self.merge(now, &sender, &state);
+                }
                 self.membership.told(&sender, incarnation, &state, inventory.as_deref());
-                self.overhear(now, &sender, inventory.as_ref(), refused);
+                if inventory.is_some() || !self.pushes_whole() {
+                    self.overhear(now, &sender, inventory.as_ref(), refused);
+                }
                 Said::Document(state)
             }
             Message::Leave {} => {
@@ -326,6 +333,7 @@ impl Node {
     }
 
     /// Step 7: reads a payload. Entries of a document that break a rule are left out, and reported.
+    #[inline(never)]
     fn read(&mut self, sender: &NodeId, text: String, out: &mut Outbox<NodeOutput>) -> Option<Message> {
         let Ok((message, bad)) = self.recent.parse(text) else {
             self.reject(Reject::Payload, sender.clone(), out);
@@ -338,12 +346,14 @@ impl Node {
         Some(message)
     }
 
+    #[cold]
     fn reject(&mut self, reason: Reject, sender: NodeId, out: &mut Outbox<NodeOutput>) {
         self.metrics.rejected(reason);
         out.push(NodeOutput::Event(Event::Rejected { reason, sender: Some(sender), inbound: None }));
     }
 
     /// A leave applies to the sender and incarnation that were authenticated, nothing else.
+    #[cold]
     fn leave_of(&mut self, now: Instant, sender: &NodeId, incarnation: Incarnation) {
         if let Some(record) = self.membership.leave(self.replica.get(), sender, incarnation, &mut self.notes)
         {
@@ -368,6 +378,7 @@ impl Node {
 
     // ---- commands ----------------------------------------------------------------------------------------
 
+    #[inline(never)]
     fn command(&mut self, clocks: Now, command: Command, out: &mut Outbox<NodeOutput>) {
         match command {
             Command::Increment { counter, by } => {
@@ -420,9 +431,10 @@ impl Node {
     }
 
     /// Last words: the final document with our own record left, then a leave for peers without that record.
+    #[cold]
     fn depart(&mut self, clocks: Now, out: &mut Outbox<NodeOutput>) {
         self.hand_over(clocks, out);
-        let mut record = self.membership.own_record();
+        let mut record = self.membership.own_record().clone();
         record.status = RecordStatus::Left;
         let id = self.id().clone();
         self.replica.edit().members.insert(id, record);
@@ -450,7 +462,9 @@ impl Node {
     }
 
     fn run_due(&mut self, now: Instant, out: &mut Outbox<NodeOutput>) {
-        self.membership.check_silence(now, &mut self.notes);
+        if self.membership.next_check().is_some_and(|due| due <= now) {
+            self.membership.check_silence(now, &mut self.notes);
+        }
         if self.membership.refutation_due().is_some_and(|due| due <= now) {
             self.refute(now, out);
         }
@@ -468,6 +482,7 @@ impl Node {
         Seq(0)
     }
 
+    #[cold]
     fn refute(&mut self, now: Instant, out: &mut Outbox<NodeOutput>) {
         let leap = self.leaps.between(0, self.rules.refutation_leap_max);
         if self.membership.refute(now, leap, &mut self.notes) {
@@ -482,6 +497,7 @@ impl Node {
     }
 
     /// A push round: convert silent members, prune, publish ourselves, send.
+    #[inline(never)]
     fn round(&mut self, now: Instant, out: &mut Outbox<NodeOutput>) {
         self.membership.age(now, &mut self.replica, &mut self.notes);
         self.metrics.silence_longest_ms = micros(self.membership.longest_silence(now)) / 1_000;
@@ -511,13 +527,14 @@ impl Node {
 
     fn publish_self(&mut self) {
         let record = self.membership.own_record();
-        if self.replica.get().members.get(self.id()) != Some(&record) {
+        if self.replica.get().members.get(self.id()) != Some(record) {
             let id = self.id().clone();
-            self.replica.edit().members.insert(id, record);
+            self.replica.edit().members.insert(id, record.clone());
         }
     }
 
     /// Translates what membership reported.
+    #[inline]
     fn settle(&mut self, out: &mut Outbox<NodeOutput>) {
         self.metrics.members = self.membership.present() as u64 + 1;
         if !self.notes.is_empty() {
@@ -525,6 +542,7 @@ impl Node {
         }
     }
 
+    #[cold]
     fn translate_notes(&mut self, out: &mut Outbox<NodeOutput>) {
         for note in self.notes.drain(..) {
             match note {

@@ -5,9 +5,10 @@
 //!
 //! Spec: docs/protocol.md, Receive path (step 6); Tables forget; Unmoved watermark; Bounds before the merge.
 
-use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
 
 use crate::id::{Incarnation, NodeId, Seq};
+use crate::map;
 use crate::time::{Duration, Instant};
 use crate::wire::Header;
 
@@ -48,9 +49,9 @@ impl Freshness {
     }
 }
 
-/// One row per sender.
+/// One row per sender, in the order of their ids.
 #[derive(Debug, Clone, Default)]
-pub struct Watermarks(BTreeMap<NodeId, Row>);
+pub struct Watermarks(Vec<(NodeId, Row)>);
 
 impl Watermarks {
     pub(crate) fn len(&self) -> usize {
@@ -59,31 +60,27 @@ impl Watermarks {
 
     /// The incarnation and number at or below which a sender's frames are replays.
     pub(crate) fn of(&self, sender: &NodeId) -> Option<(Incarnation, Seq)> {
-        self.0.get(sender).map(|row| (row.incarnation, row.seq))
+        let (_, row) = &self.0[map::position(&self.0, sender)?];
+        Some((row.incarnation, row.seq))
     }
 
     /// Moves the sender's watermark to an accepted frame.
     pub(crate) fn advance(&mut self, now: Instant, sender: &NodeId, incarnation: Incarnation, seq: Seq) {
-        match self.0.get_mut(sender) {
-            Some(row) => *row = Row { incarnation, seq, moved_at: now },
-            None => {
-                self.0.insert(sender.clone(), Row { incarnation, seq, moved_at: now });
-            }
+        let row = Row { incarnation, seq, moved_at: now };
+        match map::position(&self.0, sender) {
+            Some(place) => self.0[place].1 = row,
+            None => self.0.insert(self.0.partition_point(|(other, _)| other < sender), (sender.clone(), row)),
         }
     }
 
     /// Forgets a sender whole.
     pub(crate) fn forget(&mut self, sender: &NodeId) {
-        self.0.remove(sender);
+        self.0.retain(|(other, _)| other != sender);
     }
 
     /// Frees the rows of senders that have no record and were not heard for `window` (the "tables forget" rule).
     pub(crate) fn expire(&mut self, now: Instant, window: Duration, has_record: impl Fn(&NodeId) -> bool) {
-        let is_recent = |row: &Row| now.since(row.moved_at) <= window;
-        // Nearly always all are, and to see that costs less than to retain them.
-        if !self.0.values().all(is_recent) {
-            self.0.retain(|sender, row| is_recent(row) || has_record(sender));
-        }
+        self.0.retain(|(sender, row)| now <= row.moved_at.after(window) || has_record(sender));
     }
 }
 

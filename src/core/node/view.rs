@@ -85,7 +85,7 @@ impl Node {
             addr: Addr::from(self.advertised),
             status: MemberStatus::Alive,
             incarnation: self.incarnation(),
-            facts: self.membership.own_record().facts,
+            facts: self.membership.own_record().facts.clone(),
         };
         let others = self.peers_in_view().filter_map(|(id, status)| {
             let record = document.members.get(id)?;

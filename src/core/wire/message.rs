@@ -26,7 +26,7 @@ pub use crate::counter::{Cells, Counters};
 use crate::map::SharedMap;
 
 /// A member's advertised address. Kept as text: a node has to pass on unchanged what it cannot dial itself.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Default)]
+#[derive(Clone, Eq, PartialOrd, Ord, Default)]
 pub struct Addr {
     text: Arc<str>,
     socket: Option<SocketAddr>,
@@ -48,6 +48,13 @@ impl Addr {
     /// Where to dial; `None` for anything but an IP literal with a port.
     pub const fn socket(&self) -> Option<SocketAddr> {
         self.socket
+    }
+}
+
+/// The socket follows from the text.
+impl PartialEq for Addr {
+    fn eq(&self, other: &Self) -> bool {
+        Arc::ptr_eq(&self.text, &other.text) || self.text == other.text
     }
 }
 

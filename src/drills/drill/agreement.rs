@@ -49,6 +49,7 @@ impl Agreement {
     }
 
     /// A node's view or document changed. Returns whether all views have just come to agree.
+    #[inline(never)]
     pub(super) fn changed(&mut self, host: HostIx, node: &Node, at: Instant) -> bool {
         let before = self.beliefs[host.0];
         let belief = (!node.has_departed()).then(|| belief(node, before, &mut self.totals[host.0]));

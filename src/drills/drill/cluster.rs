@@ -175,17 +175,11 @@ impl<'e, 's> Cluster<'e, 's> {
     /// One increment, by the next host in turn that takes it.
     fn increment(&mut self, ix: usize, (name, many): (&CounterName, u16), by: u64, on: &[HostIx]) {
         let now = self.engine.now();
-        let all: Vec<HostIx>;
-        let hosts: &[HostIx] = if on.is_empty() {
-            all = (0..self.scenario.hosts.len()).map(HostIx).collect();
-            &all
-        } else {
-            on
-        };
-        for _ in 0..hosts.len() {
-            let (round, turn) = (self.turns[ix] / hosts.len(), self.turns[ix] % hosts.len());
-            let host = hosts[turn];
-            self.turns[ix] = (self.turns[ix] + 1) % (hosts.len() * usize::from(many.max(1)));
+        let hosts = if on.is_empty() { self.scenario.hosts.len() } else { on.len() };
+        for _ in 0..hosts {
+            let (round, turn) = (self.turns[ix] / hosts, self.turns[ix] % hosts);
+            let host = on.get(turn).copied().unwrap_or(HostIx(turn));
+            self.turns[ix] = (self.turns[ix] + 1) % (hosts * usize::from(many.max(1)));
             if self.engine.state(host) != HostState::Up || !self.observer.has_booted(host) {
                 continue;
             }

@@ -159,14 +159,13 @@ impl<'s> Expectations<'s> {
     }
 
     /// A node handled an input. `changed` says whether its view or document did.
+    #[inline]
     pub(super) fn step(&mut self, step: &Step<'_>, changed: bool) {
         if changed && !self.verdicts.open.on_change[step.host.0].is_empty() {
-            let list = self.verdicts.open.on_change[step.host.0].clone();
-            self.ask(&list, step);
+            self.ask(|open| &open.on_change, step);
         }
         if !self.verdicts.open.on_step[step.host.0].is_empty() {
-            let list = self.verdicts.open.on_step[step.host.0].clone();
-            self.ask(&list, step);
+            self.ask(|open| &open.on_step, step);
         }
     }
 
@@ -182,8 +181,9 @@ impl<'s> Expectations<'s> {
         }
     }
 
-    fn ask(&mut self, list: &[usize], step: &Step<'_>) {
-        for &ix in list {
+    #[inline(never)]
+    fn ask(&mut self, by_host: fn(&Open) -> &[Vec<usize>], step: &Step<'_>) {
+        for ix in by_host(&self.verdicts.open)[step.host.0].clone() {
             let fact = &self.scenario.expects[ix].fact;
             if let Fact::Audit { .. } = fact {
                 let rows = belief::rows_version(step.node);

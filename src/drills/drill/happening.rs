@@ -43,6 +43,7 @@ impl Lookout {
 }
 
 /// What came in, what the node saw in it, what it sent.
+#[cold]
 fn describe(step: &Step<'_>, scenario: &Scenario) -> String {
     let mut parts = vec![cause(&step.cause)];
     parts.extend(step.events.iter().filter_map(|event| told(scenario, step.host, event)));

@@ -212,6 +212,7 @@ impl<'s> Observer<'s> {
     }
 
     /// An oracle fired.
+    #[cold]
     pub(super) fn violated(&mut self, violation: Violation) {
         if self.violation.is_some() {
             return;
@@ -270,6 +271,7 @@ impl<'s> Observer<'s> {
         }
     }
 
+    #[cold]
     fn booted(&mut self, step: &Step<'_>) {
         self.seen[step.host.0] = None;
         self.takeovers.booted(step.at, step.host);

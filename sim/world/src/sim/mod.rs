@@ -306,6 +306,7 @@ impl<M: Uses<S>, S: Service> Sim<M, S> {
     }
 
     /// The process is gone.
+    #[cold]
     fn end(&mut self, index: usize, graceful: bool, observer: &mut impl Observer<M, S>) {
         let slot = &mut self.hosts[index];
         slot.running = None;
@@ -401,6 +402,7 @@ impl<M: Uses<S>, S: Service> Sim<M, S> {
     }
 
     /// A packet reaches its host; what it held, unless nobody takes it.
+    #[inline]
     fn arrive(&mut self, host: u32, slot: u32) -> Option<(Source, M::Message)> {
         let Packet { from, refused, message } = self.packets.take(slot)?;
         let stranger = (from.0 as usize).checked_sub(self.hosts.len());
@@ -409,27 +411,29 @@ impl<M: Uses<S>, S: Service> Sim<M, S> {
             && (self.net.swallows_arrival(from.0, host, &mut self.faults)
                 || self.sifts(Sieve::Cut, from.0, host, &message));
         if !up || swallowed || refused {
-            self.tap_swallowed(from, host);
-        }
-        if !up || swallowed {
-            self.count_lost(&message);
-            let answers = !swallowed && self.hosts[host as usize].has_power;
-            if let Some(answer) = answers.then(|| M::absent(&message)).flatten() {
-                self.send_back(host, from, answer);
-            }
-            return None;
-        }
-        if refused {
-            self.count_lost(&message);
-            if let Some(answer) = M::refuse(&message) {
-                self.send_back(host, from, answer);
-            }
+            self.turn_away(host, from, &message, swallowed);
             return None;
         }
         if let Some(fault) = stranger.and_then(|number| self.strangers.get(number)) {
             self.faults.mark(*fault);
         }
         Some((from, message))
+    }
+
+    /// No process takes a message. Unless the network swallowed it, the host itself may answer.
+    #[cold]
+    fn turn_away(&mut self, host: u32, from: Source, message: &M::Message, swallowed: bool) {
+        self.tap_swallowed(from, host);
+        self.count_lost(message);
+        let answer = match &self.hosts[host as usize] {
+            _ if swallowed => None,
+            HostSlot { running: Some(_), .. } => M::refuse(message),
+            HostSlot { has_power: true, .. } => M::absent(message),
+            HostSlot { .. } => None,
+        };
+        if let Some(answer) = answer {
+            self.send_back(host, from, answer);
+        }
     }
 
     fn hand_over(
@@ -446,6 +450,7 @@ impl<M: Uses<S>, S: Service> Sim<M, S> {
     }
 
     /// Something is due for a process that is held: what concerns it waits.
+    #[cold]
     fn keep(&mut self, entry: Entry, fault: FaultId) {
         let host = &self.hosts[entry.host as usize];
         let kept = match entry.what {
@@ -516,7 +521,9 @@ impl<M: Uses<S>, S: Service> Sim<M, S> {
         if !(self.effects.sends.is_empty() && self.effects.swallowed.is_empty()) {
             self.send_left(host);
         }
-        self.ask_service(host);
+        if self.service.is_some() {
+            self.ask_service(host);
+        }
         if !self.effects.writes.is_empty() {
             self.write_left(host);
         }
@@ -527,6 +534,7 @@ impl<M: Uses<S>, S: Service> Sim<M, S> {
         flow
     }
 
+    #[inline]
     fn report(
         &self,
         index: usize,
@@ -549,6 +557,7 @@ impl<M: Uses<S>, S: Service> Sim<M, S> {
     }
 
     /// Sees to it that a wake-up is due no later than the deadline. An earlier one stays: it is put off when due.
+    #[inline]
     fn schedule_wake(&mut self, host: u32, deadline: Option<Instant>) {
         let Some(reading) = deadline else { return };
         let slot = &mut self.hosts[host as usize];

@@ -29,6 +29,13 @@ impl<M: Uses<S>, S: Service> Sim<M, S> {
             }
         }
         self.effects.sends = sends;
+        if !self.effects.swallowed.is_empty() {
+            self.count_swallowed(host);
+        }
+    }
+
+    #[cold]
+    fn count_swallowed(&mut self, host: u32) {
         for (fault, target, message) in std::mem::take(&mut self.effects.swallowed) {
             self.faults.mark(fault);
             self.stats.frames_lost += 1;
@@ -62,6 +69,7 @@ impl<M: Uses<S>, S: Service> Sim<M, S> {
         }
     }
 
+    #[inline]
     pub(super) fn send(&mut self, from: u32, hop: Hop, message: M::Message) {
         if let Some(bytes) = M::frame_bytes(&message) {
             self.effects.frames_sent += 1;
@@ -117,9 +125,10 @@ impl<M: Uses<S>, S: Service> Sim<M, S> {
     }
 
     /// Whether a fault singles this message out by its kind.
+    #[inline]
     pub(super) fn sifts(&mut self, how: Sieve, from: u32, to: u32, message: &M::Message) -> bool {
         let kind = || M::frame_bytes(message).map(|_| M::frame_kind(message));
-        self.net.sifts(how, (from, to), kind, &mut self.faults)
+        self.net.has_sieves() && self.net.sifts(how, (from, to), kind, &mut self.faults)
     }
 
     pub(super) fn count_lost(&mut self, message: &M::Message) {

@@ -5,6 +5,7 @@
 //! nothing to act on here, and report that they had no effect.
 
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use firedrill_core::config::{Config, Secret};
@@ -31,8 +32,8 @@ use crate::engine::{Cause, Wire};
 use crate::sabotage::{Sabotage, rules_of};
 use crate::scenario::model::FloodKind;
 
-/// One frame as a value. Cloning it copies two pointers.
-#[derive(Debug, Clone)]
+/// One frame as a value, which all its targets share.
+#[derive(Debug)]
 pub struct ValueFrame {
     header: Header,
     message: Message,
@@ -43,14 +44,14 @@ pub struct ValueFrame {
 #[derive(Debug)]
 pub struct FastNode {
     node: Node,
-    /// The head of the frame handled last, for observers: the node has consumed the frame by then.
-    last_header: Option<Header>,
+    /// The frame handled last, for observers.
+    last_frame: Option<Arc<ValueFrame>>,
     outbox: Outbox<NodeOutput>,
     reports: Reports,
 }
 
 impl Machine for FastNode {
-    type Message = ValueFrame;
+    type Message = Arc<ValueFrame>;
     type Request = Client;
     type Response = Result<Reply, Refusal>;
     type Record = Batch;
@@ -63,9 +64,12 @@ impl Machine for FastNode {
                 effects.event(started(&self.node));
                 NodeInput::Wake
             }
-            Input::Deliver { message: ValueFrame { header, message, .. }, .. } => {
-                self.last_header = Some(header.clone());
-                NodeInput::Frame { header, payload: Payload::Value(message) }
+            Input::Deliver { message, .. } => {
+                let frame = self.last_frame.insert(message);
+                NodeInput::Frame {
+                    header: frame.header.clone(),
+                    payload: Payload::Value(frame.message.clone()),
+                }
             }
             Input::Request { id, request: Client::Command(command) } => {
                 asked = Some(id);
@@ -88,11 +92,11 @@ impl Machine for FastNode {
         self.node.next_wake().map(|(at, _)| clocks::world_instant(at))
     }
 
-    fn frame_bytes(message: &ValueFrame) -> Option<usize> {
+    fn frame_bytes(message: &Self::Message) -> Option<usize> {
         Some(message.body_bytes)
     }
 
-    fn frame_kind(message: &ValueFrame) -> &'static str {
+    fn frame_kind(message: &Self::Message) -> &'static str {
         FrameKind::of(&message.message).name()
     }
 }
@@ -121,7 +125,7 @@ impl FastNode {
         for output in self.outbox.drain() {
             match output {
                 NodeOutput::Send(Outgoing { targets, lane, header, message, body_bytes }) => {
-                    let frame = ValueFrame { header, message, body_bytes };
+                    let frame = Arc::new(ValueFrame { header, message, body_bytes });
                     match (lane, &*targets) {
                         (Lane::Direct, [target]) => effects.send(*target, frame),
                         (Lane::Direct | Lane::Normal | Lane::Gossip | Lane::Farewell, _) => {
@@ -157,7 +161,7 @@ impl ClusterMachine for FastNode {
             clocks::now(boot.now),
             rules_of(sabotage),
         );
-        Self { node, last_header: None, outbox: Outbox::new(), reports: Reports::default() }
+        Self { node, last_frame: None, outbox: Outbox::new(), reports: Reports::default() }
     }
 
     fn node(&self) -> &Node {
@@ -181,7 +185,7 @@ impl ClusterMachine for FastNode {
     }
 
     fn delivered(&self) -> Cause<'_> {
-        self.last_header.as_ref().map_or(Cause::Wire, Cause::Frame)
+        self.last_frame.as_ref().map_or(Cause::Wire, |frame| Cause::Frame(&frame.header))
     }
 
     fn branch(&mut self, salt: u64) {
@@ -192,7 +196,7 @@ impl ClusterMachine for FastNode {
 
     fn half_open(&mut self, _to: SocketAddr, _fault: FaultId) {}
 
-    fn replay(frames: Vec<ValueFrame>, stranger: impl FnOnce() -> Source) -> Script<Self> {
+    fn replay(frames: Vec<Self::Message>, stranger: impl FnOnce() -> Source) -> Script<Self> {
         let source = stranger();
         Script(frames.into_iter().map(|frame| (source, Duration::ZERO, frame)).collect())
     }
@@ -209,7 +213,7 @@ impl ClusterMachine for FastNode {
     fn flood(
         _kind: FloodKind,
         _connections: usize,
-        _captured: Option<ValueFrame>,
+        _captured: Option<Self::Message>,
         _stranger: impl FnMut() -> Source,
     ) -> Script<Self> {
         Script(Vec::new())
