@@ -15,7 +15,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 const SCAN_MAX: usize = 8;
 
 /// Where `key` is among entries that are sorted by key.
-#[inline]
+#[inline(always)]
 pub(crate) fn position<K: Borrow<Q>, Q: Ord + ?Sized, V>(entries: &[(K, V)], key: &Q) -> Option<usize> {
     if entries.len() <= SCAN_MAX {
         entries.iter().position(|(other, _)| other.borrow() == key)

@@ -71,9 +71,15 @@ impl Ord for Entry {
     }
 }
 
+/// Up to so many entries, a sorted list is faster than a heap.
+const FEW: usize = 16;
+
 /// Entries by time, then by the order they were scheduled in.
 #[derive(Debug, Default)]
 pub(crate) struct Queue {
+    /// The latest first. A small cluster seldom needs more room.
+    few: Vec<Entry>,
+    /// What found no room there, whenever it is due.
     heap: BinaryHeap<Reverse<Entry>>,
     scheduled: u64,
 }
@@ -84,16 +90,36 @@ impl Queue {
     pub(crate) fn push(&mut self, at: Instant, host: u32, what: What) {
         let key = (u128::from(at.as_micros()) << 64) | u128::from(self.scheduled);
         self.scheduled += 1;
-        self.heap.push(Reverse(Entry { key, host, what }));
+        let entry = Entry { key, host, what };
+        let mut place = self.few.len();
+        if place == FEW {
+            return self.heap.push(Reverse(entry));
+        }
+        self.few.push(entry);
+        while place > 0 && self.few[place - 1] < entry {
+            self.few[place] = self.few[place - 1];
+            place -= 1;
+        }
+        self.few[place] = entry;
     }
 
     /// Takes the next thing due strictly before `until`.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn pop_before(&mut self, until: Instant) -> Option<Entry> {
-        let Reverse(next) = self.heap.peek()?;
-        if next.at() >= until {
-            return None;
+        match self.heap.peek() {
+            Some(Reverse(next)) if self.few.last().is_none_or(|last| next < last) => {
+                if next.at() < until {
+                    self.pop_heap()
+                } else {
+                    None
+                }
+            }
+            Some(_) | None => self.few.pop_if(|next| next.at() < until),
         }
+    }
+
+    #[inline(never)]
+    fn pop_heap(&mut self) -> Option<Entry> {
         self.heap.pop().map(|Reverse(entry)| entry)
     }
 }
@@ -148,6 +174,23 @@ mod tests {
         };
         assert_eq!(before(&mut queue, 7), [1, 3]);
         assert_eq!(before(&mut queue, 8), [0, 2]);
+    }
+
+    #[test]
+    fn the_order_holds_while_the_queue_grows_and_shrinks() {
+        let mut rng = crate::Seed::from_u64(1).rng();
+        let (mut queue, mut model) = (Queue::default(), std::collections::BTreeSet::new());
+        for host in 0..5_000 {
+            let at = Instant::from_micros(rng.between(0, 20));
+            if rng.chance_ppm(if host % 500 < 100 { 800_000 } else { 100_000 }) {
+                queue.push(at, host, What::Wake(0));
+                model.insert((at, host));
+            } else {
+                let is_due = model.first().is_some_and(|(due, _)| *due < at);
+                let popped = queue.pop_before(at).map(|entry| (entry.at(), entry.host));
+                assert_eq!(popped, if is_due { model.pop_first() } else { None });
+            }
+        }
     }
 
     #[test]

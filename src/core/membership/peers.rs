@@ -24,7 +24,7 @@ impl Peers {
         map::search(&self.0, id)
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) fn place(&self, id: &NodeId) -> Option<usize> {
         map::position(&self.0, id)
     }
@@ -38,6 +38,7 @@ impl Peers {
         self.place(id).map(|place| &self.0[place].1)
     }
 
+    #[inline(always)]
     pub(super) fn get_mut(&mut self, id: &NodeId) -> Option<&mut Peer> {
         self.place(id).map(|place| &mut self.0[place].1)
     }

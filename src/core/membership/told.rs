@@ -27,7 +27,7 @@ pub(crate) struct Partners {
 
 impl Membership {
     /// A push of this member was merged.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn told(
         &mut self,
         sender: &NodeId,

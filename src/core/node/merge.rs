@@ -82,15 +82,14 @@ impl Node {
 
     /// Folds what earlier boots of this node counted, once everybody has told what it knows of them.
     pub(super) fn fold(&mut self, now: Instant) {
+        let (id, cell) = (self.membership.id(), self.cell_incarnation());
+        let Some(up_to) = fold::due(self.replica.get(), id, cell) else { return };
         // Frames of the boot before may still be on their way.
         let is_young = now.since(self.booted_at) <= self.timing.suspicion;
         let pushes = 2 * (self.metrics.document_bytes / PAGE_BYTES_MAX as u64 + 1);
         if (self.rules.folds)(!is_young && self.membership.have_told(now, pushes)) {
-            let (id, cell) = (self.membership.id(), self.cell_incarnation());
-            if let Some(up_to) = fold::due(self.replica.get(), id, cell) {
-                fold::fold(self.replica.edit(), id, up_to);
-                self.renew_cell();
-            }
+            fold::fold(self.replica.edit(), id, up_to);
+            self.renew_cell();
         }
     }
 }

@@ -59,12 +59,14 @@ impl Watermarks {
     }
 
     /// The incarnation and number at or below which a sender's frames are replays.
+    #[inline]
     pub(crate) fn of(&self, sender: &NodeId) -> Option<(Incarnation, Seq)> {
         let (_, row) = &self.0[map::position(&self.0, sender)?];
         Some((row.incarnation, row.seq))
     }
 
     /// Moves the sender's watermark to an accepted frame.
+    #[inline(always)]
     pub(crate) fn advance(&mut self, now: Instant, sender: &NodeId, incarnation: Incarnation, seq: Seq) {
         let row = Row { incarnation, seq, moved_at: now };
         match map::position(&self.0, sender) {

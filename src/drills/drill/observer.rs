@@ -27,13 +27,6 @@ use crate::scenario::model::{HostIx, Scenario, Start, StepIx};
 /// How many inputs may pass between two checks of the cancel flag.
 const CANCEL_EVERY: u32 = 1 << 12;
 
-/// What a host's node looked like when it was last seen.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-struct Seen {
-    view: u64,
-    document: u64,
-}
-
 /// The one watcher of a run.
 #[derive(Debug)]
 pub(super) struct Observer<'s> {
@@ -47,8 +40,8 @@ pub(super) struct Observer<'s> {
     pub(super) takeovers: Takeovers<'s>,
     /// The first thing an oracle found.
     pub(super) violation: Option<Violation>,
-    /// Per host; `None` before its boot's first step.
-    seen: Vec<Option<Seen>>,
+    /// Whether each host's boot has had its first step.
+    booted: Vec<bool>,
     /// Watermarks of each host's running boot.
     watermarks: Vec<usize>,
     /// Steps that wait for an event.
@@ -97,7 +90,7 @@ impl<'s> Observer<'s> {
             agreement: Agreement::new(scenario),
             takeovers: Takeovers::new(scenario, options.timeline),
             violation: None,
-            seen: vec![None; scenario.hosts.len()],
+            booted: vec![false; scenario.hosts.len()],
             watermarks: vec![0; scenario.hosts.len()],
             armed: Vec::new(),
             triggered: Vec::new(),
@@ -227,7 +220,7 @@ impl<'s> Observer<'s> {
 
     /// Whether the running boot of a host has handled its first input.
     pub(super) fn has_booted(&self, host: HostIx) -> bool {
-        self.seen[host.0].is_some()
+        self.booted[host.0]
     }
 
     /// Puts what was decided since into the timeline.
@@ -273,7 +266,7 @@ impl<'s> Observer<'s> {
 
     #[cold]
     fn booted(&mut self, step: &Step<'_>) {
-        self.seen[step.host.0] = None;
+        self.booted[step.host.0] = true;
         self.takeovers.booted(step.at, step.host);
         self.watermarks[step.host.0] = 0;
         self.world.booted(step.at, step.host, step.boot, step.node.boot_incarnation());
@@ -288,6 +281,26 @@ impl<'s> Observer<'s> {
             });
         }
         self.reuses_told = self.world.reused().len();
+    }
+
+    /// The events of a step with news.
+    #[inline(never)]
+    fn news(&mut self, step: &Step<'_>) -> Flow {
+        self.reach.news(step);
+        let mut flow = Flow::Continue;
+        // No story tells of accepted frames, and no scenario can name them.
+        for event in step.events.iter().filter(|event| !matches!(event, Event::Accepted { .. })) {
+            self.takeovers.event(step, event);
+            if timeline::is_told(event) {
+                self.timeline.event(step.at, step.host, event);
+            }
+            if let Some(word) = pattern::word(event)
+                && self.event(step, word, event)
+            {
+                flow = Flow::Stop;
+            }
+        }
+        flow
     }
 
     /// An event that scenarios can name. Returns whether a step or an expectation waited for it.
@@ -325,10 +338,13 @@ impl Watch for Observer<'_> {
         if let Cause::Boot = step.cause {
             self.booted(step);
         }
-        if let Err(violation) = self.oracles.after(&self.world, step) {
-            self.violated(*violation);
-            return Flow::Stop;
-        }
+        let changed = match self.oracles.after(&self.world, step) {
+            Ok(changed) => changed,
+            Err(violation) => {
+                self.violated(*violation);
+                return Flow::Stop;
+            }
+        };
         let mut flow = Flow::Continue;
         if !step.replies.is_empty() {
             let replies = step.replies.iter();
@@ -338,25 +354,17 @@ impl Watch for Observer<'_> {
         let watermarks = step.node.sizes().watermarks;
         let before = std::mem::replace(&mut self.watermarks[step.host.0], watermarks);
         self.reach.step(step, before, watermarks);
-        // Nearly all events are accepted frames, which no story tells and no scenario can name.
-        for event in step.events.iter().filter(|event| !matches!(event, Event::Accepted { .. })) {
-            self.takeovers.event(step, event);
-            if timeline::is_told(event) {
-                self.timeline.event(step.at, step.host, event);
-            }
-            if let Some(word) = pattern::word(event)
-                && self.event(step, word, event)
-            {
-                flow = Flow::Stop;
-            }
+        if changed.issuance {
+            self.reach.votes(step);
         }
-        let now = Seen { view: step.node.view_version(), document: step.node.document_version() };
+        if changed.news && self.news(step) == Flow::Stop {
+            flow = Flow::Stop;
+        }
         // A farewell changes who counts, whether or not it moves a version.
         let leaves = matches!(step.cause, Cause::Command(Command::Leave));
-        let changed = leaves || self.seen[step.host.0] != Some(now);
+        let changed = leaves || changed.view || changed.document;
         self.expectations.step(step, changed);
         if changed {
-            self.seen[step.host.0] = Some(now);
             let came = self.agreement.changed(step.host, step.node, step.at);
             self.tell_agreement(step.at, came);
         }
@@ -424,7 +432,7 @@ impl Watch for Observer<'_> {
         }
         self.world.went_down(at, host, graceful);
         self.oracles.down(&self.world, host);
-        self.seen[host.0] = None;
+        self.booted[host.0] = false;
         self.takeovers.down(at, host);
         self.timeline.tell_node(at, host, EntryKind::Event, || timeline::went_down(graceful).to_owned());
         self.expectations.down(host, at);

@@ -53,10 +53,18 @@ impl Reach {
         if step.node.metrics().admissions_refused != [0; Table::ALL.len()] {
             self.traces.insert(ADMISSION_REFUSED);
         }
+    }
+
+    /// Records how a node has voted.
+    pub(super) fn votes(&mut self, step: &Step<'_>) {
         if let Some(issuance) = step.node.issuance() {
             let voted = VOTES.iter().zip(issuance.metrics().votes).filter(|(_, votes)| *votes > 0);
             self.traces.extend(voted.map(|(name, _)| *name));
         }
+    }
+
+    /// Records what a node reported.
+    pub(super) fn news(&mut self, step: &Step<'_>) {
         for event in step.events {
             self.event(event);
             if let Event::Refuted { to, .. } = event {

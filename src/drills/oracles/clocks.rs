@@ -66,9 +66,12 @@ impl Clocks {
     /// Takes the clocks of a step in.
     #[inline]
     pub fn note(&mut self, world: &World, host: HostIx, boots: bool, at: Instant, now: Now) {
+        let clock = &mut self.hosts[host.0];
+        if clock.off_max_us == u64::MAX {
+            return;
+        }
         let since_start = i64::try_from(at.as_micros()).unwrap_or(i64::MAX);
         let off_us = now.wall.unix_micros() - WALL_AT_START.offset_micros(since_start).unix_micros();
-        let clock = &mut self.hosts[host.0];
         clock.off_us = off_us;
         if boots {
             clock.booted_at = now.instant;

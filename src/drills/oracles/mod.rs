@@ -253,14 +253,16 @@ impl Oracles {
         Ok(Self { tracker: Tracker::new(world), agreement: Agreement::new(world), set, audit })
     }
 
-    /// Shows a handled input to every oracle.
+    /// Shows a handled input to every oracle, and says what it changed.
     ///
     /// # Errors
     /// The first invariant it broke.
-    pub fn after(&mut self, world: &World, step: &Step<'_>) -> Result<(), Box<Violation>> {
-        self.judge(world, &Look::from(step))?;
-        let Some(audit) = &mut self.audit else { return Ok(()) };
-        audit.stepped(world, step).map_err(|(rule, broken)| violation(rule, *broken, step.at))
+    pub fn after(&mut self, world: &World, step: &Step<'_>) -> Result<Changed, Box<Violation>> {
+        let changed = self.judge(world, &Look::from(step))?;
+        if let Some(audit) = &mut self.audit {
+            audit.stepped(world, step).map_err(|(rule, broken)| violation(rule, *broken, step.at))?;
+        }
+        Ok(changed)
     }
 
     /// Shows a transaction of the netting's store to every oracle of money.
@@ -354,10 +356,12 @@ impl Oracles {
         self.set.at_end(world, &self.agreement).map_err(|(rule, broken)| violation(*rule, *broken, at))
     }
 
-    fn judge<S: Subject>(&mut self, world: &World, look: &Look<'_, S>) -> Result<(), Box<Violation>> {
+    #[inline(always)]
+    fn judge<S: Subject>(&mut self, world: &World, look: &Look<'_, S>) -> Result<Changed, Box<Violation>> {
         let changed = self.tracker.take_in(world, look);
         let sight = Sight { look, world, tracker: &self.tracker, changed };
-        self.set.after(&sight).map_err(|(rule, broken)| violation(*rule, *broken, look.at))
+        self.set.after(&sight).map_err(|(rule, broken)| violation(*rule, *broken, look.at))?;
+        Ok(changed)
     }
 
     /// Judges a node at its last handled instant, whatever its versions say.

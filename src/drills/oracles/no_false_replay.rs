@@ -76,8 +76,11 @@ impl Oracle for NoFalseReplay {
     #[inline(always)]
     fn accepted<S: Subject>(&mut self, sight: &Sight<'_, S>, frame: Accepted) -> Result<(), Box<Broken>> {
         let row = &mut self.rows[sight.look.host.0][frame.peer.0];
-        if row.noted.is_none() || !is_refused(sight, frame.peer, row, frame.incarnation) {
-            row.accepted = row.accepted.max(Some((frame.incarnation, frame.seq)));
+        let number = (frame.incarnation, frame.seq);
+        if row.accepted.is_none_or(|accepted| accepted < number)
+            && (row.noted.is_none() || !is_refused(sight, frame.peer, row, frame.incarnation))
+        {
+            row.accepted = Some(number);
         }
         Ok(())
     }

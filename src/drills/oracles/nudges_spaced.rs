@@ -2,7 +2,7 @@
 //! Otherwise a service that counts fast would send its whole document to everybody at every increment.
 
 use firedrill_core::id::Incarnation;
-use firedrill_core::time::Instant;
+use firedrill_core::time::{Instant, micros};
 
 use super::sight::{Sight, Subject};
 use super::world::World;
@@ -62,10 +62,9 @@ impl Oracle for NudgesSpaced {
         let timing = &sight.host().facts.timing;
         let floor = timing.nudge_floor;
         // Rounds are at least 0.8 P apart, so a floor below that sees one of them at the most.
-        let due = if floor < timing.push / 5 * 4 { 2 } else { 3 };
+        let due = if micros(floor).saturating_mul(5) < micros(timing.push).saturating_mul(4) { 2 } else { 3 };
         let first = pace.pushes[due - 1];
-        pace.pushes.rotate_right(1);
-        pace.pushes[0] = Some(now);
+        pace.pushes = [Some(now), pace.pushes[0], pace.pushes[1]];
         let Some(first) = first.filter(|first| now.since(*first) < floor) else { return Ok(()) };
         Err(Broken::new(
             vec![sight.name()],

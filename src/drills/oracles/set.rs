@@ -13,12 +13,21 @@ type Verdict = Result<(), (&'static Rule, Box<Broken>)>;
 
 impl Set {
     /// Shows a step to the oracles that watch for such a one.
+    #[inline(always)]
     pub(super) fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Verdict {
         if sight.changed.news {
-            return self.show::<S, true>(sight);
+            return self.show_news(sight);
         }
-        self.show::<S, false>(sight)?;
-        sight.tracker.accepted().iter().try_for_each(|frame| self.accepted(sight, *frame))
+        self.show(sight, false)?;
+        for frame in sight.tracker.accepted() {
+            self.accepted(sight, *frame)?;
+        }
+        Ok(())
+    }
+
+    #[inline(never)]
+    fn show_news<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Verdict {
+        self.show(sight, true)
     }
 }
 
@@ -48,16 +57,16 @@ macro_rules! oracles {
                 })*
             }
 
-            #[inline(never)]
-            fn show<S: Subject, const NEWS: bool>(&mut self, sight: &Sight<'_, S>) -> Verdict {
+            #[inline(always)]
+            fn show<S: Subject>(&mut self, sight: &Sight<'_, S>, news: bool) -> Verdict {
                 let Changed { active, document, issuance, .. } = sight.changed;
                 let connections = sight.look.connections.is_some();
                 $(
                     let when = super::$module::$oracle::WHEN;
                     let is_shown = match when {
                         When::Always => true,
-                        When::News => NEWS,
-                        When::Active => NEWS || active,
+                        When::News => news,
+                        When::Active => news || active,
                         When::Document => document,
                         When::Turn => issuance,
                         When::Connections => connections,
@@ -70,6 +79,7 @@ macro_rules! oracles {
                 Ok(())
             }
 
+            #[inline(always)]
             fn accepted<S: Subject>(&mut self, sight: &Sight<'_, S>, frame: Accepted) -> Verdict {
                 $(if let Some(oracle) = &mut self.$module {
                     oracle.accepted(sight, frame).map_err(|broken| (&super::$module::$oracle::RULE, broken))?;

@@ -524,6 +524,6 @@ impl Bench {
             connections: Some(&self.wires),
             alarms,
         };
-        self.oracles.judge(&self.world, &look)
+        self.oracles.judge(&self.world, &look).map(drop)
     }
 }

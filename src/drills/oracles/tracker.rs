@@ -151,6 +151,7 @@ impl Tracker {
     }
 
     /// Takes a step in and says what it changed.
+    #[inline(always)]
     pub fn take_in<S: Subject>(&mut self, world: &World, look: &Look<'_, S>) -> Changed {
         let (told, node) = (&mut self.hosts[look.host.0], look.node);
         let boot = told.boot != Some(look.boot);

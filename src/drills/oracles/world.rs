@@ -351,7 +351,7 @@ impl World {
     }
 
     /// The index of an id, if a host of the drill has it.
-    #[inline]
+    #[inline(always)]
     pub fn peer(&self, id: &NodeId) -> Option<PeerIx> {
         let place = if self.is_large() {
             self.ids.binary_search(id).ok()

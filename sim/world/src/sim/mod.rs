@@ -402,7 +402,7 @@ impl<M: Uses<S>, S: Service> Sim<M, S> {
     }
 
     /// A packet reaches its host; what it held, unless nobody takes it.
-    #[inline]
+    #[inline(always)]
     fn arrive(&mut self, host: u32, slot: u32) -> Option<(Source, M::Message)> {
         let Packet { from, refused, message } = self.packets.take(slot)?;
         let stranger = (from.0 as usize).checked_sub(self.hosts.len());
@@ -534,7 +534,7 @@ impl<M: Uses<S>, S: Service> Sim<M, S> {
         flow
     }
 
-    #[inline]
+    #[inline(always)]
     fn report(
         &self,
         index: usize,
@@ -557,7 +557,7 @@ impl<M: Uses<S>, S: Service> Sim<M, S> {
     }
 
     /// Sees to it that a wake-up is due no later than the deadline. An earlier one stays: it is put off when due.
-    #[inline]
+    #[inline(always)]
     fn schedule_wake(&mut self, host: u32, deadline: Option<Instant>) {
         let Some(reading) = deadline else { return };
         let slot = &mut self.hosts[host as usize];

@@ -69,7 +69,7 @@ impl<M: Uses<S>, S: Service> Sim<M, S> {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) fn send(&mut self, from: u32, hop: Hop, message: M::Message) {
         if let Some(bytes) = M::frame_bytes(&message) {
             self.effects.frames_sent += 1;

@@ -60,10 +60,13 @@ pub(super) struct Reports {
 
 impl Reports {
     /// Forgets the last call.
+    #[inline(always)]
     pub(super) fn clear(&mut self) {
-        self.asks.clear();
-        self.replies.clear();
-        self.alarms.clear();
+        if !(self.asks.is_empty() && self.replies.is_empty() && self.alarms.is_empty()) {
+            self.asks.clear();
+            self.replies.clear();
+            self.alarms.clear();
+        }
     }
 }
 

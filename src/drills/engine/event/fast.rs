@@ -57,6 +57,7 @@ impl Machine for FastNode {
     type Record = Batch;
     type Event = Event;
 
+    #[inline(always)]
     fn handle(&mut self, now: firedrill_world::Now, input: Input<Self>, effects: &mut Effects<Self>) {
         let mut asked = None;
         let input = match input {
@@ -119,6 +120,7 @@ impl Uses<StoreServer> for FastNode {
 
 impl FastNode {
     /// One call of the node; `asked` is the client's request that it answers.
+    #[inline(always)]
     fn call(&mut self, now: Now, input: NodeInput, asked: Option<RequestId>, effects: &mut Effects<Self>) {
         self.reports.clear();
         self.node.handle(now, input, &mut self.outbox);
