@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use firedrill::exit::Exit;
-use firedrill::why::Why;
+use firedrill::page::Explanation;
 use firedrill_drills::outcome::Outcome;
 use firedrill_drills::refusal;
 use firedrill_drills::report::page::{About, page};
@@ -77,7 +77,7 @@ pub(crate) struct Drawn<'a> {
     /// Its result.
     pub(crate) outcome: &'a Outcome,
     /// When its failure became inevitable, where somebody asked.
-    pub(crate) why: Option<&'a Why>,
+    pub(crate) why: Option<&'a Explanation>,
 }
 
 impl Drawn<'_> {

@@ -34,8 +34,10 @@ pub(crate) fn why(args: &WhyArgs, out: &mut dyn Write, err: &mut dyn Write) -> i
     else {
         return Ok(Exit::NothingRan);
     };
+    let Some(to) = report else { return Ok(outcome.verdict.into()) };
+    let why = drill.explanation(why);
     let verb = if is_artifact { "why" } else { "run" };
     let drawn = Drawn { verb, path, scenario: &scenario, plan: &plan, outcome: &outcome, why: Some(&why) };
-    let is_written = report.map_or(Ok(true), |to| drawn.write(trace, to, err))?;
+    let is_written = drawn.write(trace, to, err)?;
     Ok(if is_written { outcome.verdict.into() } else { Exit::Invalid })
 }

@@ -2,10 +2,12 @@
 
 use firedrill::drill::Branch;
 use firedrill::page::trace::Trace;
-use firedrill::why::{Replay, Run};
+use firedrill::page::{Believed, Explanation};
+use firedrill::why::{Replay, Run, Why};
 use firedrill_world::micros;
 
 use crate::drill::{self, RunOptions, words};
+use crate::explain::{Says, Topic, explain};
 use crate::outcome::Outcome;
 use crate::scenario::model::{Scenario, StepIx};
 use crate::{fuzz, report};
@@ -28,6 +30,18 @@ impl<'a> Failing<'a> {
     /// One of its runs, with the story.
     pub fn story(&self, trace: &Trace, outcome: &Outcome) -> Run {
         self.ending(outcome).with_story(&outcome.firings, &outcome.timeline, trace, Vec::new())
+    }
+
+    /// An answer, and what `explain` adds to it.
+    pub fn explanation(&self, why: Why) -> Explanation {
+        // This run has come to its end before, so it does again.
+        let told = explain(self.scenario, &self.options).map(|(story, _)| (story.chain, story.beliefs));
+        let (chain, beliefs) = told.unwrap_or_default();
+        let (believed_us, topics) = beliefs.map(|held| (held.at_us, held.topics)).unwrap_or_default();
+        let rows = |Topic { label, says }| {
+            says.into_iter().map(move |Says { nodes, text }| Believed { subject: label.clone(), nodes, text })
+        };
+        Explanation { why, chain, beliefs: topics.into_iter().flat_map(rows).collect(), believed_us }
     }
 
     fn ending(&self, outcome: &Outcome) -> Run {

@@ -3,14 +3,16 @@
 use std::path::Path;
 use std::process::Command;
 
+use firedrill::why::{Event, EventKind, Jump, Point, Varied, Why};
 use firedrill_drills::drill::RunOptions;
 use firedrill_drills::engine::Wire;
 use firedrill_drills::report::page::{About, page};
 use firedrill_drills::sabotage;
+use firedrill_drills::why::Failing;
 use serde_json::{Value, json};
 
 use super::browser::Browser;
-use super::seen;
+use super::{scenario, seen};
 
 /// No page is larger, however long the drill.
 const BYTES_MAX: usize = 2_000_000;
@@ -225,6 +227,7 @@ fn the_chance_of_failure_is_drawn_above_the_lanes_and_a_jump_leads_to_its_event(
     browser.open("why", &std::fs::read_to_string(file).expect("the page is written"), "");
     assert!(text(&mut browser, ".why").contains("too late at 11.050 s"));
     assert!(text(&mut browser, ".jumps").contains("is left out"));
+    assert!(text(&mut browser, "#chain").contains("hears b for the last time"));
 
     // Between the lines for 0% and 100% there is ink before the last jump, and none after it.
     let ink = browser.ask(
@@ -244,5 +247,65 @@ fn the_chance_of_failure_is_drawn_above_the_lanes_and_a_jump_leads_to_its_event(
     assert!(from < 11.05 && 11.05 < until && until - from < 1.0, "{from}..{until}");
     let told = text(&mut browser, "#tip.pinned");
     assert!(told.contains("11.05") && told.contains("start"), "{told}");
+    assert_eq!(browser.errors, [""; 0]);
+}
+
+/// The gist of the answer for `two-notes-and-no-seed`, which would take hundreds of runs.
+fn decided_by_the_restart() -> Why {
+    let at_us = 64_000_000;
+    let jump = Jump {
+        varied: Varied::Steps,
+        before: Point { at_us, futures: 50, failed: 30 },
+        after: Point { at_us: at_us + 1, futures: 50, failed: 50 },
+        text: String::new(),
+        steps: Vec::new(),
+        events: vec![Event { at_us, kind: EventKind::Step, text: "restart b".to_owned() }],
+        next: None,
+        differences: Vec::new(),
+    };
+    let failure = "views_agree".to_owned();
+    Why {
+        failure,
+        failed_us: 90_500_000,
+        summary: Vec::new(),
+        curves: Vec::new(),
+        jumps: vec![jump],
+        runs: 100,
+    }
+}
+
+#[test]
+fn the_page_of_why_tells_what_prepared_a_jump_and_each_line_leads_to_its_moment() {
+    let Some(mut browser) = Browser::start("chain") else { return };
+    let path = "regressions/two-notes-and-no-seed.toml";
+    let options = RunOptions { sabotage: sabotage::find("rumours_pushed"), ..RunOptions::default() };
+    let (trace, outcome) = seen(path, &options);
+    let why = Failing::new(&scenario(path), options, &outcome).explanation(decided_by_the_restart());
+    browser.open("chain", &page(trace, &outcome, About { why: Some(&why), ..About::default() }), "");
+    assert!(text(&mut browser, "#beliefs").contains("note of m\ta\trefuses records"));
+
+    let mut above = None;
+    for (says, at, shown) in [
+        ("partition [a] [b] [m] for 60 s", 5.0, "partition"),
+        ("a: forgets m", 55.052, "a forgets m"),
+        ("restart b: the chance of failure rises from 60% to 100%", 64.0, "restart b"),
+        ("end of partition", 65.0, "partition"),
+        ("does not hold", 80.0, "a sees a, b"),
+        ("views_agree", 90.5, "it lacks: [m]"),
+    ] {
+        let lines = "[...document.querySelectorAll('#chain li')]";
+        let place = browser.ask(&format!("{lines}.findIndex((line) => line.innerText.includes('{says}'))"));
+        assert!(
+            place.as_u64() > above,
+            "{says} is missing or out of order: {}",
+            text(&mut browser, "#chain")
+        );
+        above = place.as_u64();
+        browser.ask(&format!("{lines}[{place}].querySelector('button').click()"));
+        let (from, until) = seconds_seen(&mut browser);
+        assert!((from..=until).contains(&at) && until - from < 5.0, "{says}: {from}..{until}");
+        let told = text(&mut browser, "#tip.pinned");
+        assert!(told.contains(shown), "{says}: {told}");
+    }
     assert_eq!(browser.errors, [""; 0]);
 }

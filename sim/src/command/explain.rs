@@ -17,13 +17,17 @@ use crate::clients::{self, Answer, Call, Operation};
 use crate::drill::{BOOTS, Beliefs, HAS_LEFT, IS_DOWN, Options, Outcome, run, run_twice, words};
 use crate::exit::Exit;
 use crate::outcome::{Entry, EntryKind, Failure};
+use crate::page::{Believed, Explanation};
 use crate::say::{counted, seconds};
 use crate::scenario::{Action, Host, Scenario, Start, Target, VERBS};
 use crate::shrink::{fails_alike, missed, without_steps};
 use crate::system::System;
+use crate::why::Why;
 
 /// Calls of clients that are shown.
 const CALLS_MAX: usize = 12;
+/// Steps, and events, that the page of `why` lists. Its lanes have the others.
+const LINKS_MAX: usize = 8;
 /// Seeds that show whether a failure hangs on luck.
 const OTHER_SEEDS: usize = 50;
 /// How long they are played: people wait for this.
@@ -46,6 +50,16 @@ struct Asked {
     asks: String,
     told: Option<String>,
     told_us: Option<u64>,
+}
+
+impl Asked {
+    fn sentence(&self) -> String {
+        let told = self.told.as_ref().zip(self.told_us).map_or_else(
+            || "never answered".to_owned(),
+            |(told, at_us)| format!("{told}, at {} s", seconds(at_us)),
+        );
+        format!("client {} {}: {told}", self.client, self.asks)
+    }
 }
 
 /// A step, and what becomes of the failure without it.
@@ -116,6 +130,32 @@ pub(super) fn explain<S: System>(
     Ok(exit(scenario, &outcome))
 }
 
+/// An answer of `why`, with the end of the story for its page.
+pub(super) fn explanation(scenario: &Scenario, outcome: &Outcome, why: Why) -> Explanation {
+    let at_us = why.failed_us;
+    let (story, (_, calls)) = (happened(outcome, at_us), calls(scenario, outcome));
+    let last = |kind| story.iter().rev().filter(move |entry| entry.kind == kind).take(LINKS_MAX).cloned();
+    let calls = calls.iter().rev().take(CALLS_MAX);
+    let calls = calls.map(|call| Entry {
+        at_us: call.asked_us,
+        node: None,
+        kind: EntryKind::Event,
+        text: call.sentence(),
+    });
+    let mut chain: Vec<Entry> = calls.chain(last(EntryKind::Event)).chain(last(EntryKind::Fault)).collect();
+    // What was done at a moment comes before what was seen of it.
+    chain.reverse();
+    chain.sort_by_key(|link| link.at_us);
+    let mut held = beliefs(scenario, outcome, at_us);
+    held.sort_by_key(|held| held.subject);
+    let row = |held: &Held<'_>| Believed {
+        subject: held.subject.to_owned(),
+        nodes: vec![held.node.to_owned()],
+        text: format!("{}, since {} s", held.belief, seconds(held.since_us)),
+    };
+    Explanation { why, chain, beliefs: held.iter().map(row).collect(), believed_us: at_us }
+}
+
 /// What led to the end. Of a long story, what the nodes concerned saw matters most.
 fn happened(outcome: &Outcome, at_us: u64) -> Vec<Entry> {
     let all = matters(&outcome.story, &[], at_us);
@@ -169,12 +209,8 @@ fn tell_calls(key: u64, calls: &[Asked], text: &mut String) {
     if left_out > 0 {
         let _ = writeln!(text, "             … {left_out} earlier calls");
     }
-    for Asked { client, asked_us, asks, told, told_us } in &calls[left_out..] {
-        let told = told.as_ref().zip(*told_us).map_or_else(
-            || "never answered".to_owned(),
-            |(told, at_us)| format!("{told}, at {} s", seconds(at_us)),
-        );
-        let _ = writeln!(text, "{:>9} s  client {client} {asks}: {told}", seconds(*asked_us));
+    for call in &calls[left_out..] {
+        let _ = writeln!(text, "{:>9} s  {}", seconds(call.asked_us), call.sentence());
     }
 }
 

@@ -8,6 +8,7 @@ use clap::{Args, value_parser};
 use firedrill_world::{Instant, micros};
 use serde_json::json;
 
+use super::explain::explanation;
 use super::options::{StoryFormat, cores, jobs};
 use super::refused::Refused;
 use super::run::{again, exit};
@@ -124,6 +125,7 @@ pub(super) fn why<S: System>(
         return Ok(Exit::NothingRan);
     };
     if let Some(file) = &args.report {
+        let why = explanation(scenario, &outcome, why);
         let page = page::of_failure(scenario, &outcome, &again(scenario, outcome.seed), &why);
         std::fs::write(file, page).map_err(|error| Refused::File(file.clone(), error))?;
     }

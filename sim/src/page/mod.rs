@@ -23,4 +23,4 @@ pub use legend::{Frames, Leads, Legend, Sign};
 pub use render::page;
 pub use run::{draw, of_run};
 pub(crate) use run::{legend, of_failure, trace as trace_of};
-pub use summary::Summary;
+pub use summary::{Believed, Explanation, Summary};

@@ -26,7 +26,7 @@ const RUN: &[&str] = &[
 pub fn page(mut trace: Trace, legend: &Legend, run: &Summary<'_>) -> String {
     let strips = strips(&trace);
     let mut moments = failures(run.expectations, run.violation);
-    moments.extend(run.why.iter().flat_map(|why| &why.jumps).map(|jump| jump.before.at_us));
+    moments.extend(run.why.iter().flat_map(|explained| &explained.why.jumps).map(|jump| jump.before.at_us));
     let thinned = thin(&mut trace, &moments);
     let data = Data::new(&trace, strips, &thinned, run, legend.into());
     html(run.name, &data, &[&[COMMON], RUN].concat())

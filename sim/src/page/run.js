@@ -223,7 +223,7 @@ function checks() {
 }
 
 document.body.append(make("main", {}, header(), facts(), broken(), whySummary(), filters(),
-  make("div", { class: "sheet" }, overview, curveSheet, diagram), note, jumpList(),
+  make("div", { class: "sheet" }, overview, curveSheet, diagram), note, story(), jumpList(),
   make("div", { class: "charts" }, chartSheets), checks(),
   make("p", { class: "again" }, "Run it again: ", make("code", {}, run.reproduce), make("br"), "digest ", make("code", {}, run.digest))), tip);
 painters.push(drawDiagram, drawOverview, drawCurve, () => charts.forEach(drawChart));

@@ -3,11 +3,10 @@
 use super::drawing::Drawing;
 use super::legend::Legend;
 use super::render::page;
-use super::summary::Summary;
+use super::summary::{Explanation, Summary};
 use super::trace::{Band, DOWN, Fate, Lane, Mark, Message, Span, Trace};
 use crate::drill::{Firing, Outcome, words};
 use crate::scenario::Scenario;
-use crate::why::Why;
 
 /// Firings that are drawn: a step may fire after every answer.
 const SPANS_MAX: usize = 1_000;
@@ -23,8 +22,13 @@ pub fn of_run(scenario: &Scenario, outcome: &Outcome, reproduce: &str) -> String
     summarised(scenario, outcome, reproduce, |summary| page(trace(scenario, outcome), &legend(), summary))
 }
 
-/// The same with the chance of failure over time.
-pub(crate) fn of_failure(scenario: &Scenario, outcome: &Outcome, reproduce: &str, why: &Why) -> String {
+/// The same with the chance of failure over time, and how it came to that failure.
+pub(crate) fn of_failure(
+    scenario: &Scenario,
+    outcome: &Outcome,
+    reproduce: &str,
+    why: &Explanation,
+) -> String {
     summarised(scenario, outcome, reproduce, |summary| {
         page(trace(scenario, outcome), &legend(), &Summary { why: Some(why), ..*summary })
     })

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use crate::outcome::{ExpectationResult, Verdict, Violation};
+use crate::outcome::{Entry, ExpectationResult, Verdict, Violation};
 use crate::why::Why;
 
 /// What a page says of a run beside what happened.
@@ -45,11 +45,36 @@ pub struct Summary<'a> {
     /// The command that shows the run again.
     pub reproduce: &'a str,
     /// When its failure became inevitable, where somebody asked.
-    pub why: Option<&'a Why>,
+    pub why: Option<&'a Explanation>,
     /// Each expectation and whether it held.
     #[serde(skip)]
     pub expectations: &'a [ExpectationResult],
     /// The invariant that broke.
     #[serde(skip)]
     pub violation: Option<&'a Violation>,
+}
+
+/// What `why` and `explain` say of a failure. Jumps alone may not explain it: what prepared them moves no curve.
+#[derive(Debug, Clone, Serialize)]
+pub struct Explanation {
+    /// When it became inevitable.
+    #[serde(flatten)]
+    pub why: Why,
+    /// How it came to this, in the order of time.
+    pub chain: Vec<Entry>,
+    /// What the nodes believed in the end, by subject.
+    pub beliefs: Vec<Believed>,
+    /// When they did, in microseconds.
+    pub believed_us: u64,
+}
+
+/// What some nodes hold for true.
+#[derive(Debug, Clone, Serialize)]
+pub struct Believed {
+    /// About what.
+    pub subject: String,
+    /// Who.
+    pub nodes: Vec<String>,
+    /// What.
+    pub text: String,
 }

@@ -1,4 +1,5 @@
 // The chance of failure above the lanes, on their time axis. Each jump is a mark that leads to its event.
+// Below the lanes: how it came to the failure, what the nodes believed then, and the jumps in words.
 
 const { why } = data.run;
 const CURVE = 112;
@@ -22,14 +23,20 @@ function targetOf({ at_us: at, kind, text }) {
   return kind === "step" ? found("fault", data.spans.find((fault) => fault.from_us === at)) : null;
 }
 
+/** Zooms in on a moment, and says what the diagram has there. */
+function showMoment(at, length, target) {
+  goTo(at, length);
+  curveSheet.parentElement.scrollIntoView({ block: "nearest" });
+  view.pinned = target ?? null;
+  const { left, top } = diagram.getBoundingClientRect();
+  tell(view.pinned, left + xOf(at) + 60, top);
+}
+
 /** Zooms in on a jump and one of its events, and says what that is. */
 function showJump(jump, event = eventOf(jump)) {
-  goTo(event.at_us, Math.max(end / 100, 3 * Math.abs(event.at_us - jump.before.at_us)));
-  curveSheet.parentElement.scrollIntoView({ block: "nearest" });
   // A restart is no fault in the diagram, but the boot at the same moment is a mark.
-  view.pinned = [event, ...jump.events.filter((other) => other.at_us === event.at_us)].map(targetOf).find(Boolean) ?? null;
-  const { left, top } = diagram.getBoundingClientRect();
-  tell(view.pinned, left + xOf(event.at_us) + 60, top);
+  const target = [event, ...jump.events.filter((other) => other.at_us === event.at_us)].map(targetOf).find(Boolean);
+  showMoment(event.at_us, Math.max(end / 100, 3 * Math.abs(event.at_us - jump.before.at_us)), target);
 }
 
 const jumpButton = (jump, index) =>
@@ -84,7 +91,8 @@ const whySummary = () => (why ? make("section", { class: "why" }, make("h2", {},
   data.violation ? null : make("p", {}, `At ${moment(why.failed_us)}, ${why.failure}.`),
   why.summary.map((sentence) => make("p", {}, sentence)),
   make("small", {}, "A future is this run up to some moment, with other delays, losses and orders from then on. ",
-    "Under “steps varied”, the remaining steps are also left out, moved or shortened. Click a letter to see what made the curve jump.")) : null);
+    "Under “steps varied”, the remaining steps are also left out, moved or shortened. Click a letter to see what made the curve jump. ",
+    "How it came to this is below the lanes.")) : null);
 
 /** Every jump with its events, and what the futures that survived did differently. */
 function jumpList() {
@@ -98,5 +106,51 @@ function jumpList() {
       titled("What that led to", jump.next ? [event(jump.next)] : []),
       titled("How often in futures that survived : in those that failed", jump.differences.map(difference)));
   };
-  return jumps.length ? make("div", { class: "jumps" }, jumps.map(card)) : null;
+  return jumps.length ? make("div", { class: "cards jumps" }, jumps.map(card)) : null;
+}
+
+/** A link of the chain as the diagram knows it. What has no mark of its own shows the state of its node. */
+function targetOfLink({ at_us: at, kind, node, text }) {
+  if (kind === "fault") {
+    const fault = data.spans.find((one) => one.from_us === at && one.text === text)
+      ?? data.spans.find((one) => one.until_us === at) ?? data.spans.find((one) => one.from_us === at);
+    return fault && { type: "fault", item: fault };
+  }
+  // Nodes that did the same share a link, at the moment of the first.
+  const lane = lanes.find(({ name }) => name === node?.split(", ")[0]);
+  if (!lane) return null;
+  const mark = marks.find((one) => one.at === at && one.lane === lane.index && text.startsWith(one.text));
+  return mark ? { type: "mark", item: mark } : { type: "lane", item: { lane, at } };
+}
+
+/** The chain, the jumps and the failure in the order of time. */
+function chainRows() {
+  const row = (at, sign, text, target) => ({ at, sign, text, show: () => showMoment(at, end / 25, target) });
+  const links = why.chain.filter(({ kind }) => kind === "fault" || kind === "event").map((link) =>
+    row(link.at_us, link.kind === "fault" ? "▲" : "·", link.node ? `${link.node}: ${link.text}` : link.text, targetOfLink(link)));
+  const rises = jumps.map((jump, index) => {
+    const [before, after] = [jump.before, jump.after].map(({ failed, futures }) => Math.floor((100 * failed) / futures));
+    const cause = jump.steps.map(({ text, lasted }) => (lasted ? `${text} has lasted long enough` : text)).join("; ") || eventOf(jump).text;
+    const text = make("b", {}, cause ? `${cause}: ` : "", `the chance of failure rises from ${before}% to ${after}%`);
+    return { at: jump.after.at_us, sign: jumpButton(jump, index), text, show: () => showJump(jump) };
+  });
+  const [missed] = data.expectations.filter((check) => !check.held).sort((one, other) => one.at - other.at);
+  // The chain and the beliefs may be those of an expectation that was missed before an invariant broke.
+  if (missed?.at < why.failed_us) links.push(row(missed.at, "◇", `does not hold: ${missed.text}`, { type: "check", item: missed }));
+  const failure = data.violation ? { type: "violation", item: data.violation } : missed && { type: "check", item: missed };
+  return [...[...links, ...rises].sort((one, other) => one.at - other.at), row(why.failed_us, "✗", why.failure, failure)];
+}
+
+/** What `explain` says. Jumps alone may not explain a failure: what prepared them moves no curve. */
+function story() {
+  if (!why) return null;
+  // Rounded down, as in the sentences beside it.
+  const link = ({ at, sign, text, show }) => make("li", {}, make("button", { click: show }, moment(at - (at % 1000))), make("span", {}, sign), text);
+  const belief = ({ subject, nodes: who, text }, index) => make("tr", {},
+    make("th", {}, subject === why.beliefs[index - 1]?.subject ? "" : subject), make("td", {}, who.join(", ")), make("td", {}, text));
+  return make("div", { class: "cards" },
+    make("section", { id: "chain" }, make("h2", {}, "How it came to this"),
+      make("small", {}, "The last steps and events that concern the failure. Click a time to see it in the lanes."), make("ul", {}, chainRows().map(link))),
+    why.beliefs.length ? make("section", { id: "beliefs" }, make("h2", {}, `What each node believed at ${moment(why.believed_us - (why.believed_us % 1000))}`),
+      make("table", {}, why.beliefs.map(belief))) : null);
 }

@@ -2,8 +2,7 @@
 
 pub mod campaign;
 
-use firedrill::page::{Drawing, Summary};
-use firedrill::why::Why;
+use firedrill::page::{Drawing, Explanation, Summary};
 
 use super::kinds::LEGEND;
 use super::trace::Trace;
@@ -19,7 +18,7 @@ pub struct About<'a> {
     /// The command that shows the run again.
     pub reproduce: &'a str,
     /// When its failure became inevitable, where somebody asked.
-    pub why: Option<&'a Why>,
+    pub why: Option<&'a Explanation>,
 }
 
 /// The page of one run.
