@@ -430,3 +430,18 @@ fn a_corpus_keeps_what_was_reached_drops_copies_and_grows() {
     assert!(text(&next.stdout).contains("fails expects by 1 s"));
     assert!(number(&next, "reached") > number(&again, "reached") && copy.exists(), "a file that fails stays");
 }
+
+#[test]
+fn the_corpus_of_another_profile_is_left_alone_with_a_warning() {
+    let corpus = folder("profiles");
+    let night = |profile: &str, seeds: &str| {
+        let mut command = command(&["fuzz", "--engine=event", "--wire=fast", "--format=json"]);
+        let night = output(command.args(["--profile", profile, "--seeds", seeds, "--corpus"]).arg(&corpus));
+        (report(&night)["corpora"][0]["files"].as_u64(), text(&night.stderr))
+    };
+    night("gossip", "0");
+    let (files, said) = night("issuance", "0");
+    assert!(files == Some(0) && said.contains("1 file of profile gossip"), "{files:?}: {said}");
+    let (files, said) = night("gossip", "0..2");
+    assert!(files == Some(1) && said.contains("use --profile issuance"), "{files:?}: {said}");
+}

@@ -6,7 +6,7 @@
 //!
 //! Absent: drawing and judging drills, which the testbed does.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io::{self, Write};
 use std::path::Path;
@@ -20,7 +20,7 @@ use firedrill::steer::{self, Drills as _};
 use firedrill_drills::drill::RunError;
 use firedrill_drills::fuzz::campaign::{Plan, Progress, Wish, play_with};
 use firedrill_drills::fuzz::finding::{Finding, look};
-use firedrill_drills::fuzz::steer::Corpus;
+use firedrill_drills::fuzz::steer::{Corpus, profile_of};
 use firedrill_drills::fuzz::{Mix, PROFILES, Report, sabotage};
 use firedrill_drills::refusal;
 use firedrill_drills::report::page::campaign;
@@ -32,7 +32,7 @@ use super::ci::{
 use super::cli::FuzzArgs;
 use super::pace::{Meter, Patience, Watch};
 use super::text::campaign::{Page, Sabotages};
-use super::text::style::{BAD, FAINT, paint};
+use super::text::style::{BAD, FAINT, paint, plural};
 use super::{files, problems_text, terminal_cells, testbed, text};
 
 /// Seeds of a campaign that sets neither a range nor a budget.
@@ -127,10 +127,17 @@ fn corpus(args: &FuzzArgs, err: &mut dyn Write) -> Result<Corpus, String> {
             "a corpus keeps what the real protocol reaches: leave out --corpus or --sabotage",
         ));
     }
+    let own = profile(args).name();
     let mut drills = Vec::new();
+    let mut others: BTreeMap<String, usize> = BTreeMap::new();
     for file in args.campaign.corpus_files().map_err(text::error)? {
         let drill = testbed::load_kept(&file, mix(args))
             .map_err(|problems| problems_text(&problems, terminal_cells()))?;
+        // Such a drill would reach the goals of this profile for it, and push its files out of the corpus.
+        if let Some(other) = drill.as_ref().and_then(|(drill, _)| profile_of(drill)).filter(|of| *of != own) {
+            *others.entry(other.to_owned()).or_default() += 1;
+            continue;
+        }
         if drill.is_none() {
             // A warning that cannot be written is no reason to stop.
             let _unwritten = writeln!(
@@ -140,6 +147,14 @@ fn corpus(args: &FuzzArgs, err: &mut dyn Write) -> Result<Corpus, String> {
             );
         }
         drills.extend(drill.map(|drill| (file, drill)));
+    }
+    for (other, files) in others {
+        let _unwritten = writeln!(
+            err,
+            "warning: the corpus has {} of profile {other}, which a campaign of {own} neither plays nor removes: use \
+             --profile {other}, or another folder with --corpus",
+            plural(files, "file")
+        );
     }
     let corpus = Corpus::new(steering, drills);
     if corpus.is_on() && args.sabotage.is_some_and(|sabotage| sabotage.guard.is_none()) {

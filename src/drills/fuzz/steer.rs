@@ -28,6 +28,14 @@ const fn remark(venue: Venue) -> &'static str {
     }
 }
 
+/// The sentence before it names the profile that kept the drill.
+const PROFILE_IS: &str = " Its profile is ";
+
+/// The profile of the campaign that kept a drill. One that somebody wrote has none.
+pub fn profile_of(scenario: &Scenario) -> Option<&str> {
+    scenario.about.rsplit_once(PROFILE_IS)?.1.split('.').next()
+}
+
 /// Reads a file of a corpus. `None` if it runs where this campaign does not.
 ///
 /// # Errors
@@ -92,7 +100,7 @@ impl Drills for Plan {
     }
 
     fn write(&self, (scenario, venue): &Drill, name: &str, about: &str) -> String {
-        Scenario { name: name.to_owned(), about: format!("{about}{}", remark(*venue)), ..scenario.clone() }
-            .to_toml()
+        let about = format!("{about}{PROFILE_IS}{}.{}", self.profile.name(), remark(*venue));
+        Scenario { name: name.to_owned(), about, ..scenario.clone() }.to_toml()
     }
 }
