@@ -445,3 +445,21 @@ fn the_corpus_of_another_profile_is_left_alone_with_a_warning() {
     let (files, said) = night("gossip", "0..2");
     assert!(files == Some(1) && said.contains("use --profile issuance"), "{files:?}: {said}");
 }
+
+#[test]
+fn every_file_of_a_corpus_that_fails_is_named() {
+    let missed = "[[expect]]\nby = \"1s\"\nevent = { left = \"b\" }";
+    for format in ["text", "json", "junit"] {
+        let (corpus, found) = (folder("alike"), folder("alike-found"));
+        for (name, more) in [("first", missed), ("good", ""), ("second", missed)] {
+            let drill =
+                format!("name = \"{name}\"\nabout = \"-\"\ntime_limit = \"1s\"\nnodes.count = 2\n{more}");
+            fs::write(corpus.join(format!("by-hand-{name}.toml")), drill).unwrap();
+        }
+        let mut command =
+            command(&["fuzz", "--engine=event", "--wire=fast", "--seeds=100..104", "--format", format]);
+        let said = text(&output(command.arg("--corpus").arg(&corpus).arg("--keep").arg(&found)).stdout);
+        let named = ["first", "good", "second"].map(|name| said.contains(&format!("by-hand-{name}.toml")));
+        assert_eq!(named, [true, false, true], "{said}");
+    }
+}

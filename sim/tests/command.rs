@@ -428,3 +428,17 @@ fn a_campaign_ends_when_it_is_quiet_and_its_corpus_has_states_in_the_words_of_th
     );
     assert!(said[0]["failures"][0]["scenario"].to_string().contains("kept/reaches-"), "{said:?}");
 }
+
+#[test]
+fn every_file_of_a_corpus_that_fails_is_named() {
+    for format in ["text", "json", "junit"] {
+        let folder = Folder::new("alike")
+            .drill("first", "none", HAS_MANY_KEYS)
+            .drill("good", "none", "")
+            .drill("second", "none", HAS_MANY_KEYS);
+        let line = "fuzz FOLDER/good.toml --corpus FOLDER --seeds 10..14 --keep FOLDER/found -q --format";
+        let (_, out, err) = folder.call(&format!("{line} {format}"));
+        let named = ["first", "good", "second"].map(|name| out.contains(&format!("/{name}.toml")));
+        assert_eq!(named, [true, false, true], "{out}{err}");
+    }
+}

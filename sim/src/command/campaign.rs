@@ -49,6 +49,8 @@ pub(crate) struct Finding {
     pub(super) failure: Failure,
     /// The seeds that failed so.
     pub(super) seeds: Vec<u64>,
+    /// The files of the corpus that took the place of some of them.
+    pub(super) corpus_files: Vec<String>,
     scenario: Scenario,
     pub(super) outcome: Outcome,
     runs: u64,
@@ -120,12 +122,15 @@ pub(crate) fn campaign<S: System>(
     let began = now();
     let mut findings: Vec<Finding> = Vec::new();
     for Found { seed, failure } in &found {
+        let corpus_file =
+            corpus.file(limits.shard.place(seeds, *seed)).map(|(file, _)| file.display().to_string());
         if let Some(known) = findings.iter_mut().find(|known| known.failure == *failure) {
             known.seeds.push(*seed);
+            known.corpus_files.extend(corpus_file);
             continue;
         }
-        let origin = match corpus.file(limits.shard.place(seeds, *seed)) {
-            Some((file, _)) => file.display().to_string(),
+        let origin = match &corpus_file {
+            Some(file) => file.clone(),
             None if corpus.steers() => format!("{} in a steered campaign", origin(*seed, like)),
             None => origin(*seed, like),
         };
@@ -164,6 +169,7 @@ pub(crate) fn campaign<S: System>(
         findings.push(Finding {
             failure: failure.clone(),
             seeds: vec![*seed],
+            corpus_files: corpus_file.into_iter().collect(),
             text,
             file,
             scenario,
@@ -233,6 +239,7 @@ impl Campaign {
             json!({
                 "failure": finding.failure,
                 "seeds": finding.seeds,
+                "corpus_files": finding.corpus_files,
                 "violation": finding.outcome.violation,
                 "file": finding.file,
                 "scenario": finding.text,
@@ -273,8 +280,10 @@ impl Finding {
         let facts = outcome.violation.as_ref().map_or_else(String::new, |broken| {
             format!("    rule  {}\n{}", broken.invariant, seen(broken, "    "))
         });
+        let files: String =
+            self.corpus_files.iter().flat_map(|file| ["    in the corpus: ", file, "\n"]).collect();
         format!(
-            "\n  ✗ {failure}, {} of {}, the first is {}\n{facts}    {} are left after {runs} runs{goes_on}\n",
+            "\n  ✗ {failure}, {} of {}, the first is {}\n{files}{facts}    {} are left after {runs} runs{goes_on}\n",
             seeds.len(),
             many_seeds(played),
             seeds[0],

@@ -108,7 +108,7 @@ pub(super) fn campaign<S: System>(campaign: &Campaign, like: Option<&Scenario>) 
         }
     };
     let case = |rule: &Rule| {
-        let broke = |small: &&Small| small.failure == Failure::Invariant(rule.name.to_owned());
+        let broke = |small: &&Small| rule_of(&small.failure) == rule.name;
         let findings = campaign.findings.iter().filter(broke);
         let findings: Vec<Finding> = findings.map(|small| finding(rule, small, reproduce(small))).collect();
         let verdict = if findings.is_empty() { Verdict::Passed } else { Verdict::Failed };
@@ -121,7 +121,9 @@ pub(super) fn campaign<S: System>(campaign: &Campaign, like: Option<&Scenario>) 
             findings,
         }
     };
-    let cases = rules.iter().filter(|rule| rule.kind == "invariant").map(case).collect();
+    // A file of the corpus can miss an expectation, too.
+    let is_broken = |rule: &Rule| campaign.findings.iter().any(|small| rule_of(&small.failure) == rule.name);
+    let cases = rules.iter().filter(|rule| rule.kind == "invariant" || is_broken(rule)).map(case).collect();
     Results {
         series: like.map_or_else(|| "fuzz".to_owned(), |like| format!("fuzz/{}", like.name)),
         exit: campaign.exit(),
@@ -136,6 +138,15 @@ pub(super) fn campaign<S: System>(campaign: &Campaign, like: Option<&Scenario>) 
     }
 }
 
+/// The name of the rule that a failure breaks.
+fn rule_of(failure: &Failure) -> &str {
+    match failure {
+        Failure::Invariant(name) => name,
+        Failure::Expectation => "expectation",
+        Failure::StepNeverFired => "step_never_fired",
+    }
+}
+
 /// A kind of failure.
 fn finding(rule: &Rule, small: &Small, reproduce: String) -> Finding {
     let file = from_root(&small.file.to_string_lossy());
@@ -145,6 +156,7 @@ fn finding(rule: &Rule, small: &Small, reproduce: String) -> Finding {
     let more = if more == 0 { String::new() } else { format!(" and {more} more") };
     let mut details =
         vec![("seeds", format!("{}{more}", named.join(", "))), ("invariant", rule.demand.to_owned())];
+    details.extend(small.corpus_files.iter().map(|file| ("in the corpus", from_root(file))));
     let mut message = format!("{} broke in {many}", rule.name);
     if let Some(broken) = &small.outcome.violation {
         message.push_str(&format!(": {}, but {}", broken.fact, broken.contradiction));

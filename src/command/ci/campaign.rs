@@ -210,6 +210,7 @@ fn case(report: &Report, part: &str, name: String, verdict: Verdict) -> Case {
 fn finding(name: &str, failed: &Failed, report: &Report, kept: Kept<'_>) -> Finding {
     let seeds = failed.seeds.len();
     let mut details = vec![("seeds", first_and_more(&failed.seeds))];
+    details.extend(failed.paths().into_iter().map(|path| ("in the corpus", from_root(path))));
     let reproduce = command(report, failed);
     let Some(found) = &failed.found else {
         let demand = RULES.iter().find(|rule| rule.name == name);
@@ -366,6 +367,8 @@ fn seeds(report: &Report, demand: Demand) -> Case {
 pub(crate) mod samples {
     //! Hand-made reports of campaigns.
 
+    use std::collections::BTreeMap;
+
     use firedrill::seeds::Seeds;
     use firedrill_drills::fuzz::campaign::Plan;
     use firedrill_drills::fuzz::report::Found;
@@ -415,6 +418,7 @@ pub(crate) mod samples {
                 seeds: (10..30).collect(),
                 hung: Vec::new(),
                 too_busy: Vec::new(),
+                files: BTreeMap::new(),
                 found: Some(Found {
                     seed: 11,
                     venue: Venue::Full,
@@ -434,6 +438,7 @@ pub(crate) mod samples {
                 seeds: vec![7],
                 hung: Vec::new(),
                 too_busy: Vec::new(),
+                files: BTreeMap::new(),
                 found: None,
             },
         ];

@@ -74,6 +74,9 @@ impl Page<'_> {
         let many = plural(failed.seeds.len(), "seed");
         writeln!(f, "  {} {}  {}", paint(BAD, "✗"), paint(BAD, &failed.failure), paint(FAINT, many))?;
         writeln!(f, "    {}", paint(FAINT, hanging(&named(&failed.seeds), 4, cells)))?;
+        for path in failed.paths() {
+            writeln!(f, "    in the corpus: {path}")?;
+        }
         if !failed.hung.is_empty() {
             let hung = named(&failed.hung);
             let told = format!("the drill of seed {hung} never ended: play it alone, under a debugger");

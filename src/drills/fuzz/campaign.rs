@@ -101,6 +101,13 @@ pub fn play_with(
 ) -> Result<Report, RunError> {
     let mut report = gather(plan, corpus, watch)?;
     report.corpora.extend(corpus.summary(report.totals.seeds));
+    let file = |seed: &u64| {
+        let (path, _) = corpus.file(plan.shard.place(plan.seeds, *seed))?;
+        Some((*seed, path.display().to_string()))
+    };
+    for failed in &mut report.failures {
+        failed.files = failed.seeds.iter().filter_map(file).collect();
+    }
     Ok(report)
 }
 

@@ -1,10 +1,10 @@
 //! The report of a campaign: what was played, what was reached, what failed.
 //!
-//! Plain data, the same for the same seeds on any machine: nothing in it depends on time, threads or folders. Reports
-//! of shards merge into the report that a single machine would have written.
+//! Plain data, the same for the same seeds on any machine: nothing in it depends on time, threads or folders, except
+//! for the paths of corpus files that failed. Reports of shards merge into the report that a single machine would have written.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use firedrill::seeds::{Seeds, Shard};
 use firedrill::steer::Summary;
@@ -74,11 +74,19 @@ pub struct Failed {
     /// Those that did not fail by themselves: compared with the rest of the campaign they were too busy.
     #[serde(default)]
     pub too_busy: Vec<u64>,
+    /// Those whose place a file of the corpus took, and its path.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub files: BTreeMap<u64, String>,
     /// The first of them looked at closely.
     pub found: Option<Found>,
 }
 
 impl Failed {
+    /// The files of the corpus that failed so, each once: several shards may have played it.
+    pub fn paths(&self) -> BTreeSet<&str> {
+        self.files.values().map(String::as_str).collect()
+    }
+
     /// The first seed that can be played again.
     pub fn first_that_ends(&self) -> Option<u64> {
         self.seeds.iter().copied().find(|seed| !self.hung.contains(seed))
@@ -254,6 +262,7 @@ impl Report {
             own.take_in(&failed.seeds, failed.found);
             include(&mut own.hung, &failed.hung);
             include(&mut own.too_busy, &failed.too_busy);
+            own.files.extend(failed.files);
         }
         for (tenths, seeds) in other.pace {
             *self.pace.entry(tenths).or_default() += seeds;
@@ -322,6 +331,7 @@ impl Report {
         include(&mut group.too_busy, &judged);
         include(&mut group.seeds, &judged);
         let seeds = &group.seeds;
+        group.files.retain(|seed, _| seeds.contains(seed));
         group.found = group.found.take().filter(|found| seeds.contains(&found.seed));
         self.failures.retain(|failed| !failed.seeds.is_empty());
     }
@@ -345,7 +355,14 @@ impl Report {
 
 impl Failed {
     const fn new(failure: Failure) -> Self {
-        Self { failure, seeds: Vec::new(), hung: Vec::new(), too_busy: Vec::new(), found: None }
+        Self {
+            failure,
+            seeds: Vec::new(),
+            hung: Vec::new(),
+            too_busy: Vec::new(),
+            files: BTreeMap::new(),
+            found: None,
+        }
     }
 
     /// More seeds that failed in this way, and the analysis of one of them: the one of the first seed is kept.

@@ -26,13 +26,14 @@ function failureCard(failed, index) {
   const { found } = failed;
   const name = make("h3", {}, make("i", { class: "key", style: `background:var(--hue${(index * 3 + 1) % 8})` }), causeOf(failed.failure), make("small", {}, many(failed.seeds.length, "seed")));
   const seeds = failed.seeds.slice(0, 14).join(", ") + (failed.seeds.length > 14 ? " …" : "");
-  if (!found) return make("section", { class: "broken" }, name, make("small", {}, `seeds ${seeds}`));
+  const files = [...new Set(Object.values(failed.files ?? {}))].map((file) => make("p", {}, "in the corpus: ", make("code", {}, file)));
+  if (!found) return make("section", { class: "broken" }, name, files, make("small", {}, `seeds ${seeds}`));
   const path = `${folder}/${found.name}.toml`;
   const guard = report.sabotage ? ` --sabotage ${report.sabotage}` : "";
   return make("section", { class: "broken" }, name, make("p", {}, found.invariant),
     make("div", { class: "two" }, make("p", {}, found.fact), make("span", {}, "but"), make("p", {}, found.contradiction)),
     make("small", {}, `at ${moment(found.at_us)} of seed ${found.seed}, ${found.venue} · ${many(found.steps[0], "step")} shrunk to ${found.steps[1]}, ${many(found.hosts[0], "host")} to ${found.hosts[1]} · ${found.source} · seeds ${seeds}`),
-    make("details", {}, make("summary", {}, "The smallest drill that shows it"), make("pre", {}, found.scenario)),
+    files, make("details", {}, make("summary", {}, "The smallest drill that shows it"), make("pre", {}, found.scenario)),
     make("p", { class: "again" }, make("code", {}, `firedrill report ${path}${guard}`)));
 }
 
