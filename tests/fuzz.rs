@@ -463,3 +463,14 @@ fn every_file_of_a_corpus_that_fails_is_named() {
         assert_eq!(named, [true, false, true], "{said}");
     }
 }
+
+#[test]
+fn a_campaign_without_a_last_seed_names_none() {
+    for (format, says) in [("text", " 0 and up\n"), ("junit", "0 and up"), ("github", " from 0 on: ")] {
+        // The sabotage ends it after a few seeds.
+        let mut command = command(&["fuzz", "--until-quiet", "--sabotage=refutation", "--format", format]);
+        let said = text(&output(command.arg("--keep").arg(folder("endless"))).stdout);
+        let last = firedrill::seeds::Seeds::ENDLESS.to.to_string();
+        assert!(said.contains(says) && !said.replace(',', "").contains(&last), "{said}");
+    }
+}

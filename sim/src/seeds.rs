@@ -74,6 +74,19 @@ fn numbers(of: u64) -> String {
 }
 
 impl Seeds {
+    /// More than anybody plays, for a campaign that ends with its budget, or when it is quiet.
+    pub const ENDLESS: Self = Self { from: 0, to: 1 << 48 };
+
+    /// Whether they are as many as that, wherever they begin. Their end says nothing to people.
+    pub const fn is_endless(self) -> bool {
+        self.count() == Self::ENDLESS.count()
+    }
+
+    /// What follows "12 seeds" in a sentence: `of 0..100`, or `from 0 on`.
+    pub fn source(self) -> String {
+        if self.is_endless() { format!("from {} on", self.from) } else { format!("of {self}") }
+    }
+
     /// How many.
     pub const fn count(self) -> u64 {
         self.to.saturating_sub(self.from)
@@ -166,7 +179,11 @@ impl FromStr for Shard {
 
 impl fmt::Display for Seeds {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(out, "{}..{}", self.from, self.to)
+        if self.is_endless() {
+            write!(out, "{} and up", self.from)
+        } else {
+            write!(out, "{}..{}", self.from, self.to)
+        }
     }
 }
 

@@ -223,7 +223,7 @@ impl Campaign {
 
     /// The result in a line.
     pub(super) fn headline(&self) -> String {
-        let played = format!("{} of {}", many_seeds(self.played), self.seeds);
+        let played = format!("{} {}", many_seeds(self.played), self.seeds.source());
         match self.findings.len() {
             0 => format!("{played}: every invariant held"),
             kinds => {

@@ -67,7 +67,7 @@ impl CampaignArgs {
     pub fn seeds(&self, asked: Option<Seeds>, usual: Seeds) -> Result<Seeds, String> {
         let seeds = match (asked, self.is_open_ended()) {
             (Some(seeds), _) => seeds,
-            (None, true) => Seeds { from: 0, to: 1 << COMMIT_BITS },
+            (None, true) => Seeds::ENDLESS,
             (None, false) => usual,
         };
         if self.seed_from_commit { counted_from(commit_seed()?, seeds) } else { Ok(seeds) }

@@ -111,14 +111,19 @@ pub(crate) fn missing(report: &Report) -> Option<String> {
         few if few.len() <= NAMED_MAX => format!("{} {}", noun(few.len(), "shard"), first_and_more(few)),
         [one, ..] => format!("{} of {} shards", count(missing.len() as u64), count(one.of)),
     };
+    if report.seeds.is_endless() {
+        return Some(format!("no report of {which}: that part of the seeds was not judged"));
+    }
     let seeds: u64 = missing.iter().map(|shard| shard.count(report.seeds)).sum();
     let were = if seeds == 1 { "was" } else { "were" };
     Some(format!("no report of {which}: {} {} {were} not judged", count(seeds), noun(seeds, "seed")))
 }
 
-/// Seeds in the shards of this report.
-pub(crate) fn planned(report: &Report) -> u64 {
-    report.shards.iter().map(|shard| shard.count(report.seeds)).fold(0, u64::saturating_add)
+/// How many seeds were played, and of how many in the shards of this report, if they have an end: `250 of 400`.
+pub(crate) fn played(report: &Report) -> String {
+    let played = count(report.totals.seeds);
+    let planned = report.shards.iter().map(|shard| shard.count(report.seeds)).fold(0, u64::saturating_add);
+    if report.seeds.is_endless() { played } else { format!("{played} of {}", count(planned)) }
 }
 
 fn is_liveness(failure: &Failure) -> bool {
@@ -130,7 +135,7 @@ fn is_liveness(failure: &Failure) -> bool {
 
 fn headline(report: &Report, demand: Demand) -> String {
     let seeds = count(report.totals.seeds);
-    let mut played = format!("{seeds} {} of {}", noun(report.totals.seeds, "seed"), report.seeds);
+    let mut played = format!("{seeds} {} {}", noun(report.totals.seeds, "seed"), report.seeds.source());
     if demand == Demand::Interrupted {
         played = format!("interrupted after {played}");
     }
@@ -165,7 +170,7 @@ fn facts(report: &Report) -> Vec<Fact> {
         ("version", report.version.clone()),
         ("profile", report.profile.clone()),
         ("seeds", report.seeds.to_string()),
-        ("played", format!("{} of {}", count(report.totals.seeds), count(planned(report)))),
+        ("played", played(report)),
         ("shards", first_and_more(&report.shards)),
         ("ran on", venues.join(", ")),
         ("events", count(report.totals.events)),
@@ -352,10 +357,7 @@ fn seeds(report: &Report, demand: Demand) -> Case {
         return Case { findings, ..case(report, "seeds", "every shard".to_owned(), Verdict::Failed) };
     }
     let case = |verdict| case(report, "seeds", "every shard".to_owned(), verdict);
-    let stopped = || {
-        let (played, planned) = (count(report.totals.seeds), count(planned(report)));
-        format!("stopped after {played} of {planned} seeds")
-    };
+    let stopped = || format!("stopped after {} seeds", played(report));
     if demand == Demand::Interrupted {
         let findings = vec![Finding::error("interrupted", stopped())];
         return Case { findings, ..case(Verdict::Broke) };

@@ -141,9 +141,8 @@ impl Page<'_> {
                 ("INCOMPLETE", why)
             }
             Exit::Interrupted => {
-                let planned = plural_count(campaign::planned(report), "drill");
-                let played = count(report.totals.seeds);
-                ("INTERRUPTED", format!("{played} of {planned} played, and none of them failed"))
+                let played = campaign::played(report);
+                ("INTERRUPTED", format!("{played} drills played, and none of them failed"))
             }
             Exit::Invalid | Exit::Liveness | Exit::Violated | Exit::NotDeterministic | Exit::Internal => {
                 let failing: usize = report.failures.iter().map(|failed| failed.seeds.len()).sum();
@@ -172,7 +171,7 @@ fn seeds(report: &Report) -> String {
     }
     if !report.corpora.is_empty() && report.corpora.iter().all(|summary| summary.is_quiet) {
         text.push_str(", until quiet");
-    } else if !report.complete {
+    } else if !report.complete && !report.seeds.is_endless() {
         text.push_str(", stopped before the end");
     }
     text

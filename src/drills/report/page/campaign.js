@@ -1,6 +1,6 @@
 // The page of a campaign: what failed, grouped by cause; what was reached, and what never was; who was busiest.
 
-const { report, goals, folder } = data;
+const { report, endless, goals, folder } = data;
 const played = report.totals.seeds;
 const failing = report.failures.reduce((sum, failed) => sum + failed.seeds.length, 0);
 
@@ -15,7 +15,10 @@ function bar(share, inner = null, ink = "--accent") {
 
 /** Every seed in a row; those that failed stand out. */
 function seedRow() {
-  const { from, to } = report.seeds;
+  const { from } = report.seeds;
+  // Without an end, the row is as long as the shards have come.
+  const reached = from + Math.ceil(played / report.shards.length) * report.shards[0].of;
+  const to = endless ? Math.max(reached, ...report.failures.map((failed) => failed.seeds.at(-1) + 1)) : report.seeds.to;
   const ticks = report.failures.flatMap((failed, index) => failed.seeds.map((seed) =>
     make("i", { style: `left:${((seed - from) / Math.max(1, to - from)) * 100}%;background:var(--hue${(index * 3 + 1) % 8})`, title: `seed ${seed}: ${causeOf(failed.failure)}` })));
   const share = report.complete ? 100 : (played / Math.max(1, to - from)) * 100;
@@ -90,7 +93,7 @@ function busiest() {
 const kinds = report.failures.length;
 const facts = [["seeds", count(played)], ["simulated", span(report.totals.simulated_us)], ["inputs", count(report.totals.events)],
   ...Object.entries(report.venues).map(([venue, seeds]) => [venue, count(seeds)]), ...(report.sabotage ? [["guard off", report.sabotage]] : []),
-  ...(report.complete ? [] : [["stopped", "before all seeds were played"]])];
+  ...(report.complete || endless ? [] : [["stopped", "before all seeds were played"]])];
 document.body.append(make("main", {},
   make("header", {},
     make("span", { class: kinds ? "verdict bad" : "verdict" }, kinds ? `✗ ${many(kinds, "CAUSE")}` : "✓ NOTHING FAILED"),

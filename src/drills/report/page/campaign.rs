@@ -14,6 +14,8 @@ const SABOTAGES: &str = include_str!("sabotages.js");
 #[derive(Debug, Serialize)]
 struct Campaign<'a> {
     report: &'a Report,
+    /// Whether its seeds have no end to show.
+    endless: bool,
     goals: Vec<(&'static str, u64)>,
     /// Where the drills of the failures are.
     folder: &'a str,
@@ -31,7 +33,7 @@ pub fn campaign(report: &Report, folder: &str) -> String {
     let goals = profile.map(|profile| profile.sometimes()).unwrap_or_default();
     let goals = report.coverage.goals(goals, report.mix);
     let title = format!("fuzz {}", report.profile);
-    html(&title, &Campaign { report, goals, folder }, &[COMMON, SCRIPT])
+    html(&title, &Campaign { report, endless: report.seeds.is_endless(), goals, folder }, &[COMMON, SCRIPT])
 }
 
 /// The page of a table of guards, each turned off in turn.
