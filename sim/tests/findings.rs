@@ -135,3 +135,16 @@ fn random_drills_leave_enough_nodes_to_serve_clients() {
         assert_eq!(too_few, None, "seed {seed}:\n{}", drill.to_toml(""));
     }
 }
+
+#[test]
+fn random_drills_split_two_nodes_and_do_nothing_to_a_single_one_that_a_file_cannot_say() {
+    let words = Words::<Store>::of_system();
+    for nodes in [1, 2] {
+        let like = format!("name = \"like\"\nabout = \"-\"\ntime_limit = \"6s\"\nnodes.count = {nodes}");
+        let like = read(&like).expect("it is valid");
+        let steps = (0..300).flat_map(|seed| fuzz::draw(seed, words.vocabulary(), Some(&like)).steps);
+        let actions: Vec<_> = steps.map(|step| step.action).collect();
+        assert_eq!(actions.iter().find(|action| !action.is_valid(nodes)), None, "{nodes} nodes");
+        assert_eq!(actions.iter().any(|action| action.is("partition")), nodes > 1);
+    }
+}

@@ -65,8 +65,12 @@ pub fn draw(seed: u64, words: &Vocabulary, like: Option<&Scenario>) -> Scenario 
     };
     scenario.time_limit = Duration::from_millis(limit_ms);
     let calm_ms = CALM_MS.min(limit_ms / 4);
-    let verbs: Vec<&'static Verb> =
+    let mut verbs: Vec<&'static Verb> =
         words.verbs.iter().copied().filter(|verb| is_drawn(verb, words)).collect();
+    if scenario.hosts.len() == 1 {
+        // One host cannot be split into groups, and no file may say that it is.
+        verbs.retain(|verb| !verb.keys.iter().any(|key| matches!(key.kind.form, Form::Groups)));
+    }
     let (kill, restart) = (words.verb("kill"), words.verb("restart"));
     let mut planned = Vec::new();
     for _ in 0..draw.between(FAULTS) {
