@@ -6,9 +6,10 @@ use firedrill::drill::Branch;
 use firedrill::say::seconds;
 use firedrill_drills::drill::{RunOptions, run};
 use firedrill_drills::engine::{EngineKind, Wire};
-use firedrill_drills::sabotage;
 use firedrill_drills::scenario::model::Start;
 use firedrill_drills::scenario::{LoadOptions, Scenario};
+use firedrill_drills::why::Failing;
+use firedrill_drills::{report, sabotage};
 use firedrill_world::Instant;
 use serde_json::Value;
 
@@ -95,4 +96,15 @@ fn the_jitter_of_rounds_is_luck_that_futures_vary() {
         play(Some(Branch { at: Instant::from_micros(1_000_000), future: 0, varies_steps: false })),
         play(None)
     );
+}
+
+#[test]
+fn requests_to_the_store_are_in_the_story() {
+    let (scenario, options) = (load("replica-lags"), RunOptions::default());
+    let (trace, outcome) = report::trace(&scenario, &options).expect("it runs");
+    let story = Failing::new(&scenario, options, &outcome).story(&trace, &outcome);
+    let story = serde_json::to_string(&story).expect("it is data");
+    let [sent, done] =
+        ["b sends finish to the store", "the store carries out finish for b"].map(|text| story.find(text));
+    assert!(sent.is_some() && sent < done, "{sent:?}, {done:?}");
 }

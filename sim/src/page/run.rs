@@ -129,6 +129,7 @@ pub(crate) fn trace(scenario: &Scenario, outcome: &Outcome) -> Trace {
         marks,
         sessions: Vec::new(),
         charts: Vec::new(),
+        requests: Vec::new(),
     }
 }
 

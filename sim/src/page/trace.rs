@@ -40,6 +40,21 @@ pub struct Trace {
     pub sessions: Vec<Session>,
     /// Numbers over time.
     pub charts: Vec<Chart>,
+    /// Requests to a store that the hosts share. They are too many to draw, but one of them may decide a failure.
+    pub requests: Vec<Request>,
+}
+
+/// A request to a shared store leaves its host, or is carried out.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+pub struct Request {
+    /// When.
+    pub at_us: u64,
+    /// The lane that asks.
+    pub from: usize,
+    /// What it asks for.
+    pub kind: &'static str,
+    /// Whether this is the moment at which the store carries it out.
+    pub is_done: bool,
 }
 
 /// One line of life.

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::answer::{Event, EventKind};
 use crate::drill::{Change, Firing, NEVER_OPENED};
 use crate::outcome::{Entry, EntryKind, ExpectationResult, Violation};
-use crate::page::trace::{Fate, Trace};
+use crate::page::trace::{Fate, Request, Trace};
 use crate::say::time;
 use crate::scenario::StepIx;
 
@@ -80,7 +80,7 @@ impl Run {
         Self { symptoms, changes: changes.to_vec(), ..Self::default() }
     }
 
-    /// The same with what happened: the steps that fired and their lines in a timeline, the marks and messages of a trace, and `more`.
+    /// The same with what happened: the steps that fired and their lines in a timeline, what a trace has, and `more`.
     #[must_use]
     pub fn with_story(self, firings: &[Firing], timeline: &[Entry], trace: &Trace, more: Vec<Event>) -> Self {
         let name = |lane: usize| trace.lanes[lane].name.clone();
@@ -92,7 +92,16 @@ impl Run {
             kind: EventKind::Node,
             text: format!("{}: {}", name(mark.lane), mark.text),
         });
-        let mut events: Vec<Event> = steps.chain(marks).chain(more).collect();
+        // A delay is drawn at both moments: that of the request, and that of its answer.
+        let requests = trace.requests.iter().map(|&Request { at_us, from, kind, is_done }| {
+            let text = if is_done {
+                format!("the store carries out {kind} for {}", name(from))
+            } else {
+                format!("{} sends {kind} to the store", name(from))
+            };
+            Event { at_us, kind: EventKind::Sent, text }
+        });
+        let mut events: Vec<Event> = steps.chain(marks).chain(requests).chain(more).collect();
         events.sort_by_key(|event| event.at_us);
         let messages = trace.messages.iter().map(|message| Message {
             kind: if message.copy { format!("{} (a copy)", message.kind) } else { message.kind.to_owned() },

@@ -174,7 +174,8 @@ fn details(jump: &Jump, cells: usize, text: &mut String) {
         );
     }
     if jump.events.is_empty() && jump.steps.is_empty() {
-        let unseen = "In between something was drawn that the story does not show, such as the delay of a disk or a store.";
+        let unseen =
+            "In between something was drawn that the story does not show, such as the delay of a disk.";
         let _ = writeln!(text, "     {}", hanging(unseen, 5, cells));
     } else if !jump.events.is_empty() {
         let _ =

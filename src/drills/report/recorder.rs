@@ -15,7 +15,7 @@ use super::faults::Faults;
 use super::marks;
 use super::numbers::Numbers;
 use super::sessions::Sessions;
-use super::trace::{Band, Fate, Lane, Mark, Message, Trace};
+use super::trace::{Band, Fate, Lane, Mark, Message, Request, Trace};
 use crate::drill::timeline::went_down;
 use crate::drill::{Gone, Witness, words};
 use crate::engine::traffic::FrameKind;
@@ -40,6 +40,7 @@ pub(super) struct Recorder<'s> {
     lanes: Vec<Lane>,
     marks: Vec<Mark>,
     messages: Vec<Message>,
+    requests: Vec<Request>,
     faults: Faults,
     numbers: Numbers,
     sessions: Sessions,
@@ -74,6 +75,7 @@ impl<'s> Recorder<'s> {
             lanes,
             marks: Vec::new(),
             messages: Vec::new(),
+            requests: Vec::new(),
             faults: Faults::default(),
             numbers: Numbers::new(scenario),
             sessions: Sessions::default(),
@@ -86,7 +88,17 @@ impl<'s> Recorder<'s> {
 
     /// Everything, once the run is over.
     pub(super) fn finish(self, end_us: u64) -> Trace {
-        let Self { mut lanes, mut marks, mut messages, faults, numbers, sessions, settling, .. } = self;
+        let Self {
+            mut lanes,
+            mut marks,
+            mut messages,
+            mut requests,
+            faults,
+            numbers,
+            sessions,
+            settling,
+            ..
+        } = self;
         for lane in &mut lanes {
             if let Some(band) = lane.bands.last_mut() {
                 band.until_us = end_us;
@@ -96,13 +108,18 @@ impl<'s> Recorder<'s> {
         marks.sort_by_key(|mark| mark.at_us);
         let charts = numbers.charts(&messages, end_us);
         messages.sort_by_key(|message| message.sent_us);
+        requests.sort_by_key(|request| request.at_us);
         let settling_us = settling.map(Instant::as_micros);
         let (spans, sessions) = (faults.finish(end_us), sessions.finish(end_us));
-        Trace { end_us, settling_us, lanes, messages, spans, marks, sessions, charts }
+        Trace { end_us, settling_us, lanes, messages, spans, marks, sessions, charts, requests }
     }
 
     fn mark(&mut self, at: Instant, lane: usize, kind: &'static str, text: String) {
         self.marks.push(Mark { at_us: at.as_micros(), lane, by: None, matters: matters(kind), kind, text });
+    }
+
+    fn request(&mut self, at: Instant, host: HostIx, kind: &'static str, is_done: bool) {
+        self.requests.push(Request { at_us: at.as_micros(), from: host.0, kind, is_done });
     }
 
     fn turn_into(&mut self, at: Instant, lane: usize, state: &'static str, epoch: Option<u64>) {
@@ -215,6 +232,9 @@ impl Witness for Recorder<'_> {
         for event in step.events {
             self.event(step, event);
         }
+        for (_, request) in step.asks {
+            self.request(step.at, step.host, request.name(), false);
+        }
         self.read(step);
         if let Cause::Command(Command::Increment { counter, by }) = step.cause {
             self.numbers.incremented(step.at.as_micros(), counter, *by);
@@ -268,6 +288,9 @@ impl Witness for Recorder<'_> {
                 kind,
                 text,
             });
+        }
+        if let Some(host) = transaction.host {
+            self.request(transaction.at, host, transaction.request.name(), true);
         }
         self.numbers.stored(transaction.at.as_micros(), transaction.store);
         self.sessions.transacted(transaction);
