@@ -11,6 +11,7 @@ mod power;
 mod repeat;
 mod requests;
 mod sockets;
+mod why;
 
 use std::path::{Path, PathBuf};
 
