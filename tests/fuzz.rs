@@ -4,6 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
+use firedrill_drills::fuzz::{EngineMix, Gossip, Mix, Profile as _};
 use firedrill_drills::sabotage::SABOTAGE;
 use serde_json::Value;
 
@@ -413,6 +414,14 @@ fn a_corpus_keeps_what_was_reached_drops_copies_and_grows() {
     let files: Vec<PathBuf> = fs::read_dir(&corpus).unwrap().map(|file| file.unwrap().path()).collect();
     assert_eq!(files.len() as u64, number(&first, "kept"));
     ended(&output(command(&["run"]).arg(&corpus)), 0);
+    let is_shrunk = |file: &PathBuf| {
+        let kept = fs::read_to_string(file).unwrap();
+        let seed =
+            kept.lines().find_map(|line| line.strip_prefix("seed = ")?.parse().ok()).expect("it has a seed");
+        let drawn = Gossip.draw(seed, Mix { engine: EngineMix::Event, ..Mix::ALL }.venue(seed));
+        kept.matches("[[step]]").count() < drawn.steps.len()
+    };
+    assert!(files.iter().any(is_shrunk), "every file has all the steps that were drawn");
 
     ended(&night("0..3"), 2);
 

@@ -90,12 +90,13 @@ fn the_jitter_of_rounds_is_luck_that_futures_vary() {
     // On a network without any chance, only the jitter can move the moment at which the dead node is noticed.
     let mut scenario = load("kill-suspicion");
     scenario.net.latency_max = scenario.net.latency_min;
-    let play =
-        |branch| run(&scenario, &RunOptions { branch, ..RunOptions::default() }).expect("it runs").timeline;
-    assert_ne!(
-        play(Some(Branch { at: Instant::from_micros(1_000_000), future: 0, varies_steps: false })),
-        play(None)
-    );
+    for wire in [Wire::Fast, Wire::Full].map(Some) {
+        let play = |branch| {
+            run(&scenario, &RunOptions { wire, branch, ..RunOptions::default() }).expect("it runs").timeline
+        };
+        let branch = Branch { at: Instant::from_micros(1_000_000), future: 0, varies_steps: false };
+        assert_ne!(play(Some(branch)), play(None), "{wire:?}");
+    }
 }
 
 #[test]

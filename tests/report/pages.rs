@@ -235,6 +235,13 @@ fn the_chance_of_failure_is_drawn_above_the_lanes_and_a_jump_leads_to_its_event(
          .getImageData(x * canvas.width, 0.35 * canvas.height, 1, 0.5 * canvas.height).data.some(Boolean)); })()",
     );
     assert_eq!(ink, json!([true, false]));
+    // After it the curves lie on the upper line. They have colour, and the lines are grey.
+    let halves = browser.ask(
+        "(() => { const canvas = document.querySelector('#curve canvas'); return [0, 0.5].map((y) => canvas.getContext('2d') \
+         .getImageData(0.9 * canvas.width, y * canvas.height, 1, 0.5 * canvas.height).data \
+         .some((red, at, all) => at % 4 === 0 && Math.abs(red - all[at + 1]) > 50)); })()",
+    );
+    assert_eq!(halves, json!([true, false]));
     let mark =
         browser.ask("document.querySelector('#curve .jump:last-child').getBoundingClientRect().toJSON()");
     let middle = |side: &str| mark[side].as_f64().expect("a mark is there") + 11.0;
@@ -242,6 +249,9 @@ fn the_chance_of_failure_is_drawn_above_the_lanes_and_a_jump_leads_to_its_event(
         Some(middle("top"))
             < browser.ask("document.getElementById('diagram').getBoundingClientRect().top").as_f64()
     );
+    // Marks that are close push each other aside.
+    let (restart, _) = place(&mut browser, "mark", "item.at === 11050000");
+    assert!((middle("left") - restart).abs() < 30.0, "the jump is at {mark}, its event at {restart}");
     browser.click((middle("left"), middle("top")));
     let (from, until) = seconds_seen(&mut browser);
     assert!(from < 11.05 && 11.05 < until && until - from < 1.0, "{from}..{until}");
