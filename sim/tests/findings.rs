@@ -148,3 +148,16 @@ fn random_drills_split_two_nodes_and_do_nothing_to_a_single_one_that_a_file_cann
         assert_eq!(actions.iter().any(|action| action.is("partition")), nodes > 1);
     }
 }
+
+#[test]
+fn every_random_drill_can_be_kept_as_a_file() {
+    let words = Words::<Store>::of_system();
+    for nodes in [1, 3] {
+        let like = format!("name = \"like\"\nabout = \"-\"\ntime_limit = \"6s\"\nnodes.count = {nodes}");
+        let like = read(&like).expect("it is valid");
+        for seed in 0..300 {
+            let text = fuzz::draw(seed, words.vocabulary(), Some(&like)).to_toml("");
+            read(&text).unwrap_or_else(|problem| panic!("seed {seed}: {problem:?}"));
+        }
+    }
+}

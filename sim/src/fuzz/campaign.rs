@@ -115,7 +115,7 @@ impl<'a, S: System> Generator<'a, S> {
         Self { system, like, words: Words::of_system() }
     }
 
-    /// Whether the reader accepts it. Not everything that is drawn gets past it, such as a step that waits beyond the time limit.
+    /// Whether the reader accepts it. A variation may not get past it.
     fn can_be_a_file(&self, drill: &Scenario) -> bool {
         let no_includes = |_: &Path| Err(std::io::ErrorKind::NotFound.into());
         Scenario::parse(&drill.to_toml(""), Path::new("drill.toml"), &no_includes, self.words.vocabulary())

@@ -103,11 +103,27 @@ pub fn draw(seed: u64, words: &Vocabulary, like: Option<&Scenario>) -> Scenario 
     scenario.steps = planned.into_iter().map(step).collect();
     // The first step has its moment: an event that it waited for would come before the cluster is whole.
     scenario.steps.iter_mut().skip(1).for_each(|step| draw.aim(step));
+    end_in_time(&mut scenario);
     if let Some(restart) = restart.filter(|_| may_end_below_quorum(&scenario, words)) {
         let again = Action::new(restart).with("target", Target::DOWN);
         scenario.steps.push(step((limit_ms - 1, None, again)));
     }
     scenario
+}
+
+/// Shortens the waits and faults that cannot be over by the time limit. No file may have those, and a finding has to be a file.
+fn end_in_time(scenario: &mut Scenario) {
+    let mut left = scenario.time_limit;
+    for step in &mut scenario.steps {
+        match &mut step.start {
+            Start::At(at) => left = scenario.time_limit.saturating_sub(*at),
+            Start::AfterEvent(_, wait) | Start::AfterStep(_, wait) => {
+                *wait = (*wait).min(left.saturating_sub(Duration::from_millis(1)));
+                left -= *wait;
+            }
+        }
+        step.lasts = step.lasts.map(|lasts| lasts.min(left));
+    }
 }
 
 /// Whether so many nodes may be down in the end that the cluster owes nobody anything. Such a drill shows little.
