@@ -1,12 +1,12 @@
 //! The digest of a run: one number that two runs share only if they were the same run.
 //!
-//! Every handled input is folded into a rolling 128-bit xxh3: its time, host, boot and cause, the frame's sender,
+//! Every handled input is folded into a state of 128 bits: its time, host, boot and cause, the frame's sender,
 //! incarnation and number, every reported event, what was sent, and the versions of document and view. The replicated
 //! document itself is hashed once per version and host, when a push carries it. The digest is not cryptographic: it
 //! finds accidents, not forgeries.
 //!
-//! The state after an event is the hash of the previous state and the event's bytes, so the digest after each event is
-//! known at no cost. A stored trail of [`Mark`]s names the first event at which two runs differ, and its host in each
+//! The digest after each event is
+//! known, too. A stored trail of [`Mark`]s names the first event at which two runs differ, and its host in each
 //! run.
 //!
 //! Absent: payload bytes (a frame is known by sender, incarnation and number) and metrics (they follow from
@@ -21,9 +21,8 @@ use firedrill_core::issuance::machine::Issuance;
 use firedrill_core::issuance::window::Epoch;
 use firedrill_core::netting::machine::NettingEvent;
 use firedrill_core::netting::names::SessionId;
-use firedrill_core::time::Instant;
-use firedrill_core::wire::message::{Document, RecordStatus};
-use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
+use firedrill_core::wire::message::{Cells, Document, Members};
+use xxhash_rust::xxh3::xxh3_128;
 
 use crate::engine::{Cause, Loss, Step, Transaction};
 use crate::memo::Memo;
@@ -75,14 +74,18 @@ pub fn first_difference(one: &[Mark], other: &[Mark]) -> Option<usize> {
 /// A rolling digest over the steps of a run.
 #[derive(Debug, Default)]
 pub struct Digest {
-    state: u128,
+    state: State,
     trail: Option<Vec<Mark>>,
-    /// Per host: boot and document version last hashed.
-    hashed: Vec<Option<(u32, u64)>>,
-    /// Per host: the hashes of its counters.
-    counted: Vec<Memo<u64>>,
-    /// The bytes of the step being absorbed; reused.
-    buffer: Vec<u8>,
+    hosts: Vec<Hashed>,
+}
+
+/// What was hashed last of one host's document.
+#[derive(Debug, Clone, Default)]
+struct Hashed {
+    /// The boot, and the version of its document.
+    version: Option<(u32, u64)>,
+    members: (Members, State),
+    counters: Memo<State>,
 }
 
 impl Digest {
@@ -98,60 +101,48 @@ impl Digest {
 
     /// Folds one step in.
     pub fn absorb(&mut self, step: &Step<'_>) {
-        self.buffer.clear();
-        self.buffer.extend_from_slice(&self.state.to_le_bytes());
-        let mut bytes = Bytes(&mut self.buffer);
-        bytes.head(step);
-        bytes.cause(&step.cause);
+        self.state.head(step);
+        self.state.cause(&step.cause);
         for event in step.events {
-            bytes.event(event);
+            self.state.event(event);
         }
         for alarm in step.alarms {
-            bytes.text(&alarm.to_string());
+            self.state.text(&alarm.to_string());
         }
         if let Some(issuance) = step.node.issuance() {
-            Bytes(&mut self.buffer).issuance(issuance);
+            self.state.issuance(issuance);
         }
         if step.frames_sent > 0 {
             self.document(step);
         }
-        self.state = xxh3_128(&self.buffer);
         if let Some(trail) = &mut self.trail {
-            trail.push(Mark::new(self.state, step.host));
+            trail.push(Mark::new(self.state.finish(), step.host));
         }
     }
 
     /// Folds in that the store lost what it had answered.
     pub fn went_back(&mut self, loss: &Loss<'_>) {
-        self.store(101, loss.at, |bytes| bytes.number(loss.movements()));
+        self.state.kind(101);
+        self.state.numbers([loss.at.as_micros(), loss.movements()]);
     }
 
     /// Folds one transaction of the store in.
     pub fn transacted(&mut self, transaction: &Transaction<'_>) {
-        self.store(100, transaction.at, |bytes| {
-            bytes.number(transaction.wall.unix_micros().cast_unsigned());
-            bytes.number(transaction.host.map_or(u64::MAX, |host| host.0 as u64));
-            bytes.text(transaction.request.name());
-            // Every transaction shows everything that it did: these two, and with them the store, are the same as
-            // before.
-            bytes.answer(transaction.answer);
-        });
-    }
-
-    /// Folds in something that happened at the store.
-    fn store(&mut self, kind: u8, at: Instant, tell: impl FnOnce(&mut Bytes<'_>)) {
-        self.buffer.clear();
-        self.buffer.extend_from_slice(&self.state.to_le_bytes());
-        let mut bytes = Bytes(&mut self.buffer);
-        bytes.kind(kind);
-        bytes.number(at.as_micros());
-        tell(&mut bytes);
-        self.state = xxh3_128(&self.buffer);
+        let host = transaction.host.map_or(u64::MAX, |host| host.0 as u64);
+        self.state.kind(100);
+        self.state.numbers([
+            transaction.at.as_micros(),
+            transaction.wall.unix_micros().cast_unsigned(),
+            host,
+        ]);
+        self.state.text(transaction.request.name());
+        // The answer shows everything that the transaction did to the store.
+        self.state.answer(transaction.answer);
     }
 
     /// The digest so far.
-    pub const fn finish(&self) -> u128 {
-        self.state
+    pub fn finish(&self) -> u128 {
+        self.state.finish()
     }
 
     /// The marks kept, one per step; empty unless asked for.
@@ -160,28 +151,53 @@ impl Digest {
     }
 
     /// Adds the document that the step pushed, unless this very version was added before.
+    #[inline(never)]
     fn document(&mut self, step: &Step<'_>) {
         let host = step.host.0;
-        if self.hashed.len() <= host {
-            self.hashed.resize(host + 1, None);
-            self.counted.resize(host + 1, Memo::default());
+        if self.hosts.len() <= host {
+            self.hosts.resize(host + 1, Hashed::default());
         }
-        let version = Some((step.boot, step.node.document_version()));
-        if self.hashed[host] != version {
-            self.hashed[host] = version;
-            Bytes(&mut self.buffer).document(step.node.document(), &mut self.counted[host]);
+        let hashed = &mut self.hosts[host];
+        let version = (step.boot, step.node.document_version());
+        if hashed.version.replace(version) == Some(version) {
+            return;
+        }
+        let Document { members, counters, .. } = step.node.document();
+        if !hashed.members.0.shares(members) {
+            hashed.members = (members.clone(), State::of_members(members));
+        }
+        self.state.part(hashed.members.1);
+        for (place, (name, cells)) in counters.iter().enumerate() {
+            self.state.text(name.as_str());
+            self.state.part(hashed.counters.of(place, cells, || State::of_cells(cells)));
         }
     }
 }
 
-/// Writes facts as bytes. Numbers have fixed width and texts carry their length, so no two lists of facts write
-/// the same bytes.
-struct Bytes<'a>(&'a mut Vec<u8>);
+/// Takes facts as numbers. Texts carry their length, so that it counts where one ends.
+///
+/// An event is a dozen numbers, and writing them out for a hash function cost a tenth of a run. So each is mixed in as it comes, in
+/// the way of FxHash at twice the width. That step is one to one: runs that differ in a single number never share a state.
+#[derive(Debug, Clone, Copy)]
+struct State(u128);
 
-impl Bytes<'_> {
+/// Odd, and of 64 bits: the multiplier of the generator PCG64 DXSM.
+const MULTIPLIER: u128 = 0xda94_2042_e4dd_58b5;
+
+impl Default for State {
+    /// Not zero, which zeros would leave as it is.
+    fn default() -> Self {
+        Self(MULTIPLIER)
+    }
+}
+
+impl State {
+    fn finish(self) -> u128 {
+        xxh3_128(&self.0.to_le_bytes())
+    }
+
     fn head(&mut self, step: &Step<'_>) {
-        let mut head = [0_u8; 64];
-        let numbers = [
+        self.numbers([
             step.at.as_micros(),
             step.now.instant.as_micros(),
             step.now.wall.unix_micros().cast_unsigned(),
@@ -192,11 +208,7 @@ impl Bytes<'_> {
             ((step.links.inbound as u64) << 42)
                 ^ ((step.links.links as u64) << 21)
                 ^ step.links.queue_longest as u64,
-        ];
-        for (place, number) in head.chunks_exact_mut(8).zip(numbers) {
-            place.copy_from_slice(&number.to_le_bytes());
-        }
-        self.0.extend_from_slice(&head);
+        ]);
     }
 
     fn cause(&mut self, cause: &Cause<'_>) {
@@ -462,32 +474,29 @@ impl Bytes<'_> {
         self.number(issuance.spine().fold().tip.map_or(0, |tip| tip.0));
     }
 
-    fn document(&mut self, document: &Document, counted: &mut Memo<u64>) {
-        for (id, record) in &document.members {
-            self.about(40, id);
-            self.text(record.addr.as_str());
-            self.number(record.incarnation.0);
-            self.kind(match record.status {
-                RecordStatus::Alive => 0,
-                RecordStatus::Left => 1,
-            });
+    fn of_members(members: &Members) -> Self {
+        let mut state = Self::default();
+        for (id, record) in members {
+            state.id(id);
+            state.text(record.addr.as_str());
+            state.numbers([record.incarnation.0, record.status as u64]);
         }
-        for (place, (counter, cells)) in document.counters.iter().enumerate() {
-            self.kind(41);
-            self.text(counter.as_str());
-            let hash = counted.of(place, cells, || {
-                let start = self.0.len();
-                for (cell, value) in cells {
-                    self.about(42, &cell.node);
-                    self.number(cell.incarnation.0);
-                    self.number(*value);
-                }
-                let hash = xxh3_64(&self.0[start..]);
-                self.0.truncate(start);
-                hash
-            });
-            self.number(hash);
+        state
+    }
+
+    fn of_cells(cells: &Cells) -> Self {
+        let mut state = Self::default();
+        for (cell, value) in cells {
+            state.id(&cell.node);
+            state.numbers([cell.incarnation.0, *value]);
         }
+        state
+    }
+
+    /// Facts that were hashed apart.
+    fn part(&mut self, part: Self) {
+        self.0 ^= part.0;
+        self.kind(40);
     }
 
     fn about(&mut self, kind: u8, id: &NodeId) {
@@ -500,11 +509,11 @@ impl Bytes<'_> {
     }
 
     fn kind(&mut self, kind: u8) {
-        self.0.push(kind);
+        self.number(kind.into());
     }
 
     fn number(&mut self, number: u64) {
-        self.0.extend_from_slice(&number.to_le_bytes());
+        self.0 = (self.0 ^ u128::from(number)).wrapping_mul(MULTIPLIER).rotate_left(64);
     }
 
     fn numbers<const COUNT: usize>(&mut self, numbers: [u64; COUNT]) {
@@ -514,7 +523,15 @@ impl Bytes<'_> {
     }
 
     fn text(&mut self, text: &str) {
-        self.number(text.len() as u64);
-        self.0.extend_from_slice(text.as_bytes());
+        self.bytes(text.as_bytes());
+    }
+
+    #[inline]
+    fn bytes(&mut self, bytes: &[u8]) {
+        let (words, rest) = bytes.as_chunks();
+        self.number(
+            rest.iter().fold(bytes.len() as u64, |word, byte| word.rotate_left(8) ^ u64::from(*byte)),
+        );
+        words.iter().for_each(|word| self.number(u64::from_le_bytes(*word)));
     }
 }

@@ -501,14 +501,17 @@ impl Node {
     fn round(&mut self, now: Instant, out: &mut Outbox<NodeOutput>) {
         self.membership.age(now, &mut self.replica, &mut self.notes);
         self.metrics.silence_longest_ms = micros(self.membership.longest_silence(now)) / 1_000;
-        let members = &self.replica.get().members;
-        self.watermarks.expire(now, self.timing.watermark, |sender| members.contains_key(sender));
+        self.watermarks.expire(now, self.timing.watermark, self.replica.get().members.keys());
         self.settle(out);
         self.catch_up(now);
         self.publish_self();
         self.fold(now);
         self.push(true, out);
         self.schedule_round(now);
+        // Members were heard since the check was planned. A look now moves it, and mostly saves a wake-up.
+        if self.membership.next_check().is_some_and(|due| due < self.next_round) {
+            self.membership.check_silence(now, &mut self.notes);
+        }
     }
 
     fn catch_up(&mut self, now: Instant) {

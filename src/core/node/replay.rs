@@ -80,8 +80,19 @@ impl Watermarks {
         self.0.retain(|(other, _)| other != sender);
     }
 
-    /// Frees the rows of senders that have no record and were not heard for `window` (the "tables forget" rule).
-    pub(crate) fn expire(&mut self, now: Instant, window: Duration, has_record: impl Fn(&NodeId) -> bool) {
+    /// Frees the rows of senders that have no record and were not heard for `window` (the "tables forget" rule). `members`
+    /// have a record, and come in order.
+    pub(crate) fn expire<'a>(
+        &mut self,
+        now: Instant,
+        window: Duration,
+        members: impl IntoIterator<Item = &'a NodeId>,
+    ) {
+        let mut members = members.into_iter().peekable();
+        let mut has_record = |sender: &NodeId| {
+            while members.next_if(|id| *id < sender).is_some() {}
+            members.peek() == Some(&sender)
+        };
         self.0.retain(|(sender, row)| now <= row.moved_at.after(window) || has_record(sender));
     }
 }
@@ -115,9 +126,9 @@ mod tests {
             watermarks.advance(Instant::ZERO, sender, Incarnation(1), Seq(0));
         }
         let window = Duration::from_secs(1);
-        watermarks.expire(Instant::ZERO.after(window), window, |id| *id == kept);
+        watermarks.expire(Instant::ZERO.after(window), window, [&kept]);
         assert_eq!(watermarks.len(), 2, "exactly the window is not above it");
-        watermarks.expire(Instant::from_micros(1_000_001), window, |id| *id == kept);
+        watermarks.expire(Instant::from_micros(1_000_001), window, [&kept]);
         assert_eq!(watermarks.len(), 1);
         assert_eq!(watermarks.of(&freed), None);
     }

@@ -11,9 +11,9 @@ use firedrill_core::netting::store::{
     Verdict,
 };
 
-use super::Bytes;
+use super::State;
 
-impl Bytes<'_> {
+impl State {
     pub(super) fn answer(&mut self, answer: &Answer) {
         match answer {
             Answer::Opened { superseded } => self.named(0, superseded.as_ref().map_or("", SessionId::as_str)),
@@ -120,7 +120,7 @@ impl Bytes<'_> {
     }
 
     fn link(&mut self, link: &Link) {
-        self.0.extend_from_slice(link.as_bytes());
+        self.bytes(link.as_bytes());
     }
 
     fn named(&mut self, kind: u8, name: &str) {

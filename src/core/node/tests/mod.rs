@@ -161,6 +161,16 @@ impl Rig {
 }
 
 #[test]
+fn a_node_that_hears_everybody_wakes_only_for_its_rounds() {
+    let mut rig = Rig::new();
+    for ms in (0..20 * P).step_by(100) {
+        rig.until(ms);
+        rig.hear_b(5);
+        assert_eq!(rig.node.next_wake().map(|(_, why)| why), Some(Wake::Round), "at {ms} ms");
+    }
+}
+
+#[test]
 fn a_member_enters_with_its_first_frame_and_leaves_after_the_suspicion_timeout() {
     let mut rig = Rig::new();
     rig.hear("c", 1, push_of(&[("b", alive(5)), ("c", record("10.0.0.3:1", 1, RecordStatus::Alive))]));
