@@ -76,7 +76,7 @@ fn a_future_has_the_past_of_the_original_run_on_every_engine() {
             run(&scenario, &RunOptions { engine, wire, branch, ..RunOptions::default() }).expect("it runs")
         };
         let [mut original, mut future] =
-            [None, Some(Branch { at, future: 0, varies_steps: false })].map(play);
+            [None, Some(Branch { at, future: 0, varies_steps_until: None })].map(play);
         assert_ne!(future.digest, original.digest, "{engine:?} {wire:?}");
         for outcome in [&mut original, &mut future] {
             outcome.timeline.retain(|entry| entry.at_us < at.as_micros());
@@ -94,7 +94,7 @@ fn the_jitter_of_rounds_is_luck_that_futures_vary() {
         let play = |branch| {
             run(&scenario, &RunOptions { wire, branch, ..RunOptions::default() }).expect("it runs").timeline
         };
-        let branch = Branch { at: Instant::from_micros(1_000_000), future: 0, varies_steps: false };
+        let branch = Branch { at: Instant::from_micros(1_000_000), future: 0, varies_steps_until: None };
         assert_ne!(play(Some(branch)), play(None), "{wire:?}");
     }
 }
@@ -108,4 +108,29 @@ fn requests_to_the_store_are_in_the_story() {
     let [sent, done] =
         ["b sends finish to the store", "the store carries out finish for b"].map(|text| story.find(text));
     assert!(sent.is_some() && sent < done, "{sent:?}, {done:?}");
+}
+
+#[test]
+fn faults_after_the_failure_neither_get_the_blame_nor_hide_its_cause() {
+    let drill = r#"
+        name = "later"
+        about = "Each step is enough to miss the expectation."
+        time_limit = "20s"
+        nodes.count = 3
+        step = [
+            { at = "3s", isolate = "c", for = "4s" },
+            { at = "8s", pause = "a", for = "4s" },
+            { at = "11s", pause = "b", for = "4s" },
+            { at = "14s", kill = "c" },
+        ]
+        expect = [{ from = "2s", always = { view = ["a", "b", "c"] } }]
+    "#;
+    let file = concat!(env!("CARGO_TARGET_TMPDIR"), "/why-later.toml");
+    std::fs::write(file, drill).expect("a file can be written");
+    let said = Command::new(env!("CARGO_BIN_EXE_firedrill"))
+        .args(["why", file, "--moments=4", "--futures=50", "--format=json"])
+        .output();
+    let said = String::from_utf8(said.expect("the binary runs").stdout).expect("it is text");
+    assert!(said.contains("decided by step 1 (isolate c at 3 s)."), "{said}");
+    assert!(!["step 2", "step 3", "step 4"].iter().any(|step| said.contains(step)), "{said}");
 }

@@ -76,7 +76,7 @@ impl SearchArgs {
             }
             (StoryFormat::Text, None) => writeln!(
                 err,
-                "{path} passes with seed {seed}: there is no failure to look into. Use the options of the run that failed, or \
+                "{path} passes with seed {seed}: there is no failure to look into. Use all options of the run that failed, or \
                  look for a failing seed with `run --seeds 0..100`"
             )?,
         }
@@ -87,7 +87,7 @@ impl SearchArgs {
     fn effort(&self, drill: &dyn Replay, err: &mut dyn Write) -> io::Result<Effort> {
         let jobs = self.jobs.map_or_else(cores, usize::from);
         let began = now();
-        drill.play(Branch { at: Instant::ZERO, future: 0, varies_steps: true }, false);
+        drill.play(Branch { at: Instant::ZERO, future: 0, varies_steps_until: None }, false);
         let each = began.elapsed() / u32::try_from(jobs.min(cores())).unwrap_or(1);
         let takes = |(moments, futures): (u16, u16)| {
             each * (u32::from(moments) + MOMENTS_OF_SEARCH) * u32::from(futures)

@@ -18,8 +18,9 @@ pub struct Branch {
     pub at: Instant,
     /// Which of all the futures.
     pub future: u64,
-    /// Whether the remaining steps vary, too.
-    pub varies_steps: bool,
+    /// If the remaining steps vary, too: up to when. That is the moment of the failure. Later faults are left out, as they did not
+    /// cause it, and would hide what did.
+    pub varies_steps_until: Option<Instant>,
 }
 
 impl Branch {
@@ -79,16 +80,17 @@ impl Plan {
 #[derive(Debug, Default)]
 pub(super) struct Variation {
     plans: Vec<Plan>,
+    until: Option<Instant>,
     /// Hosts that still run because a step was left out.
     spared: BTreeSet<HostIx>,
     pub(super) changes: BTreeSet<(StepIx, Change)>,
 }
 
 impl Variation {
-    pub(super) fn of(future: u64, steps: usize, time_limit: Duration) -> Self {
+    pub(super) fn of(future: u64, steps: usize, until: Instant, time_limit: Duration) -> Self {
         let mut rng = Seed::from_u64(future).fork("steps").rng();
         let plans = (0..steps).map(|_| Plan::draw(time_limit, &mut rng));
-        Self { plans: plans.collect(), ..Self::default() }
+        Self { plans: plans.collect(), until: Some(until), ..Self::default() }
     }
 
     fn plan(&self, step: StepIx) -> Plan {
@@ -116,8 +118,10 @@ impl Variation {
         Some(now.after(left))
     }
 
-    pub(super) fn leaves_out(&self, step: StepIx) -> bool {
-        self.plan(step) == Plan::LeaveOut
+    pub(super) fn leaves_out(&self, step: StepIx, action: &Action, now: Instant) -> bool {
+        // A `heal` or a `restart` may be what saves a future.
+        let is_fault = || action.verb.lasts() || action.is("kill") || action.is("stop");
+        self.plan(step) == Plan::LeaveOut || (self.until.is_some_and(|until| now > until) && is_fault())
     }
 
     /// Takes note that a step does not act.

@@ -204,11 +204,11 @@ impl<'s, L: Levers> Conductor<'s, L> {
     }
 
     /// Another future begins, also for steps that are due and faults that stand.
-    fn branch(&mut self, Branch { future, varies_steps, .. }: Branch) {
+    fn branch(&mut self, Branch { future, varies_steps_until, .. }: Branch) {
         self.seed.branch(future);
         self.levers.branch(self.seed.fork("branch").rng().u64());
-        if varies_steps {
-            self.variation = Variation::of(future, self.script.steps.len(), self.script.time_limit);
+        if let Some(until) = varies_steps_until {
+            self.variation = Variation::of(future, self.script.steps.len(), until, self.script.time_limit);
             self.agenda.take_steps().into_iter().for_each(|(step, at, there)| self.schedule(step, at, there));
             self.standing.tokens().into_iter().for_each(|token| self.shorten(token));
         }
@@ -315,7 +315,7 @@ impl<'s, L: Levers> Conductor<'s, L> {
         let mut rng = self.seeds[ix.0].fork_index("firing", self.progress[ix.0].firings).rng();
         self.progress[ix.0].firings += 1;
         let action = self.settle(ix, &placed(&step.action, there), &mut rng);
-        if self.variation.leaves_out(ix) {
+        if self.variation.leaves_out(ix, &action, now) {
             // It still marks its moment, for the steps after it and for expectations.
             self.variation.leave_out(ix, &action, self.cast(now));
         } else {

@@ -131,7 +131,8 @@ function chainRows() {
   const rises = jumps.map((jump, index) => {
     const [before, after] = [jump.before, jump.after].map(({ failed, futures }) => Math.floor((100 * failed) / futures));
     const cause = jump.steps.map(({ text, lasted }) => (lasted ? `${text} has lasted long enough` : text)).join("; ") || eventOf(jump).text;
-    const text = make("b", {}, cause ? `${cause}: ` : "", `the chance of failure rises from ${before}% to ${after}%`);
+    const text = make("b", {}, cause ? `${cause}: ` : "", `the chance of failure rises from ${before}% to ${after}%`,
+      jump.steps.length ? " (steps varied)" : " (steps as written)");
     return { at: jump.after.at_us, sign: jumpButton(jump, index), text, show: () => showJump(jump) };
   });
   const [missed] = data.expectations.filter((check) => !check.held).sort((one, other) => one.at - other.at);
@@ -152,5 +153,5 @@ function story() {
     make("section", { id: "chain" }, make("h2", {}, "How it came to this"),
       make("small", {}, "The last steps and events that concern the failure. Click a time to see it in the lanes."), make("ul", {}, chainRows().map(link))),
     why.beliefs.length ? make("section", { id: "beliefs" }, make("h2", {}, `What each node believed at ${moment(why.believed_us - (why.believed_us % 1000))}`),
-      make("table", {}, why.beliefs.map(belief))) : null);
+      make("table", {}, make("tr", {}, ["about", "node", "belief"].map((head) => make("th", {}, head))), why.beliefs.map(belief))) : null);
 }

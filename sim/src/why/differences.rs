@@ -71,8 +71,13 @@ pub(super) fn typical_changes(groups: [&[&Run]; 2]) -> BTreeMap<StepIx, Change> 
     changes.into_iter().map(|(step, change, _)| (step, change)).collect()
 }
 
-/// What futures that survived did to the steps, and those that failed did not.
-pub(super) fn of_steps(groups: [&[&Run]; 2], steps: &[String]) -> Vec<Difference> {
+/// What futures that survived did to the steps, and those that failed did not. Only steps that came before the failure count: a run
+/// that breaks an invariant ends, so only survivors get to the others.
+pub(super) fn of_steps(
+    groups: [&[&Run]; 2],
+    steps: &[String],
+    came_before: impl Fn(StepIx) -> bool,
+) -> Vec<Difference> {
     let tell = |(step, change, contrast): (StepIx, Change, Contrast)| {
         let how = match change {
             Change::LeftOut => "is left out",
@@ -82,7 +87,7 @@ pub(super) fn of_steps(groups: [&[&Run]; 2], steps: &[String]) -> Vec<Difference
         };
         contrast.difference(format!("{} {how}", steps[step.0]))
     };
-    changes(groups).into_iter().map(tell).collect()
+    changes(groups).into_iter().filter(|(step, ..)| came_before(*step)).map(tell).collect()
 }
 
 /// Something that can happen in a future.

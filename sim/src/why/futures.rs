@@ -52,7 +52,7 @@ impl<'a> Futures<'a> {
         let branch = |future: usize| Branch {
             at: Instant::from_micros(at_us),
             future: future as u64,
-            varies_steps: varied == Varied::Steps,
+            varies_steps_until: (varied == Varied::Steps).then_some(Instant::from_micros(self.symptom.at_us)),
         };
         let new: Vec<Branch> = (self.of(varied, at_us).len()..count).map(branch).collect();
         let runs = self.play_all(&new, story);

@@ -179,7 +179,9 @@ impl Inquiry<'_> {
             self.futures.of(varied, at_us)[first..].iter().flatten().partition(|run| !self.futures.fails(run))
         };
         let (survived, failed) = groups(from, 0);
-        let of_steps = differences::of_steps([&survived, &failed], &self.steps);
+        let came_before =
+            |step| self.original.fired.iter().any(|&(fired, at_us)| fired == step && at_us < self.end_us);
+        let of_steps = differences::of_steps([&survived, &failed], &self.steps, came_before);
         // Only those that confirmed the jump have a story.
         let (survived, mut failed) = groups(from, self.effort.futures);
         // Before a rare race hardly any future fails.

@@ -65,7 +65,7 @@ fn of_steps(why: &Why, start: Point, jumps: &[&Jump]) -> String {
         let fail = format!("when steps are left out, moved or shortened, {} fail", share(start));
         return match start.percent() {
             100 => format!("No step decided it: {fail}. Look at the configuration, and at what is demanded."),
-            _ => format!("No single step stands out: {fail}."),
+            _ => format!("No single step stands out: {fail}. Shrink the drill, and ask again."),
         };
     };
     let mut steps: Vec<&str> = Vec::new();

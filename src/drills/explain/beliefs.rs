@@ -78,7 +78,7 @@ pub struct About {
     pub note: Option<Incarnation>,
     /// Frames at this incarnation and number, or below, are refused as replays.
     pub watermark: Option<(Incarnation, u64)>,
-    /// The last frame that counts as heard, in microseconds of the run; none if there was none in this boot.
+    /// The last frame that counts as heard, in microseconds of the run; none since this boot began, or the member was pruned.
     pub heard_at_us: Option<u64>,
     /// Frames in its name that were refused since, or did not count, by reason.
     pub refused: BTreeMap<&'static str, u64>,

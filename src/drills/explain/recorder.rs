@@ -315,7 +315,9 @@ impl Witness for Recorder<'_> {
             done.hosts.extend(hosts);
         }
         if let Fault::Block(pairs) | Fault::Hold(pairs) = fault {
-            self.cut.extend(pairs.iter().map(|pair| (*pair, at)));
+            for pair in pairs {
+                self.cut.entry(*pair).or_insert(at);
+            }
         }
         if let Fault::Unblock(pairs) | Fault::Release(pairs) = fault {
             self.cut.retain(|pair, _| !pairs.contains(pair));

@@ -126,7 +126,8 @@ fn view(belief: &Belief, picture: &Picture) -> String {
 fn heard(subject: &str, about: &About, names: &Names) -> String {
     let mut text = match about.heard_at_us {
         Some(at_us) => format!("last at {}", moment(at_us)),
-        None => "never since its own boot".to_owned(),
+        None if about.note.is_some() => format!("not since it forgot {subject}"),
+        None => format!("not since it booted, or last forgot {subject}"),
     };
     for (reason, frames) in &about.refused {
         text.push_str(&format!("; since then {}", refused(*frames, reason)));
