@@ -483,3 +483,23 @@ fn a_campaign_without_a_last_seed_names_none() {
         assert!(said.contains(says) && !said.replace(',', "").contains(&last), "{said}");
     }
 }
+
+#[test]
+fn a_corpus_gets_other_seeds_the_next_night_and_no_budget_skips_its_files() {
+    let (corpus, found) = (folder("nights"), folder("nights-found"));
+    let night = |end: &str| {
+        let mut command = command(&["fuzz", "--engine=event", "--format=json", "--jobs=1", end]);
+        output(command.arg("--corpus").arg(&corpus).arg("--keep").arg(&found))
+    };
+    night("--seeds=0..3");
+    let drill = "name = \"own\"\nabout = \"By hand.\"\ntime_limit = \"10min\"\nnodes.count = 3\n";
+    (0..40).for_each(|n| fs::write(corpus.join(format!("own-{n}.toml")), drill).unwrap());
+    fs::write(
+        corpus.join("z.toml"),
+        format!("{drill}expect = [{{ by = \"1s\", event = {{ left = \"b\" }} }}]"),
+    )
+    .unwrap();
+    let next = night("--budget=1ms");
+    ended(&next, 1);
+    assert_ne!(report(&next)["seeds"]["from"], 0);
+}

@@ -114,7 +114,10 @@ jobs:
           if [ -n "$SEEDS" ]; then
             firedrill fuzz --profile "$PROFILE" --seeds "$SEEDS" --shard "$SHARD" --budget "$BUDGET" --keep found --format json > report.json
           else
-            firedrill fuzz --profile "$PROFILE" --seed-from-commit --corpus corpus --until-quiet=50000 --shard "$SHARD" --budget "$BUDGET" --keep found --format json > report.json
+            # Other seeds every night, also without a new commit.
+            first=$((GITHUB_RUN_NUMBER << 32))
+            SEEDS="$first..$((first + (1 << 48)))"
+            firedrill fuzz --profile "$PROFILE" --seeds "$SEEDS" --seed-from-commit --corpus corpus --until-quiet=50000 --shard "$SHARD" --budget "$BUDGET" --keep found --format json > report.json
           fi
       - uses: actions/upload-artifact@v4
         if: ${{ !cancelled() }}

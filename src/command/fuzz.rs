@@ -89,9 +89,10 @@ pub(crate) fn fuzz(
         }
         match watch.look(progress.running) {
             Patience::Over { seed } => Wish::Abandon { seed },
-            Patience::Budget => Wish::Finish,
-            Patience::Fine if cancel.load(Ordering::Relaxed) => Wish::Finish,
-            Patience::Fine => Wish::GoOn,
+            _ if cancel.load(Ordering::Relaxed) => Wish::Finish,
+            // A file that is not played might have failed.
+            Patience::Budget if corpus.file(progress.report.totals.seeds).is_none() => Wish::Finish,
+            Patience::Budget | Patience::Fine => Wish::GoOn,
         }
     });
     meter.clear();
@@ -128,7 +129,7 @@ fn corpus(args: &FuzzArgs, err: &mut dyn Write) -> Result<Corpus, String> {
         ));
     }
     let own = profile(args).name();
-    let mut drills = Vec::new();
+    let (mut drills, mut unfit) = (Vec::new(), Vec::new());
     let mut others: BTreeMap<String, usize> = BTreeMap::new();
     for file in args.campaign.corpus_files().map_err(text::error)? {
         let drill = testbed::load_kept(&file, mix(args))
@@ -138,15 +139,19 @@ fn corpus(args: &FuzzArgs, err: &mut dyn Write) -> Result<Corpus, String> {
             *others.entry(other.to_owned()).or_default() += 1;
             continue;
         }
-        if drill.is_none() {
-            // A warning that cannot be written is no reason to stop.
-            let _unwritten = writeln!(
-                err,
-                "warning: {} is not played: it needs another --engine or --wire",
-                file.display()
-            );
+        match drill {
+            Some(drill) => drills.push((file, drill)),
+            None => unfit.push(file),
         }
-        drills.extend(drill.map(|drill| (file, drill)));
+    }
+    if let Some(first) = unfit.first() {
+        // A warning that cannot be written is no reason to stop.
+        let _unwritten = writeln!(
+            err,
+            "warning: the corpus has {} that only another --engine or --wire can play, such as {}",
+            plural(unfit.len(), "file"),
+            first.display()
+        );
     }
     for (other, files) in others {
         let _unwritten = writeln!(

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use clap::builder::PossibleValue;
 use clap::{Args, ValueEnum};
+use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::page::Drawing;
 use crate::results::Format;
@@ -44,7 +45,7 @@ pub struct CampaignArgs {
     /// Let every other drill be a variation of one that reached something new
     #[arg(long, help_heading = STEERING)]
     pub steer: bool,
-    /// Keep the drills that reached something new in this folder, and begin with those that are there
+    /// Keep the drills that reached something new in this folder, and begin with all that are there, whatever the budget
     #[arg(long, help_heading = STEERING, value_name = "FOLDER")]
     pub corpus: Option<PathBuf>,
     /// Stop once N drills in a row have reached nothing new; at least 30 [default N: 10000]
@@ -70,7 +71,16 @@ impl CampaignArgs {
             (None, true) => Seeds::ENDLESS,
             (None, false) => usual,
         };
-        if self.seed_from_commit { counted_from(commit_seed()?, seeds) } else { Ok(seeds) }
+        // Shards have to agree on their seeds, whatever each has in its corpus.
+        let first = if asked.is_none() && self.shard.is_none() { self.corpus_seed()? } else { 0 };
+        counted_from(first + if self.seed_from_commit { commit_seed()? } else { 0 }, seeds)
+    }
+
+    /// Another number whenever the corpus has changed; 0 without files. The seeds that filled it would be quiet at once.
+    fn corpus_seed(&self) -> Result<u64, String> {
+        let files = self.corpus_files()?;
+        let names = files.iter().filter(|file| steer::is_generated(file)).filter_map(|file| file.file_name());
+        Ok(names.fold(0, |hash, name| xxh3_64_with_seed(name.as_encoded_bytes(), hash)) >> 32)
     }
 
     /// Whether something else than its last seed can end a campaign in which nothing fails.

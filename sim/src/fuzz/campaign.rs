@@ -172,7 +172,9 @@ pub fn campaign_with<S: System>(
     #[expect(clippy::disallowed_methods, reason = "a budget is real time; no drill reads it")]
     let began = std::time::Instant::now();
     let is_stopped = || limits.stop.is_some_and(|stop| stop.load(Ordering::Relaxed));
-    let is_late = || is_stopped() || limits.budget.is_some_and(|budget| began.elapsed() >= budget);
+    let is_spent = || limits.budget.is_some_and(|budget| began.elapsed() >= budget);
+    // A file that is not played might have failed.
+    let is_late = |nth| is_stopped() || (is_spent() && corpus.file(nth).is_none());
     // A process of its own is worth its start only for several seeds.
     let at_once = if S::apart().is_some() { SEEDS_AT_ONCE } else { 1 };
     let work = || {
@@ -184,7 +186,7 @@ pub fn campaign_with<S: System>(
             let batch: Vec<u64> = batch.collect();
             let turns: Vec<_> = (first..).take(batch.len()).map(|nth| corpus.turn(nth)).collect();
             if batch.is_empty()
-                || is_late()
+                || is_late(first)
                 || is_over.load(Ordering::Relaxed)
                 || corpus.is_quiet_after(first)
             {
@@ -203,7 +205,9 @@ pub fn campaign_with<S: System>(
             let play = || {
                 let mut part = Part::default();
                 for (seed, drill) in batch.iter().zip(&drills) {
-                    if part.played > 0 && (is_late() || limits.fail_fast && !part.found.is_empty()) {
+                    if part.played > 0
+                        && (is_late(first + part.played) || limits.fail_fast && !part.found.is_empty())
+                    {
                         break;
                     }
                     part.played += 1;

@@ -39,8 +39,9 @@ impl Summary {
         if self.files == 0 {
             return text;
         }
+        let removed = if self.redundant > 0 { ", and those that a campaign wrote are removed" } else { "" };
         format!(
-            "{text}: {} new, and {} of the {} that came first, in place of seeds; {} added nothing",
+            "{text}: {} new, and {} of the {} that came first, in place of seeds; {} added nothing{removed}",
             self.new,
             self.kept - self.new,
             counted(self.files, "file"),
@@ -54,9 +55,10 @@ impl Summary {
         if !self.is_quiet {
             return format!("not yet: something new came {drills} before the end");
         }
+        let unless = if self.files > 0 { ", unless these seeds filled the corpus" } else { "" };
         format!(
             "nothing new in the last {drills}: with 95% confidence, fewer than 1 in {} further ones would reach something \
-             new. They may still fail",
+             new{unless}. They may still fail",
             count(self.quiet_for / 3)
         )
     }
