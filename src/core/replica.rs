@@ -171,10 +171,12 @@ mod tests {
         let text = r#"{"members":{"a":{"incarnation":1,"status":"left"}},"counters":{"c":{"a#1":5}},"folds":{"a":1}}"#;
         let full: Document = serde_json::from_str(text).unwrap();
         let mut replica = Replica::new(Document::default());
-        let edits: [&dyn Fn(&mut Document); 4] = [
+        let edits: [&dyn Fn(&mut Document); 6] = [
             &|_| {},
             &|document| document.counters = full.counters.clone(),
             &|document| document.members = full.members.clone(),
+            &|document| document.members.values_mut().for_each(|record| record.incarnation.0 = 10),
+            &|document| document.folds = Some(SharedMap::new()),
             &|document| document.folds = full.folds.clone(),
         ];
         for edit in edits {

@@ -202,4 +202,11 @@ mod tests {
         assert_eq!(slab.insert('c'), a);
         assert_eq!((slab.take(b), slab.take(a)), (Some('b'), Some('c')));
     }
+
+    #[test]
+    fn what_found_no_room_in_the_list_comes_out_when_that_is_empty() {
+        let mut queue = Queue::default();
+        (0..=FEW).for_each(|_| queue.push(Instant::ZERO, 0, What::Wake(0)));
+        assert_eq!(std::iter::from_fn(|| queue.pop_before(Instant::from_micros(1))).count(), FEW + 1);
+    }
 }

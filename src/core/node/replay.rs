@@ -132,4 +132,15 @@ mod tests {
         assert_eq!(watermarks.len(), 1);
         assert_eq!(watermarks.of(&freed), None);
     }
+
+    #[test]
+    fn members_keep_their_rows_among_strangers_and_members_without_one() {
+        let ids = ["a", "b", "c", "d", "e", "f"].map(|name| NodeId::new(name).unwrap());
+        let mut watermarks = Watermarks::default();
+        for sender in [4, 2, 5, 3] {
+            watermarks.advance(Instant::ZERO, &ids[sender], Incarnation(1), Seq(0));
+        }
+        watermarks.expire(Instant::from_micros(1), Duration::ZERO, [0, 1, 2, 4].map(|member| &ids[member]));
+        assert_eq!(ids.map(|id| watermarks.of(&id).is_some()), [false, false, true, false, true, false]);
+    }
 }

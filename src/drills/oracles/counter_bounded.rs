@@ -127,6 +127,7 @@ fn cell_above<S: Subject>(
 #[cfg(test)]
 mod tests {
     use super::super::testing::Bench;
+    use super::*;
 
     #[test]
     fn a_cell_above_what_was_written_fires_at_whoever_holds_it() {
@@ -152,5 +153,27 @@ mod tests {
         let mut bench = Bench::new(&["a", "b"]);
         bench.set_cell(0, "c", "b", 1);
         assert_eq!(bench.wake(0, 6).unwrap_err().oracle, "counter_bounded");
+    }
+
+    #[test]
+    fn an_increment_that_was_refused_must_not_stay() {
+        let mut bench = Bench::new(&["a"]);
+        bench.set_cell(0, "c", "a", 3);
+        let refused = Command::Increment { counter: CounterName::new("c").unwrap(), by: 3 };
+        bench.command(0, 5, &refused, &[]).unwrap();
+        assert_eq!(bench.at_end().unwrap_err().oracle, "counter_bounded");
+    }
+
+    #[test]
+    fn a_cell_that_stays_below_its_fold_fires() {
+        let mut bench = Bench::new(&["a", "b"]);
+        bench.turn_off("counter_monotonic");
+        bench.increment(1, 5, "c", 3).unwrap();
+        bench.set_cell(0, "c", "b", 3);
+        bench.wake(0, 6).unwrap();
+        let fold = (bench.nodes[1].id.clone(), bench.nodes[1].incarnation.next());
+        bench.nodes[0].document.folds = Some([fold].into());
+        bench.nodes[0].document_version += 1;
+        assert_eq!(bench.wake(0, 7).unwrap_err().oracle, "counter_bounded");
     }
 }

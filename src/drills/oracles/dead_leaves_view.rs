@@ -210,4 +210,14 @@ mod tests {
         bench.boot(1, 2530, 99_999_999).unwrap();
         bench.wake(0, 2700).unwrap();
     }
+
+    #[test]
+    fn the_long_dead_fire_as_they_enter_a_view() {
+        let mut bench = Bench::new(&["a", "b"]);
+        bench.nodes[0].set_record("b", 1001, firedrill_core::wire::message::RecordStatus::Alive);
+        bench.wake(0, 10).unwrap();
+        bench.kill(1, 20);
+        bench.wake(0, 2000).unwrap();
+        assert_eq!(bench.hear(0, 3000, 1, 0).unwrap_err().oracle, "dead_leaves_view");
+    }
 }

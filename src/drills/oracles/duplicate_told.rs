@@ -141,4 +141,13 @@ mod tests {
         assert_eq!(run(12_500).map(|broken| broken.oracle), Some("duplicate_told"));
         assert_eq!(run(12_501), None);
     }
+
+    #[test]
+    fn an_earlier_report_does_not_excuse_ignoring_such_a_frame() {
+        let mut bench = Bench::new(&["a"]);
+        bench.nodes[0].metrics.duplicate_node_id = 1;
+        bench.wake(0, 5).unwrap();
+        let head = Header { sender: node_id("a"), incarnation: Incarnation(7), seq: Seq(0) };
+        assert_eq!(bench.frame(0, 10, &head, &[]).unwrap_err().oracle, "duplicate_told");
+    }
 }

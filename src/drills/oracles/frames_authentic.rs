@@ -173,4 +173,11 @@ mod tests {
         foreign.wake(1, 16).unwrap();
         assert!(foreign.hear(0, 20, 1, 0).unwrap_err().contradiction.contains("another cluster"));
     }
+
+    #[test]
+    fn a_frame_of_nobody_in_the_drill_fires() {
+        let sender = NodeId::new("nobody").unwrap();
+        let forged = Event::Accepted { sender, incarnation: Incarnation(1), seq: Seq(0) };
+        assert_eq!(bench().events(0, 20, &[forged]).unwrap_err().oracle, "frames_authentic");
+    }
 }

@@ -94,4 +94,17 @@ mod tests {
         bench.wake(0, 1000).unwrap();
         bench.events(0, 9000, &[Event::RoundLate { late_us: 5_000_000 }]).unwrap();
     }
+
+    #[test]
+    fn a_word_without_a_gap_fires() {
+        let mut bench = Bench::new(&["a"]);
+        bench.wake(0, 500).unwrap();
+        let broken = bench.events(0, 1000, &[Event::RoundLate { late_us: 5_000_000 }]).unwrap_err();
+        assert_eq!(broken.oracle, "late_round");
+    }
+
+    #[test]
+    fn a_gap_that_is_barely_too_long_fires() {
+        assert_eq!(Bench::new(&["a"]).wake(0, 3150).unwrap_err().oracle, "late_round");
+    }
 }

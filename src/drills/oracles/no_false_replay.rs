@@ -150,4 +150,21 @@ mod tests {
         bench.hear_only(0, 30, 1, 5).unwrap();
         assert_eq!(refused(&mut bench, 40, 900, 0), Some("no_false_replay"));
     }
+
+    #[test]
+    fn a_frame_that_changed_nothing_can_be_replayed_too() {
+        let mut bench = Bench::new(&["a", "b"]);
+        bench.hear(0, 10, 1, 5).unwrap();
+        bench.hear_only(0, 11, 1, 6).unwrap();
+        assert_eq!(refused(&mut bench, 12, 1001, 6), None);
+    }
+
+    #[test]
+    fn a_return_above_the_reap_note_can_be_replayed() {
+        let mut bench = Bench::new(&["a", "b"]);
+        let reaped = Event::MemberReaped { id: node_id("b"), incarnation: Incarnation(1000) };
+        bench.events(0, 10, &[reaped]).unwrap();
+        bench.hear_only(0, 20, 1, 5).unwrap();
+        assert_eq!(refused(&mut bench, 30, 1001, 5), None);
+    }
 }

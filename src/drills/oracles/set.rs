@@ -199,4 +199,25 @@ mod tests {
         };
         assert_eq!(caught(folds_its_cell), "cell_follows_boot");
     }
+
+    #[test]
+    fn a_boot_is_news_even_if_all_its_numbers_are_zero() {
+        let mut bench = Bench::strict(&["a"]);
+        bench.kill(0, 10);
+        assert_eq!(bench.boot(0, 20, 0).unwrap_err().oracle, "incarnation_from_clock");
+    }
+
+    #[test]
+    fn every_frame_of_a_routine_step_is_judged() {
+        let mut bench = Bench::new(&["a", "b"]);
+        let twice = [bench.accepted(1, 5), bench.accepted(1, 5)];
+        assert_eq!(bench.events(0, 10, &twice).unwrap_err().oracle, "seq_monotone");
+    }
+
+    #[test]
+    fn the_last_look_finds_what_moved_no_version() {
+        let mut bench = Bench::new(&["a"]);
+        bench.nodes[0].document.folds = Some([(node_id("a"), Incarnation(2000))].into());
+        assert_eq!(bench.at_end().unwrap_err().oracle, "cell_follows_boot");
+    }
 }

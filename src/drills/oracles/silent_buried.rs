@@ -116,4 +116,14 @@ mod tests {
             );
         }
     }
+
+    #[test]
+    fn in_a_large_cluster_the_wait_begins_when_a_member_dies() {
+        let mut bench = Bench::new(&["a", "b", "c", "d", "e", "f", "g", "h", "i"]);
+        bench.nodes[0].set_record("b", 1001, RecordStatus::Alive);
+        bench.wake(0, 10).unwrap();
+        bench.kill(1, 20);
+        let found = (1..300).find_map(|second| bench.wake(0, second * 1000).err());
+        assert_eq!(found.map(|broken| broken.oracle), Some("silent_buried"));
+    }
 }

@@ -145,4 +145,14 @@ mod tests {
         bench.nodes[0].show("ghost");
         assert!(bench.wake(0, 10).unwrap_err().fact.contains("ghost"));
     }
+
+    #[test]
+    fn a_reaped_member_has_to_be_heard_again() {
+        let mut bench = Bench::new(&["a", "b"]);
+        bench.hear_only(0, 10, 1, 0).unwrap();
+        let (id, incarnation) = (bench.nodes[1].id.clone(), bench.nodes[1].incarnation);
+        bench.events(0, 20, &[Event::MemberReaped { id, incarnation }]).unwrap();
+        bench.nodes[0].show("b");
+        assert_eq!(bench.wake(0, 30).unwrap_err().oracle, "view_no_down");
+    }
 }

@@ -207,3 +207,11 @@ fn a_frame_that_may_be_a_replay_is_no_sign_of_life_for_others() {
     rig.hear("x", 5, Message::StatePush { state: Arc::new(state), inventory: Some(Arc::new(others)) });
     assert_eq!(rig.node.peers_in_view().count(), 0);
 }
+
+#[test]
+fn a_node_of_a_small_cluster_has_more_patience_once_a_peer_takes_it_for_large() {
+    let mut rig = knows(1);
+    beat(&mut rig, Inventory::default());
+    rig.until(S + 1);
+    assert_eq!(rig.view(), ["n0"]);
+}
