@@ -85,19 +85,21 @@ fn below<'a>(cells: &'a Cells, node: &NodeId, end: Incarnation) -> impl Iterator
 fn replace(counters: &mut Counters, folds: &Folds, combine: fn(u64, u64) -> u64) -> u64 {
     let mut gone = 0;
     for cells in counters.values_mut() {
-        for (node, up_to) in folds {
-            let single: Vec<Cell> = below(cells, node, *up_to).map(|(cell, _)| cell.clone()).collect();
-            if single.is_empty() {
-                continue;
-            }
-            gone += single.len() as u64;
-            let sum = single.iter().filter_map(|cell| cells.remove(cell)).fold(0, u64::saturating_add);
+        let sum_up = |(node, up_to): (&NodeId, &Incarnation)| {
+            let sum = below(cells, node, *up_to).map(|(_, value)| *value).reduce(u64::saturating_add)?;
             let folded = Cell { node: node.clone(), incarnation: *up_to };
             let value = combine(cells.get(&folded).copied().unwrap_or(0), sum);
-            if value > 0 {
-                cells.insert(folded, value);
-            }
+            Some((folded, value))
+        };
+        let sums: Vec<(Cell, u64)> = folds.iter().filter_map(sum_up).collect();
+        if sums.is_empty() {
+            continue;
         }
+        // In one pass: cells have no bound, and one short frame can fold them all.
+        let before = cells.len();
+        cells.retain(|cell, _| folds.get(&cell.node).is_none_or(|up_to| cell.incarnation >= *up_to));
+        gone += (before - cells.len()) as u64;
+        cells.extend(sums.into_iter().filter(|(_, value)| *value > 0));
     }
     gone
 }

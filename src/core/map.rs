@@ -32,7 +32,7 @@ pub(crate) fn search<K: Borrow<Q>, Q: Ord + ?Sized, V>(entries: &[(K, V)], key: 
 
 /// A map in the order of its keys. Copies share their entries until one of them changes.
 ///
-/// Adding or removing one key takes linear time; [`Extend`] adds many at once.
+/// Adding or removing one key takes linear time, so do not do that in a loop: [`Extend`] and [`SharedMap::retain`] take many at once.
 pub struct SharedMap<K, V>(Option<Arc<Vec<(K, V)>>>);
 
 impl<K, V> SharedMap<K, V> {
@@ -138,6 +138,11 @@ impl<K: Ord + Clone, V: Clone> SharedMap<K, V> {
     /// Removes a key, and returns its value.
     pub fn remove(&mut self, key: &K) -> Option<V> {
         position(self.as_slice(), key).map(|place| self.edit().remove(place).1)
+    }
+
+    /// Removes every entry that `keep` does not hold for.
+    pub fn retain(&mut self, mut keep: impl FnMut(&K, &V) -> bool) {
+        self.edit().retain(|(key, value)| keep(key, value));
     }
 
     /// Ends the sharing.
@@ -272,7 +277,7 @@ mod tests {
     proptest! {
         #[test]
         fn it_behaves_as_a_tree_and_never_changes_a_copy(
-            edits in vec((0..5, 0..24_u8, any::<u8>(), vec((0..24_u8, any::<u8>()), 0..6)), 0..40),
+            edits in vec((0..6, 0..24_u8, any::<u8>(), vec((0..24_u8, any::<u8>()), 0..6)), 0..40),
         ) {
             let (mut map, mut tree) = (SharedMap::new(), BTreeMap::new());
             for (edit, key, value, more) in edits {
@@ -283,6 +288,10 @@ mod tests {
                     1 => prop_assert_eq!(map.remove(&key), tree.remove(&key)),
                     2 => prop_assert_eq!(map.get_mut(&key).map(set), tree.get_mut(&key).map(set)),
                     3 => prop_assert_eq!(set(map.get_or_default(key)), set(tree.entry(key).or_default())),
+                    4 => {
+                        map.retain(|other, _| other % 8 != key % 8);
+                        tree.retain(|other, _| other % 8 != key % 8);
+                    }
                     _ => {
                         map.extend(more.clone());
                         tree.extend(more);

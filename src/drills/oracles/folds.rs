@@ -17,16 +17,11 @@ pub(super) fn folded(counters: &Counters, folds: &Folds) -> Counters {
     let fold = |cells: &Cells| {
         let mut folded = cells.clone();
         for (node, up_to) in folds {
-            let at = |incarnation| Cell { node: node.clone(), incarnation };
-            let single: Vec<Cell> = cells
-                .iter_from(|cell| cell.node < *node)
-                .map(|(cell, _)| cell)
-                .take_while(|cell| **cell < at(*up_to))
-                .cloned()
-                .collect();
-            if !single.is_empty() {
-                let sum = single.iter().filter_map(|cell| folded.remove(cell)).fold(0, u64::saturating_add);
-                let all = folded.get_or_default(at(*up_to));
+            let fold = Cell { node: node.clone(), incarnation: *up_to };
+            let single = cells.iter_from(|cell| cell.node < *node).take_while(|(cell, _)| **cell < fold);
+            if let Some(sum) = single.map(|(_, value)| *value).reduce(u64::saturating_add) {
+                folded.retain(|cell, _| cell.node != *node || *cell >= fold);
+                let all = folded.get_or_default(fold);
                 *all = all.saturating_add(sum);
             }
         }

@@ -412,9 +412,7 @@ pub(super) const TABLE: &[Sabotage] = &[
         rules: Rules {
             targets: |places| {
                 let mut document = places.document.clone();
-                let members = document.members.into_iter();
-                document.members =
-                    members.filter(|(_, record)| record.status == RecordStatus::Alive).collect();
+                document.members.retain(|_, record| record.status == RecordStatus::Alive);
                 Places { document: &document, ..places.clone() }.targets()
             },
             ..Rules::PROTOCOL
