@@ -14,6 +14,8 @@ struct Network {
     rng: firedrill_world::Rng,
     loss: u32,
     sent: u64,
+    /// Segments of each end that were lost in a row.
+    lost: [u32; 2],
     under_way: BTreeMap<(u64, u64), (usize, Segment)>,
 }
 
@@ -21,7 +23,11 @@ impl Network {
     fn launch(&mut self, now: u64, from: usize, segments: &mut Vec<Segment>) {
         for segment in segments.drain(..) {
             self.sent += 1;
-            if !self.rng.chance_ppm(self.loss * 10_000) {
+            // After a longer series of losses, a stream is right to give up.
+            if self.rng.chance_ppm(self.loss * 10_000) && self.lost[from] < 4 {
+                self.lost[from] += 1;
+            } else {
+                self.lost[from] = 0;
                 let arrives = (now + self.rng.between(1, 9), self.sent);
                 self.under_way.insert(arrives, (1 - from, segment));
             }
@@ -32,7 +38,8 @@ impl Network {
 /// Sends `bytes` one way over a network that loses so many segments of a hundred, and delays the others. What arrived, and when the
 /// last of it did; both ends have to learn that it is over.
 fn carry(seed: u64, bytes: &[u8], loss: u32, chunk: usize) -> (Vec<u8>, u64) {
-    let mut network = Network { rng: Seed::from_u64(seed).rng(), loss, sent: 0, under_way: BTreeMap::new() };
+    let mut network =
+        Network { rng: Seed::from_u64(seed).rng(), loss, sent: 0, lost: [0; 2], under_way: BTreeMap::new() };
     let mut segments = Vec::new();
     let mut ends = [Some(Stream::connect(ms(0), &mut segments)), None];
     network.launch(0, 0, &mut segments);
