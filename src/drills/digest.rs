@@ -5,9 +5,8 @@
 //! document itself is hashed once per version and host, when a push carries it. The digest is not cryptographic: it
 //! finds accidents, not forgeries.
 //!
-//! The digest after each event is
-//! known, too. A stored trail of [`Mark`]s names the first event at which two runs differ, and its host in each
-//! run.
+//! The digest after each event is known, too. A stored trail of [`Mark`]s names the first event at which two runs differ,
+//! and its host in each run.
 //!
 //! Absent: payload bytes (a frame is known by sender, incarnation and number) and metrics (they follow from
 //! the events).
