@@ -137,27 +137,18 @@ fn random_drills_leave_enough_nodes_to_serve_clients() {
 }
 
 #[test]
-fn random_drills_split_two_nodes_and_do_nothing_to_a_single_one_that_a_file_cannot_say() {
+fn every_random_drill_can_be_kept_as_a_file_and_a_single_node_gets_no_partition() {
     let words = Words::<Store>::of_system();
-    for nodes in [1, 2] {
+    for nodes in [1, 2, 3] {
         let like = format!("name = \"like\"\nabout = \"-\"\ntime_limit = \"6s\"\nnodes.count = {nodes}");
         let like = read(&like).expect("it is valid");
-        let steps = (0..300).flat_map(|seed| fuzz::draw(seed, words.vocabulary(), Some(&like)).steps);
-        let actions: Vec<_> = steps.map(|step| step.action).collect();
+        let mut actions = Vec::new();
+        for seed in 0..300 {
+            let drill = fuzz::draw(seed, words.vocabulary(), Some(&like));
+            read(&drill.to_toml("")).unwrap_or_else(|problem| panic!("seed {seed}: {problem:?}"));
+            actions.extend(drill.steps.into_iter().map(|step| step.action));
+        }
         assert_eq!(actions.iter().find(|action| !action.is_valid(nodes)), None, "{nodes} nodes");
         assert_eq!(actions.iter().any(|action| action.is("partition")), nodes > 1);
-    }
-}
-
-#[test]
-fn every_random_drill_can_be_kept_as_a_file() {
-    let words = Words::<Store>::of_system();
-    for nodes in [1, 3] {
-        let like = format!("name = \"like\"\nabout = \"-\"\ntime_limit = \"6s\"\nnodes.count = {nodes}");
-        let like = read(&like).expect("it is valid");
-        for seed in 0..300 {
-            let text = fuzz::draw(seed, words.vocabulary(), Some(&like)).to_toml("");
-            read(&text).unwrap_or_else(|problem| panic!("seed {seed}: {problem:?}"));
-        }
     }
 }

@@ -18,8 +18,8 @@ pub struct Branch {
     pub at: Instant,
     /// Which of all the futures.
     pub future: u64,
-    /// If the remaining steps vary, too: up to when. That is the moment of the failure. Later faults are left out, as they did not
-    /// cause it, and would hide what did.
+    /// `None` keeps the remaining steps as written. Otherwise they vary up to this moment, when the original run failed. Later faults
+    /// are left out: they did not cause the failure, and would hide what did.
     pub varies_steps_until: Option<Instant>,
 }
 

@@ -67,6 +67,7 @@ impl Clocks {
     #[inline]
     pub fn note(&mut self, world: &World, host: HostIx, boots: bool, at: Instant, now: Now) {
         let clock = &mut self.hosts[host.0];
+        // Without an issuance any clock is right.
         if clock.off_max_us == u64::MAX {
             return;
         }

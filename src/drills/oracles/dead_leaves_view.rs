@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn the_long_dead_fire_as_they_enter_a_view() {
+    fn a_member_that_died_long_ago_fires_as_it_enters_a_view() {
         let mut bench = Bench::new(&["a", "b"]);
         bench.nodes[0].set_record("b", 1001, firedrill_core::wire::message::RecordStatus::Alive);
         bench.wake(0, 10).unwrap();

@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn a_word_without_a_gap_fires() {
+    fn a_report_without_a_gap_fires() {
         let mut bench = Bench::new(&["a"]);
         bench.wake(0, 500).unwrap();
         let broken = bench.events(0, 1000, &[Event::RoundLate { late_us: 5_000_000 }]).unwrap_err();

@@ -195,7 +195,6 @@ mod tests {
         assert_eq!(caught(|node| node.show("b")), "view_no_down");
         let folds_its_cell = |node: &mut Puppet| {
             node.document.folds = Some([(node_id("a"), Incarnation(2000))].into());
-            node.document_version += 1;
         };
         assert_eq!(caught(folds_its_cell), "cell_follows_boot");
     }

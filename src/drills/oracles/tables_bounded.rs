@@ -37,7 +37,7 @@ impl Oracle for TablesBounded {
             && sizes.reap_notes <= REAP_NOTES_MAX
             && sizes.counters <= COUNTERS_MAX
             && links.inbound <= INBOUND_MAX
-            && (links.links <= MEMBERS_MAX || links.links <= MEMBERS_MAX + sight.host().facts.seeds.len())
+            && links.links <= MEMBERS_MAX + sight.host().facts.seeds.len()
             && links.queue_longest <= SEND_QUEUE_FRAMES;
         if within { Ok(()) } else { Err(overfull(sight)) }
     }

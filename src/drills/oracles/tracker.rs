@@ -188,6 +188,10 @@ impl Tracker {
         if view {
             told.read_view(world, node);
         }
+        // Whatever the version says: a fold over the cell in use loses counts at once.
+        if !told.folds.shares(node.document().folds()) {
+            news |= update(&mut told.folds, node.document().folds().clone());
+        }
         self.records.clear();
         news |= document && self.read_document(world, look);
         if news {
@@ -199,7 +203,7 @@ impl Tracker {
         Changed { boot, document, view, news, active, issuance, sweep: false }
     }
 
-    /// Returns whether records or folds have changed.
+    /// Returns whether records have changed.
     #[inline(never)]
     fn read_document<S: Subject>(&mut self, world: &World, look: &Look<'_, S>) -> bool {
         let (told, document) = (&mut self.hosts[look.host.0], look.node.document());
@@ -212,7 +216,7 @@ impl Tracker {
                 self.buried[peer.0].insert(*incarnation);
             }
         }
-        update(&mut told.folds, document.folds().clone()) || !self.records.is_empty()
+        !self.records.is_empty()
     }
 }
 
