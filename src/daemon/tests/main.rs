@@ -5,6 +5,8 @@
 
 #[cfg(unix)]
 mod access;
+#[cfg(unix)]
+mod accidents;
 mod altered;
 mod archived;
 mod errors;
@@ -13,10 +15,14 @@ mod failover;
 mod ledger;
 #[cfg(unix)]
 mod netting;
+#[cfg(unix)]
+mod operate;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod outside;
 #[cfg(unix)]
 mod page;
+#[cfg(unix)]
+mod released;
 mod sabotage;
 mod secrets;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]

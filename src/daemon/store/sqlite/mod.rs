@@ -9,6 +9,7 @@
 
 mod claim;
 mod file;
+mod migrations;
 
 use std::path::Path;
 use std::time::Duration;

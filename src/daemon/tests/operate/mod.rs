@@ -1,0 +1,1 @@
+//! What an operator does: database URLs, backup and restore, the files in `deploy`.
