@@ -25,9 +25,6 @@ jobs:
           key: firedrill-${{ runner.os }}-1
       - name: Install firedrill
         if: ${{ steps.kept.outputs.cache-hit != 'true' }}
-        env:
-          # Without it tokio uses its own randomness, and firedrill refuses to build.
-          RUSTFLAGS: --cfg tokio_unstable
         run: |
           rustup toolchain install stable --profile minimal
           cargo +stable install --locked --git https://github.com/firedrill/firedrill firedrill-cli

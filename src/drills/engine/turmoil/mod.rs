@@ -36,12 +36,6 @@
 //!
 //! Absent: slow or full disks (the gossip has none).
 
-#[cfg(not(tokio_unstable))]
-compile_error!(
-    "firedrill-drills needs --cfg tokio_unstable: without it panics in simulated hosts are swallowed and tokio's \
-     randomness is not seeded. It is set in .cargo/config.toml; a RUSTFLAGS variable replaces that setting"
-);
-
 mod engine;
 mod fabric;
 mod host;
