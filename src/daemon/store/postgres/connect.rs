@@ -6,8 +6,9 @@ use std::borrow::Cow;
 use std::time::Duration;
 
 use firedrill_runtime::{StoreError, refusal};
+use sqlx::Connection as _;
 use sqlx::migrate::MigrateError;
-use sqlx::postgres::{PgConnectOptions, PgPool, PgPoolOptions};
+use sqlx::postgres::{PgConnectOptions, PgConnection, PgPool, PgPoolOptions};
 
 use crate::store::of_another_version;
 
@@ -32,6 +33,9 @@ mod code {
     pub(super) const TOO_MANY: &str = "53300";
 }
 
+/// Where and how to connect.
+pub(super) type Options = PgConnectOptions;
+
 /// How to connect: a server with any other setting is not meant for money.
 pub(super) fn options(url: &str) -> Result<PgConnectOptions, StoreError> {
     let options: PgConnectOptions = url.parse().map_err(|_| {
@@ -52,6 +56,11 @@ pub(super) fn options(url: &str) -> Result<PgConnectOptions, StoreError> {
         ("enable_seqscan", "off"),
         ("jit", "off"),
     ]))
+}
+
+/// One connection.
+pub(super) async fn connect(options: &Options) -> Result<PgConnection, sqlx::Error> {
+    PgConnection::connect_with(options).await
 }
 
 /// The connections of the ledger.
