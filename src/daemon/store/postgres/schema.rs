@@ -9,8 +9,9 @@ use firedrill_core::id::NodeId;
 use firedrill_core::issuance::window::Calendar;
 use firedrill_runtime::StoreError;
 use sqlx::Connection as _;
-use sqlx::postgres::{PgConnectOptions, PgConnection};
+use sqlx::postgres::PgConnection;
 
+use super::connect::{Options, connect};
 use super::{PATIENCE, Server, options};
 use crate::store::adopt::adopt;
 use crate::store::columns::{Done, Failure};
@@ -38,7 +39,7 @@ const ENDED: [&str; 2] = ["08", "57"];
 /// A schema, and the connection that has its lock.
 #[derive(Debug)]
 pub struct Schema {
-    options: PgConnectOptions,
+    options: Options,
     node: NodeId,
     name: String,
     /// How many processes had opened it when this one had.
@@ -119,7 +120,7 @@ impl Schema {
     }
 
     async fn connect(&self) -> Result<PgConnection, sqlx::Error> {
-        let mut connection = PgConnection::connect_with(&self.options).await?;
+        let mut connection = connect(&self.options).await?;
         for statement in ["CREATE SCHEMA IF NOT EXISTS", "SET search_path TO"] {
             connection.execute(format!("{statement} \"{}\"", self.name), Vec::new()).await?;
         }
