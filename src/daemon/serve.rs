@@ -86,10 +86,12 @@ pub async fn serve(config: &Config, tokens: Option<Tokens>) -> Result<(), ServeE
         config.cluster.facts.clone().or_with(HTTP, reached_at(&config, admin_addr).to_string());
     let config = &config;
     let cluster = Cluster::start_watched(config, rows, metered.clone(), watch).await?;
-    let netting = config.netting.as_ref().zip(metered).map(|(netting, ledger)| Netting {
+    let netting = config.netting.as_ref().zip(metered).zip(ledger.clone());
+    let netting = netting.map(|((netting, ledger), store)| Netting {
         nodes: Arc::new(netting.nodes.clone()),
         ledger,
         meter: Arc::clone(&meter),
+        store,
     });
     let cluster_addr = cluster.local_addr();
     // Tests and supervisors read the addresses from this line.

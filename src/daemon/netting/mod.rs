@@ -59,6 +59,8 @@ pub struct Netting {
     pub(crate) ledger: Arc<dyn Ledger>,
     /// What is counted.
     pub(crate) meter: Arc<Meter>,
+    /// For what the contract of the store has no request for.
+    pub(crate) store: Arc<crate::store::Ledger>,
 }
 
 impl fmt::Debug for Netting {
