@@ -16,6 +16,8 @@ pub(crate) struct Seals {
     mac: Hmac<Sha256>,
     has_secret: bool,
     renews: bool,
+    /// The id of the database, once it is known.
+    id: Option<i64>,
 }
 
 impl std::fmt::Debug for Seals {
@@ -35,7 +37,7 @@ impl Seals {
     pub(crate) fn of(secret: Option<&Secret>) -> Self {
         let bytes = secret.map_or(&[][..], Secret::as_bytes);
         let mac = Hmac::new_from_slice(bytes).expect("HMAC takes a key of any length");
-        Self { mac, has_secret: secret.is_some(), renews: false }
+        Self { mac, has_secret: secret.is_some(), renews: false, id: None }
     }
 
     /// The same, for a database whose rows get them whatever they had before.
@@ -48,7 +50,12 @@ impl Seals {
     pub(super) fn of_database(&self, id: i64) -> Self {
         let mut own = self.clone();
         own.mac.update(&id.to_le_bytes());
+        own.id = Some(id);
         own
+    }
+
+    pub(super) const fn id(&self) -> Option<i64> {
+        self.id
     }
 
     pub(super) const fn has_secret(&self) -> bool {

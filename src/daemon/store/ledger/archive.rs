@@ -20,8 +20,9 @@ use crate::store::columns::{Columns, Done};
 use crate::store::sql::{Sql, Value};
 use crate::store::table::{Db, Table};
 
-/// Most sessions, and most of anything else, that leave at once.
-const SESSIONS_MAX: u32 = 4;
+/// Most sessions that leave at once, the movements after which no more of them do, and most of anything else.
+const SESSIONS_MAX: u32 = 64;
+const MOVEMENTS_MAX: usize = 12_000;
 const OTHERS_MAX: u32 = 1_000;
 /// Up to when something may have left: one row.
 pub(super) const ARCHIVED: Table = Table { name: "archived", columns: &["one", "until_ms"], keys: 1 };
@@ -79,7 +80,7 @@ pub(super) struct Old {
 }
 
 impl Job for Old {
-    type Output = (Vec<Record>, i64);
+    type Output = (Vec<(Record, i64)>, i64);
 
     fn only_reads(&self) -> bool {
         true
@@ -111,26 +112,33 @@ impl Job for Forget<'_> {
     fn in_memory(&self, _memory: &mut LedgerState) {}
 }
 
-/// The oldest of what is from before a time. Altered rows stay.
-async fn old<S: Sql>(db: &mut Db<'_, S>, before_ms: i64) -> Done<Vec<Record>> {
-    let mut records = Vec::new();
+/// The oldest of what is from before a time, each with its own. Altered rows stay.
+async fn old<S: Sql>(db: &mut Db<'_, S>, before_ms: i64) -> Done<Vec<(Record, i64)>> {
+    // Both tables end with it.
+    let at_ms = |row: &[Value]| Columns::of(row.last().map(std::slice::from_ref)).int("at_ms");
+    let (mut records, mut movements) = (Vec::new(), 0);
     let settled = format!("WHERE phase = 'settled' AND stamp_ms < $1 ORDER BY stamp_ms LIMIT {SESSIONS_MAX}");
     for (row, _) in sound(db, &SESSIONS, &settled, before_ms).await? {
+        if movements >= MOVEMENTS_MAX {
+            break;
+        }
         let mut memory = LedgerState::default();
         take_session(&mut memory, &row)?;
         for (id, session) in memory.sessions {
             let settled = Settled::read(db, &id, &session).await?;
-            let settled = settled.filter(|settled| settled.broken().is_none());
-            records.extend(settled.map(|settled| Record::Session(Box::new(settled))));
+            if let Some(settled) = settled.filter(|settled| settled.broken().is_none()) {
+                movements += settled.entries.len();
+                records.push((Record::Session(Box::new(settled)), session.stamp.unix_ms()));
+            }
         }
     }
     let alone = format!("WHERE {ALONE} AND at_ms < $1 ORDER BY at_ms LIMIT {OTHERS_MAX}");
     for (row, _) in sound(db, &POSTINGS, &alone, before_ms).await? {
-        let mut memory = LedgerState::default();
+        let (mut memory, at_ms) = (LedgerState::default(), at_ms(&row)?);
         take_posting(&mut memory, &row)?;
         let posted = memory.postings.into_iter().map(|row| (row, false));
         let postings = posted.chain(memory.refused.into_iter().map(|row| (row, true)));
-        records.extend(postings.map(|((id, legs), refused)| Record::Posting { id, legs, refused }));
+        records.extend(postings.map(|((id, legs), refused)| (Record::Posting { id, legs, refused }, at_ms)));
     }
     let refused = format!("WHERE session IS NULL AND at_ms < $1 ORDER BY at_ms LIMIT {OTHERS_MAX}");
     for row in sound(db, &MOVEMENTS, &refused, before_ms).await? {
@@ -138,7 +146,7 @@ async fn old<S: Sql>(db: &mut Db<'_, S>, before_ms: i64) -> Done<Vec<Record>> {
         take_movement(&mut memory, &row)?;
         for ((scope, _), known) in memory.keys {
             if let Known::Rejected(movement, reason) = known {
-                records.push(Record::Refused { scope, movement, reason });
+                records.push((Record::Refused { scope, movement, reason }, at_ms(&row.0)?));
             }
         }
     }
@@ -170,13 +178,17 @@ async fn forget<S: Sql>(db: &mut Db<'_, S>, records: &[Record], before_ms: i64) 
                     db.execute("DELETE FROM postings WHERE id = $1", vec![id.as_str().into()]).await?;
                 }
             }
+            // Another node may have removed it already, and its key may be in use again.
             Record::Posting { id, .. } => {
-                db.execute("DELETE FROM postings WHERE id = $1", vec![id.as_str().into()]).await?;
+                let values = vec![id.as_str().into(), before_ms.into()];
+                db.execute("DELETE FROM postings WHERE id = $1 AND at_ms < $2", values).await?;
             }
             Record::Refused { scope, movement, .. } => {
                 let key: &Key = movement.key();
-                let names = vec![scope.as_str().into(), key.as_str().into()];
-                db.execute("DELETE FROM movements WHERE scope = $1 AND key = $2", names).await?;
+                let values = vec![scope.as_str().into(), key.as_str().into(), before_ms.into()];
+                let refusal =
+                    "DELETE FROM movements WHERE scope = $1 AND key = $2 AND session IS NULL AND at_ms < $3";
+                db.execute(refusal, values).await?;
             }
         }
     }

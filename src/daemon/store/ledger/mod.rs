@@ -147,8 +147,22 @@ impl Ledger {
     /// # Errors
     /// [`LedgerError`]: it cannot be read now.
     pub async fn old(&self, age: Duration) -> Result<(Vec<Record>, i64), LedgerError> {
+        let (dated, before_ms) = self.old_dated(age).await?;
+        Ok((dated.into_iter().map(|(record, _)| record).collect(), before_ms))
+    }
+
+    /// Like [`Ledger::old`], each record with the time at which it was settled, posted or refused, in Unix milliseconds.
+    ///
+    /// # Errors
+    /// [`LedgerError`]: it cannot be read now.
+    pub async fn old_dated(&self, age: Duration) -> Result<(Vec<(Record, i64)>, i64), LedgerError> {
         let age_ms = i64::try_from(age.as_millis()).unwrap_or(i64::MAX);
         self.carry_out(&Old { age_ms }).await
+    }
+
+    /// The id that was drawn for its database; none in memory.
+    pub(crate) const fn id(&self) -> Option<i64> {
+        self.seals.id()
     }
 
     /// Removes records that are older than this time. Their keys can then be used again.
