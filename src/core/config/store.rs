@@ -1,12 +1,11 @@
-//! Where the database is. Everything that is shown of it leaves out the password.
+//! Where the database is. Only those parts of it are shown that are known to hold no secret.
 
 use alloc::borrow::ToOwned as _;
-use alloc::format;
 use alloc::string::String;
 use core::fmt;
 use core::str::FromStr;
 
-/// A database. `Debug` and `Display` leave out its password.
+/// A database. `Debug` and `Display` leave out its password, and every parameter that might hold a secret.
 #[derive(Clone, PartialEq, Eq)]
 pub enum StoreUrl {
     /// `sqlite::memory:`: nothing survives the process.
@@ -34,6 +33,24 @@ pub enum StoreUrlError {
         "has a port that is not a number (its value is not shown); in a password, @ is written %40, / is %2F and : is %3A"
     )]
     Port,
+}
+
+impl StoreUrl {
+    /// Whether a part of a password may stand where the user, the host, the database or a parameter belongs, because a
+    /// character in it was not escaped or a `?` is missing. Such a url may work, but no part of it should be shown.
+    pub fn is_ambiguous(&self) -> bool {
+        let Self::Postgres(url) = self else { return false };
+        let Parts { user, host, path, query, fragment, .. } = Parts::of(url);
+        let is_stray = |parameter: &str| {
+            let name = parameter.split('=').next().unwrap_or_default();
+            parameter.contains('@') && (path.is_empty() || !WITH_AT.contains(&name))
+        };
+        user.is_some_and(|user| user.contains("%3A") || user.contains("%3a"))
+            || host.contains('=')
+            || path.contains(['@', '='])
+            || query.split('&').any(is_stray)
+            || fragment.contains('@')
+    }
 }
 
 impl Default for StoreUrl {
@@ -64,6 +81,8 @@ impl FromStr for StoreUrl {
         if host.is_empty() && !query.split('&').any(|parameter| parameter.starts_with("host=")) {
             return Err(StoreUrlError::Incomplete("host"));
         }
+        // A list of hosts is for whoever connects to refuse.
+        let host = host.rsplit_once(',').map_or(host, |(_, last)| last);
         let port = host.rsplit_once(':').filter(|_| !host.ends_with(']')).map(|(_, port)| port);
         if port.is_some_and(|port| port.parse::<u16>().is_err()) {
             return Err(StoreUrlError::Port);
@@ -80,7 +99,8 @@ impl fmt::Display for StoreUrl {
         match self {
             Self::Memory => f.write_str("sqlite::memory:"),
             Self::Sqlite(file) => write!(f, "sqlite:{file}"),
-            Self::Postgres(url) => f.write_str(&without_password(url)),
+            Self::Postgres(_) if self.is_ambiguous() => f.write_str("postgres://(not shown)"),
+            Self::Postgres(url) => Parts::of(url).fmt(f),
         }
     }
 }
@@ -91,30 +111,61 @@ impl fmt::Debug for StoreUrl {
     }
 }
 
-/// A url without the password of its user and without the one among its parameters.
-fn without_password(url: &str) -> String {
-    let (base, query) = url.split_once('?').unwrap_or((url, ""));
-    let (scheme, rest) = base.split_once("://").unwrap_or(("", base));
-    let (authority, path) = rest.split_once('/').unwrap_or((rest, ""));
-    let shown = match authority.rsplit_once('@') {
-        Some((user, host)) => {
-            let user = user.split_once(':').map_or(user, |(name, _)| name);
-            format!("{user}@{host}")
-        }
-        None => authority.to_owned(),
-    };
-    let mut text = format!("{scheme}://{shown}/{path}");
-    let public =
-        query.split('&').filter(|one| !one.is_empty() && !one.to_ascii_lowercase().starts_with("password"));
-    for (place, parameter) in public.enumerate() {
-        text.push(if place == 0 { '?' } else { '&' });
-        text.push_str(parameter);
+/// The parameters that are shown.
+const PUBLIC: [&str; 7] = ["dbname", "host", "hostaddr", "port", "ssl-mode", "sslmode", "user"];
+/// Parameters in whose value an `@` is to be expected.
+const WITH_AT: [&str; 4] = ["application_name", "password", "sslpassword", "user"];
+
+/// A url, divided as RFC 3986 does, without the password of its user.
+struct Parts<'a> {
+    scheme: &'a str,
+    user: Option<&'a str>,
+    /// With its port.
+    host: &'a str,
+    path: &'a str,
+    query: &'a str,
+    fragment: &'a str,
+}
+
+impl<'a> Parts<'a> {
+    fn of(url: &'a str) -> Self {
+        let cut = |text: &'a str, at: char| text.split_once(at).unwrap_or((text, ""));
+        let (scheme, rest) = url.split_once("://").unwrap_or(("", url));
+        let (rest, fragment) = cut(rest, '#');
+        let (rest, query) = cut(rest, '?');
+        let (authority, path) = cut(rest, '/');
+        let (user, host) = match authority.rsplit_once('@') {
+            Some((user, host)) => (Some(cut(user, ':').0), host),
+            None => (None, authority),
+        };
+        Self { scheme, user, host, path, query, fragment }
     }
-    text
+}
+
+impl fmt::Display for Parts<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { scheme, user, host, path, query, .. } = self;
+        write!(f, "{scheme}://")?;
+        if let Some(user) = user {
+            write!(f, "{user}@")?;
+        }
+        write!(f, "{host}/{path}")?;
+        // A second `=` is another parameter behind a wrong separator.
+        let is_public = |parameter: &&str| {
+            parameter
+                .split_once('=')
+                .is_some_and(|(name, value)| PUBLIC.contains(&name) && !value.contains('='))
+        };
+        for (place, parameter) in query.split('&').filter(is_public).enumerate() {
+            write!(f, "{}{parameter}", if place == 0 { '?' } else { '&' })?;
+        }
+        Ok(())
+    }
 }
 
 #[cfg(test)]
 mod tests {
+    use alloc::format;
     use alloc::string::ToString as _;
 
     use super::*;
@@ -136,7 +187,17 @@ mod tests {
                 "postgres:///ledger?host=/run/postgresql&Password=hunter2",
                 "postgres:///ledger?host=/run/postgresql",
             ),
-            ("postgres://ann@db/ledger?passwordx=hunter2&a=b", "postgres://ann@db/ledger?a=b"),
+            ("postgres://ann@db/ledger?passwordx=hunter2&port=1", "postgres://ann@db/ledger?port=1"),
+            ("postgres://db/ledger?sslpassword=hunter2@&user=ann@corp", "postgres://db/ledger?user=ann@corp"),
+            ("postgres://db/ledger?pass%77ord=hunter2&token=hunter2&sslkey=hunter2", "postgres://db/ledger"),
+            ("postgres://db/ledger?options=-c%20app.key%3Dhunter2#hunter2", "postgres://db/ledger"),
+            ("postgres://db/ledger?user=ann;password=hunter2", "postgres://db/ledger"),
+            ("postgres://ann:hunter2@a:1,b/ledger", "postgres://ann@a:1,b/ledger"),
+            ("postgres://ann:hunter2?x@db/ledger", "postgres://(not shown)"),
+            ("postgres://ann:hunter2#x@db/ledger", "postgres://(not shown)"),
+            ("postgres://ann:x@hunter2/x@db/ledger", "postgres://(not shown)"),
+            ("postgres://ann%3Ahunter2@db/ledger", "postgres://(not shown)"),
+            ("postgres://db/ledger&password=hunter2", "postgres://(not shown)"),
         ] {
             let url: StoreUrl = text.parse().unwrap();
             assert_eq!(url.to_string(), shown);
