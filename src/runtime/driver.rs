@@ -27,6 +27,7 @@ use firedrill_core::rng::Seed;
 use firedrill_core::time::Now;
 use tokio::task::JoinSet;
 
+use crate::advertise::resolve_advertised;
 use crate::clock::Clock;
 use crate::handle::{ClusterHandle, Departure};
 use crate::names::Names;
@@ -93,6 +94,8 @@ impl<N: Net, C: Clock, O: Observer> Driver<N, C, O> {
         if netting.is_some() && ledger.is_none() {
             return Err(StartError::NoLedger);
         }
+        let mut config = config.clone();
+        resolve_advertised(&net, &mut config.cluster).await?;
         let recovered = match &mut store {
             Some(store) => Recovered { issuance: store.load().await.map_err(StartError::Store)? },
             None => Recovered::default(),
@@ -101,12 +104,11 @@ impl<N: Net, C: Clock, O: Observer> Driver<N, C, O> {
         let listen = |source| StartError::Listen { addr, source };
         let listener = net.bind(addr).await.map_err(listen)?;
         let local_addr = listener.local_addr().map_err(listen)?;
-        let advertised = cluster.advertise_addr.unwrap_or(local_addr);
+        let advertised = config.cluster.advertise_addr.unwrap_or(local_addr);
         if advertised.ip().is_unspecified() || advertised.port() == 0 {
             return Err(StartError::NotDialable { addr: advertised });
         }
-        let mut config = config.clone();
-        config.cluster.advertise_addr = Some(advertised);
+        config.cluster.advertise(advertised);
         let endpoint = boot(&config, seed, recovered, clock.now());
         let shared = Arc::new(Shared::new(endpoint, Box::new(clock), Box::new(observer), local_addr));
         let stores = Stores { disk: Disk::new(store), asks: Asks { ledger, under_way: JoinSet::new() } };
@@ -334,6 +336,18 @@ pub enum StartError {
     NotDialable {
         /// What would have been advertised.
         addr: SocketAddr,
+    },
+    /// The host name that the node is to advertise has no address.
+    #[error(
+        "cannot look up [cluster] advertise_addr {name}: {}; correct the name, start the node once the name exists, or \
+         write the IP address",
+        refusal::connecting(source)
+    )]
+    Unresolved {
+        /// The host name and port.
+        name: String,
+        /// What the resolver said.
+        source: io::Error,
     },
     /// A node with issuance has nowhere to keep its rows.
     #[error("[issuance] is enabled, but the node was given no store for its rows")]

@@ -26,6 +26,7 @@
 //! link that this node dialled (it is read only to notice the link's end), any randomness except the first seed,
 //! unbounded channels, blocking threads.
 
+mod advertise;
 mod clock;
 mod cluster;
 mod driver;
@@ -38,6 +39,7 @@ pub mod refusal;
 mod shared;
 mod store;
 
+pub use advertise::resolve_advertised;
 pub use clock::{Clock, SystemClock, Uptime};
 pub use cluster::Cluster;
 pub use driver::{Bound, Driver, Observer, StartError};

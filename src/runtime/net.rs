@@ -33,11 +33,15 @@ pub trait Net: Clone + Send + Sync + 'static {
     /// The network's error, such as a refused connection.
     fn dial(&self, addr: SocketAddr) -> impl Future<Output = io::Result<Self::Stream>> + Send;
 
-    /// Finds the addresses of a host name with a port.
+    /// Finds the addresses of a host name with a port. By default the network has no names, and finds only IP literals: a
+    /// simulated one must not ask the machine's resolver.
     ///
     /// # Errors
     /// The network's error, such as an unknown name.
-    fn look_up(&self, name: &str) -> impl Future<Output = io::Result<Vec<SocketAddr>>> + Send;
+    fn look_up(&self, name: &str) -> impl Future<Output = io::Result<Vec<SocketAddr>>> + Send {
+        let no_names = |_| io::Error::new(io::ErrorKind::Unsupported, "this network has no host names");
+        std::future::ready(name.parse().map(|addr| vec![addr]).map_err(no_names))
+    }
 }
 
 /// Where connections arrive.

@@ -113,9 +113,9 @@ pub enum Kind {
     Name,
     /// An IP literal and port to listen at; wildcard and port 0 are allowed.
     ListenAddr,
-    /// An IP literal and port that others dial; neither wildcard nor port 0.
+    /// An IP literal or host name, and a port, that others dial; neither wildcard nor port 0.
     DialAddr,
-    /// A list of [`Kind::DialAddr`] and of host names with ports; comma-separated in the environment.
+    /// A list of [`Kind::DialAddr`]; comma-separated in the environment.
     DialAddrs,
     /// A list of [`Kind::Name`], none of them twice; comma-separated in the environment.
     Names,
@@ -253,10 +253,11 @@ pub(super) const ADVERTISE_ADDR: Key = Key {
     name: "advertise_addr",
     kind: Kind::DialAddr,
     default: None,
-    rule: "IP literal and port; never a wildcard, never port 0",
+    rule: "IP literal or host name, and port; never a wildcard, never port 0",
     doc: "The address that peers dial to reach this node; the bound address by default. Needed when `bind_addr` is a \
           wildcard or the node is behind address translation. Every node must be able to dial every other: replies \
-          never travel back over an accepted connection.",
+          never travel back over an accepted connection. The node looks a host name up once, when it starts, and \
+          tells its peers the IP address: restart it if that changes.",
     differing: Differing::Own,
 };
 
@@ -320,7 +321,8 @@ pub(super) const STORE_URL: Key = Key {
           does not exist; nodes that net for one ledger share one PostgreSQL, where the rows of each node have a schema of \
           their own. `sqlite::memory:` keeps nothing, which \
           is useful for trying things out. Set a password in the environment rather than in the file; it is never \
-          printed.",
+          printed. Name one host; `firedrilld --check` names the parameters that have no effect. A PgBouncer in between needs \
+          `pool_mode = session`.",
     differing: Differing::Unchecked(
         "Each node that issues has its own file, or they share a PostgreSQL. Nodes that net have to name the same database: a node that names \
          another one has another ledger, and nothing reports it.",

@@ -1,7 +1,8 @@
 //! The configuration: parsed, then checked, then typed.
 //!
-//! What
-//! [`Config::parse`] and [`Config::from_layers`] return is valid. All problems are reported at once, each with key, value, bound and line; [`KEYS`] documents every key and drives the rest. Secrets and tokens appear in no message and no `Debug`.
+//! What [`Config::parse`] and [`Config::from_layers`] return is valid. All problems are reported at once, each with key,
+//! value, bound and line; [`KEYS`] documents every key and drives the rest.
+//! Secrets and tokens appear in no message and no `Debug`.
 //!
 //! Absent: the environment and the file system. The caller reads both and passes text.
 
@@ -105,11 +106,13 @@ pub struct ClusterConfig {
     pub node_id: Option<NodeId>,
     /// Where to listen; port 0 takes any free port.
     pub bind_addr: SocketAddr,
-    /// What peers dial; the bound address when absent.
+    /// What peers dial. When absent: the address of [`ClusterConfig::advertise_name`], or else the bound one.
     pub advertise_addr: Option<SocketAddr>,
     /// Addresses dialled to make first contact.
     pub seed_peers: Vec<SocketAddr>,
     /// The same for those that have a host name, each with its port. The driver looks them up.
+    ///
+    /// An entry that begins with `advertise=` is no seed, but [`ClusterConfig::advertise_name`].
     pub seed_names: Vec<String>,
     /// What others read about this node.
     pub facts: Facts,
@@ -119,7 +122,23 @@ pub struct ClusterConfig {
     pub suspicion_timeout_ms: u64,
 }
 
+/// Marks the host name of `advertise_addr` among the names that the driver looks up. [`ClusterConfig`] is exhaustive, so a field
+/// for it would break every literal; no host name has a `=`.
+const ADVERTISE: &str = "advertise=";
+
 impl ClusterConfig {
+    /// The host name and port in `advertise_addr`, if it is no IP address. The wire carries IP addresses, so a driver looks it up
+    /// and calls [`ClusterConfig::advertise`] before it boots the node.
+    pub fn advertise_name(&self) -> Option<&str> {
+        self.seed_names.iter().find_map(|name| name.strip_prefix(ADVERTISE))
+    }
+
+    /// Sets the address that peers dial, in place of an earlier address or host name.
+    pub fn advertise(&mut self, addr: SocketAddr) {
+        self.seed_names.retain(|name| !name.starts_with(ADVERTISE));
+        self.advertise_addr = Some(addr);
+    }
+
     /// The times derived from these values.
     pub fn timing(&self) -> Timing {
         let suspicion = Duration::from_millis(self.suspicion_timeout_ms);

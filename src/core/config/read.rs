@@ -21,8 +21,8 @@ use super::keys::{self, ENV_PREFIX, ENV_SEPARATOR, KEYS, Key, Kind, SECTIONS, en
 use super::netting::NettingDraft;
 use super::problem::{Place, Problem, Problems};
 use super::server::ServerDraft;
-use super::value::{self, Given, Parsed, Seeds, Why, quoted};
-use super::{Config, Secret, StoreConfig, StoreUrl, nearest};
+use super::value::{self, Dialled, Given, Parsed, Seeds, Why, quoted};
+use super::{ADVERTISE, Config, Secret, StoreConfig, StoreUrl, nearest};
 use crate::facts::Facts;
 use crate::id::{ClusterName, NodeId};
 use crate::limits::{PUSH_INTERVAL_MS_MIN, SECRET_BYTES_MIN, SUSPICION_PER_PUSH_MIN};
@@ -350,7 +350,7 @@ struct Draft {
     cluster_name: Slot<ClusterName>,
     node_id: Slot<NodeId>,
     bind_addr: Slot<SocketAddr>,
-    advertise_addr: Slot<SocketAddr>,
+    advertise_addr: Slot<Dialled>,
     seed_peers: Slot<Seeds>,
     facts: Slot<Facts>,
     push_interval_ms: Slot<u64>,
@@ -495,9 +495,13 @@ impl Draft {
         cluster.cluster_name = self.cluster_name.or(cluster.cluster_name);
         cluster.node_id = self.node_id.some();
         cluster.bind_addr = self.bind_addr.or(cluster.bind_addr);
-        cluster.advertise_addr = self.advertise_addr.some();
         let seeds = self.seed_peers.or(Seeds { addrs: cluster.seed_peers, names: cluster.seed_names });
         (cluster.seed_peers, cluster.seed_names) = (seeds.addrs, seeds.names);
+        match self.advertise_addr.some() {
+            Some(Dialled::Addr(addr)) => cluster.advertise_addr = Some(addr),
+            Some(Dialled::Name(name)) => cluster.seed_names.push(format!("{ADVERTISE}{name}")),
+            None => {}
+        }
         cluster.facts = self.facts.or(cluster.facts);
         cluster.push_interval_ms = self.push_interval_ms.or(cluster.push_interval_ms);
         cluster.suspicion_timeout_ms = self.suspicion_timeout_ms.or(cluster.suspicion_timeout_ms);

@@ -165,9 +165,27 @@ pub(super) fn listen_addr(given: Given<'_>) -> Parsed<SocketAddr> {
     address(text(given, ADDRESS_EXPECTED)?).map_err(single)
 }
 
-/// An address that others dial.
-pub(super) fn dial_addr(given: Given<'_>) -> Parsed<SocketAddr> {
-    dialable(text(given, ADDRESS_EXPECTED)?).map_err(single)
+/// Where a node is dialled.
+pub(super) enum Dialled {
+    Addr(SocketAddr),
+    /// A host name with a port.
+    Name(String),
+}
+
+/// An address or a host name that others dial.
+pub(super) fn dial_addr(given: Given<'_>) -> Parsed<Dialled> {
+    dialled(text(given, ADDRESS_EXPECTED)?).map_err(single)
+}
+
+fn dialled(text: &str) -> Result<Dialled, Fault> {
+    if is_named(text) {
+        return Ok(Dialled::Name(text.to_ascii_lowercase()));
+    }
+    if !text.contains('[') && text.parse::<IpAddr>().is_err() && text.contains(char::is_alphabetic) {
+        let help = "write a host name and a port, such as web-1.internal:7946";
+        return Err(Fault::new(format!("{ADDRESS_EXPECTED}, not {}", quoted(text)), Some(help)));
+    }
+    dialable(text).map(Dialled::Addr)
 }
 
 /// An amount above zero, written as a string: a number in the file would have been read as a float.
@@ -205,18 +223,13 @@ pub(super) fn seeds(given: Given<'_>) -> Parsed<Seeds> {
         "must be a list of addresses, such as [\"10.0.1.8:7946\", \"web-1.internal:7946\"]";
     let mut seeds = Seeds::default();
     list(given, EXPECTED, ADDRESS_EXPECTED, |text| {
-        if is_named(text) {
-            seeds.names.push(text.to_ascii_lowercase());
-        } else if !text.contains('[') && text.parse::<IpAddr>().is_err() && text.contains(char::is_alphabetic)
-        {
-            let help = if text.contains(char::is_whitespace) {
-                "separate them by commas, such as web-1.internal:7946,web-2.internal:7946"
-            } else {
-                "write a host name and a port, such as web-1.internal:7946"
-            };
+        if text.contains(char::is_whitespace) && text.contains(char::is_alphabetic) && !text.contains('[') {
+            let help = "separate them by commas, such as web-1.internal:7946,web-2.internal:7946";
             return Err(Fault::new(format!("{ADDRESS_EXPECTED}, not {}", quoted(text)), Some(help)));
-        } else {
-            seeds.addrs.push(dialable(text)?);
+        }
+        match dialled(text)? {
+            Dialled::Addr(addr) => seeds.addrs.push(addr),
+            Dialled::Name(name) => seeds.names.push(name),
         }
         Ok(())
     })?;
@@ -457,7 +470,7 @@ fn address_hint(text: &str) -> Option<&'static str> {
     } else if bare_ip {
         Some("an IPv6 address goes in square brackets, such as [::1]:7946")
     } else if host.contains(|c: char| c.is_ascii_alphabetic()) {
-        Some("only seed_peers takes host names: write the IP address")
+        Some("only advertise_addr and seed_peers take host names: write the IP address")
     } else {
         None
     }

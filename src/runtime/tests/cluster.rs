@@ -248,3 +248,20 @@ async fn a_start_that_fails_says_where_and_what_to_do() {
     let error = Cluster::start(&wildcard.into()).await.unwrap_err().to_string();
     assert!(error.contains("advertise_addr"), "{error}");
 }
+
+#[tokio::test]
+async fn peers_learn_the_address_of_an_advertised_host_name() {
+    let a = start("a", &[]).await;
+    // As behind address translation, the advertised port is not the bound one.
+    let outside = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let outside = outside.local_addr().unwrap();
+    let text = format!(
+        "[cluster]\nenabled = true\nsecret = 'a secret of the tests'\ncluster_name = 'test'\nnode_id = 'b'\n\
+         advertise_addr = 'localhost:{}'\nseed_peers = ['{}']\npush_interval_ms = 50",
+        outside.port(),
+        a.local_addr()
+    );
+    let _b = Cluster::start(&Config::parse(&text, &Default::default()).unwrap()).await.unwrap();
+    eventually("a sees b", || ids(&a) == ["a", "b"]).await;
+    assert_eq!(a.members()[1].addr, outside.into());
+}

@@ -196,10 +196,6 @@ impl Net for Stumbling {
     async fn dial(&self, addr: SocketAddr) -> io::Result<TcpStream> {
         TcpStream::connect(addr).await
     }
-
-    async fn look_up(&self, _name: &str) -> io::Result<Vec<SocketAddr>> {
-        Err(io::ErrorKind::Unsupported.into())
-    }
 }
 
 impl Listener for StumblingListener {
@@ -247,4 +243,16 @@ async fn a_listener_that_fails_is_tried_again_after_a_pause_and_then_serves() {
     assert!(failures.windows(2).all(|pair| pair[1].since(pair[0]) >= pause), "{failures:?}");
     drop(steps);
     node.abort();
+}
+
+#[tokio::test]
+async fn a_network_that_does_not_look_names_up_finds_only_literals_and_cannot_advertise_a_name() {
+    let net = Stumbling { failures_left: Arc::default() };
+    assert_eq!(net.look_up("127.0.0.1:1").await.unwrap(), ["127.0.0.1:1".parse().unwrap()]);
+    let text = "[cluster]\nenabled = true\nsecret = 'a secret of the tests'\nadvertise_addr = 'localhost:1'";
+    let config = firedrill_core::config::Config::parse(text, &Default::default()).unwrap();
+    let (clock, seed) = (SystemClock::new(), Seed::from_u64(1));
+    let parts = Driver { net, clock, seed, observer: (), ledger: None, store: None };
+    let error = parts.bind(&config).await.err().unwrap().to_string();
+    assert!(error.contains("advertise_addr localhost:1: this network has no host names"), "{error}");
 }

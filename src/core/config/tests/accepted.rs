@@ -192,3 +192,13 @@ fn boundary_values_pass() {
     passes("bind_addr = '127.0.0.1:65535'");
     passes("seed_peers = []");
 }
+
+#[test]
+fn a_host_name_is_advertised_until_a_driver_puts_its_address_in() {
+    let text = "[cluster]\nbind_addr = '0.0.0.0:1'\nadvertise_addr = 'Web-1.internal:7946'\nseed_peers = ['web:7946']";
+    let mut cluster = Config::parse(text, &BTreeMap::new()).unwrap().cluster;
+    assert_eq!((cluster.advertise_name(), cluster.advertise_addr), (Some("web-1.internal:7946"), None));
+    cluster.advertise(addr("10.0.1.7:7946"));
+    let literal = text.replace("Web-1.internal", "10.0.1.7");
+    assert_eq!(cluster, Config::parse(&literal, &BTreeMap::new()).unwrap().cluster);
+}

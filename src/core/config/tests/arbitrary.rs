@@ -41,7 +41,11 @@ fn assert_valid(config: &Config) {
     assert!(!cluster.enabled || cluster.secret.as_bytes().len() >= 16);
     let dialled = cluster.advertise_addr.iter().chain(&cluster.seed_peers);
     assert!(dialled.clone().all(|addr| addr.port() != 0 && !addr.ip().is_unspecified()));
-    assert!(!cluster.bind_addr.ip().is_unspecified() || cluster.advertise_addr.is_some());
+    assert!(
+        !cluster.bind_addr.ip().is_unspecified()
+            || cluster.advertise_addr.is_some()
+            || cluster.advertise_name().is_some()
+    );
     let server = &config.server;
     let has_tokens = !server.read_tokens.is_empty() || !server.write_tokens.is_empty();
     let has_files = server.read_tokens_file.is_some() || server.write_tokens_file.is_some();

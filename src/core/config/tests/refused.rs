@@ -174,8 +174,8 @@ fn an_address_that_cannot_be_read_says_what_is_likely_wrong() {
         );
         problem.help.unwrap_or_default()
     };
-    assert!(help("db.internal:7946").contains("only seed_peers takes host names"));
-    assert!(help("localhost").contains("only seed_peers takes host names"));
+    assert!(help("db.internal:7946").contains("only advertise_addr and seed_peers take host names"));
+    assert!(help("localhost").contains("only advertise_addr and seed_peers take host names"));
     assert!(help("10.0.0.1").contains("add a port"));
     assert!(help("::1").contains("add a port"));
     assert!(help("10.0.0.1:65536").contains("from 0 to 65535"));
@@ -196,6 +196,9 @@ fn an_advertised_address_is_never_a_wildcard_nor_on_port_0() {
     says("[::ffff:0.0.0.0]:7946", "is a wildcard");
     says("10.0.0.1:0", "has port 0");
     says("0.0.0.0:0", "is a wildcard with port 0");
+    for name in ["web-1", "web-1:0", "web-1:65536", "web..1:1", "http://web-1:1", "a:1,b:1", "10.0.0.256:1"] {
+        says(name, "must be an address");
+    }
 }
 
 #[test]
