@@ -191,5 +191,7 @@ fn of_another_version(what: &str, another: &str, why: &MigrateError) -> StoreErr
         }
         why => format!("is not a store of this version ({why})"),
     };
-    StoreError(format!("{what} {how}: run the version that wrote it, or name {another} in [store] url"))
+    StoreError(format!(
+        "{what} {how}: run the version that wrote it; only if it is another program's, name {another} in [store] url"
+    ))
 }

@@ -2,6 +2,9 @@
 //!
 //! The lock belongs to the connection. Whoever has it knows that every earlier transaction on these rows is over, also one
 //! whose answer was lost.
+//!
+//! Only the start creates anything. A running node waits while its tables are gone, so `pg_restore` can bring them back, and writes
+//! nothing to restored ones: they lack rows that it takes for durable.
 
 use std::time::Duration;
 
@@ -36,14 +39,17 @@ const NAME_BYTES_MAX: usize = 63;
 /// Classes of PostgreSQL's codes that say nothing about a transaction: the connection, or the server, ended.
 const ENDED: [&str; 2] = ["08", "57"];
 
+/// How many processes have opened the schema, and the id of its table of rows, which changes with a restore.
+const OPENED: &str = "SELECT times, CAST(CAST(to_regclass('spine') AS OID) AS BIGINT) FROM opened";
+
 /// A schema, and the connection that has its lock.
 #[derive(Debug)]
 pub struct Schema {
     options: Options,
     node: NodeId,
     name: String,
-    /// How many processes had opened it when this one had.
-    opened: Option<Value>,
+    /// The answer to [`OPENED`] when this process had opened it.
+    opened: Option<Vec<Value>>,
     connection: Option<PgConnection>,
     seals: Seals,
 }
@@ -52,16 +58,15 @@ impl Schema {
     /// Opens the schema of a node, creates it if it does not exist, and updates its tables.
     async fn open(url: &str, node: &NodeId, seals: Seals) -> Result<Self, StoreError> {
         let options = options(url)?.options(GONE_AFTER);
-        let mut name = format!("issuance {node}");
+        let name = format!("issuance {node}");
         if name.len() > NAME_BYTES_MAX {
             return Err(StoreError(format!(
-                "cluster.node_id is {} bytes long, and PostgreSQL names a schema after it, with {} bytes at most: choose a \\
+                "cluster.node_id is {} bytes long, and PostgreSQL names a schema after it, with {} bytes at most: choose a \
                  shorter one",
                 node.as_str().len(),
                 NAME_BYTES_MAX - "issuance ".len()
             )));
         }
-        name = name.replace('"', "\"\"");
         let mut schema = Self { options, node: node.clone(), name, opened: None, connection: None, seals };
         for _ in 1..TRIES {
             // The machine of an earlier process may have just gone.
@@ -105,9 +110,10 @@ impl Schema {
     /// Makes this process the one that may use the schema.
     async fn take(&mut self) -> Result<(), sqlx::Error> {
         let statement = "INSERT INTO opened (one, times) VALUES (1, 1) \
-                         ON CONFLICT (one) DO UPDATE SET times = opened.times + 1 RETURNING times";
-        let times = self.connection().await?.fetch(statement.to_owned(), Vec::new()).await?;
-        self.opened = times.into_iter().flatten().next();
+                         ON CONFLICT (one) DO UPDATE SET times = opened.times + 1";
+        let connection = self.connection().await?;
+        connection.execute(statement.to_owned(), Vec::new()).await?;
+        self.opened = Some(connection.fetch(OPENED.to_owned(), Vec::new()).await?.concat());
         Ok(())
     }
 
@@ -121,28 +127,61 @@ impl Schema {
 
     async fn connect(&self) -> Result<PgConnection, sqlx::Error> {
         let mut connection = connect(&self.options).await?;
-        for statement in ["CREATE SCHEMA IF NOT EXISTS", "SET search_path TO"] {
-            connection.execute(format!("{statement} \"{}\"", self.name), Vec::new()).await?;
+        let (quoted, node) = (self.quoted(), &self.node);
+        let usable = "SELECT has_schema_privilege(oid, 'USAGE')::INT::BIGINT FROM pg_namespace WHERE nspname::TEXT = $1";
+        let usable = connection.fetch(usable.to_owned(), vec![self.name.as_str().into()]).await?;
+        match usable.concat().first() {
+            Some(Value::Int(1)) => {}
+            Some(_) => {
+                return Err(sqlx::Error::Protocol(format!(
+                    "the schema {quoted} belongs to another role, as after a restore by that role: make the user of the url \
+                     the owner of the schema and its tables"
+                )));
+            }
+            None if self.opened.is_some() => {
+                return Err(sqlx::Error::Protocol(format!(
+                    "the rows of node {node} are gone: if the database is being restored, wait until that has ended, then \
+                     restart this node"
+                )));
+            }
+            None => connection.execute(format!("CREATE SCHEMA IF NOT EXISTS {quoted}"), Vec::new()).await?,
         }
+        connection.execute(format!("SET search_path TO {quoted}"), Vec::new()).await?;
         let lock = "SELECT pg_try_advisory_lock(hashtextextended(current_schema(), 0))::INT::BIGINT";
         let got = connection.fetch(lock.to_owned(), Vec::new()).await?;
         if got.into_iter().flatten().next() != Some(Value::Int(1)) {
             return Err(sqlx::Error::Protocol(format!(
-                "another process uses the rows of node {}: stop that process, or give this node another cluster.node_id",
-                self.node
+                "another process uses the rows of node {node}: stop that process; if it is another node, give each its own \
+                 cluster.node_id"
             )));
         }
-        if self.opened.is_some() {
-            let times = connection.fetch("SELECT times FROM opened".to_owned(), Vec::new()).await?;
-            if times.into_iter().flatten().next() != self.opened {
-                return Err(sqlx::Error::Protocol(format!(
-                    "another process has used the rows of node {} since this one lost its connection: restart this one",
-                    self.node
-                )));
-            }
+        if let Some(opened) = &self.opened {
+            same_as(&mut connection, opened, node).await?;
         }
         Ok(connection)
     }
+
+    /// Its name in SQL.
+    fn quoted(&self) -> String {
+        format!("\"{}\"", self.name.replace('"', "\"\""))
+    }
+}
+
+/// Makes sure that the tables are those that this process opened, and that no other has used them.
+async fn same_as(connection: &mut PgConnection, opened: &[Value], node: &NodeId) -> Result<(), sqlx::Error> {
+    let found = connection.fetch(OPENED.to_owned(), Vec::new()).await?.concat();
+    if found == opened {
+        return Ok(());
+    }
+    Err(sqlx::Error::Protocol(if found.get(1) == opened.get(1) {
+        format!(
+            "another process has used the rows of node {node} since this one lost its connection: restart this one"
+        )
+    } else {
+        format!(
+            "the rows of node {node} were replaced, as by a restore: wait until that has ended, then restart this node"
+        )
+    }))
 }
 
 /// The rows of one node in a PostgreSQL.
@@ -166,15 +205,26 @@ impl Rows<Schema> {
     ) -> Result<Self, StoreError> {
         Self::on(Schema::open(url, node, seals).await?, calendar).await
     }
+
+    /// Opens the rows of a node, and removes those that cannot be trusted. Returns what was done.
+    pub(crate) async fn reset_schema(
+        url: &str,
+        node: &NodeId,
+        seals: Seals,
+        calendar: Calendar,
+    ) -> Result<String, StoreError> {
+        Self::reset(Schema::open(url, node, seals).await?, calendar).await
+    }
 }
 
 impl Database for Schema {
     type Connection = PgConnection;
-    const BEGIN: &'static str = "BEGIN";
+    /// `pg_restore --clean` drops this table first, too, so the two cannot deadlock; and it stays the same until the commit.
+    const BEGIN: &'static str = "BEGIN; LOCK TABLE spine IN ROW EXCLUSIVE MODE";
     const PATIENCE: Duration = Duration::from_secs(10);
 
     fn name(&self) -> String {
-        format!("the schema \"{}\" in the PostgreSQL of [store] url", self.name)
+        format!("the schema {} in the PostgreSQL of [store] url", self.quoted())
     }
 
     fn check(&self) -> Result<(), String> {
@@ -189,6 +239,14 @@ impl Database for Schema {
                 .map_err(|_| sqlx::Error::PoolTimedOut)??,
         };
         Ok(self.connection.insert(connection))
+    }
+
+    async fn begin(&mut self) -> Result<&mut PgConnection, sqlx::Error> {
+        let (opened, node) = (self.opened.clone().unwrap_or_default(), self.node.clone());
+        let connection = self.connection().await?;
+        sqlx::raw_sql(Self::BEGIN).execute(&mut *connection).await?;
+        same_as(connection, &opened, &node).await?;
+        Ok(connection)
     }
 
     async fn disconnect(&mut self) {
@@ -221,6 +279,6 @@ impl Database for Schema {
     }
 
     fn restore(&self) -> &'static str {
-        "restore the schema from a backup, or drop it and let the node get the rows from its peers"
+        "Keep the schema, which may have rows that no peer has, and the database, which may hold the ledger"
     }
 }

@@ -10,6 +10,7 @@
 //! The rows are checked before the node starts: a node that issues from only part of its rows issues twice.
 
 mod notes;
+mod reset;
 mod table;
 
 use std::fmt;
@@ -33,6 +34,10 @@ use super::table::Db;
 /// How long to wait before retrying a database that cannot be read.
 const LOOK_PAUSE: Duration = Duration::from_millis(500);
 
+/// What to do about rows that were altered.
+const RESET: &str = "find out who did it, then run `firedrilld --reset-rows` with this configuration: it keeps a copy, removes \
+                     only the issuance rows that cannot be trusted, and peers send them again";
+
 /// A database that one node has to itself.
 pub(in crate::store) trait Database: fmt::Debug + Send + Sync + 'static {
     /// A connection to it.
@@ -54,6 +59,15 @@ pub(in crate::store) trait Database: fmt::Debug + Send + Sync + 'static {
     /// The connection. A new one waits for the end of the last one's transaction.
     fn connection(&mut self) -> impl Future<Output = Result<&mut Self::Connection, sqlx::Error>> + Send;
 
+    /// Begins a transaction that writes, on the rows that this process has read.
+    fn begin(&mut self) -> impl Future<Output = Result<&mut Self::Connection, sqlx::Error>> + Send {
+        async {
+            let connection = self.connection().await?;
+            connection.execute(Self::BEGIN.to_owned(), Vec::new()).await?;
+            Ok(connection)
+        }
+    }
+
     /// Closes the connection; the next use opens another.
     fn disconnect(&mut self) -> impl Future<Output = ()> + Send;
 
@@ -69,7 +83,7 @@ pub(in crate::store) trait Database: fmt::Debug + Send + Sync + 'static {
     /// The checksums of its rows.
     fn seals(&self) -> &Seals;
 
-    /// What to do about content that was altered.
+    /// Why not to restore or remove all of it when rows were altered.
     fn restore(&self) -> &'static str;
 }
 
@@ -103,7 +117,8 @@ impl<D: Database> Rows<D> {
         }
         Err(StoreError(format!(
             "{} holds rows of genesis_ms = {} and width = {}, and [issuance] says genesis_ms = {} and width = {}, which \
-             would give its windows other times: set them back, or name another store in [store] url for another issuance",
+             would give its windows other times: set them back. Another issuance needs a new cluster with its own [store] url, \
+             where the ledger begins empty, too",
             self.database.name(),
             kept.genesis_ms(),
             kept.width(),
@@ -117,7 +132,7 @@ impl<D: Database> Rows<D> {
         StoreError(match why {
             Failure::Database(why) => format!("cannot {what} {name}: {}", self.database.told(why)),
             why @ (Failure::Untrue(_) | Failure::Refused(_)) => {
-                format!("{name}: {why}; {}", self.database.restore())
+                format!("{name}: {why}; {RESET}. {}", self.database.restore())
             }
         })
     }
@@ -160,11 +175,11 @@ impl<D: Database> Rows<D> {
             if let Some(row) = gone.iter().skip(1).find(|row| row.row.window <= last) {
                 return Err(StoreError(format!(
                     "{}: row {} of {origin} is later than window {last}, but row {} after it is not, and cannot be \
-                     read without it; {}",
+                     read without it; leave the rows, and start the node: it sets those from the future aside once peers or POST \
+                     /issuance/confirm-clock confirm its clock",
                     self.database.name(),
                     gone[0].last_seq().0,
                     row.seq.0,
-                    self.database.restore()
                 )));
             }
             let kept = gone[0].rows_up_to(last);
@@ -172,8 +187,12 @@ impl<D: Database> Rows<D> {
         }
         let seals = self.database.seals().clone();
         let delete = async {
-            let sql = self.database.connection().await?;
-            sql.execute(D::BEGIN.to_owned(), Vec::new()).await?;
+            let sql = self.database.begin().await?;
+            if !removed.is_empty() {
+                // It may be this machine's clock that is wrong.
+                let copy = reset::copy(sql, SPINE.name).await?;
+                info!(table = copy, "keeping a copy of the rows as they were");
+            }
             table::remove_after(&mut Db { sql, seals: &seals }, last).await?;
             // Rows of these streams that are missing here come later still.
             notes::forget_heads(sql, removed.iter().map(|(origin, _)| origin)).await?;
@@ -188,8 +207,7 @@ impl<D: Database> Rows<D> {
     /// Writes a batch in one transaction.
     async fn write(&mut self, batch: &Batch) -> Done<()> {
         let seals = self.database.seals().clone();
-        let sql = self.database.connection().await?;
-        sql.execute(D::BEGIN.to_owned(), Vec::new()).await?;
+        let sql = self.database.begin().await?;
         table::insert(&mut Db { sql, seals: &seals }, &batch.rows).await?;
         notes::note_heads(sql, &batch.heads).await?;
         if let Some(record) = batch.promised {

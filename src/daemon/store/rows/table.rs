@@ -40,21 +40,43 @@ const REPEATS: usize = 2;
 pub(super) async fn read<S: Sql>(db: &mut Db<'_, S>) -> Done<Vec<Stamped>> {
     let found = db.find(&SPINE, "", Vec::new()).await?;
     let mut rows = found.iter().map(|row| stamped(row)).collect::<Done<Vec<_>>>()?;
-    rows.sort_by(|one, other| (&one.origin, one.seq).cmp(&(&other.origin, other.seq)));
+    sort(&mut rows);
     for stream in rows.chunk_by(|one, next| one.origin == next.origin) {
-        let mut next = 1;
-        for row in stream {
-            if row.seq.0 > next {
-                let after: u64 = stream.iter().filter(|row| row.seq.0 > next).map(Stamped::rows).sum();
-                let place = format!("row {next} of {}", row.origin);
-                let why =
-                    format_args!("is missing, but not the rows after it ({after}): rows are only ever added");
-                return Err(untrue(&place, &why));
-            }
-            next = next.max(row.last_seq().0 + 1);
+        if let Some((gap, next)) = first_gap(stream) {
+            let after: u64 = stream[gap..].iter().map(Stamped::rows).sum();
+            let place = format!("row {next} of {}", stream[gap].origin);
+            let why =
+                format_args!("is missing, but not the rows after it ({after}): rows are only ever added");
+            return Err(untrue(&place, &why));
         }
     }
     Ok(rows)
+}
+
+/// The rows that are as they were written, in the same order, and how many are not.
+pub(super) async fn read_sound<S: Sql>(db: &mut Db<'_, S>) -> Done<(Vec<Stamped>, usize)> {
+    let found = db.find_each(&SPINE, "", Vec::new()).await?;
+    let sound = found.iter().filter(|(_, is_true)| *is_true);
+    let mut rows: Vec<Stamped> = sound.filter_map(|(row, _)| stamped(row).ok()).collect();
+    sort(&mut rows);
+    let altered = found.len() - rows.len();
+    Ok((rows, altered))
+}
+
+fn sort(rows: &mut [Stamped]) {
+    rows.sort_by(|one, other| (&one.origin, one.seq).cmp(&(&other.origin, other.seq)));
+}
+
+/// Where the first row after a gap is in an ordered stream, and the first number that is missing.
+pub(super) fn first_gap(stream: &[Stamped]) -> Option<(usize, u64)> {
+    let mut next = 1;
+    for (place, row) in stream.iter().enumerate() {
+        if row.seq.0 > next {
+            return Some((place, next));
+        }
+        next = next.max(row.last_seq().0 + 1);
+    }
+    None
 }
 
 /// Whether a row with this origin and number exists, and stands for as many others.

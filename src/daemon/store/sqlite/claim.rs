@@ -40,7 +40,7 @@ impl Claim {
         if names > 1 {
             return Err(StoreError(format!(
                 "{} is one file with {names} names (hard links), so it could be opened under each of them: keep only \
-                 one name, or name another file in [store] url",
+                 the name under which the node ran last, and give that in [store] url",
                 path.display()
             )));
         }
@@ -68,12 +68,17 @@ impl Claim {
     /// # Errors
     /// Which one is not, and what to do.
     pub(super) fn check(&self, log: Option<&Noted>) -> Result<(), String> {
-        for Noted { path, identity } in [&self.file, &self.lock].into_iter().chain(log) {
+        const RESCUE: &str = "everything written to it would be lost: move it back. If it is gone, do not stop the node yet, \
+                              which has the last copy open: on Linux, copy the file and its -wal from /proc/PID/fd to a new \
+                              name, then stop the node, and give that name in [store] url";
+        const RESTART: &str = "another process could open the store: move it back, or restart the node";
+        let files = [(&self.file, RESCUE)].into_iter().chain(log.map(|log| (log, RESCUE)));
+        for (Noted { path, identity }, what_to_do) in files.chain([(&self.lock, RESTART)]) {
             if !std::fs::metadata(path).is_ok_and(|found| Identity::of(&found) == *identity) {
                 return Err(format!(
-                    "{} was removed or replaced while this process was using it, and everything written to it would \
-                     be lost: put it back, or restart the node and let it get the rows from its peers",
-                    path.display()
+                    "{} was removed or replaced while this process was using it, and {}",
+                    path.display(),
+                    what_to_do.replace("PID", &std::process::id().to_string())
                 ));
             }
         }
@@ -110,7 +115,7 @@ fn warn_if_others_can_read(path: &Path) {
 fn warn_if_others_can_read(_: &Path) {}
 
 fn cannot_open(path: &Path, why: &io::Error) -> StoreError {
-    StoreError(format!("{}; correct that, or name another file in [store] url", refusal::writing(path, why)))
+    StoreError(format!("{}; correct that, or the path in [store] url", refusal::writing(path, why)))
 }
 
 /// Locks the file beside `path`.
@@ -121,11 +126,11 @@ fn lock(path: &Path) -> Result<(File, Noted), StoreError> {
     match file.try_lock() {
         Ok(()) => Ok((file, Noted { path: at, identity: Identity::of(&found) })),
         Err(TryLockError::WouldBlock) => Err(StoreError(format!(
-            "{} is in use by another process: stop that process, or give this node its own file in [store] url",
+            "{} is in use by another process: stop that process; if it is another node, give each its own file in [store] url",
             path.display()
         ))),
         Err(TryLockError::Error(why)) => Err(StoreError(format!(
-            "{} cannot be locked: {}; name a file on a local disk in [store] url",
+            "{} cannot be locked: {}; move the store, with its -wal, to a local disk, and name it there in [store] url",
             at.display(),
             refusal::using(&why)
         ))),

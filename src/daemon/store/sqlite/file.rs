@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use firedrill_core::issuance::window::Calendar;
 use firedrill_runtime::{Clock as _, StoreError, SystemClock};
 use sqlx::Connection as _;
 use sqlx::migrate::MigrateError;
@@ -14,12 +15,17 @@ use super::claim::{Claim, Noted};
 use super::migrations::MIGRATIONS;
 use crate::store::adopt::{ALL_TABLES, adopt};
 use crate::store::columns::{Done, Failure};
+use crate::store::rows::Rows;
 use crate::store::seals::Seals;
 use crate::store::{migrator, of_another_version};
 
-/// What to do about a file that cannot be trusted.
-pub(super) const RESTORE: &str = "restore the file from a backup, or move it away, with its -wal and -shm, and let \
-                       the node get the rows from its peers; [store] url names another";
+/// Why a file with altered rows has to stay.
+pub(super) const RESTORE: &str = "Keep the file with its -wal and -shm: it may hold the ledger, which loses its latest postings \
+                                  if you restore the file from a backup";
+/// What to do about a file that SQLite cannot read.
+const RECOVER: &str = "keep it with its -wal and -shm, since it may be the only copy of the ledger. If [store] url is right, \
+                       copy what can be read with `sqlite3 -readonly FILE '.clone NEW'`, and if that works, name NEW there: \
+                       the node checks every row. If you restore the file from a backup, what the ledger took since is lost";
 
 /// How long the check of a file may take at the start; a large one is not checked completely.
 const CHECK_LIMIT: Duration = Duration::from_secs(5);
@@ -113,7 +119,9 @@ impl File {
                 let options = SqliteConnectOptions::new()
                     .filename(self.claim.path())
                     .journal_mode(SqliteJournalMode::Wal)
-                    .synchronous(SqliteSynchronous::Full);
+                    .synchronous(SqliteSynchronous::Full)
+                    // On macOS, fsync leaves data in the drive's cache. Other systems ignore this.
+                    .pragma("fullfsync", "ON");
                 let mut connection = SqliteConnection::connect_with(&options).await?;
                 // The log exists once something was read.
                 sqlx::query("SELECT count(*) FROM sqlite_master").execute(&mut connection).await?;
@@ -178,11 +186,11 @@ impl File {
         let (health, tables) = found.await.map_err(|why| self.problem("open", &why))?;
         let file = self.path().display();
         if health != "ok" {
-            return Err(StoreError(format!("{file} is damaged: {}; {RESTORE}", health.replace('\n', " "))));
+            return Err(StoreError(format!("{file} is damaged: {}; {RECOVER}", health.replace('\n', " "))));
         }
         if !tables.is_empty() && !tables.iter().any(|table| table == "_sqlx_migrations") {
             return Err(StoreError(format!(
-                "{file} belongs to another program and has that program's tables ({}): name another file in [store] url",
+                "{file} belongs to another program and has that program's tables ({}): correct the path in [store] url",
                 tables.join(", ")
             )));
         }
@@ -206,6 +214,17 @@ impl File {
     }
 }
 
+impl Rows<File> {
+    /// Opens a file, and removes the rows that cannot be trusted. Returns what was done.
+    pub(crate) async fn reset_file(
+        path: &Path,
+        seals: Seals,
+        calendar: Calendar,
+    ) -> Result<String, StoreError> {
+        Self::reset(File::open(path, seals).await?, calendar).await
+    }
+}
+
 /// The primary result code of an error of SQLite.
 pub(super) fn result_code(why: &sqlx::Error) -> Option<i32> {
     let extended: i32 = why.as_database_error()?.code()?.parse().ok()?;
@@ -219,8 +238,27 @@ pub(super) fn advice(why: &sqlx::Error) -> &'static str {
             "another program holds a lock on the file: end its transaction, or that program"
         }
         Some(code::IO) => "check the disk and its file system",
-        Some(code::CORRUPT | code::NOT_A_DATABASE) => RESTORE,
-        Some(code::FULL) => "free some space",
-        _ => "check the path and its permissions, or name another file in [store] url",
+        Some(code::CORRUPT | code::NOT_A_DATABASE) => RECOVER,
+        Some(code::FULL) => "free some space, but leave the file and its -wal",
+        _ => "check the permissions of the file and its folder, and the path in [store] url",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn every_connection_syncs_through_the_cache_of_the_drive() {
+        let dir = std::env::temp_dir().join(format!("firedrill-fullfsync-{}", std::process::id()));
+        std::fs::create_dir_all(&dir).unwrap();
+        let file = File::open(&dir.join("rows.db"), Seals::default()).await.unwrap();
+        for mut file in [file.again(), file] {
+            let asked =
+                sqlx::query_scalar("PRAGMA fullfsync").fetch_one(file.connection().await.unwrap()).await;
+            assert_eq!(asked.ok(), Some(1_i64));
+            file.disconnect().await;
+        }
+        std::fs::remove_dir_all(&dir).unwrap();
     }
 }
