@@ -19,7 +19,7 @@ use firedrill_runtime::{ClusterHandle, CommandError, Counter};
 use serde::{Deserialize, Serialize};
 use tokio::sync::{Semaphore, watch};
 
-use crate::health::{Health, IssuanceHealth, Member, Ready, Status};
+use crate::health::{Health, IssuanceHealth, Member, NettingReady, Ready, Status};
 use crate::netting::{self, Netting};
 use crate::routes::{Open, Routes};
 use crate::{exposition, issuance, openapi};
@@ -57,6 +57,7 @@ pub(crate) fn routes() -> Routes {
         .get("/members", members)
         .get_open("/health", Open::Health, health)
         .get_open("/health/ready", Open::Health, ready)
+        .get_open("/health/netting", Open::Health, netting_ready)
         .get_open("/metrics", Open::Metrics, metrics)
         .get("/openapi.json", openapi::serve)
         .and(issuance::routes())
@@ -128,7 +129,8 @@ async fn members(State(admin): State<Admin>) -> Json<Members> {
 }
 
 async fn health(State(admin): State<Admin>) -> Json<Health> {
-    Json(Health::of(admin.cluster.view(), admin.cluster.issuance(IssuanceHealth::of)))
+    let meter = admin.netting.as_ref().map(|netting| &*netting.meter);
+    Json(Health::of(admin.cluster.view(), admin.cluster.issuance(IssuanceHealth::of), meter))
 }
 
 async fn ready(State(admin): State<Admin>) -> (StatusCode, Json<Ready>) {
@@ -137,6 +139,21 @@ async fn ready(State(admin): State<Admin>) -> (StatusCode, Json<Ready>) {
         (StatusCode::SERVICE_UNAVAILABLE, Json(Ready { status: Status::OutOfService }))
     } else {
         (StatusCode::OK, Json(Ready { status: Status::Up }))
+    }
+}
+
+/// Apart from [`ready`]: all nodes share the database, which would otherwise take them all out of service at once.
+async fn netting_ready(State(admin): State<Admin>) -> (StatusCode, Json<NettingReady>) {
+    let reason = match &admin.netting {
+        None => Some("this node has no netting: set enabled and nodes in [netting]"),
+        Some(_) if *admin.stopping.borrow() => Some("the node is stopping"),
+        Some(netting) => netting.meter.readiness.health().unable,
+    };
+    match reason {
+        Some(_) => {
+            (StatusCode::SERVICE_UNAVAILABLE, Json(NettingReady { status: Status::OutOfService, reason }))
+        }
+        None => (StatusCode::OK, Json(NettingReady { status: Status::Up, reason })),
     }
 }
 
@@ -150,6 +167,7 @@ async fn metrics(State(admin): State<Admin>) -> impl IntoResponse {
     if let Some(netting) = &admin.netting {
         text.push_str(&netting.meter.render());
     }
+    text.push_str(&exposition::build_info());
     ([(header::CONTENT_TYPE, exposition::CONTENT_TYPE)], text)
 }
 

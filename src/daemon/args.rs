@@ -31,7 +31,7 @@ pub struct Args {
     ///
     /// Such rows exist if a clock was wrong when they were sealed. For a lone node, or rows that every node has: stop
     /// all nodes, make sure that the clock is right, run this on each node, then start them. A running cluster does
-    /// not need this.
+    /// not need this. A table of the store keeps a copy of the rows as they were.
     #[arg(long)]
     pub remove_future_rows: bool,
 
@@ -44,7 +44,8 @@ pub struct Args {
 
     /// Check a file of netting.archive.folder, and exit
     ///
-    /// It takes no configuration, only the secret of the store in FIREDRILL_STORE__SECRET, if that has one.
+    /// It needs no database, and of the configuration only store.secret, as it was when the file was written. For a
+    /// compressed file: gzip -dc FILE | firedrilld --check-archive /dev/stdin
     #[arg(long, value_name = "FILE")]
     pub check_archive: Option<PathBuf>,
 
@@ -100,6 +101,7 @@ What the admin server answers:
   GET   /netting/scopes/SCOPE/owner  /netting/scopes/SCOPE/movements/KEY
         /netting/balances  /netting/statement  /netting/settled
         /netting/sessions/SESSION/movements  /netting/orphans  /netting/nodes
+        /health/netting
   POST  /netting/scopes/SCOPE/movements  /netting/scopes/SCOPE/batch
         /netting/scopes/SCOPE/session  /netting/nodes
         /netting/scopes/SCOPE/settle  /netting/transfers  /netting/sweep

@@ -44,7 +44,8 @@ const INSTEAD: [(&str, &str); 9] = [
     ("target_session_attrs", "the host has to lead to the primary"),
 ];
 
-const ONE_HOST: &str = "name one host that leads to the primary, such as a DNS name or a proxy that follows a failover";
+const ONE_HOST: &str =
+    "name one host that leads to the primary, such as a DNS name or a proxy that follows a failover";
 
 /// Reads the url of the database that this configuration uses, without connecting. Returns a note for each part of it that
 /// does not do what it does in `psql`.
@@ -66,7 +67,9 @@ fn notes(url: &str) -> Result<Vec<String>, StoreError> {
     let mut notes = Vec::new();
     for (number, parameter) in (1..).zip(parameters(url)) {
         let name = name_of(parameter);
-        if USED.contains(&name) || ["options[", "options%5B", "options%5b"].iter().any(|it| name.starts_with(it)) {
+        if USED.contains(&name)
+            || ["options[", "options%5B", "options%5b"].iter().any(|it| name.starts_with(it))
+        {
             continue;
         }
         let is_letter = |byte: u8| byte.is_ascii_alphabetic() || b"_-".contains(&byte);
@@ -112,14 +115,16 @@ pub(crate) fn is_ambiguous(url: &str) -> bool {
 
 /// The url as sqlx reads it.
 pub(crate) fn parse(url: &str) -> Result<PgConnectOptions, StoreError> {
-    let several = || StoreError(format!("[store] url has a list of hosts, but a node connects to one: {ONE_HOST}"));
+    let several =
+        || StoreError(format!("[store] url has a list of hosts, but a node connects to one: {ONE_HOST}"));
     match silently(url) {
         // With `hostaddr` or a socket, nobody looks the host up.
         Some(options) if options.get_host().contains(',') && is_looked_up(url, &options) => Err(several()),
         Some(options) => Ok(options),
         None if has_list(url) => Err(several()),
         None => {
-            let is_wrong = |parameter: &&str| silently(&format!("postgres://host/database?{parameter}")).is_none();
+            let is_wrong =
+                |parameter: &&str| silently(&format!("postgres://host/database?{parameter}")).is_none();
             Err(StoreError(match parameters(url).find(is_wrong).map(name_of).filter(|name| USED.contains(name)) {
                 Some(name @ ("sslmode" | "ssl-mode")) => format!(
                     "[store] url has an unknown value for {name} (it is not shown): use disable, prefer, require, \
@@ -149,7 +154,9 @@ fn is_looked_up(url: &str, options: &PgConnectOptions) -> bool {
 /// Whether it has several hosts, addresses or ports, as libpq writes them.
 fn has_list(url: &str) -> bool {
     let authority = url.split('/').nth(2).unwrap_or_default();
-    let is_list = |parameter: &str| ["host", "hostaddr", "port"].contains(&name_of(parameter)) && parameter.contains(',');
+    let is_list = |parameter: &str| {
+        ["host", "hostaddr", "port"].contains(&name_of(parameter)) && parameter.contains(',')
+    };
     let hosts = authority.rsplit('@').next().unwrap_or_default();
     !is_ambiguous(url) && (hosts.contains(',') || parameters(url).any(is_list))
 }

@@ -32,6 +32,13 @@ pub(crate) fn render(series: impl Iterator<Item = Series>) -> String {
     text
 }
 
+/// The version of this program, as a label.
+pub(crate) fn build_info() -> String {
+    let mut text = String::new();
+    head(&mut text, "firedrill_build_info", "gauge", "Always 1; the label is the version of firedrilld.");
+    text + concat!("firedrill_build_info{version=\"", env!("CARGO_PKG_VERSION"), "\"} 1\n")
+}
+
 /// The header of a name.
 pub(crate) fn head(text: &mut String, name: &str, kind: &str, help: &str) {
     // Writing to a String cannot fail.

@@ -1,12 +1,13 @@
-//! The health document: the process, `cluster:membership`, and `cluster:issuance` if there is one.
+//! The health document: the process, `cluster:membership`, and what is on of `cluster:issuance`, `netting` and `netting:archive`.
 //!
 //! Always UP: a node that is alone in its view is healthy, and a probe must never kill a survivor for it. A node that
-//! cannot seal reports that in its details, and still serves. A node that has just started is not ready until it has caught up
+//! cannot seal, net or archive reports that in its details, and still serves. A node that has just started is not ready until it has caught up
 //! with its peers, or nobody answers for the suspicion timeout. A node that lacks rows which a peer has or had reports how many,
 //! and is not ready.
 
 use std::collections::BTreeMap;
 
+use firedrill_core::config::ArchiveConfig;
 use firedrill_core::facts::Facts;
 use firedrill_core::id::{ClusterName, Incarnation, NodeId};
 use firedrill_core::issuance::machine::Issuance;
@@ -16,6 +17,9 @@ use firedrill_core::issuance::window::Window;
 use firedrill_core::node::{MemberStatus, MemberView, NodeView};
 use firedrill_core::wire::message::Addr;
 use serde::Serialize;
+
+use crate::netting::Meter;
+use crate::readiness::NettingHealth;
 
 /// The answer of `/health`.
 #[derive(Debug, Serialize)]
@@ -28,6 +32,14 @@ pub(crate) struct Health {
 #[derive(Debug, Serialize)]
 pub(crate) struct Ready {
     pub(crate) status: Status,
+}
+
+/// The answer of `/health/netting`.
+#[derive(Debug, Serialize)]
+pub(crate) struct NettingReady {
+    pub(crate) status: Status,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) reason: Option<&'static str>,
 }
 
 #[derive(Debug, Clone, Copy, Serialize)]
@@ -43,6 +55,10 @@ struct Components {
     membership: Component<Details>,
     #[serde(rename = "cluster:issuance", skip_serializing_if = "Option::is_none")]
     issuance: Option<Component<IssuanceHealth>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    netting: Option<Component<NettingHealth>>,
+    #[serde(rename = "netting:archive", skip_serializing_if = "Option::is_none")]
+    archive: Option<Component<ArchiveHealth>>,
 }
 
 #[derive(Debug, Serialize)]
@@ -104,6 +120,37 @@ impl IssuanceHealth {
     }
 }
 
+/// The state of the archive on this node, since its start.
+#[derive(Debug, Clone, Default, Serialize)]
+pub(crate) struct ArchiveHealth {
+    /// None if nothing ever leaves the ledger.
+    after_days: Option<u32>,
+    /// None if old records are deleted without a copy.
+    folder: Option<String>,
+    /// Why the last pass failed; none if it did not.
+    pub(crate) unable: Option<String>,
+    pub(crate) last_success_ms: Option<i64>,
+    pub(crate) failures: u64,
+    pub(crate) files: u64,
+    pub(crate) archived_records: u64,
+    pub(crate) deleted_records: u64,
+}
+
+impl ArchiveHealth {
+    pub(crate) fn of(config: &ArchiveConfig) -> Self {
+        Self { after_days: Some(config.after_days), folder: config.folder.clone(), ..Self::default() }
+    }
+
+    /// A pass has ended. Returns why the one before failed, if it did.
+    pub(crate) fn passed(&mut self, failure: Option<&String>, now_ms: i64) -> Option<String> {
+        match failure {
+            Some(_) => self.failures += 1,
+            None => self.last_success_ms = Some(now_ms),
+        }
+        std::mem::replace(&mut self.unable, failure.cloned())
+    }
+}
+
 /// A member as the admin server shows it.
 #[derive(Debug, Serialize)]
 pub(crate) struct Member {
@@ -121,7 +168,7 @@ impl From<MemberView> for Member {
 }
 
 impl Health {
-    pub(crate) fn of(view: NodeView, issuance: Option<IssuanceHealth>) -> Self {
+    pub(crate) fn of(view: NodeView, issuance: Option<IssuanceHealth>, meter: Option<&Meter>) -> Self {
         let details = Details {
             node_id: view.node_id,
             cluster: view.cluster,
@@ -131,7 +178,11 @@ impl Health {
         };
         let membership = Component { status: Status::Up, details };
         let issuance = issuance.map(|details| Component { status: Status::Up, details });
-        Self { status: Status::Up, components: Components { membership, issuance } }
+        let netting = meter.map(|meter| Component { status: Status::Up, details: meter.readiness.health() });
+        let archive = meter.map(|meter| meter.archived(|health| health.clone()));
+        let archive = archive.filter(|archive| archive.after_days.is_some());
+        let archive = archive.map(|details| Component { status: Status::Up, details });
+        Self { status: Status::Up, components: Components { membership, issuance, netting, archive } }
     }
 }
 
@@ -177,7 +228,7 @@ mod tests {
             }],
             missing_rows: BTreeMap::from([(NodeId::new("node-a").unwrap(), 4100)]),
         };
-        let text = serde_json::to_string(&Health::of(view, Some(issuance))).unwrap();
+        let text = serde_json::to_string(&Health::of(view, Some(issuance), None)).unwrap();
         assert_eq!(
             text,
             concat!(

@@ -4,8 +4,9 @@
 //! | `POST /counters/{name}`, `?by=N` | adds 1 or N; `{"node","counter","value"}` |
 //! | `GET /counters/{name}` | the same without adding; 0 for a counter nobody has touched |
 //! | `GET /members` | who is in this node's view, itself first |
-//! | `GET /health` | UP, with the component `cluster:membership` |
+//! | `GET /health` | UP, with the state of membership, issuance, netting and archive |
 //! | `GET /health/ready` | 200, or 503 while shutting down; never gated by peers |
+//! | `GET /health/netting` | 200, or 503 while the database is away or accounts are frozen |
 //! | `GET /metrics` | Prometheus text |
 //! | `GET /issuance/at?z=N` | key and amount of tick N, and the row that issued it: `{"key","amount","state",…}` |
 //! | `GET /replication` | the present `zeqond`, and per origin the last durable row: `{"origins":[{"origin_node_id":"<origin>#fed","last_seq","updated_zeqond"}]}` |
@@ -37,12 +38,15 @@ pub mod admin;
 pub mod archive;
 pub mod args;
 mod connections;
+pub mod database_url;
 mod exposition;
 pub mod files;
 mod health;
 mod issuance;
 mod netting;
 mod openapi;
+mod readiness;
+pub mod reset;
 mod routes;
 mod secrets;
 pub mod serve;

@@ -2,11 +2,13 @@
 
 use std::io::{ErrorKind, IsTerminal as _, Write as _};
 use std::process::ExitCode;
+use std::time::Duration;
 
-use clap::Parser as _;
-use firedrill_core::config::Secret;
+use clap::Parser;
+use firedrill_core::config::Problems;
 use firedrill_daemon::args::{Args, DEFAULT_LOG, LogFormat};
-use firedrill_daemon::{archive, serve, settings, store};
+use firedrill_daemon::settings::SettingsError;
+use firedrill_daemon::{archive, database_url, reset, serve, settings, store};
 use tracing_subscriber::EnvFilter;
 
 /// Could not start, or stopped unexpectedly.
@@ -14,13 +16,34 @@ const FAILED: u8 = 1;
 /// Bad usage or configuration; clap uses it too.
 const USAGE: u8 = 2;
 
+/// How long the end waits for a write to the archive's folder, which may hang.
+const DISK_LIMIT: Duration = Duration::from_secs(2);
+
+// Flags go here, since programs may name every field of `Args`. Clap would take a doc comment for the help's first line.
+#[derive(Debug, Parser)]
+#[command(name = "firedrilld")]
+struct CommandLine {
+    #[command(flatten)]
+    args: Args,
+
+    /// Remove the issuance rows that cannot be trusted, and exit
+    ///
+    /// For a stopped node that does not start because a row was altered or is missing. A table of the store keeps a
+    /// copy of the rows as they were, peers send them again, and the ledger is not touched.
+    #[arg(long, conflicts_with_all = ["check", "seal", "remove_future_rows", "check_archive"])]
+    reset_rows: bool,
+}
+
 fn main() -> ExitCode {
-    let args = Args::parse();
+    let CommandLine { args, reset_rows } = CommandLine::parse();
     if args.keys {
         return answer(&settings::reference());
     }
     if let Some(file) = &args.check_archive {
-        let secret = std::env::var("FIREDRILL_STORE__SECRET").ok().map(|secret| Secret::new(&secret));
+        let secret = match settings::store_secret(args.config.as_deref(), std::env::vars_os()) {
+            Ok(secret) => secret,
+            Err(error) => return refuse(&error),
+        };
         return match archive::check(file, secret.as_ref()) {
             Ok(text) => answer(&text),
             Err(error) => complain(&error, FAILED),
@@ -28,7 +51,7 @@ fn main() -> ExitCode {
     }
     let settings = match settings::load(args.config.as_deref(), std::env::vars_os()) {
         Ok(settings) => settings,
-        Err(error) => return complain(&error, USAGE),
+        Err(error) => return refuse(&error),
     };
     // An empty RUST_LOG is treated as missing, and must not silence errors.
     let log = if args.log.trim().is_empty() { DEFAULT_LOG } else { &args.log };
@@ -36,15 +59,22 @@ fn main() -> ExitCode {
         Ok(filter) => filter,
         Err(error) => return complain(&format_args!("--log {:?}: {error}; such as info", args.log), USAGE),
     };
-    let idle = settings.config.idle.iter().map(|section| {
-        format!("[{section}] is present, but {section}.enabled is not, so it is off: set it to true or false")
-    });
+    let mut notes = settings.notes();
+    match database_url::check(&settings.config) {
+        Ok(of_url) => notes.extend(of_url),
+        Err(error) if args.check => return complain(&format_args!("{}: {error}", Problems::CODE), USAGE),
+        // Opening the store fails with the same words.
+        Err(_) => {}
+    }
     if args.check {
-        let notes: String = idle.map(|note| format!("  note: {note}\n")).collect();
+        if let Err(error) = settings.check() {
+            return refuse(&error);
+        }
+        let notes: String = notes.iter().map(|note| format!("  note: {note}\n")).collect();
         return answer(&format!("{}: the configuration is valid\n{notes}", settings.source_name));
     }
     start_logging(args.log_format, filter);
-    for note in idle {
+    for note in notes {
         tracing::warn!("{note}");
     }
     let runtime = match tokio::runtime::Builder::new_multi_thread().enable_all().build() {
@@ -55,6 +85,8 @@ fn main() -> ExitCode {
         Some(runtime.block_on(store::remove_future_rows(&settings.config)))
     } else if args.seal {
         Some(runtime.block_on(store::seal(&settings.config)))
+    } else if reset_rows {
+        Some(runtime.block_on(reset::reset_rows(&settings.config)))
     } else {
         None
     };
@@ -63,7 +95,9 @@ fn main() -> ExitCode {
         Some(Err(error)) => return complain(&error, FAILED),
         None => {}
     }
-    match runtime.block_on(serve::serve(&settings.config, settings.tokens)) {
+    let served = runtime.block_on(serve::serve(&settings.config, settings.tokens));
+    runtime.shutdown_timeout(DISK_LIMIT);
+    match served {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => complain(&error, FAILED),
     }
@@ -77,6 +111,10 @@ fn answer(text: &str) -> ExitCode {
         Err(error) if error.kind() == ErrorKind::BrokenPipe => ExitCode::SUCCESS,
         Err(error) => complain(&format_args!("cannot write the answer: {error}"), FAILED),
     }
+}
+
+fn refuse(error: &SettingsError) -> ExitCode {
+    complain(&format_args!("{}: {error}", error.code()), USAGE)
 }
 
 fn complain(error: &dyn std::fmt::Display, code: u8) -> ExitCode {

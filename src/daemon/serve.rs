@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use firedrill_core::config::Config;
-use firedrill_runtime::{Cluster, Departure, StartError, refusal};
+use firedrill_runtime::{Cluster, Departure, StartError, TokioNet, refusal, resolve_advertised};
 use tokio::net::TcpListener;
 use tokio::sync::{Semaphore, watch};
 use tracing::{info, warn};
@@ -20,6 +20,7 @@ use crate::access::{Access, Tokens};
 use crate::admin::{self, Admin};
 use crate::connections::Server;
 use crate::netting::{Meter, Metered, Netting, Watch, inspect, retain, settle_all};
+use crate::readiness::Probe;
 use crate::secrets;
 use crate::store::Stores;
 
@@ -74,17 +75,22 @@ pub async fn serve(config: &Config, tokens: Option<Tokens>) -> Result<(), ServeE
     let in_admin = |source| ServeError::Admin { addr, source };
     let listener = TcpListener::bind(addr).await.map_err(in_admin)?;
     let admin_addr = listener.local_addr().map_err(in_admin)?;
+    let mut config = config.clone();
+    resolve_advertised(&TokioNet, &mut config.cluster).await?;
+    config.cluster.facts =
+        config.cluster.facts.clone().or_with(HTTP, reached_at(&config, admin_addr).to_string());
+    let config = &config;
     let Stores { rows, ledger } = Stores::open(config).await.map_err(StartError::Store)?;
-    let meter = Arc::new(Meter::default());
+    let meter = Arc::new(Meter::of(config));
+    let mut probe = match &ledger {
+        Some(ledger) => Some(Probe::start(config, Arc::clone(ledger), Arc::clone(&meter)).await),
+        None => None,
+    };
     let metered = ledger.as_ref().map(|ledger| {
         let (ledger, meter) = (Arc::clone(ledger), Arc::clone(&meter));
         Arc::new(Metered { ledger, meter }) as Arc<dyn firedrill_runtime::Ledger>
     });
     let watch = Watch(Arc::clone(&meter));
-    let mut config = config.clone();
-    config.cluster.facts =
-        config.cluster.facts.clone().or_with(HTTP, reached_at(&config, admin_addr).to_string());
-    let config = &config;
     let cluster = Cluster::start_watched(config, rows, metered.clone(), watch).await?;
     let netting = config.netting.as_ref().zip(metered).zip(ledger.clone());
     let netting = netting.map(|((netting, ledger), store)| Netting {
@@ -131,7 +137,8 @@ pub async fn serve(config: &Config, tokens: Option<Tokens>) -> Result<(), ServeE
         how = cluster.ended() => return Err(ServeError::NodeEnded(how)),
         () = secrets::follow(&config.cluster, cluster.handle()) => {}
         never = inspect(ledger.as_deref(), &meter) => match never {},
-        never = retain(config, ledger.as_deref()) => match never {},
+        never = retain(config, ledger.as_deref(), &meter) => match never {},
+        never = Probe::run(probe.as_mut()) => match never {},
     }
     stop.send_replace(true);
     tokio::select! {
@@ -159,6 +166,10 @@ pub async fn serve(config: &Config, tokens: Option<Tokens>) -> Result<(), ServeE
                 "left the cluster, but not every farewell was written: a peer that is up drops this node after its suspicion timeout"
             );
         }
+    }
+    if let Some(probe) = &mut probe {
+        // The first money may have come since the last look.
+        probe.look_now().await;
     }
     if let Some(ledger) = ledger {
         ledger.close().await;

@@ -6,10 +6,11 @@ use std::fmt::Write as _;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use firedrill_core::config::{Config, Differing, ENV_PREFIX, Problems, SECTIONS, StoreUrl, keys_of};
+use firedrill_core::config::{Config, Differing, ENV_PREFIX, Problems, SECTIONS, Secret, StoreUrl, keys_of};
 use firedrill_runtime::refusal;
 
 use crate::access::Tokens;
+use crate::archive::Archive;
 use crate::files::LinesError;
 use crate::secrets;
 
@@ -60,11 +61,19 @@ pub enum SettingsError {
         /// The file, or the environment.
         source_name: String,
     },
+    /// The archive's folder cannot be used. Only a check reports this: a node starts, and keeps its old records.
+    #[error("{source_name}: {problem}")]
+    Archive {
+        /// The file, or the environment.
+        source_name: String,
+        /// What is wrong, and what to do.
+        problem: String,
+    },
     /// Several nodes are supposed to net, each on its own store.
     #[error(
         "{source_name}: netting.nodes names {nodes} nodes, but [store] url is {store}, which only one process can \
          use: all nodes that net share one ledger\n  help: name a PostgreSQL in [store] url, the same on every node, \
-         or only this node in netting.nodes"
+         or only this node in netting.nodes. Money that is in this store does not move to another"
     )]
     NotShared {
         /// The file, or the environment.
@@ -74,6 +83,13 @@ pub enum SettingsError {
         /// Which store.
         store: StoreUrl,
     },
+}
+
+impl SettingsError {
+    /// The code of every refused configuration.
+    pub const fn code(&self) -> &'static str {
+        Problems::CODE
+    }
 }
 
 /// A configuration, and the name of its source.
@@ -87,6 +103,35 @@ pub struct Settings {
     pub source_name: String,
 }
 
+impl Settings {
+    /// What is valid, but probably not meant.
+    pub fn notes(&self) -> Vec<String> {
+        let idle = self.config.idle.iter().map(|section| {
+            format!(
+                "[{section}] is present, but {section}.enabled is not, so it is off: set it to true or false"
+            )
+        });
+        let archive = self.config.netting.as_ref().and_then(|netting| netting.archive.as_ref());
+        let deletes = archive.filter(|archive| archive.folder.is_none()).map(|archive| {
+            format!(
+                "[netting.archive] has after_days but no folder, so sessions, transfers and statements are deleted for good \
+                 after {} days: set folder to keep them in files, or remove after_days",
+                archive.after_days
+            )
+        });
+        idle.chain(deletes).collect()
+    }
+
+    /// Tries what a node finds out only while it runs.
+    ///
+    /// # Errors
+    /// [`SettingsError::Archive`] if this process cannot write to the archive's folder.
+    pub fn check(&self) -> Result<(), SettingsError> {
+        let probed = Archive::of(&self.config).map_or(Ok(()), |archive| archive.probe());
+        probed.map_err(|problem| SettingsError::Archive { source_name: self.source_name.clone(), problem })
+    }
+}
+
 /// Reads the file (the default one only if it exists), with the environment overriding it.
 ///
 /// # Errors
@@ -96,11 +141,7 @@ pub fn load(
     env: impl Iterator<Item = (OsString, OsString)>,
 ) -> Result<Settings, SettingsError> {
     let env = ours(env)?;
-    let (source_name, text) = match file {
-        Some(path) => (path.display().to_string(), read(path)?),
-        None if Path::new(DEFAULT_FILE).exists() => (DEFAULT_FILE.to_owned(), read(Path::new(DEFAULT_FILE))?),
-        None => (format!("environment (there is no {DEFAULT_FILE} here)"), String::new()),
-    };
+    let (source_name, text) = source(file)?;
     let mut config = match Config::parse(&text, &env) {
         Ok(config) => config,
         Err(problems) => return Err(SettingsError::Invalid { source_name, problems }),
@@ -117,6 +158,41 @@ pub fn load(
         Ok(tokens) => Ok(Settings { config, tokens, source_name }),
         Err(problem) => Err(SettingsError::Lines { source_name, problem }),
     }
+}
+
+/// `store.secret` alone, from where [`load`] takes it. Whoever checks an archive need not have the node's other secrets.
+///
+/// # Errors
+/// [`SettingsError`] if the secret has to come from a file that cannot be read, or is invalid.
+pub fn store_secret(
+    file: Option<&Path>,
+    env: impl Iterator<Item = (OsString, OsString)>,
+) -> Result<Option<Secret>, SettingsError> {
+    /// With these, nothing is required that usually comes from the environment.
+    const IDLE: [(&str, &str); 4] = [
+        ("CLUSTER__ENABLED", "false"),
+        ("ISSUANCE__ENABLED", "false"),
+        ("NETTING__ENABLED", "false"),
+        ("SERVER__BIND_ADDR", "127.0.0.1:0"),
+    ];
+    if let Some(secret) = ours(env)?.get("FIREDRILL_STORE__SECRET").filter(|secret| !secret.is_empty()) {
+        return Ok(Some(Secret::new(secret)));
+    }
+    let (source_name, text) = source(file)?;
+    let idle = IDLE.map(|(key, value)| (format!("{ENV_PREFIX}{key}"), value.to_owned()));
+    match Config::parse(&text, &idle.into()) {
+        Ok(config) => Ok(config.store.secret),
+        Err(problems) => Err(SettingsError::Invalid { source_name, problems }),
+    }
+}
+
+/// The name and the text of the configuration file.
+fn source(file: Option<&Path>) -> Result<(String, String), SettingsError> {
+    Ok(match file {
+        Some(path) => (path.display().to_string(), read(path)?),
+        None if Path::new(DEFAULT_FILE).exists() => (DEFAULT_FILE.to_owned(), read(Path::new(DEFAULT_FILE))?),
+        None => (format!("environment (there is no {DEFAULT_FILE} here)"), String::new()),
+    })
 }
 
 fn read(path: &Path) -> Result<String, SettingsError> {

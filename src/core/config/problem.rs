@@ -90,6 +90,9 @@ impl core::error::Error for Problem {}
 pub struct Problems(Vec<Problem>);
 
 impl Problems {
+    /// The code of a refused configuration, for programs and for searching logs.
+    pub const CODE: &'static str = "CONFIG.INVALID";
+
     /// Orders the problems; `None` when there are none.
     pub(super) fn of(mut problems: Vec<Problem>) -> Option<Self> {
         problems.sort_by(|a, b| (a.place.order(), &a.key).cmp(&(b.place.order(), &b.key)));

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use firedrill_core::config::Config;
 use firedrill_core::endpoint::Endpoint;
 use firedrill_core::io::{EndpointInput, EndpointOutput, Event};
 use firedrill_core::netting::error::NettingError;
@@ -17,6 +18,8 @@ use firedrill_core::time::Now;
 use firedrill_runtime::{Ledger, Observer, StoreFuture};
 use tokio::time::Instant;
 
+use crate::health::ArchiveHealth;
+use crate::readiness::Readiness;
 use crate::store;
 
 /// The outcome of a call that was accepted.
@@ -141,7 +144,10 @@ const fn kind(request: &Request) -> usize {
 
 /// The numbers of this boot.
 #[derive(Debug, Default)]
-pub(crate) struct Meter(Mutex<Counts>);
+pub(crate) struct Meter {
+    counts: Mutex<Counts>,
+    pub(crate) readiness: Readiness,
+}
 
 /// What was counted, and what is needed to count correctly.
 #[derive(Debug, Clone, Default)]
@@ -150,6 +156,7 @@ pub(super) struct Counts {
     pub(super) store: [StoreCounts; KINDS.len()],
     /// Rows that an inspection found altered.
     pub(super) altered: usize,
+    pub(super) archive: ArchiveHealth,
     pub(super) opened: u64,
     /// By [`Mode`]: netted, replayed.
     pub(super) settled: [u64; 2],
@@ -182,8 +189,22 @@ pub(super) struct StoreCounts {
 }
 
 impl Meter {
+    /// One for a node with this configuration.
+    pub(crate) fn of(config: &Config) -> Self {
+        let meter = Self::default();
+        if let Some(archive) = config.netting.as_ref().and_then(|netting| netting.archive.as_ref()) {
+            meter.look().archive = ArchiveHealth::of(archive);
+        }
+        meter
+    }
+
+    /// Reads or changes the state of the archive.
+    pub(crate) fn archived<T>(&self, with: impl FnOnce(&mut ArchiveHealth) -> T) -> T {
+        with(&mut self.look().archive)
+    }
+
     pub(super) fn look(&self) -> MutexGuard<'_, Counts> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.counts.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// A call ended with `outcome`.
@@ -310,6 +331,9 @@ impl Ledger for Metered {
             let (begun, kind) = (Instant::now(), kind(&request));
             let answer = Ledger::handle(&*self.ledger, request).await;
             self.meter.asked(kind, begun.elapsed(), answer.is_ok());
+            if let Ok(answer) = &answer {
+                self.meter.readiness.saw(answer);
+            }
             answer
         })
     }

@@ -1,61 +1,113 @@
 //! What is old enough leaves the ledger, and is written to files before.
 //!
-//! Spec: docs/netting.md, What is old.
+//! Invariant: with a folder, a row is deleted only once it is in a finished file.
+//!
+//! Spec: docs/archive.md; docs/netting.md, What is old.
 
 use std::convert::Infallible;
-use std::path::Path;
 use std::time::Duration;
 
 use firedrill_core::config::Config;
 use firedrill_runtime::{Clock as _, SystemClock};
+use tokio::task::spawn_blocking;
 use tokio::time::sleep;
-use tracing::{error, info};
+use tracing::{error, info, warn};
 
+use super::Meter;
 use crate::archive::Archive;
-use crate::store::Ledger;
+use crate::store::{Ledger, Record};
 
 /// How long to wait once nothing is left.
 const PAUSE: Duration = Duration::from_secs(60);
+/// How long to wait after a failure.
+const RETRY_PAUSE: Duration = Duration::from_secs(5);
 const DAY: Duration = Duration::from_secs(86_400);
 
 /// Does so for ever, if the configuration says after how many days.
-pub(crate) async fn retain(config: &Config, ledger: Option<&Ledger>) -> Infallible {
+pub(crate) async fn retain(config: &Config, ledger: Option<&Ledger>, meter: &Meter) -> Infallible {
     let kept = config.netting.as_ref().and_then(|netting| netting.archive.as_ref());
-    let (Some(kept), Some(ledger), Some(node)) = (kept, ledger, &config.cluster.node_id) else {
-        return std::future::pending().await;
-    };
-    let secret = config.store.secret.as_ref();
-    let mut archive = kept.folder.as_ref().map(|folder| Archive::new(Path::new(folder), node, secret));
+    let (Some(kept), Some(ledger)) = (kept, ledger) else { return std::future::pending().await };
     let age = DAY.saturating_mul(kept.after_days);
-    let mut told = None;
+    let mut retention = Retention { ledger, meter, archive: Archive::of(config), age, filed: Vec::new() };
+    let mut is_sound = false;
     loop {
-        match archive_some(ledger, archive.as_mut(), age).await {
-            Ok(0) => sleep(PAUSE).await,
-            Ok(records) => info!(records, "archived what was settled long ago"),
-            Err(why) => {
-                if told.as_ref() != Some(&why) {
-                    error!(%why, "nothing leaves the ledger: check [netting.archive] folder and the store");
-                    told = Some(why);
+        let done = retention.pass(!is_sound).await;
+        is_sound = done.is_ok();
+        let before = meter.archived(|health| health.passed(done.as_ref().err(), now_ms()));
+        match done {
+            Ok(records) => {
+                if before.is_some() {
+                    info!("old records can leave the ledger again");
                 }
-                sleep(PAUSE).await;
+                if records == 0 {
+                    sleep(PAUSE).await;
+                }
+            }
+            Err(why) => {
+                if before.as_ref() != Some(&why) {
+                    error!(%why, "nothing leaves the ledger, and nothing is lost");
+                }
+                sleep(RETRY_PAUSE).await;
             }
         }
     }
 }
 
-async fn archive_some(
-    ledger: &Ledger,
-    archive: Option<&mut Archive>,
+struct Retention<'a> {
+    ledger: &'a Ledger,
+    meter: &'a Meter,
+    archive: Option<Archive>,
     age: Duration,
-) -> Result<usize, String> {
-    let (records, before_ms) = ledger.old(age).await.map_err(|why| why.to_string())?;
-    if records.is_empty() {
-        return Ok(0);
+    /// Records that are in a file, and may still be in the ledger: a ledger that refuses deletes must not fill the folder.
+    filed: Vec<(Record, i64)>,
+}
+
+impl Retention<'_> {
+    /// Takes some records out of the ledger, and says how many. With `probes`, a folder that cannot be written is a failure even
+    /// while nothing is old yet.
+    async fn pass(&mut self, probes: bool) -> Result<usize, String> {
+        let of_ledger = |why| format!("the ledger does not answer: {why}");
+        let (records, before_ms) = self.ledger.old_dated(self.age).await.map_err(of_ledger)?;
+        if records.is_empty() {
+            if let Some(archive) = self.archive.clone().filter(|_| probes) {
+                on_disk(move || archive.probe()).await?;
+            }
+            return Ok(0);
+        }
+        if let Some(archive) = self.archive.clone().filter(|_| records != self.filed) {
+            let records = records.clone();
+            let write = move || match archive.append_dated(&records, now_ms()) {
+                Ok(()) => Ok(records),
+                Err(why) => Err(archive.problem(&why)),
+            };
+            self.filed = on_disk(write).await?;
+            self.meter.archived(|health| health.files += 1);
+        }
+        let records: Vec<Record> = records.into_iter().map(|(record, _)| record).collect();
+        self.ledger.forget(&records, before_ms).await.map_err(of_ledger)?;
+        self.filed.clear();
+        let records = records.len();
+        if self.archive.is_some() {
+            self.meter.archived(|health| health.archived_records += records as u64);
+            info!(records, "archived what was settled long ago");
+        } else {
+            self.meter.archived(|health| health.deleted_records += records as u64);
+            warn!(
+                records,
+                "deleted what was settled long ago, without a copy: [netting.archive] has no folder"
+            );
+        }
+        Ok(records)
     }
-    if let Some(archive) = archive {
-        let now_ms = SystemClock::new().now().wall.unix_ms();
-        archive.append(&records, now_ms).map_err(|why| format!("cannot write the archive: {why}"))?;
-    }
-    ledger.forget(&records, before_ms).await.map_err(|why| why.to_string())?;
-    Ok(records.len())
+}
+
+/// A disk that hangs must not hold up the admin server, which shares this task.
+async fn on_disk<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, String> + Send + 'static,
+) -> Result<T, String> {
+    spawn_blocking(work).await.map_err(|why| why.to_string())?
+}
+
+fn now_ms() -> i64 {
+    SystemClock::new().now().wall.unix_ms()
 }

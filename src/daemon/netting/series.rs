@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 
 use super::meter::{ACCEPTED, BUCKETS_MS, Counts, KINDS, Meter, Operation};
 use crate::exposition::head;
+use crate::readiness::NettingHealth;
 
 /// Possible outcomes of a call besides [`ACCEPTED`]; a node without netting has no such numbers.
 const CODES: [&str; 15] = [
@@ -44,6 +45,13 @@ impl Meter {
         counts.requests(&mut text);
         counts.sessions(&mut text);
         counts.sweeps(&mut text);
+        counts.archive(&mut text);
+        let NettingHealth { store_up, frozen_accounts, ledger_missing, .. } = self.readiness.health();
+        gauge(&mut text, "store_up", "Whether the ledger answered its last probe.", store_up.into());
+        let help = "Accounts that were altered in the database, and are refused.";
+        gauge(&mut text, "frozen_accounts", help, frozen_accounts as u64);
+        let help = "Whether the ledger was found empty, where there had been money.";
+        gauge(&mut text, "ledger_missing", help, ledger_missing.into());
         text
     }
 }
@@ -124,6 +132,29 @@ impl Counts {
         counter(text, "orphans_settled", "Orphans that sweeps settled.", self.orphans_settled);
         counter(text, "orphans_failed", "Orphans that sweeps could not settle.", self.orphans_failed);
     }
+
+    fn archive(&self, text: &mut String) {
+        let archive = &self.archive;
+        let name = "firedrill_netting_archive_records_total";
+        head(text, name, "counter", "Records that left the database, by whether they are in a file.");
+        for (outcome, count) in [("archived", archive.archived_records), ("deleted", archive.deleted_records)]
+        {
+            let _ = writeln!(text, "{name}{{outcome=\"{outcome}\"}} {count}");
+        }
+        counter(text, "archive_files", "Archive files that this node finished.", archive.files);
+        counter(text, "archive_failures", "Passes of the archive that failed.", archive.failures);
+        let help = "Whether the last pass of the archive failed.";
+        gauge(text, "archive_failing", help, archive.unable.is_some().into());
+        let seconds = archive.last_success_ms.map_or(0, |ms| u64::try_from(ms / 1000).unwrap_or(0));
+        let help = "When a pass of the archive last succeeded, also with nothing to do.";
+        gauge(text, "archive_last_success_timestamp_seconds", help, seconds);
+    }
+}
+
+fn gauge(text: &mut String, name: &str, help: &str, value: u64) {
+    let name = format!("firedrill_netting_{name}");
+    head(text, &name, "gauge", help);
+    let _ = writeln!(text, "{name} {value}");
 }
 
 fn counter(text: &mut String, name: &str, help: &str, value: u64) {
@@ -154,7 +185,7 @@ mod tests {
             }
         }
         assert!(series.contains("firedrill_netting_calls_total{operation=\"record\",outcome=\"accepted\"}"));
-        assert_eq!(heads.len(), 13, "{heads:?}");
+        assert_eq!(heads.len(), 21, "{heads:?}");
     }
 
     #[test]

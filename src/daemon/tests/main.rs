@@ -8,6 +8,8 @@ mod access;
 #[cfg(unix)]
 mod accidents;
 mod altered;
+#[cfg(unix)]
+mod archive_files;
 mod archived;
 mod errors;
 #[cfg(unix)]
@@ -21,6 +23,8 @@ mod operate;
 mod outside;
 #[cfg(unix)]
 mod page;
+#[cfg(unix)]
+mod recovery;
 #[cfg(unix)]
 mod released;
 mod sabotage;

@@ -23,7 +23,7 @@ fn a_bad_configuration_exits_2_with_every_problem_and_its_line() {
     let output = run(command);
     let said = text(&output);
     assert_eq!(output.status.code(), Some(2), "{said}");
-    for part in ["node.toml", "line 3", "secrett", "line 4", "line 5", "push_interval_ms"] {
+    for part in ["CONFIG.INVALID", "node.toml", "line 3", "secrett", "line 4", "line 5", "push_interval_ms"] {
         assert!(said.contains(part), "{part} is not in: {said}");
     }
     assert!(!said.contains(SECRET) && !said.contains("short-one"), "{said}");

@@ -132,6 +132,24 @@ impl Daemon {
         members.as_array().unwrap().iter().map(|member| member["id"].as_str().unwrap().to_owned()).collect()
     }
 
+    /// The value of a series in its metrics.
+    pub(crate) fn metric(&self, series: &str) -> u64 {
+        let text = self.get("/metrics").body;
+        let value = text.lines().find_map(|line| line.strip_prefix(series)?.strip_prefix(' '));
+        value.unwrap_or_else(|| panic!("{series} is not in\n{text}")).parse().unwrap()
+    }
+
+    /// Waits until its log has this text.
+    pub(crate) fn logs(&self, text: &str) {
+        eventually(&format!("the log says {text:?}"), || self.log().contains(text).then_some(()));
+    }
+
+    /// Stops it gracefully.
+    pub(crate) fn stop(mut self) {
+        self.signal("TERM");
+        assert!(self.wait().success(), "{}", self.log());
+    }
+
     pub(crate) fn signal(&self, name: &str) {
         let sent = Command::new("kill").args([&format!("-{name}"), &self.child.id().to_string()]).status();
         assert!(sent.unwrap().success());

@@ -1,0 +1,119 @@
+//! Real nodes whose store was altered, moved or restored: what they say, and that their advice loses nothing.
+
+#![allow(clippy::unwrap_used, reason = "a test may panic")]
+
+mod advice;
+mod readiness;
+mod restore;
+
+use std::path::PathBuf;
+use std::process::Command;
+
+use serde_json::{Value, json};
+use sqlx::{AssertSqlSafe, Connection as _};
+
+use crate::support::{Daemon, cluster_env, postgres, run, scratch};
+
+/// The configuration of a node, and its folder, which stays between starts.
+#[derive(Clone)]
+pub(crate) struct Node {
+    pub(crate) dir: PathBuf,
+    pub(crate) url: String,
+    env: Vec<(String, String)>,
+}
+
+impl Node {
+    /// The node `a`, which nets alone: on this store, or on `node.db` in its folder.
+    pub(crate) fn netting(test: &str, url: Option<&str>) -> Self {
+        let dir = scratch(test);
+        let url = url.map_or_else(|| format!("sqlite:{}", dir.join("node.db").display()), str::to_owned);
+        let env = cluster_env("a", &[]).into_iter().map(|(key, value)| (key.to_owned(), value)).collect();
+        Self { dir, url, env }.with("NETTING__ENABLED", "true").with("NETTING__NODES", "a")
+    }
+
+    /// The same, which also issues.
+    fn issuing(test: &str, url: Option<&str>) -> Self {
+        let keys =
+            [("ENABLED", "true"), ("ISSUER", "a"), ("BOOT_GRACE_Z", "1"), ("CHECK_Z", "1"), ("PULL_Z", "1")];
+        let node = Self::netting(test, url).with("ISSUANCE__SILENCE_Z", "8");
+        keys.into_iter().fold(node, |node, (key, value)| node.with(&format!("ISSUANCE__{key}"), value))
+    }
+
+    pub(crate) fn with(mut self, key: &str, value: &str) -> Self {
+        self.env.push((format!("FIREDRILL_{key}"), value.to_owned()));
+        self
+    }
+
+    fn command(&self) -> Command {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_firedrilld"));
+        command
+            .env_clear()
+            .current_dir(&self.dir)
+            .envs(self.env.clone())
+            .env("FIREDRILL_STORE__URL", &self.url);
+        command
+    }
+
+    pub(crate) fn start(&self) -> Daemon {
+        Daemon::spawn(self.command())
+    }
+
+    /// The [`outcome`] of a run that ends by itself.
+    pub(crate) fn run(&self, args: &[&str]) -> (i32, String) {
+        let mut command = self.command();
+        command.args(args);
+        outcome(command)
+    }
+}
+
+/// The exit code, and all that was printed.
+pub(crate) fn outcome(command: Command) -> (i32, String) {
+    let output = run(command);
+    (output.status.code().unwrap(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
+}
+
+fn block_on<T>(future: impl Future<Output = T>) -> T {
+    tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(future)
+}
+
+/// The texts that a statement returns, behind the back of node `a`, whose issuance rows it sees too.
+pub(crate) fn sql(url: &str, statement: &str) -> Vec<String> {
+    let statement = AssertSqlSafe(statement.to_owned());
+    block_on(async {
+        if url.starts_with("sqlite:") {
+            let mut connection = sqlx::SqliteConnection::connect(url).await.unwrap();
+            let found = sqlx::query_scalar(statement).fetch_all(&mut connection).await.unwrap();
+            connection.close().await.unwrap();
+            return found;
+        }
+        let mut connection = sqlx::PgConnection::connect(url).await.unwrap();
+        sqlx::query("SET search_path TO public, \"issuance a\"").execute(&mut connection).await.unwrap();
+        sqlx::query_scalar(statement).fetch_all(&mut connection).await.unwrap()
+    })
+}
+
+/// For [`Node::netting`]: a file, and a PostgreSQL if there is one.
+fn stores(database: &str) -> Vec<Option<String>> {
+    std::iter::once(None).chain(block_on(postgres(database)).map(Some)).collect()
+}
+
+pub(crate) fn fund(node: &Daemon, wallet: &str, minor: i64) {
+    let transfer = json!({"key": format!("{wallet}-{minor}"), "legs": [
+        {"account": "external:bank", "currency": "EUR", "minor": -minor},
+        {"account": wallet, "currency": "EUR", "minor": minor},
+    ]});
+    let answer = node.post_json("/netting/transfers", &transfer);
+    assert_eq!(answer.status, 200, "{answer:?}");
+}
+
+fn balance(node: &Daemon, wallet: &str) -> Value {
+    node.get(&format!("/netting/balances?account={wallet}")).json()["balances"][wallet]["EUR"]["minor"]
+        .clone()
+}
+
+#[track_caller]
+fn says(text: &str, parts: &[&str]) {
+    for part in parts {
+        assert!(text.contains(part), "{part:?} is not in: {text}");
+    }
+}
