@@ -18,6 +18,7 @@ use firedrill_core::time::Instant as ClusterInstant;
 use firedrill_world::{Duration, HostClock, Instant, Passage, Seed, Source, Traffic, micros};
 
 use super::fabric::{Fabric, Place, ip_of, number};
+use super::panics;
 use super::record::Unseen;
 use super::{host, strangers};
 use crate::engine::clocks;
@@ -54,7 +55,7 @@ impl Default for TurmoilOptions {
 
 /// The turmoil engine. One thread each.
 pub struct TurmoilEngine {
-    sim: turmoil::Sim<'static>,
+    pub(super) sim: turmoil::Sim<'static>,
     pub(super) fabric: Fabric,
     sabotage: Option<&'static Sabotage>,
     /// Which hosts turmoil knows.
@@ -104,7 +105,8 @@ impl TurmoilEngine {
 
     /// One tick.
     fn step(&mut self) {
-        if let Err(error) = self.sim.step() {
+        let (stepped, panicked) = panics::noted(|| self.sim.step());
+        if let Err(error) = stepped {
             panic!("a host of the turmoil engine failed: {error}");
         }
         let finished: Vec<HostIx> = {
@@ -114,6 +116,10 @@ impl TurmoilEngine {
             if let Some(payload) = state.panic.take() {
                 drop(state);
                 resume_unwind(payload);
+            }
+            if let Some(message) = panicked {
+                drop(state);
+                resume_unwind(Box::new(format!("a task of a host {message}")));
             }
             let finished = |(index, place): (usize, &mut Place)| {
                 std::mem::take(&mut place.finished).then_some(HostIx(index))

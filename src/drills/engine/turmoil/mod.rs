@@ -28,11 +28,11 @@
 //! - A new monotonic rate applies to a sleeping host from its next wake-up.
 //! - A command reaches a host at the earliest in the tick after its start.
 //!
-//! Determinism: turmoil's seed and epoch are always set, and tokio's own randomness is seeded, which needs
-//! `--cfg tokio_unstable`; one thread per run, any number of runs in parallel.
+//! Determinism: turmoil's seed and epoch are always set, and every `select!` is biased, so tokio's own randomness decides
+//! nothing; one thread per run, any number of runs in parallel.
 //!
 //! Panics: a panic in a host leaves [`super::Engine::run_until`] as a panic, with its own message; so does one in
-//! a task of the driver, but with tokio's message. A host that cannot start does the same.
+//! any task that the host spawned. A host that cannot start does the same.
 //!
 //! Absent: slow or full disks (the gossip has none).
 
@@ -40,6 +40,7 @@ mod engine;
 mod fabric;
 mod host;
 mod net;
+mod panics;
 mod pipe;
 mod record;
 mod strangers;

@@ -97,3 +97,16 @@ fn a_panic_in_a_command_surfaces_with_its_message() {
     }));
     assert!(message(outcome).contains("a bug on purpose"));
 }
+
+#[test]
+fn a_panic_in_a_task_that_nobody_waits_for_surfaces_with_its_message() {
+    let mut engine = engine();
+    engine.sim.client("spawner", async {
+        tokio::spawn(async { panic!("a bug on purpose") });
+        std::future::pending().await
+    });
+    let outcome = catch_unwind(AssertUnwindSafe(|| {
+        engine.run_until(Instant::from_micros(1_000_000), &mut Blind);
+    }));
+    assert!(message(outcome).contains("a bug on purpose"));
+}
