@@ -18,8 +18,8 @@ use bytes::Bytes;
 use crate::config::{Config, Secret};
 use crate::id::ClusterName;
 use crate::io::{
-    Alarm, Command, EndpointInput, EndpointOutput, Event, InboundId, LinkId, NodeInput, NodeOutput, Outbox,
-    Outgoing, Refusal, Wake,
+    Alarm, Command, EndpointInput, EndpointOutput, Event, InboundId, Lane, LinkId, NodeInput, NodeOutput,
+    Outbox, Outgoing, Refusal, Wake,
 };
 use crate::limits::FRAME_PREFIX_BYTES;
 use crate::link::inbound::Inbound;
@@ -146,6 +146,11 @@ impl Endpoint {
     /// As [`Node::branch`].
     pub const fn branch(&mut self, salt: u64) {
         self.node.branch(salt);
+    }
+
+    /// The node inside, for what simulations alone ask of it.
+    pub const fn node_mut(&mut self) -> &mut Node {
+        &mut self.node
     }
 
     /// Signs with this secret from now on, and accepts these others. Frames that are under way stay as they are, so no peer
@@ -365,7 +370,16 @@ impl Endpoint {
         if encoded <= self.rules.frame_bytes_max {
             let node = &self.node;
             let left = |addr| node.left_since(addr);
-            self.outbound.send(at, &outgoing.targets, outgoing.lane, &frame, left, out);
+            // A push may have a frame of its own for some targets: the links to all of them stay.
+            let all = node.pushed_to().filter(|all| all.len() > outgoing.targets.len());
+            let lane = match all.filter(|_| outgoing.lane == Lane::Normal) {
+                Some(all) => {
+                    self.outbound.keep(at, all, out);
+                    Lane::Direct
+                }
+                None => outgoing.lane,
+            };
+            self.outbound.send(at, &outgoing.targets, lane, &frame, left, out);
         }
     }
 }
@@ -401,7 +415,6 @@ mod tests {
     use super::*;
     use crate::facts::Facts;
     use crate::id::{Incarnation, NodeId, Seq};
-    use crate::io::Lane;
     use crate::limits::FRAME_BYTES_MAX;
     use crate::time::WallTime;
     use crate::wire::message::{Addr, Document, MemberRecord, Message, RecordStatus};

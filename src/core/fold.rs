@@ -19,9 +19,9 @@ use crate::id::{Cell, Incarnation, NodeId};
 use crate::wire::message::{Document, Folds};
 
 /// What `theirs` has folded further than `ours`.
-pub(crate) fn news(ours: &Document, theirs: &Document) -> Folds {
+pub(crate) fn news(ours: &Document, theirs: &Folds) -> Folds {
     let is_news = |(node, up_to): &(&NodeId, &Incarnation)| ours.folds().get(*node) < Some(*up_to);
-    theirs.folds().iter().filter(is_news).map(|(node, up_to)| (node.clone(), *up_to)).collect()
+    theirs.iter().filter(is_news).map(|(node, up_to)| (node.clone(), *up_to)).collect()
 }
 
 /// Folds what a document holds as others folded it. Returns how many cells were replaced.
@@ -149,7 +149,7 @@ mod tests {
     }
 
     fn merge(ours: &mut Document, theirs: &Document) {
-        let news = news(ours, theirs);
+        let news = news(ours, theirs.folds());
         learn(ours, &news);
         let aligned = align(ours, &Arc::new(theirs.clone()));
         counter::merge(&mut ours.counters, &aligned.counters, COUNTERS_MAX, u64::max);

@@ -19,6 +19,7 @@ pub mod endpoint;
 mod event;
 pub mod facts;
 mod fold;
+mod foreign;
 pub mod id;
 pub mod io;
 pub mod issuance;

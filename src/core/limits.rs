@@ -83,6 +83,8 @@ pub const WATERMARKS_MAX: usize = 1024;
 pub const REAP_NOTES_MAX: usize = 1024;
 /// Counter names in the document. Cells are not bounded: each node folds its own.
 pub const COUNTERS_MAX: usize = 64;
+/// Marks of peers that do not fold in a push that has only a part of the document. One is enough to hold folding back.
+pub(crate) const MARKS_PER_PUSH_MAX: usize = 16;
 /// In a part of the document, members leave one in this many bytes to the counters, and the sender's own counts leave
 /// one in this many of those to all others: so everything gets its turn.
 pub const PART_LEFT_TO_NEXT: usize = 4;

@@ -281,6 +281,11 @@ impl Metrics {
                 self.pushes_partial,
             ),
             counter(
+                "firedrill_cluster_pushes_unsendable_total",
+                "State pushes that were too long to be sent. It stays at 0, as a long document travels in parts.",
+                0,
+            ),
+            counter(
                 "firedrill_cluster_pushes_received_total",
                 "State pushes accepted.",
                 self.pushes_received,
@@ -395,6 +400,7 @@ mod tests {
             "pushes_partial_total 0",
             "pushes_received_total 0",
             "pushes_sent_total 0",
+            "pushes_unsendable_total 0",
             "refutations_total 0",
             "silence_longest_ms 0",
             "targets_unreachable 0",

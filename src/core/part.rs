@@ -8,6 +8,7 @@
 //!
 //! Spec: docs/protocol.md, Parts of a document.
 
+use crate::foreign;
 use crate::id::{Cell, CounterName, Incarnation, NodeId};
 use crate::limits::{PAGE_BYTES_MAX, PART_LEFT_TO_NEXT};
 use crate::wire::message::{
@@ -31,6 +32,9 @@ impl Turn {
         let mut part = Part { document, folds: whole.folds(), room: PAGE_BYTES_MAX };
         if let Some(record) = whole.members.get(own) {
             part.add_member(own, record, 0);
+        }
+        for (key, mark) in foreign::marks_to_push(whole.folds()) {
+            part.add_mark(key, mark);
         }
 
         let left = part.room / PART_LEFT_TO_NEXT;
@@ -100,6 +104,15 @@ impl Part<'_> {
             self.document.members.insert(id.clone(), record.clone());
         }
         fits
+    }
+
+    /// Adds the mark of a peer that does not fold: a node that has restarted has to know of it before it folds.
+    fn add_mark(&mut self, key: &NodeId, mark: Incarnation) {
+        let mut entry = Measure::default();
+        encode_fold(key, mark, &mut entry);
+        if self.take(entry, 0) {
+            self.document.folds.get_or_insert_default().insert(key.clone(), mark);
+        }
     }
 
     /// Adds a cell, if `left` bytes still remain then; one that is in already costs nothing. With it goes up to where its node is

@@ -30,6 +30,11 @@ impl Seed {
         Self(Sha256::digest(number.to_be_bytes()).into())
     }
 
+    /// Its 32 bytes, to seed a generator of another package with the same draws.
+    pub const fn to_bytes(&self) -> [u8; 32] {
+        self.0
+    }
+
     /// An independent seed for the purpose that `label` names.
     #[must_use]
     pub fn fork(&self, label: &str) -> Self {

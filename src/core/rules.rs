@@ -193,6 +193,36 @@ pub struct Rules {
     pub net: fn(&mut Netting, Instant, NettingInput, &mut Outbox<NettingOutput>),
 }
 
+/// A guard that has no field in [`Rules`], which is released and cannot grow. A simulation passes it to [`Node::turn_off`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Guard {
+    /// Nobody folds while a peer that does not fold may still run.
+    UnfoldedRemembered,
+    /// Such a peer is sent no sum of cells that it holds.
+    SumsWithheld,
+    /// An issuer that returns waits for those who may be up, not only for those in view.
+    ReturnWaits,
+    /// A successor does not tell the issuer that it has no later rows while its first one is under way.
+    SuccessorAnswersLate,
+    /// An issuer's goodbye ends when rows of its next boot arrive.
+    GoodbyeEndsWithRows,
+}
+
+impl Guard {
+    /// The guard of this name, as `firedrill list sabotages` spells it.
+    pub fn named(name: &str) -> Option<Self> {
+        Some(match name {
+            "unfolded_remembered" => Self::UnfoldedRemembered,
+            "sums_withheld" => Self::SumsWithheld,
+            "return_waits" => Self::ReturnWaits,
+            "successor_answers_late" => Self::SuccessorAnswersLate,
+            "goodbye_ends_with_rows" => Self::GoodbyeEndsWithRows,
+            _ => return None,
+        })
+    }
+}
+
 /// The head of a frame and its payload, or why it is refused.
 type Opened = Result<(Header, String), Reject>;
 

@@ -10,10 +10,12 @@ use std::time::Duration;
 use firedrill_core::id::NodeId;
 use firedrill_core::io::{Alarm, CloseReason, Event, ResetReason};
 use firedrill_core::issuance::event::IssuanceEvent;
+use firedrill_core::limits::FRAME_BYTES_MAX;
 use firedrill_core::link::DialError;
 use firedrill_core::netting::error::NettingError;
 use firedrill_core::netting::machine::{NettingEvent, SweepReport};
 use firedrill_core::netting::store::Report;
+use firedrill_core::node::Node;
 use firedrill_core::time::Instant;
 use firedrill_core::wire::Reject;
 use tracing::{debug, error, info, trace, warn};
@@ -26,6 +28,8 @@ const WARNING_PAUSE: Duration = Duration::from_secs(60);
 pub(crate) struct Journal {
     node: NodeId,
     warnings: Warnings,
+    /// The peers that keep the cluster from folding, each with the quarters of a frame that the document filled at the last warning.
+    blockers: BTreeMap<String, u64>,
 }
 
 /// When each kind of trouble was last warned about.
@@ -45,7 +49,26 @@ macro_rules! warn_rarely {
 
 impl Journal {
     pub(crate) const fn new(node: NodeId) -> Self {
-        Self { node, warnings: Warnings(BTreeMap::new()) }
+        Self { node, warnings: Warnings(BTreeMap::new()), blockers: BTreeMap::new() }
+    }
+
+    /// Warns of each peer that keeps the cluster from folding: at once, and whenever the document has grown by a quarter of a frame.
+    pub(crate) fn folding(&mut self, of: &Node) {
+        self.blockers.retain(|peer, _| of.folds_blocked_by().any(|blocker| blocker == peer));
+        let document_bytes = of.metrics().document_bytes;
+        let quarters = document_bytes / (FRAME_BYTES_MAX as u64 / 4);
+        for peer in of.folds_blocked_by() {
+            if self.blockers.get(peer).is_some_and(|warned| *warned >= quarters) {
+                continue;
+            }
+            self.blockers.insert(peer.to_owned(), quarters);
+            warn!(
+                node = %self.node, %peer, document_bytes,
+                "a peer does not fold counts, so no node does, and the document grows with every deploy; above \
+                 {FRAME_BYTES_MAX} bytes that peer cannot push any more. Upgrade it or stop it with SIGTERM; if it is gone \
+                 for good, run a node of this version once with its node_id"
+            );
+        }
     }
 
     /// A violated invariant of the code.
@@ -55,7 +78,7 @@ impl Journal {
 
     /// Something that happened at `now`.
     pub(crate) fn event(&mut self, now: Instant, event: &Event) {
-        let Self { node, warnings } = self;
+        let Self { node, warnings, .. } = self;
         match event {
             Event::Started { incarnation } => info!(%node, %incarnation, "node started"),
             Event::MemberUp { id, addr, incarnation, .. } => {
@@ -80,11 +103,14 @@ impl Journal {
             }
             Event::Rejected { reason, sender, .. } => {
                 let (kind, sender) = (reason.name(), sender.as_ref().map(tracing::field::display));
-                if reason.is_charged() {
-                    let line = rejection(*reason);
+                let line = rejection(*reason);
+                if reason.is_charged() || *reason == Reject::Payload {
                     warn_rarely!(warnings, now, kind, %node, sender, reason = kind, "{line}");
+                } else if warnings.may_warn(kind, now) {
+                    // No warning: a healthy cluster has these, too.
+                    info!(%node, sender, reason = kind, "{line}");
                 } else {
-                    debug!(%node, sender, reason = kind, "frame rejected");
+                    debug!(%node, sender, reason = kind, "{line}");
                 }
             }
             Event::EntriesRefused { sender, count, first } => {
@@ -122,7 +148,7 @@ impl Journal {
 
     fn issuance(&mut self, now: Instant, event: &IssuanceEvent) {
         use IssuanceEvent as E;
-        let Self { node, warnings } = self;
+        let Self { node, warnings, .. } = self;
         match event {
             E::Sealing { window, .. } => trace!(%node, %window, "row stamped"),
             E::Sealed { window, elapsed, epoch, duplicate: false, .. } => {
@@ -213,7 +239,7 @@ impl Journal {
 
 impl Journal {
     fn netting(&mut self, now: Instant, event: &NettingEvent) {
-        let Self { node, warnings } = self;
+        let Self { node, warnings, .. } = self;
         match event {
             NettingEvent::Opened { session, superseded } => {
                 let superseded = superseded.as_ref().map(tracing::field::display);
@@ -284,9 +310,14 @@ fn rejection(reason: Reject) -> &'static str {
             "frame rejected: it belongs to another cluster; give every node the same cluster_name"
         }
         Reject::Version => "frame rejected: its protocol version is unknown here; update this node",
-        Reject::Oversize | Reject::Malformed | Reject::SelfOrigin | Reject::Replay | Reject::Payload => {
-            "frame rejected"
+        Reject::Payload => {
+            "frame rejected: its message is unknown here, or broken; check which version its sender runs"
         }
+        Reject::Replay => {
+            "frame rejected: a later one of its sender was accepted before; if this goes on, check that node's clock and node_id"
+        }
+        Reject::SelfOrigin => "frame rejected: it has this node's id; a seed may lead back to this node",
+        Reject::Oversize | Reject::Malformed => "frame rejected",
     }
 }
 

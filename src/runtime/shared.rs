@@ -228,6 +228,7 @@ impl State {
                 }
             });
         }
+        self.journal.folding(self.endpoint.node());
         answer
     }
 

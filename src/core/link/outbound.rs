@@ -83,9 +83,8 @@ impl Outbound {
         left: impl Fn(SocketAddr) -> Option<Instant>,
         out: &mut Outbox<EndpointOutput>,
     ) {
-        if lane == Lane::Normal && *targets != self.named {
-            self.close(now, |addr, _| !targets.contains(addr), out);
-            self.named = Arc::clone(targets);
+        if lane == Lane::Normal {
+            self.keep(now, targets, out);
         }
         if lane == Lane::Gossip {
             let long = if self.targets.len() > RESTING_MAX { REST_SHORT } else { REST_LONG };
@@ -102,6 +101,19 @@ impl Outbound {
                     target.send(lane, frame.clone(), turn);
                 }
             });
+        }
+    }
+
+    /// Closes the links to all but these targets.
+    pub(crate) fn keep(
+        &mut self,
+        now: Instant,
+        targets: &Arc<[SocketAddr]>,
+        out: &mut Outbox<EndpointOutput>,
+    ) {
+        if *targets != self.named {
+            self.close(now, |addr, _| !targets.contains(addr), out);
+            self.named = Arc::clone(targets);
         }
     }
 

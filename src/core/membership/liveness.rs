@@ -9,6 +9,7 @@ use core::net::SocketAddr;
 
 use alloc::vec::Vec;
 
+use super::folding::Folding;
 use super::{Membership, Note};
 use crate::id::{Incarnation, NodeId};
 use crate::io::Event;
@@ -53,10 +54,10 @@ pub(super) struct Peer {
     pub(super) refused: Option<(Instant, Instant)>,
     /// The last time a duplicate id was reported for it.
     pub(super) duplicate_reported_at: Option<Instant>,
-    /// Pushes from it since this node began, if the latest one says that it knows of folding.
+    /// Pushes from it that were meant for this node, since this node began, if the latest one says that it knows of folding.
     pub(super) pushes: u64,
-    /// Its latest push does not know of folding: it is a foreign or an older node, and has no use for an inventory.
-    pub(super) is_foreign: bool,
+    /// Whether its latest push knows of folding.
+    pub(super) folding: Folding,
     /// It has the counts of our earlier boots as we have them.
     pub(super) confirms_counts: bool,
     /// The sum of its record in the document.
@@ -79,7 +80,7 @@ impl Peer {
             refused: None,
             duplicate_reported_at: None,
             pushes: 0,
-            is_foreign: false,
+            folding: Folding::Unknown,
             confirms_counts: false,
             record_sum: 0,
             beat: Beat::NONE,

@@ -14,6 +14,7 @@
 //! More rules: docs/protocol.md, Hearsay hides nobody; Refused return; Duplicate id.
 
 pub(crate) mod decisions;
+mod folding;
 mod liveness;
 mod peers;
 mod reap;
@@ -38,6 +39,7 @@ use crate::time::{Duration, Instant};
 use crate::wire::inventory::record_sum;
 use crate::wire::message::{Addr, Document, MemberRecord, RecordStatus};
 
+use folding::Doubtful;
 use liveness::{Peer, Presence, earliest};
 use peers::Peers;
 use reap::ReapMemory;
@@ -94,6 +96,8 @@ pub(crate) struct Membership {
     inventory_at: Option<Instant>,
     /// Where pushes of a large cluster may go: for this view, and these targets.
     partners: Option<(u64, Arc<[SocketAddr]>, Arc<Partners>)>,
+    /// Which of these targets are not known to fold.
+    doubtful: Option<(Arc<[SocketAddr]>, Arc<Doubtful>)>,
 }
 
 /// The result of comparing a pushed document with ours.
@@ -138,6 +142,7 @@ impl Membership {
             targets: None,
             inventory_at: None,
             partners: None,
+            doubtful: None,
         };
         new.renew_record();
         new

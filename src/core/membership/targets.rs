@@ -67,6 +67,11 @@ impl Membership {
         targets
     }
 
+    /// The same, unless something has changed since it was last asked for.
+    pub(crate) const fn known_targets(&self) -> Option<&Arc<[SocketAddr]>> {
+        self.targets.as_ref()
+    }
+
     /// Since when nobody lives at `addr` who has not said goodbye; `None` while somebody may.
     pub(crate) fn left_since(&self, document: &Document, addr: SocketAddr) -> Option<Instant> {
         let at_addr = document.members.iter().filter(|(_, record)| record.addr.socket() == Some(addr));

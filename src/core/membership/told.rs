@@ -26,27 +26,29 @@ pub(crate) struct Partners {
 }
 
 impl Membership {
-    /// A push of this member was merged.
+    /// A push of this member was merged. Returns whether it shows that the member does not fold.
     #[inline(always)]
     pub(crate) fn told(
         &mut self,
-        sender: &NodeId,
-        incarnation: Incarnation,
-        pushed: &Document,
+        now: Instant,
+        (sender, incarnation): (&NodeId, Incarnation),
+        pushed: &Arc<Document>,
         inventory: Option<&Inventory>,
-    ) {
+    ) -> bool {
         let is_heard = |peer: &&mut Peer| (self.rules.is_heard)(incarnation, peer.incarnation);
-        if let Some(peer) = self.peers.get_mut(sender).filter(is_heard) {
-            if peer.is_foreign != pushed.folds.is_none() {
-                peer.is_foreign = !peer.is_foreign;
-                self.partners = None;
-            }
-            if peer.is_foreign {
-                peer.pushes = 0;
-            } else if inventory.is_none() {
-                peer.pushes = peer.pushes.saturating_add(1);
-            }
+        let Some(peer) = self.peers.get_mut(sender).filter(is_heard) else { return false };
+        let is_foreign = pushed.folds.is_none();
+        if if is_foreign { peer.does_not_fold(now, pushed) } else { peer.folds() } {
+            (self.partners, self.doubtful) = (None, None);
         }
+        // Whoever does not know that this node lives here withholds counts from it.
+        let knows_us = || pushed.members.get(&self.id).is_some_and(|own| own.addr == self.record.addr);
+        if is_foreign {
+            peer.pushes = 0;
+        } else if inventory.is_none() && (peer.pushes > 0 || knows_us()) {
+            peer.pushes = peer.pushes.saturating_add(1);
+        }
+        is_foreign
     }
 
     /// Whether every member in the document has made so many pushes or has the counts of our earlier boots as we have them, and no
@@ -54,7 +56,7 @@ impl Membership {
     pub(crate) fn have_told(&self, now: Instant, pushes: u64) -> bool {
         let is_alone =
             self.own_duplicate_reported_at.is_none_or(|reported| now.since(reported) > self.timing.tombstone);
-        let has_told = |peer: &Peer| !peer.is_foreign && (peer.pushes >= pushes || peer.confirms_counts);
+        let has_told = |peer: &Peer| !peer.is_foreign() && (peer.pushes >= pushes || peer.confirms_counts);
         is_alone && self.peers.values().all(has_told)
     }
 
@@ -120,6 +122,10 @@ impl Membership {
                 continue;
             }
             peer.beat = item.beat;
+            // Only a node that folds has beats.
+            if peer.folds() {
+                (self.partners, self.doubtful) = (None, None);
+            }
             // The first beat that is known may be of long ago.
             if !peer.said_goodbye && (says_goodbye || !is_first) {
                 let incarnation = peer.incarnation;
@@ -140,7 +146,7 @@ impl Membership {
         let mut partners = Partners::default();
         for (id, peer) in self.peers.iter().filter(|(_, peer)| peer.is_present()) {
             let addr = document.members.get(id).and_then(|record| record.addr.socket());
-            let list = if peer.is_foreign { &mut partners.foreign } else { &mut partners.seen };
+            let list = if peer.is_foreign() { &mut partners.foreign } else { &mut partners.seen };
             list.extend(addr);
         }
         let seen: BTreeSet<&SocketAddr> = partners.seen.iter().chain(&partners.foreign).collect();

@@ -14,7 +14,7 @@ use core::mem;
 use core::net::SocketAddr;
 
 use super::Node;
-use crate::fold;
+use super::foreign::Tailored;
 use crate::id::NodeId;
 use crate::io::{Lane, NodeOutput, Outbox};
 use crate::limits::{FAREWELLS, NEWS_ROUNDS, WHOLE_MAX};
@@ -24,6 +24,7 @@ use crate::rng::Rng;
 use crate::time::Instant;
 use crate::wire::inventory::{Beat, Inventory, count_sums, find_from};
 use crate::wire::message::{Document, Folds, Measure, MemberRecord, Message};
+use crate::{fold, foreign};
 
 /// So many of its own beats a node remembers, to recognise them in what others have.
 const BEATS_KEPT: usize = 64;
@@ -76,7 +77,7 @@ impl Gossip {
 impl Node {
     /// Whether every push has the whole document and goes to everybody.
     pub(super) fn pushes_whole(&self) -> bool {
-        self.replica.get().members.len() <= WHOLE_MAX
+        self.replica.get().members.len() <= WHOLE_MAX || !self.knows_folding()
     }
 
     /// What a push shows beside its document. One that the reap memory refused may be a replay, and says nothing of others.
@@ -129,7 +130,9 @@ impl Node {
             // They may still take the cluster for small, and expect a push in every round.
             up_to_date.extend(partners.seen.iter().filter(|addr| !answered.contains(addr)));
         } else if !is_round && answered.is_empty() {
-            up_to_date.extend(self.gossip.pick(&partners.seen));
+            // A node that sees nobody may still be heard.
+            let somebody = if partners.seen.is_empty() { &partners.unseen } else { &partners.seen };
+            up_to_date.extend(self.gossip.pick(somebody));
         }
         self.tell(&up_to_date, news.clone(), &inventory, out);
         for addr in &partners.foreign {
@@ -175,37 +178,54 @@ impl Node {
     }
 
     /// Whether a message of this length fits a frame.
-    fn fits(&self, measure: Measure) -> bool {
+    pub(super) fn fits(&self, measure: Measure) -> bool {
         self.body_bytes(measure) <= self.rules.frame_bytes_max
     }
 
-    /// Pushes `state`, which may be too long for one frame: then the inventory goes ahead, and a part of it follows.
+    /// Pushes `state`, or to each target as much of it as that may have.
     fn tell(
         &mut self,
         targets: &[SocketAddr],
-        state: Document,
+        mut state: Document,
         inventory: &Arc<Inventory>,
         out: &mut Outbox<NodeOutput>,
     ) {
         if targets.is_empty() {
             return;
         }
-        let targets: Arc<[SocketAddr]> = targets.into();
-        let own = (self.id().clone(), self.membership.own_record().clone());
-        let mut state = Document { folds: state.folds.or_else(|| Some(Folds::new())), ..state };
-        state.members.insert(own.0.clone(), own.1.clone());
-        let message = Message::StatePush { state: Arc::new(state), inventory: Some(Arc::clone(inventory)) };
+        state.members.insert(self.id().clone(), self.membership.own_record().clone());
+        let marks = foreign::marks_to_push(self.replica.get().folds());
+        state.folds.get_or_insert_default().extend(marks.map(|(key, mark)| (key.clone(), mark)));
+        let (targets, tailored) = self.tailor(targets.into(), &state);
+        if !targets.is_empty() {
+            self.tell_as(targets, Tailored { document: state, is_foreign: false }, inventory, out);
+        }
+        for (addr, tailored) in tailored {
+            self.tell_as(Arc::from([addr]), tailored, inventory, out);
+        }
+    }
+
+    /// Pushes `state`, which may be too long for one frame: then the inventory goes ahead, and a part of it follows.
+    fn tell_as(
+        &mut self,
+        targets: Arc<[SocketAddr]>,
+        state: Tailored,
+        inventory: &Arc<Inventory>,
+        out: &mut Outbox<NodeOutput>,
+    ) {
+        let message = state.push(state.document.clone(), Some(Arc::clone(inventory)));
         let measure = message.measure();
         if self.fits(measure) {
             return self.send_among(targets, Lane::Gossip, message, measure, out);
         }
-        let Message::StatePush { state: whole, inventory } = message else { return };
-        let state = Document { members: [own].into(), folds: Some(Folds::new()), ..Document::default() };
-        let alone = Message::StatePush { state: Arc::new(state), inventory };
+        let members = [(self.id().clone(), self.membership.own_record().clone())].into();
+        let alone = Document { members, folds: Some(Folds::new()), ..Document::default() };
+        let alone = state.push(alone, Some(Arc::clone(inventory)));
         let measure = alone.measure();
         self.send_among(Arc::clone(&targets), Lane::Gossip, alone, measure, out);
         // It has an inventory, or it would be taken for a push of a small cluster.
-        let (part, measure) = self.next_part(&whole, Some(Arc::default()));
+        let part = state.push(self.next_part(&state.document), Some(Arc::default()));
+        let measure = part.measure();
         self.send_among(targets, Lane::Gossip, part, measure, out);
     }
 

@@ -6,12 +6,13 @@ use alloc::sync::Arc;
 
 use super::Node;
 use crate::counter;
-use crate::fold;
 use crate::id::{Incarnation, NodeId};
 use crate::limits::PAGE_BYTES_MAX;
 use crate::metrics::Table;
+use crate::rules::Guard;
 use crate::time::Instant;
-use crate::wire::message::{Document, RecordStatus};
+use crate::wire::message::{Document, Folds, RecordStatus};
+use crate::{fold, foreign};
 
 impl Node {
     /// Merges a pushed document (step 8).
@@ -52,10 +53,23 @@ impl Node {
 
     /// Folds in either document what the other one has folded: only then do their cells compare.
     fn align(&mut self, pushed: &Arc<Document>) -> Arc<Document> {
+        if !self.knows_folding() {
+            return Arc::new(Document { folds: None, ..Document::clone(pushed) });
+        }
+        if let Some((labelled, rest)) = foreign::unlabelled(pushed) {
+            self.learn(&labelled);
+            return self.align(&Arc::new(rest));
+        }
         if pushed.folds == self.replica.get().folds {
             return Arc::clone(pushed);
         }
-        let news = fold::news(self.replica.get(), pushed);
+        self.learn(pushed.folds());
+        fold::align(self.replica.get(), pushed)
+    }
+
+    /// Folds what others have folded.
+    fn learn(&mut self, folds: &Folds) {
+        let news = fold::news(self.replica.get(), folds);
         if !news.is_empty() {
             // Whoever has not heard of the boot that folds cannot have told it anything.
             let unheard = |(id, up_to): &(&NodeId, &Incarnation)| {
@@ -67,7 +81,6 @@ impl Node {
             self.metrics.cells_folded_late = self.metrics.cells_folded_late.saturating_add(late);
             fold::learn(document, &news);
         }
-        fold::align(self.replica.get(), pushed)
     }
 
     /// A cell that is folded takes no increments any more (the "new counter cell" rule).
@@ -82,13 +95,16 @@ impl Node {
 
     /// Folds what earlier boots of this node counted, once everybody has told what it knows of them.
     pub(super) fn fold(&mut self, now: Instant) {
-        let (id, cell) = (self.membership.id(), self.cell_incarnation());
-        let Some(up_to) = fold::due(self.replica.get(), id, cell) else { return };
+        let due = fold::due(self.replica.get(), self.id(), self.cell_incarnation());
+        let Some(up_to) = due.filter(|_| self.knows_folding()) else { return };
+        self.review_marks();
         // Frames of the boot before may still be on their way.
         let is_young = now.since(self.booted_at) <= self.timing.suspicion;
         let pushes = 2 * (self.metrics.document_bytes / PAGE_BYTES_MAX as u64 + 1);
-        if (self.rules.folds)(!is_young && self.membership.have_told(now, pushes)) {
-            fold::fold(self.replica.edit(), id, up_to);
+        let is_blocked =
+            self.folds_blocked_by().next().is_some() && self.turned_off != Some(Guard::UnfoldedRemembered);
+        if (self.rules.folds)(!is_young && !is_blocked && self.membership.have_told(now, pushes)) {
+            fold::fold(self.replica.edit(), self.membership.id(), up_to);
             self.renew_cell();
         }
     }

@@ -9,6 +9,7 @@
 //!
 //! Spec: docs/protocol.md, Receive path; Rounds; Departure; Unmoved watermark; What counts as heard; Hearsay hides nobody.
 
+mod foreign;
 mod gossip;
 mod issue;
 mod merge;
@@ -40,7 +41,7 @@ use crate::netting::machine::{Netting, NettingInput};
 use crate::part::Turn;
 use crate::replica::Replica;
 use crate::rng::{Rng, Seed};
-use crate::rules::Rules;
+use crate::rules::{Guard, Rules};
 use crate::time::{Duration, Instant, Now, WallTime, micros};
 use crate::wire::envelope::Overhead;
 use crate::wire::message::{Document, Folds, Message, Payload, RecordStatus};
@@ -79,6 +80,8 @@ pub struct Node {
     advertised: SocketAddr,
     timing: Timing,
     rules: &'static Rules,
+    /// None, except in a simulation.
+    turned_off: Option<Guard>,
     membership: Membership,
     replica: Replica,
     watermarks: Watermarks,
@@ -94,6 +97,8 @@ pub struct Node {
     next_seq: Seq,
     next_round: Instant,
     booted_at: Instant,
+    /// When the latest input came.
+    handled_at: Instant,
     /// How many rounds had others in view, until this node has caught up.
     rounds_in_company: u32,
     has_caught_up: bool,
@@ -147,6 +152,7 @@ impl Node {
             advertised,
             timing,
             rules,
+            turned_off: None,
             membership,
             replica: Replica::new(document),
             watermarks: Watermarks::default(),
@@ -160,6 +166,7 @@ impl Node {
             next_seq: Seq(0),
             next_round: now.instant,
             booted_at: now.instant,
+            handled_at: now.instant,
             rounds_in_company: 0,
             has_caught_up: config.seed_peers.iter().all(|seed| *seed == advertised)
                 && config.seed_names.is_empty(),
@@ -182,6 +189,7 @@ impl Node {
         if self.departed {
             return refuse_departed(input, out);
         }
+        self.handled_at = now;
         if self.next_round < now {
             self.notice_lateness(now, out);
         }
@@ -223,6 +231,11 @@ impl Node {
         consider(self.issuance.as_ref().map(|issuance| issuance.due_at()), Wake::Issuance);
         consider(self.netting.as_ref().and_then(|netting| netting.next_wake()), Wake::Netting);
         Some(next)
+    }
+
+    /// Makes a node that has just booted do without a guard: for simulations alone.
+    pub const fn turn_off(&mut self, guard: Guard) {
+        self.turned_off = Some(guard);
     }
 
     /// Takes whoever lives at `addr` for silent: for simulations alone.
@@ -299,8 +312,11 @@ impl Node {
                 if !self.replica.knows(&state) {
                     self.merge(now, &sender, &state);
                 }
-                self.membership.told(&sender, incarnation, &state, inventory.as_deref());
-                if inventory.is_some() || !self.pushes_whole() {
+                let from = (&sender, incarnation);
+                if self.membership.told(now, from, &state, inventory.as_deref()) && !refused {
+                    self.mark(&sender, incarnation);
+                }
+                if (inventory.is_some() && self.knows_folding()) || !self.pushes_whole() {
                     self.overhear(now, &sender, inventory.as_ref(), refused);
                 }
                 Said::Document(state)

@@ -11,7 +11,6 @@ use super::Node;
 use crate::id::Seq;
 use crate::io::{Event, Lane, NodeOutput, Outbox, Outgoing};
 use crate::wire::Header;
-use crate::wire::inventory::Inventory;
 use crate::wire::message::{Document, Measure, Message};
 
 /// Rounds of a large cluster between two looks at how long the document is.
@@ -21,6 +20,7 @@ impl Node {
     /// Pushes the document to every target, or to some in a large cluster; whatever nudge was waiting is answered by it.
     pub(super) fn push(&mut self, is_round: bool, out: &mut Outbox<NodeOutput>) {
         self.nudge_at = None;
+        self.review_marks();
         if self.pushes_whole() {
             self.rest_gossip();
             self.send_document(Lane::Normal, out);
@@ -57,22 +57,25 @@ impl Node {
             out.push(NodeOutput::Event(Event::Outgrown { body_bytes }));
         }
         self.outgrown = !fits;
-        let (push, measure) =
-            if fits { (whole, measure) } else { self.next_part(&self.replica.shared(), None) };
-        self.send(lane, push, measure, out);
+        if !fits && !self.knows_folding() {
+            return;
+        }
+        let document = self.replica.shared();
+        let targets = self.membership.targets(&document);
+        let (targets, tailored) = self.tailor(targets, &document);
+        let turn = self.turn.clone();
+        let push = if fits { whole } else { Message::push(self.next_part(&document)) };
+        let measure = if fits { measure } else { push.measure() };
+        self.send_among(targets, lane, push, measure, out);
+        for tailored in tailored {
+            self.send_tailored(tailored, &turn, lane, out);
+        }
     }
 
     /// The next part of a document that does not fit a frame.
-    pub(super) fn next_part(
-        &mut self,
-        whole: &Document,
-        inventory: Option<Arc<Inventory>>,
-    ) -> (Message, Measure) {
+    pub(super) fn next_part(&mut self, whole: &Document) -> Document {
         let boot = self.membership.boot_incarnation();
-        let part = (self.rules.part)(&mut self.turn, whole, self.membership.id(), boot);
-        let part = Message::StatePush { state: Arc::new(part), inventory };
-        let measure = part.measure();
-        (part, measure)
+        (self.rules.part)(&mut self.turn, whole, self.membership.id(), boot)
     }
 
     /// How long the body of the next frame is with a message of this length.

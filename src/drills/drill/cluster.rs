@@ -185,9 +185,10 @@ impl<'e, 's> Cluster<'e, 's> {
             }
             let counter = &one_of(name, many, u16::try_from(round).unwrap_or(0));
             let command = Command::Increment { counter: counter.clone(), by };
+            // The step that counts may go on to fold or to refute, and leave the node with another cell.
+            let mut cell = None;
+            self.engine.with_node(host, &mut |node| cell = Some(node.cell_incarnation()));
             if let Some(Ok(_)) = self.engine.command(host, command, &mut self.observer) {
-                let mut cell = None;
-                self.engine.with_node(host, &mut |node| cell = Some(node.cell_incarnation()));
                 if let Some(cell) = cell {
                     self.observer.world.incremented(host, counter, by, cell);
                 }

@@ -165,7 +165,9 @@ const fn elapsed(event: &Event) -> Option<u64> {
 
 /// Whether an event of `host`, whose word is known already, is one that the pattern means.
 pub(super) fn matches(pattern: &EventPattern, word: &str, event: &Event, host: HostIx, node: &Node) -> bool {
-    pattern.event.name == word
+    // A node that does not fold knows of no parts, either.
+    let is_unsendable = || word == "outgrown" && node.document().folds.is_none();
+    (pattern.event.name == word || (pattern.event.name == "unsendable" && is_unsendable()))
         && pattern
             .rejected
             .is_none_or(|wanted| matches!(event, Event::Rejected { reason, .. } if *reason == wanted))

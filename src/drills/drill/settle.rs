@@ -12,6 +12,7 @@ use firedrill_core::time::Instant;
 use super::cluster::Cluster;
 use super::{Drill, words};
 use crate::engine::clocks;
+use crate::engine::legacy;
 use crate::oracles::RULES;
 use crate::oracles::bounds::{Bound, liveness_bound};
 use crate::outcome::EntryKind;
@@ -35,7 +36,13 @@ pub(super) fn settle(conductor: &mut Drill<'_, '_>, settled: &mut Settled) -> Ru
     let cluster = &mut conductor.levers;
     let began = cluster.engine.now();
     let push = cluster.push_longest();
-    let bound = liveness_bound(&cluster.observer.world.history(began), settled.connections);
+    let history = cluster.observer.world.history(began);
+    let mut bound = liveness_bound(&history, settled.connections);
+    if cluster.scenario.hosts.iter().any(|host| legacy::is_legacy(&host.config, 0)) {
+        bound.within =
+            bound.within.saturating_add(history.suspicion_longest).saturating_add(push.saturating_mul(3));
+        bound.because.push_str(", + S + 3 P until a node that does not fold is sent sums");
+    }
     settled.bound = bound.within.saturating_add(cluster.scenario.settle_within.unwrap_or_default());
     let deadline = began.after(settled.bound);
     if let Some(witness) = cluster.observer.witness() {

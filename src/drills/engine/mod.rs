@@ -10,11 +10,12 @@
 pub(crate) mod clocks;
 pub mod event;
 mod history;
+pub(crate) mod legacy;
 mod store_server;
 pub mod traffic;
 pub mod turmoil;
 
-use firedrill_core::config::{IssuanceConfig, Secret};
+use firedrill_core::config::{Config, IssuanceConfig, Secret};
 use firedrill_core::endpoint::Endpoint;
 use firedrill_core::id::NodeId;
 use firedrill_core::io::{Command, Event, Refusal, Reply};
@@ -27,11 +28,13 @@ use firedrill_core::netting::names::Scope;
 use firedrill_core::netting::store::memory::LedgerState;
 use firedrill_core::netting::store::{Answer, Request};
 use firedrill_core::node::Node;
+use firedrill_core::rules::Guard;
 use firedrill_core::time::{Instant, Now, WallTime};
 use firedrill_core::wire::Header;
 pub use firedrill_world::{FaultId, Flow, HostState, Passage, Stats, Way};
 use serde::{Deserialize, Serialize};
 
+use crate::sabotage::Sabotage;
 use crate::scenario::model::{FloodKind, HostIx, StoreSpec};
 
 /// The wall clock of a host without offset at true time zero: 2026-01-01T00:00:00Z, the same on every engine.
@@ -41,6 +44,16 @@ pub const WALL_AT_START: WallTime = WallTime::from_unix_ms(1_767_225_600_000);
 pub fn true_window(config: &IssuanceConfig, at: Instant) -> Window {
     let since_start = i64::try_from(at.as_micros()).unwrap_or(i64::MAX);
     config.calendar().window(WALL_AT_START.offset_micros(since_start)).unwrap_or_default()
+}
+
+/// Makes a node that has just booted what the drill wants it to be: one that lacks a guard, or does not fold.
+fn prepare(node: &mut Node, config: &Config, boot: u32, sabotage: Option<&Sabotage>) {
+    if let Some(guard) = sabotage.and_then(|sabotage| Guard::named(sabotage.guard)) {
+        node.turn_off(guard);
+    }
+    if legacy::is_legacy(&config.cluster, boot) {
+        node.forgo_folding();
+    }
 }
 
 /// Which engine runs a scenario.

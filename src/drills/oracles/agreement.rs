@@ -13,10 +13,10 @@ use firedrill_core::id::{Cell, CounterName, Incarnation, NodeId};
 use firedrill_core::issuance::spine::Spine;
 use firedrill_core::limits::COUNTERS_MAX;
 use firedrill_core::time::Instant;
-use firedrill_core::wire::message::{Counters, Document, MemberRecord, RecordStatus};
+use firedrill_core::wire::message::{Counters, Document, Folds, MemberRecord, RecordStatus};
 
 use super::closing::{self, Closing};
-use super::folds::{folded, holds, joined};
+use super::folds::{LABELS, folded, folds_of, holds, joined};
 use super::sight::Subject;
 use super::tracker::Tracker;
 use super::world::World;
@@ -217,15 +217,23 @@ impl Agreement {
         if self.is_full() {
             return Ok(());
         }
-        let mut all = self.taking_part();
-        let Some((first, reference)) = all.next() else { return Ok(()) };
-        for (host, belief) in all {
+        let knows_folding = self.taking_part().find(|(_, belief)| belief.document.folds.is_some());
+        let Some((first, reference)) = knows_folding.or_else(|| self.taking_part().next()) else {
+            return Ok(());
+        };
+        for (host, belief) in self.taking_part() {
             if reference.document.counters == belief.document.counters {
                 continue;
             }
             // One of them may have heard already that some boots are folded.
-            let folds = joined(reference.document.folds(), belief.document.folds());
-            let [ours, theirs] = [reference, belief].map(|belief| folded(&belief.document.counters, &folds));
+            let folds = joined(&folds_of(&reference.document), &folds_of(&belief.document));
+            let [mut ours, mut theirs] =
+                [reference, belief].map(|belief| folded(&belief.document.counters, &folds));
+            if belief.document.folds.is_none() {
+                for counters in [&mut ours, &mut theirs] {
+                    drop_unshared(counters, &belief.document, &folds);
+                }
+            }
             let (ours, theirs) = (&ours, &theirs);
             let difference =
                 cells(ours).find(|(name, cell, value)| value_of(theirs, name, cell) != Some(*value)).or_else(
@@ -261,7 +269,7 @@ impl Agreement {
                 let lives = self.beliefs[writer.0]
                     .as_ref()
                     .is_some_and(|belief| belief.boot == boot && !belief.departed);
-                let single = |(_, belief): &(HostIx, &Belief)| !holds(belief.document.folds(), cell);
+                let single = |(_, belief): &(HostIx, &Belief)| !holds(&folds_of(&belief.document), cell);
                 for (host, belief) in self.taking_part().filter(single) {
                     let held = value_of(&belief.document.counters, name, cell).unwrap_or(0);
                     if held > truth.value || (lives && held < truth.value) {
@@ -277,6 +285,18 @@ impl Agreement {
         }
         Ok(())
     }
+}
+
+/// Drops what a node that does not fold cannot agree on: its labels, and the sums that are withheld from it because it has a
+/// cell below them (docs/protocol.md, Peers that do not fold).
+fn drop_unshared(counters: &mut Counters, unfolded: &Document, folds: &Folds) {
+    let is_below = |cell: &&Cell| folds.get(&cell.node).is_some_and(|up_to| cell.incarnation < *up_to);
+    let overlapping: Vec<&NodeId> =
+        cells(&unfolded.counters).map(|(_, cell, _)| cell).filter(is_below).map(|cell| &cell.node).collect();
+    for cells in counters.values_mut() {
+        cells.retain(|cell, _| !(holds(folds, cell) && overlapping.contains(&&cell.node)));
+    }
+    counters.retain(|name, _| name.as_str() != LABELS);
 }
 
 fn cells(counters: &Counters) -> impl Iterator<Item = (&CounterName, &Cell, u64)> {

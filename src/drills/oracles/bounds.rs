@@ -332,7 +332,7 @@ fn clauses(history: &FaultHistory, p: Duration, deaf: Duration) -> [(&'static st
         (
             // No node knows an address to which it could report that the member is outranked, and the member's frames
             // are refused as replays, until its record is pruned: after a window of silence and one as a tombstone.
-            "a backward clock at a new address, the old record held: 22S + 8p + 5L",
+            "a backward clock at a new address or on both sides, the old record held: 22S + 8p + 5L",
             given(history.sought, sum(22, 8, 5)),
         ),
         (

@@ -4,7 +4,7 @@ use firedrill_core::id::{Cell, CounterName};
 use firedrill_core::io::Command;
 use firedrill_core::wire::message::{Counters, Folds};
 
-use super::folds::holds;
+use super::folds::{folds_of, holds};
 use super::sight::{Sight, Subject};
 use super::world::World;
 use super::{Broken, Oracle, Rule, When};
@@ -39,7 +39,7 @@ impl Oracle for CounterBounded {
 
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let node = sight.look.node;
-        let folds = node.document().folds();
+        let folds = &folds_of(node.document());
         let sound = &mut self.sound[sight.look.host.0];
         if *folds != self.folds[sight.look.host.0] {
             self.folds[sight.look.host.0] = folds.clone();
@@ -67,8 +67,8 @@ impl Oracle for CounterBounded {
                     let is_fold = folds.get(&cell.node) == Some(&cell.incarnation);
                     known = truth.filter(|_| is_fold).map_or(0, |truth| truth.up_to(cell));
                 }
-                let is_own = cell.incarnation == node.cell_incarnation() && cell.node == *node.id();
-                let allowed = known.saturating_add(if is_own { pending } else { 0 });
+                // By the end of the step, its increment may be in a sum or in a cell that the node has left.
+                let allowed = known.saturating_add(if cell.node == *node.id() { pending } else { 0 });
                 if value > allowed {
                     return Err(cell_above(sight, name, cell, value, allowed));
                 }

@@ -2,35 +2,62 @@
 //! others lack, and a fold without it would lose it.
 
 use firedrill_core::id::Incarnation;
+use firedrill_core::io::Event;
 
 use super::sight::{Sight, Subject};
 use super::world::{PeerIx, World};
 use super::{Broken, Oracle, Rule, When};
+use crate::scenario::model::HostIx;
 
 /// Remembers how far each id is folded, by [`PeerIx`].
 #[derive(Debug)]
 pub(super) struct FoldedWhenTold {
     folds: Vec<Option<Incarnation>>,
+    /// By host, its latest boot and the incarnation that this began with, if that does not fold.
+    legacy: Vec<Option<(u32, Incarnation)>>,
+    /// By host, the boots that do not fold and that have been in the view of its present boot.
+    met: Vec<Vec<(HostIx, u32)>>,
 }
 
 impl FoldedWhenTold {
     pub(super) fn new(world: &World) -> Self {
-        Self { folds: vec![None; world.ids().len()] }
+        let hosts = world.hosts().len();
+        Self { folds: vec![None; world.ids().len()], legacy: vec![None; hosts], met: vec![Vec::new(); hosts] }
+    }
+
+    /// Follows which boots do not fold, and who sees them.
+    fn meet<S: Subject>(&mut self, sight: &Sight<'_, S>) {
+        let (host, node) = (sight.look.host.0, sight.look.node);
+        if sight.changed.boot {
+            self.legacy[host] =
+                node.document().folds.is_none().then(|| (sight.look.boot, node.incarnation()));
+            self.met[host].clear();
+        }
+        for event in sight.news() {
+            let Event::MemberUp { id, incarnation, .. } = event else { continue };
+            // Two hosts with one id speak for each other.
+            let Some(&[other]) = sight.world.peer(id).map(|peer| sight.world.hosts_of(peer)) else {
+                continue;
+            };
+            let legacy = self.legacy[other.0].filter(|(_, began)| began == incarnation);
+            self.met[host].extend(legacy.map(|(boot, _)| (other, boot)));
+        }
     }
 }
 
 impl Oracle for FoldedWhenTold {
     const RULE: Rule = Rule {
         name: "folded_when_told",
-        invariant: "a node folds the counts of its earlier boots only after it heard every member that it has a record of",
+        invariant: "a node folds the counts of its earlier boots only after it heard every member that it has a record of, and never beside a running node that it has seen and that does not fold",
         why: "A boot that was killed may have told its last counts to a single member. If its node folds before that \
          member has spoken, these counts are lost, though somebody had them.",
-        source: "docs/protocol.md, Folded boots",
+        source: "docs/protocol.md, Folded boots; Peers that do not fold",
         liveness: false,
     };
     const WHEN: When = When::News;
 
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
+        self.meet(sight);
         let node = sight.look.node;
         if node.document().folds().is_empty() {
             return Ok(());
@@ -42,6 +69,21 @@ impl Oracle for FoldedWhenTold {
             return Ok(());
         }
         self.folds[own.0] = fold;
+        let still_runs = |(host, boot): &&(HostIx, u32)| {
+            let host = sight.world.host(*host);
+            // With a clock that went back, the goodbye of an earlier boot may pass for its own.
+            host.running().is_some_and(|running| running.boot == *boot)
+                && !host.departs
+                && host.came_back_lower().is_none()
+        };
+        if let Some((other, _)) = self.met[sight.look.host.0].iter().find(still_runs) {
+            let other = sight.world.name(*other);
+            return Err(Broken::new(
+                vec![sight.name(), other.to_owned()],
+                format!("{} folded the counts of its earlier boots", sight.name()),
+                format!("it has seen {other}, which does not fold and still runs"),
+            ));
+        }
         let pairs = sight.told().pairs.iter().enumerate().map(|(ix, pair)| (PeerIx(ix), pair));
         let unheard = |(peer, pair): &(PeerIx, &super::tracker::Pair)| {
             *peer != own && pair.record.is_some() && pair.heard.is_none()

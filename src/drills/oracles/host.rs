@@ -103,10 +103,18 @@ impl Host {
 
     /// Whether the boot said goodbye that had this incarnation, from its start or since a refutation.
     pub fn said_goodbye(&self, incarnation: Incarnation) -> bool {
-        // Else the latest that may have had it: a refutation raises a boot whose clock went back above earlier ones.
-        let began = self.boots.iter().rev().find(|boot| boot.incarnation == incarnation);
-        let boot = began.or_else(|| self.boots.iter().rev().find(|boot| boot.incarnation <= incarnation));
-        boot.is_some_and(|boot| boot.ended.map_or(self.departs, |(_, graceful)| graceful))
+        let said = |boot: &Boot| boot.ended.map_or(self.departs, |(_, graceful)| graceful);
+        // A refutation raises a boot above where it began, so each boot since the highest below may have had it.
+        let below = self.boots.iter().enumerate().filter(|(_, boot)| boot.incarnation <= incarnation);
+        let highest = below.clone().rev().max_by_key(|(_, boot)| boot.incarnation);
+        highest
+            .is_some_and(|(first, _)| below.filter(|(place, _)| *place >= first).any(|(_, boot)| said(boot)))
+    }
+
+    /// When its latest boot began, if that was below an earlier one.
+    pub(super) fn came_back_lower(&self) -> Option<Instant> {
+        let (latest, earlier) = self.boots.split_last()?;
+        earlier.iter().any(|boot| boot.incarnation >= latest.incarnation).then_some(latest.at)
     }
 
     /// Since when it is down: `None` while it runs and before its first boot.

@@ -43,7 +43,10 @@ impl Oracle for RefutationTold {
         // What the issuance has to say in the same step takes numbers as well: a page for each peer at most asked for.
         let more = sight.look.node.issuance().map_or(0, |_| sight.world.hosts().len() as u64 * 4);
         let is_large = sight.look.node.document().members.len() > WHOLE_MAX;
-        let frames = PUSHES_MAX * if is_large { FRAMES_MAX } else { 1 };
+        // A target that is not known to fold may get counts in a frame of its own.
+        let has_counts = !sight.look.node.document().counters.is_empty();
+        let tailored = if has_counts { sight.world.hosts().len() as u64 } else { 0 };
+        let frames = PUSHES_MAX * (tailored + if is_large { FRAMES_MAX } else { 1 });
         let why = if next > frames + more {
             format!("its next frame has number {next}, and numbers begin at 0 with each incarnation")
         } else if next == 0 && can_push(sight) {

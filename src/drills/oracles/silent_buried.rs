@@ -67,6 +67,9 @@ impl SilentBuried {
             // Members of a large cluster hear of each other through others, so only the dead are silent.
             if is_large {
                 let Some((dead, _)) = world.dead_since(PeerIx(position)) else { continue };
+                // Others may pass on a later push of the dead when they are heard again.
+                let again = [world.healed_at(), world.stale_at(), sight.host().resumed_at];
+                let dead = again.into_iter().flatten().fold(dead, Ord::max);
                 if sight.look.at < dead.after(patience) {
                     due = due.min(now.after(longest_interval(timing.push)));
                     continue;

@@ -457,13 +457,25 @@ impl World {
         let alone = self.hosts.iter().filter(|host| host.running().is_some()).count() < 2;
         history.clocks_doubted =
             (alone && self.machine_restarted) || self.hosts.iter().any(|host| host.clock_wrong);
-        history.sought = self.strays.any_sought(&Retention {
-            longest: history.suspicion_longest,
-            shortest: history.suspicion_shortest,
-            news: news_within(&history),
-            rounds: round_longest(&history).saturating_mul(2).saturating_add(self.frame_delay_max),
-        });
+        history.sought = self.may_outrank_each_other()
+            || self.strays.any_sought(&Retention {
+                longest: history.suspicion_longest,
+                shortest: history.suspicion_shortest,
+                news: news_within(&history),
+                rounds: round_longest(&history).saturating_mul(2).saturating_add(self.frame_delay_max),
+            });
         history
+    }
+
+    /// Whether two hosts came back below their earlier boots, and each may have accepted a late frame of the other's earlier boot.
+    /// Then each drops all that the other says, until one is forgotten.
+    fn may_outrank_each_other(&self) -> bool {
+        let returns: Vec<Instant> = self.hosts.iter().filter_map(Host::came_back_lower).collect();
+        let apart = |(place, one): (usize, &Instant)| {
+            returns[..place].iter().map(|other| one.since(*other).max(other.since(*one))).min()
+        };
+        let closest = returns.iter().enumerate().filter_map(apart).min();
+        closest.is_some_and(|apart| self.stale_at.is_some() || apart <= self.frame_delay_max)
     }
 
     /// A boot that may be outranked by a record of its id with another address.

@@ -6,6 +6,7 @@
 //! entry says why.
 
 mod fencing;
+mod folds;
 mod frames;
 mod gossip;
 mod issuance;
@@ -113,8 +114,8 @@ fn nobody() -> NodeId {
     NodeId::new("nobody").expect("a sound name")
 }
 
-const TABLES: [&[Sabotage]; 5] =
-    [gossip::TABLE, links::TABLE, issuance::TABLE, fencing::TABLE, netting::TABLE];
+const TABLES: [&[Sabotage]; 6] =
+    [gossip::TABLE, folds::TABLE, links::TABLE, issuance::TABLE, fencing::TABLE, netting::TABLE];
 
 /// Every sabotage.
 pub static SABOTAGE: &[Sabotage] = &{

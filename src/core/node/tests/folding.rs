@@ -12,7 +12,8 @@ fn push(node: &str, counts: &[(u64, u64)], folds: Option<&[(&str, u64)]>) -> Mes
     let cells = counts.iter().map(|(boot, value)| (cell(*boot), *value)).collect();
     let folds =
         folds.map(|folds| folds.iter().map(|(node, up_to)| (id(node), Incarnation(*up_to))).collect());
-    let members = SharedMap::from([(id("b"), alive(5))]);
+    let members =
+        SharedMap::from([(id("b"), alive(5)), (id("self"), record("10.0.0.1:1", BOOT, RecordStatus::Alive))]);
     Message::push(Document { members, counters: SharedMap::from([(counter_name(), cells)]), folds })
 }
 
@@ -84,4 +85,96 @@ fn a_boot_whose_clock_went_back_goes_on_above_the_fold() {
     rig.increment("c");
     assert_eq!(rig.node.counter(&counter_name()), 8);
     assert!(rig.node.cell_incarnation() > Incarnation(BOOT + 10));
+}
+
+/// The cells in the last push that went to the address of `b`, with their counters' names.
+fn sent_to_b(rig: &Rig) -> Vec<(&str, u64, u64)> {
+    let b = "10.0.0.2:1".parse().unwrap();
+    let sent = rig.sent.iter().rfind(|sent| sent.targets.contains(&b)).unwrap();
+    let Message::StatePush { state, .. } = &sent.message else { panic!("a push") };
+    let cells = state.counters.iter().flat_map(|(name, cells)| cells.iter().map(move |cell| (name, cell)));
+    cells.map(|(name, (cell, value))| (name.as_str(), cell.incarnation.0, *value)).collect()
+}
+
+/// A node that `d` has told of a fold of `c`, and of `b`.
+fn told_of_a_fold() -> Rig {
+    let mut rig = Rig::new();
+    rig.hear("d", 5, push("c", &[(10, 7)], Some(&[("c", 10)])));
+    rig
+}
+
+/// `b` pushes this in every round until then.
+fn b_pushes(rig: &mut Rig, until_ms: u64, push: &Message) {
+    while rig.now_ms < until_ms {
+        rig.hear("b", 5, push.clone());
+        rig.until(rig.now_ms + P);
+    }
+}
+
+#[test]
+fn a_peer_that_does_not_fold_blocks_folding_until_its_goodbye_though_it_is_forgotten() {
+    let mut rig = Rig::new();
+    rig.hear("b", 5, push("self", &[(7, 3), (9, 4)], None));
+    rig.until(50 * S);
+    assert_eq!(rig.node.sizes().members, 1);
+    assert_eq!((cells(&rig).len(), rig.node.folds_blocked_by().collect()), (2, vec!["b"]));
+    rig.hear("b", 5, Message::Leave {});
+    rig.until(62 * S);
+    assert_eq!((cells(&rig), rig.node.folds_blocked_by().count()), (vec![(10, 7)], 0));
+    assert_eq!(rig.node.document().folds().len(), 1, "its mark is gone with its tombstone");
+}
+
+#[test]
+fn a_peer_that_comes_back_as_one_that_folds_blocks_nothing() {
+    let mut rig = Rig::new();
+    rig.hear("b", 4, push_of(&[("b", alive(4))]));
+    assert_eq!(rig.node.folds_blocked_by().count(), 1);
+    b_pushes(&mut rig, 2 * S, &push("self", &[(7, 3), (9, 4)], Some(&[])));
+    assert_eq!((cells(&rig), rig.node.folds_blocked_by().count()), (vec![(10, 7)], 0));
+}
+
+#[test]
+fn a_sum_goes_to_a_peer_that_does_not_fold_only_with_a_label_and_beside_no_earlier_cell() {
+    let mut rig = told_of_a_fold();
+    rig.until(2 * P);
+    assert_eq!(sent_to_b(&rig), [], "b has not shown whether it folds");
+    b_pushes(&mut rig, S, &push("c", &[], None));
+    assert_eq!(sent_to_b(&rig), [], "single cells may be on their way to b");
+    b_pushes(&mut rig, 3 * S, &push("c", &[], None));
+    assert_eq!(sent_to_b(&rig), [("<folds>", 10, 0), ("c", 10, 7)]);
+
+    let mut rig = told_of_a_fold();
+    b_pushes(&mut rig, 3 * S, &push("c", &[(7, 3)], None));
+    assert_eq!(sent_to_b(&rig), []);
+}
+
+#[test]
+fn a_sum_that_comes_back_with_its_label_is_not_added_to_what_it_holds() {
+    let mut giver = told_of_a_fold();
+    b_pushes(&mut giver, 3 * S, &push("c", &[], None));
+    let Message::StatePush { state, .. } = &giver
+        .sent
+        .iter()
+        .rfind(|sent| sent.targets.contains(&"10.0.0.2:1".parse().unwrap()))
+        .unwrap()
+        .message
+    else {
+        panic!("a push")
+    };
+
+    let mut stale = Rig::new();
+    stale.hear("d", 5, push("c", &[(7, 3), (9, 4)], Some(&[])));
+    stale.hear("b", 5, Message::push(Document { folds: None, ..Document::clone(state) }));
+    assert_eq!(cells(&stale), [(10, 7)]);
+}
+
+#[test]
+fn pushes_of_a_member_that_does_not_know_this_node_do_not_tell_all() {
+    let mut rig = Rig::new();
+    let Message::StatePush { state, .. } = push("self", &[(7, 3), (9, 4)], Some(&[])) else {
+        panic!("a push")
+    };
+    let members = SharedMap::from([(id("b"), alive(5))]);
+    b_pushes(&mut rig, 3 * S, &Message::push(Document { members, ..Document::clone(&state) }));
+    assert_eq!(cells(&rig).len(), 2);
 }

@@ -156,13 +156,14 @@ impl ClusterMachine for FastNode {
 
     fn boot(config: &Config, sabotage: Option<&'static Sabotage>, boot: Boot<'_, Batch>) -> Self {
         let recovered = recovered(boot.recovered, boot.written_ago, sabotage);
-        let node = Node::with_rules(
+        let mut node = Node::with_rules(
             config,
             clocks::seed(&boot.seed),
             recovered,
             clocks::now(boot.now),
             rules_of(sabotage),
         );
+        crate::engine::prepare(&mut node, config, boot.boot, sabotage);
         Self { node, last_frame: None, outbox: Outbox::new(), reports: Reports::default() }
     }
 

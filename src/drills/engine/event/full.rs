@@ -458,13 +458,14 @@ impl ClusterMachine for FullNode {
 
     fn boot(config: &Config, sabotage: Option<&'static Sabotage>, boot: Boot<'_, Batch>) -> Self {
         let recovered = recovered(boot.recovered, boot.written_ago, sabotage);
-        let endpoint = Endpoint::with_rules(
+        let mut endpoint = Endpoint::with_rules(
             config,
             clocks::seed(&boot.seed),
             recovered,
             clocks::now(boot.now),
             rules_of(sabotage),
         );
+        crate::engine::prepare(endpoint.node_mut(), config, boot.boot, sabotage);
         Self {
             endpoint,
             source: boot.source,

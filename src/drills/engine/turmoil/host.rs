@@ -47,7 +47,9 @@ pub(super) async fn run(
     };
     let bound = driver
         .bind_with(&config, |config, seed, recovered, now| {
-            Endpoint::with_rules(config, seed, recovered, now, rules_of(sabotage))
+            let mut endpoint = Endpoint::with_rules(config, seed, recovered, now, rules_of(sabotage));
+            crate::engine::prepare(endpoint.node_mut(), config, boot, sabotage);
+            endpoint
         })
         .await?;
     fabric.lock().hosts[host.0].handle = Some(bound.handle());

@@ -13,6 +13,7 @@
 //! Useless cases are not drawn: a network that by itself always keeps some node silent for a suspicion timeout, a host
 //! that expects pushes more often than another one sends them, two hosts at one address.
 
+mod deploys;
 mod faults;
 mod stories;
 mod wire_stories;
@@ -127,6 +128,7 @@ impl Sketch {
         sketch.workload();
         sketch.identities();
         sketch.drill();
+        deploys::legacy_hosts(&mut sketch);
         sketch
     }
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use firedrill_core::id::NodeId;
 
-use super::{INTERVALS_MAX, Sketch, wire_stories};
+use super::{INTERVALS_MAX, Sketch, deploys, wire_stories};
 use crate::fuzz::Venue;
 use crate::fuzz::planned::one;
 use crate::scenario::catalog::{action, between, on};
@@ -42,6 +42,9 @@ const STORIES: &[Story] = &[
     forgotten_and_restarted,
     forgotten_and_restarted,
     leave_to_a_stranger,
+    deploys::rolling,
+    deploys::while_a_legacy_host_is_away,
+    deploys::before_a_legacy_host_joins,
     too_many_counters,
     oversized_document,
 ];
@@ -52,9 +55,9 @@ pub(super) fn tell(sketch: &mut Sketch) {
     if sketch.venue == Venue::Full && !sketch.draw.one_in(4) {
         return wire_stories::tell(sketch);
     }
-    // Dozens of counters are expensive to run, so only one in eight of the drills that would use them does.
+    // Dozens of counters are expensive to run, so only one in three of the drills that would use them does.
     let mut story = sketch.draw.index(STORIES.len());
-    if story >= STORIES.len() - 2 && !sketch.draw.one_in(8) {
+    if story >= STORIES.len() - 2 && !sketch.draw.one_in(3) {
         story = sketch.draw.index(STORIES.len() - 2);
     }
     STORIES[story](sketch);
@@ -344,28 +347,28 @@ fn too_many_counters(sketch: &mut Sketch) {
     sketch.off(&["counters_exact"], "counters beyond the bound are refused");
 }
 
-/// Boot after boot leaves a cell in every counter until the document outgrows the frame.
+/// Boot after boot leaves a cell in every counter until the document outgrows the frame; the last boot has to hear all of it.
 fn oversized_document(sketch: &mut Sketch) {
-    let host = sketch.host();
+    // Two hosts are enough, and no boot gets old enough to fold.
+    let names: Vec<String> = sketch.hosts.iter().take(2).map(|host| host.name.clone()).collect();
+    sketch.hosts = plain(&names, 2, Seeds::All, sketch.push_ms, sketch.suspicion_ms);
+    sketch.workloads.clear();
+    sketch.pace(sketch.push_ms, 60 * sketch.push_ms);
     for host in &mut sketch.hosts {
         let id = format!("{:-<62}{}", "a-node-id-as-long-as-the-rule-allows", host.name);
         let id = NodeId::new(&id).expect("63 bytes of letters and dashes keep the rule");
         host.config.node_id = Some(id.clone());
         host.id = id;
     }
+    let host = sketch.host();
     let names = (0..48).map(|n| format!("{:-<60}{n:02}", "a-counter-name-as-long-as-the-rule-allows"));
     for name in names.collect::<Vec<_>>() {
-        sketch.counter(&name, sketch.push_ms, vec![host]);
+        sketch.counter(&name, 2 * sketch.push_ms, vec![host]);
     }
-    sketch.limit_ms = sketch.limit_ms.max(60 * sketch.push_ms);
-    let mut at_ms = 4 * sketch.push_ms;
-    for _ in 0..16 {
-        let verb = on("restart", one(host));
-        sketch.plan(at_ms, None, verb);
+    let mut at_ms = 3 * sketch.push_ms;
+    for _ in 0..sketch.draw.between(17, 19) {
+        sketch.plan(at_ms, None, on("restart", one(host)));
         at_ms += 2 * sketch.push_ms;
     }
-    sketch.off(
-        &["views_agree", "documents_agree", "counters_exact"],
-        "a document that cannot be sent is neither a heartbeat nor merged",
-    );
+    sketch.limit_ms = at_ms;
 }

@@ -18,6 +18,8 @@ const STORIES: &[fn(&mut Sketch)] = &[
     full_pipe,
     a_stop_beside_the_dead,
     another_port,
+    captured_frame_on_every_connection,
+    rotated_secret,
 ];
 
 const FLOODS: [FloodKind; 4] =
@@ -128,4 +130,33 @@ fn another_port(sketch: &mut Sketch) {
     );
     sketch.net.latency_max =
         sketch.net.latency_max.min(Duration::from_millis(15)).max(sketch.net.latency_min);
+}
+
+/// Strangers take every connection of a host with a frame that they captured, and then a peer has to dial it anew.
+fn captured_frame_on_every_connection(sketch: &mut Sketch) {
+    // Slow enough that strangers are not closed as idle before the cluster has to agree.
+    sketch.pace(1_000, 8_000);
+    let ((to, peer), at_ms) = (sketch.way(), sketch.opening());
+    let flood =
+        action("flood").with("connections", Value::Count(200)).with("send", FloodKind::Captured.name());
+    let back_ms = at_ms + sketch.draw.between(1, 2) * sketch.push_ms;
+    sketch.plan(at_ms - sketch.push_ms, None, on("kill", one(peer)));
+    sketch.plan(at_ms, None, flood.with("to", one(to)));
+    sketch.plan(back_ms, None, on("restart", one(peer)));
+    sketch.limit_ms = back_ms + sketch.push_ms;
+}
+
+/// The secret is replaced in its three stages, host by host, with or without restarts.
+fn rotated_secret(sketch: &mut Sketch) {
+    let (mut at_ms, restarts) = (sketch.opening(), sketch.draw.one_in(2));
+    for stage in ["install", "use", "remove"] {
+        for host in (0..sketch.hosts.len()).map(HostIx) {
+            sketch.plan(at_ms, None, on("rotate_secret", one(host)).with("stage", stage));
+            if restarts && host.0 < sketch.starters() {
+                sketch.plan(at_ms, None, on("restart", one(host)));
+            }
+            at_ms += sketch.draw.between(1, 2 * sketch.push_ms);
+        }
+    }
+    sketch.limit_ms = sketch.limit_ms.max(at_ms).min(INTERVALS_MAX * sketch.push_ms);
 }

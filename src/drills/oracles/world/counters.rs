@@ -41,7 +41,7 @@ impl CounterTruth {
 impl World {
     /// A client's increment was accepted. Reported right after the command returned, before any other step.
     ///
-    /// `cell` is the node's cell incarnation after the command.
+    /// `cell` is the node's cell incarnation before the command.
     pub fn incremented(&mut self, host: HostIx, counter: &CounterName, by: u64, cell: Incarnation) {
         let writer = (host, self.hosts[host.0].boots.last().map_or(0, |boot| boot.boot));
         let cell = Cell { node: self.hosts[host.0].facts.id.clone(), incarnation: cell };

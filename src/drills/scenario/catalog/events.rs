@@ -79,6 +79,12 @@ const MEMBERSHIP: &[Event] = &[
         "A node's document no longer fits into one frame, and travels in parts.",
     ),
     event(
+        "unsendable",
+        About::Host,
+        "{ unsendable = \"a\" }",
+        "A node stopped pushing, as its document outgrew the frame. Only a node that does not fold does that.",
+    ),
+    event(
         "round_late",
         About::Host,
         "{ round_late = \"b\" }",

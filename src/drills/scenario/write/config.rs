@@ -65,6 +65,10 @@ impl Layers {
         let suspicions = hosts.iter().map(|host| host.config.suspicion_timeout_ms);
         layers
             .share("suspicion_timeout_ms", suspicions, usual.suspicion_timeout_ms, |ms| Written::number(*ms));
+        layers.share("facts", hosts.iter().map(|host| &host.config.facts), &usual.facts, |facts| {
+            let texts: Vec<String> = facts.iter().map(|(name, value)| format!("{name}={value}")).collect();
+            Written::texts(texts.iter().map(String::as_str))
+        });
         layers.choose_seeds(hosts);
         layers
     }

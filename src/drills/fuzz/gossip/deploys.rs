@@ -1,0 +1,89 @@
+//! Stories of deploys: hosts restart in turn and fold their counts, also beside hosts that do not fold.
+
+use super::{Draw, INTERVALS_MAX, Sketch};
+use crate::engine::legacy;
+use crate::fuzz::planned::one;
+use crate::scenario::catalog::on;
+use crate::scenario::model::HostIx;
+
+/// Now and then a host of any drill does not fold, or not before its upgrade; rarely two.
+pub(super) fn legacy_hosts(sketch: &mut Sketch) {
+    let mut draw = Draw::new(sketch.seed, "legacy hosts");
+    // Such a node stops pushing when its document outgrows the frame, and then no view agrees.
+    if sketch.workloads.len() > 2 || !draw.one_in(12) {
+        return;
+    }
+    for _ in 0..draw.pick(&[1, 1, 1, 2]) {
+        let host = draw.index(sketch.hosts.len());
+        sketch.hosts[host].config.facts = legacy::facts(draw.pick(&[legacy::NEVER, legacy::AFTER_RESTART]));
+    }
+}
+
+/// One host after the other stops and starts, at once or when the one before has folded.
+pub(super) fn rolling(sketch: &mut Sketch) {
+    let mut at_ms = begin(sketch);
+    for _ in 0..sketch.draw.between(1, 3) {
+        at_ms = deploy(sketch, at_ms, None);
+    }
+}
+
+/// The others deploy while a host that does not fold is held or cut off, for about as long as it takes to forget it.
+pub(super) fn while_a_legacy_host_is_away(sketch: &mut Sketch) {
+    let (host, mut at_ms) = (legacy_host(sketch), begin(sketch));
+    if sketch.draw.one_in(2) {
+        at_ms = deploy(sketch, at_ms, Some(host));
+    }
+    let lasts_ms = sketch.suspicions(180, 280);
+    let away = sketch.draw.pick(&["pause", "isolate"]);
+    sketch.plan(at_ms, Some(lasts_ms), on(away, one(host)));
+    if sketch.draw.one_in(2) {
+        // Then nobody remembers it.
+        let others = sketch.others(&[host]);
+        sketch.plan(at_ms, None, on("kill", others.clone()));
+        sketch.plan(at_ms + sketch.push_ms, None, on("restart", others));
+        at_ms += 2 * sketch.push_ms;
+    }
+    let mut deploy_ms = at_ms;
+    for _ in 0..sketch.draw.between(0, 2) {
+        deploy_ms += sketch.suspicions(0, 110);
+        deploy_ms = deploy(sketch, deploy_ms, Some(host));
+    }
+}
+
+/// A host that does not fold leaves, the others deploy and fold, and it comes back with nothing.
+pub(super) fn before_a_legacy_host_joins(sketch: &mut Sketch) {
+    let (host, at_ms) = (legacy_host(sketch), begin(sketch));
+    sketch.plan(at_ms, None, on("stop", one(host)));
+    let deploy_ms = at_ms + sketch.suspicions(0, 120);
+    deploy(sketch, deploy_ms, Some(host));
+    let back_ms = at_ms + sketch.suspicions(95, 200);
+    sketch.plan(back_ms, None, on("restart", one(host)));
+    deploy(sketch, back_ms, Some(host));
+}
+
+/// Makes room for a long story with something to count, and says when it begins.
+fn begin(sketch: &mut Sketch) -> u64 {
+    sketch.pace(sketch.push_ms, 3 * sketch.push_ms);
+    sketch.limit_ms = INTERVALS_MAX * sketch.push_ms;
+    if sketch.workloads.is_empty() {
+        sketch.counter("sightings", 2 * sketch.push_ms, Vec::new());
+    }
+    sketch.opening()
+}
+
+fn legacy_host(sketch: &mut Sketch) -> HostIx {
+    let host = sketch.host();
+    sketch.hosts[host.0].config.facts = legacy::facts(legacy::NEVER);
+    host
+}
+
+/// Stops and starts every host but the spared one, and says when that is over.
+fn deploy(sketch: &mut Sketch, mut at_ms: u64, spared: Option<HostIx>) -> u64 {
+    for host in (0..sketch.starters()).map(HostIx).filter(|host| Some(*host) != spared) {
+        sketch.plan(at_ms, None, on("stop", one(host)));
+        at_ms += sketch.draw.between(1, 2 * sketch.push_ms);
+        sketch.plan(at_ms, None, on("restart", one(host)));
+        at_ms += sketch.draw.between(sketch.push_ms, 2 * sketch.suspicion_ms);
+    }
+    at_ms
+}
