@@ -2,12 +2,14 @@
 //!
 //! What the arguments say about the run takes precedence over what the file says.
 
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use firedrill_drills::artifact::{Artifact, ArtifactError};
 use firedrill_drills::engine::{EngineKind, Wire};
+use firedrill_drills::outcome::{Failure, Outcome};
 use firedrill_drills::sabotage::{self, Sabotage};
 use firedrill_drills::scenario::{Report as Problems, Scenario};
 
@@ -25,6 +27,31 @@ pub(crate) struct Case {
     pub(crate) plan: Plan,
     /// Whether the file is an artifact, which `firedrill run` does not take.
     pub(crate) is_artifact: bool,
+    /// How the recorded run ended; `None` for a scenario, and where the arguments ask for another run.
+    pub(crate) recording: Option<Recording>,
+}
+
+/// How the run of an artifact ended.
+#[derive(Debug)]
+pub(crate) struct Recording {
+    digest: String,
+    failure: Option<Failure>,
+}
+
+impl Recording {
+    /// Writes a note if `outcome` is of another run, so that nobody takes its story for the recorded one.
+    pub(crate) fn note_difference(&self, outcome: &Outcome, err: &mut dyn Write) -> io::Result<()> {
+        if self.digest == outcome.digest {
+            return Ok(());
+        }
+        let ended =
+            self.failure.as_ref().map_or_else(|| "passed".to_owned(), |why| format!("failed ({why})"));
+        writeln!(
+            err,
+            "note: this run has another digest than the recorded one, which {ended}. A digest belongs to one \
+             version of the code; `firedrill replay` shows where the runs part"
+        )
+    }
 }
 
 /// What the arguments say about the run.
@@ -86,11 +113,15 @@ impl Case {
         let scenario = testbed::load(path, engine, wire).map_err(|refused| match refused {
             Refused::Beyond(problems) | Refused::Invalid(problems) => NoCase::Invalid(problems),
         })?;
-        Ok(Self { scenario, plan, is_artifact: false })
+        Ok(Self { scenario, plan, is_artifact: false, recording: None })
     }
 
     fn recorded(path: &Path, wanted: Wanted, cancel: &Arc<AtomicBool>) -> Result<Self, NoCase> {
         let mut artifact = Artifact::load(path).map_err(NoCase::Artifact)?;
+        let is_as_recorded =
+            matches!(wanted, Wanted { seed: None, engine: None, wire: None, sabotage: None });
+        let recording = is_as_recorded
+            .then(|| Recording { digest: artifact.digest.clone(), failure: artifact.failure.clone() });
         if let Some(engine) = wanted.engine.filter(|engine| *engine != artifact.engine) {
             // Wire and ticks belong to the engine that recorded the run.
             (artifact.engine, artifact.wire, artifact.tick_ms) = (engine, None, None);
@@ -107,7 +138,7 @@ impl Case {
             sabotage: wanted.sabotage.or_else(|| artifact.sabotage.as_deref().and_then(sabotage::find)),
             cancel: Arc::clone(cancel),
         };
-        Ok(Self { scenario, plan, is_artifact: true })
+        Ok(Self { scenario, plan, is_artifact: true, recording })
     }
 }
 

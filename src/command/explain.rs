@@ -44,6 +44,9 @@ pub(crate) fn explain(
     let told = catch_unwind(AssertUnwindSafe(|| testbed::explain(&case.scenario, &case.plan)));
     match told {
         Ok(Ok((story, ran))) => {
+            if let Some(recording) = &case.recording {
+                recording.note_difference(&ran.outcome, teller.err)?;
+            }
             let reproduce = reproduce(run, ran.outcome.wire);
             let report = Report {
                 setting: Setting::of(&case.scenario),

@@ -46,6 +46,9 @@ pub(crate) fn report(
         Err(exit) => return Ok(exit),
     };
     let outcome = ran.outcome;
+    if let Some(recording) = &case.recording {
+        recording.note_difference(&outcome, err)?;
+    }
     let verb = if case.is_artifact { "report" } else { "run" };
     let drawn = Drawn {
         verb,

@@ -74,6 +74,20 @@ impl Change {
 }
 
 impl Replayed {
+    /// What limits the comparison with the recording, if anything does.
+    pub(crate) fn note(&self) -> Option<&'static str> {
+        if !self.recorded.as_ref()?.has_comparable_digests() {
+            return Some(
+                "this artifact has format 1, whose digests come from another function: its scenario was played as \
+                 recorded, and compared by faults, the node of each event, and the result",
+            );
+        }
+        matches!(self.replay.finding, Finding::Changed(_)).then_some(
+            "a digest belongs to one version of the code: the scenario was played as recorded, and another \
+             version may take another course through it",
+        )
+    }
+
     /// How the command should end if this were the only result.
     pub(crate) const fn exit(&self) -> Exit {
         match self.replay.finding {
@@ -242,6 +256,8 @@ struct Document<'a> {
     exit_code: u8,
     /// What happened to the recorded failure; `null` unless the run changed.
     change: Option<Change>,
+    /// What limits the comparison with the recording; `null` if nothing does.
+    note: Option<&'static str>,
     scenario: &'a str,
     seed: u64,
     engine: &'a str,
@@ -298,6 +314,7 @@ impl<'a> Document<'a> {
             verdict,
             exit_code: replayed.exit().code(),
             change,
+            note: replayed.note(),
             scenario: &outcome.scenario,
             seed: outcome.seed,
             engine: outcome.engine,

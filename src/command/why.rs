@@ -16,10 +16,11 @@ use super::{files, show, testbed, text};
 /// Plays futures of the drill that the arguments name, and reports what they show.
 pub(crate) fn why(args: &WhyArgs, out: &mut dyn Write, err: &mut dyn Write) -> io::Result<Exit> {
     let (path, report) = (&args.case.file, args.search.report.as_deref());
-    let Case { scenario, plan, is_artifact } = match Case::load(path, args.case.wanted(), &Arc::default()) {
-        Ok(case) => case,
-        Err(no_case) => return write!(err, "{}", no_case.text()).map(|()| Exit::Invalid),
-    };
+    let Case { scenario, plan, is_artifact, recording } =
+        match Case::load(path, args.case.wanted(), &Arc::default()) {
+            Ok(case) => case,
+            Err(no_case) => return write!(err, "{}", no_case.text()).map(|()| Exit::Invalid),
+        };
     if let Some(Err(why)) = report.map(files::writable) {
         return write!(err, "{}", text::error(why)).map(|()| Exit::Invalid);
     }
@@ -27,6 +28,9 @@ pub(crate) fn why(args: &WhyArgs, out: &mut dyn Write, err: &mut dyn Write) -> i
         Ok((trace, ran)) => (trace, ran.outcome),
         Err(exit) => return Ok(exit),
     };
+    if let Some(recording) = &recording {
+        recording.note_difference(&outcome, err)?;
+    }
     let drill = testbed::failing(&scenario, &plan, &outcome);
     let original = drill.story(&trace, &outcome);
     let Some(why) =

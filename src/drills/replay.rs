@@ -8,6 +8,8 @@
 //!   changed ([`Finding::Changed`]). The recorded failure may be gone with it.
 //! - they differ too: the run is not deterministic ([`Finding::NotDeterministic`]), a bug of firedrill.
 //!
+//! An artifact of format 1 has digests of another function, so its events are compared by their hosts alone.
+//!
 //! The second run also shows what the first event that differs is. A scenario without a recording is compared with
 //! itself ([`twice`]).
 //!
@@ -141,7 +143,12 @@ fn replay_by(
         digest: &artifact.digest,
         failure: &artifact.failure,
     };
-    let Some(mut difference) = compare(recorded, run_of(&outcome, &failure), &scenario) else {
+    let difference = if artifact.has_comparable_digests() {
+        compare(recorded, run_of(&outcome, &failure), &scenario)
+    } else {
+        compare_without_digests(recorded, run_of(&outcome, &failure), &scenario)
+    };
+    let Some(mut difference) = difference else {
         return Ok(Replay { scenario, outcome, finding: Finding::Reproduced });
     };
     let tell_event = difference.event.as_ref().map(|event| event.index);
@@ -176,6 +183,19 @@ const fn run_of<'a>(outcome: &'a Outcome, failure: &'a Option<Failure>) -> Run<'
         digest: outcome.digest.as_str(),
         failure,
     }
+}
+
+/// As [`compare`], by faults, the host of each event, and the result.
+fn compare_without_digests(one: Run<'_>, other: Run<'_>, scenario: &Scenario) -> Option<Difference> {
+    let hosts = |run: Run<'_>| -> Vec<Mark> {
+        run.trail.iter().map(|mark| Mark::from_bits(mark.host().0 as u64)).collect()
+    };
+    let difference = compare(
+        Run { trail: &hosts(one), digest: "", ..one },
+        Run { trail: &hosts(other), digest: "", ..other },
+        scenario,
+    )?;
+    Some(Difference { digests: (one.digest.to_owned(), other.digest.to_owned()), ..difference })
 }
 
 /// Where two runs of one scenario part; `None` when they are one and the same.

@@ -48,6 +48,9 @@ impl Display for Page<'_> {
                 &format!("by firedrill {}{path}, replayed by {VERSION}", recorded.firedrill),
             )?;
         }
+        if let Some(note) = replayed.note() {
+            page.line("note", note)?;
+        }
         writeln!(page.f)?;
         match &replayed.replay.finding {
             Finding::Reproduced => reproduced(&mut page, replayed),
@@ -112,7 +115,11 @@ impl Lines<'_, '_> {
 
 fn reproduced(page: &mut Lines<'_, '_>, replayed: &Replayed) -> fmt::Result {
     let outcome = &replayed.replay.outcome;
-    let compared = if replayed.recorded.is_some() { "as recorded" } else { "in two runs" };
+    let compared = match &replayed.recorded {
+        Some(recorded) if recorded.has_comparable_digests() => "as recorded",
+        Some(_) => "as far as format 1 can be compared",
+        None => "in two runs",
+    };
     let title = paint(GOOD.bold(), "REPRODUCED");
     writeln!(page.f, "  {title}  fault for fault and event for event the same, {compared}")?;
     writeln!(page.f)?;
@@ -248,7 +255,7 @@ fn remedies(replayed: &Replayed, difference: &Difference) -> Vec<String> {
         }
     };
     items.push(if recorded == VERSION {
-        "the same version recorded and replayed this: the code was changed in between, or the file was edited"
+        "the same version number recorded and replayed this: it was another commit, or the file was edited"
             .to_owned()
     } else {
         format!("to see the recorded run itself, replay it with firedrill {recorded}")

@@ -6,7 +6,7 @@ use std::path::Path;
 use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 
-use super::{Artifact, FORMAT};
+use super::{Artifact, FORMAT, FORMAT_FIRST, trail};
 use crate::drill::RunOptions;
 use crate::refusal;
 use crate::sabotage;
@@ -51,9 +51,9 @@ pub enum ArtifactError {
         /// Which file.
         path: String,
     },
-    /// Another version wrote it.
+    /// A later version wrote it.
     #[error(
-        "{path} has the format {found}, and this firedrill ({version}) reads format {FORMAT} only; replay it \
+        "{path} has the format {found}, and this firedrill ({version}) reads format {FORMAT} and earlier; replay it \
          with the firedrill that wrote it{by}, or run the scenario it holds",
         version = env!("CARGO_PKG_VERSION")
     )]
@@ -160,8 +160,9 @@ impl Artifact {
             column: error.column(),
             why: if text.trim().is_empty() { "it is empty".to_owned() } else { plain(&error) },
         })?;
+        let known = u64::from(FORMAT_FIRST)..=u64::from(FORMAT);
         match value.get("format") {
-            Some(Value::Number(format)) if format.as_u64() == Some(u64::from(FORMAT)) => {}
+            Some(Value::Number(format)) if format.as_u64().is_some_and(|format| known.contains(&format)) => {}
             Some(Value::Number(format)) => {
                 let by = value.get("firedrill").and_then(Value::as_str);
                 let by = by.map_or_else(String::new, |version| format!(" ({version})"));
@@ -171,12 +172,15 @@ impl Artifact {
         }
         drop(value);
         // Once more from the text, which knows its lines.
-        let artifact: Self = serde_json::from_str(text).map_err(|error| ArtifactError::Shape {
+        let mut artifact: Self = serde_json::from_str(text).map_err(|error| ArtifactError::Shape {
             path: path(),
             line: error.line(),
             column: error.column(),
             why: plain(&error),
         })?;
+        if artifact.format == FORMAT_FIRST {
+            trail::keep_hosts_of_first_format(&mut artifact.trail);
+        }
         artifact.check(&path())?;
         Ok(artifact)
     }

@@ -5,7 +5,7 @@
 //! can name the first thing that differs.
 //!
 //! The file is JSON, one key per line, with the trail on one line as hex. `format` names the layout: a version of
-//! firedrill reads its own, and refuses others with a message that names both.
+//! firedrill reads its own and every earlier one, and refuses later ones with a message that names both.
 //!
 //! Absent: timelines and numbers, which a replay produces again.
 
@@ -22,13 +22,15 @@ use crate::engine::{EngineKind, Wire};
 use crate::outcome::{Applied, Failure, Outcome, Violation};
 use crate::scenario::{LoadOptions, Report, Scenario};
 
-/// The layout that this version writes and reads.
+/// The layout that this version writes, and the latest that it reads.
 pub const FORMAT: u32 = 2;
+/// The layout of the first release. It has the same keys, but another digest function, and 6 bits of a mark for its host.
+const FORMAT_FIRST: u32 = 1;
 
 /// One recorded run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Artifact {
-    /// The layout, [`FORMAT`].
+    /// The layout: [`FORMAT`], or an earlier one if it was read from a file.
     pub format: u32,
     /// The version of firedrill that recorded it.
     pub firedrill: String,
@@ -143,6 +145,12 @@ impl Artifact {
         let mut text = serde_json::to_string_pretty(self).unwrap_or_default();
         text.push('\n');
         text
+    }
+
+    /// Whether this version's digest function made the digest and the marks. If not, only the hosts of the marks can be
+    /// compared with another run.
+    pub const fn has_comparable_digests(&self) -> bool {
+        self.format != FORMAT_FIRST
     }
 
     /// The scenario of the run, checked for its engine and wire.

@@ -8,6 +8,16 @@ use crate::digest::Mark;
 
 /// Hex digits of a mark.
 const DIGITS: usize = 16;
+/// The part of a mark that holds the host in format 1.
+const HOST_MASK_FIRST: u64 = 0x3f;
+
+/// Reduces marks of format 1 to their hosts. Their other bits come from another digest function, and three of them would be read
+/// as part of the host.
+pub(super) fn keep_hosts_of_first_format(trail: &mut [Mark]) {
+    for mark in trail {
+        *mark = Mark::from_bits(mark.bits() & HOST_MASK_FIRST);
+    }
+}
 
 pub(super) fn serialize<S: Serializer>(trail: &[Mark], serializer: S) -> Result<S::Ok, S::Error> {
     let mut text = String::with_capacity(trail.len() * DIGITS);
