@@ -45,33 +45,31 @@ jobs:
           export PATH="$PWD/target/ci:$PATH"
           firedrill run scenarios --format github
 
-  # What takes longer than a change can wait: every drill of our cluster on the binary that ships, judged from outside, and a
-  # thousand seeds of every example in two processes each.
+  # What takes longer than a change can wait: `.ci/nightly --list` names its parts.
   nightly:
     if: github.event_name == 'schedule'
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 300
     steps:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
+          # Releases are built from their commits.
+          fetch-depth: 0
       - name: Rust
         run: |
           rustup toolchain install stable --profile minimal
           rustup default stable
-      - name: Programs
-        env:
-          FIREDRILL_TEST_ALL: 1
-          FIREDRILL_TEST_SEEDS: 1000
-        run: .ci/servers cargo test --release --locked --package firedrill-host
-      - name: Every drill on turmoil, and every published answer of why
-        env:
-          FIREDRILL_TEST_NIGHTLY: 1
-        run: cargo test --release --locked --test suite -- scenarios why
-      - name: The binary that ships
-        env:
-          FIREDRILL_TEST_OUTSIDE: ""
-        run: cargo test --release --locked --package firedrill-daemon --test suite outside
+      - name: Every part
+        run: .ci/nightly
+      - uses: actions/upload-artifact@v4
+        if: ${{ failure() }}
+        with:
+          name: nightly-logs
+          path: |
+            target/nightly/logs
+            target/nightly/upgrade-*
+            target/nightly/beside-autumn
 
   # The version that Cargo.toml promises; a test holds the two together.
   oldest:
