@@ -246,6 +246,7 @@ fn packages_depend_only_downwards() {
         ("sim", &["firedrill-world"]),
         ("sim/host", &["firedrill", "firedrill-world"]),
         ("src/drills", &["firedrill", "firedrill-core", "firedrill-runtime", "firedrill-world"]),
+        ("compat/sim", &["firedrill-core", "firedrill-drills", "firedrill-world"]),
         (".", &["firedrill", "firedrill-core", "firedrill-drills"]),
     ];
     let mut offences = Vec::new();

@@ -1,0 +1,19 @@
+//! The testbed under the names of release b78754c. Deprecated: nothing else in the workspace may depend on it.
+//!
+//! | here | use instead |
+//! |---|---|
+//! | [`engine::event`]: `Machine`, `EventSim`, `Observer` | `firedrill-world`; or `firedrill`, which adds scenario files, fuzzing and shrinking |
+//! | every other module | `firedrill-drills`, whose modules these are |
+//!
+//! Absent: a simulator of its own. `EventSim` translates to `firedrill_world::Sim`, so a seed gives the same run in both.
+
+#![deprecated(
+    note = "use firedrill or firedrill-world for your own machines, firedrill-drills for the cluster"
+)]
+#![allow(deprecated, reason = "the package uses its own items")]
+
+pub mod engine;
+
+pub use firedrill_drills::{
+    artifact, digest, drill, explain, fuzz, oracles, outcome, refusal, replay, report, scenario, shrink,
+};
