@@ -11,6 +11,7 @@ mod errors;
 mod explain;
 mod fuzz;
 mod pages;
+mod released;
 mod replay;
 mod report;
 mod scenarios;
