@@ -1,77 +1,176 @@
 //! Connects to a PostgreSQL, and tells every way in which that fails, with its remedy.
 //!
 //! Messages name the server, the database and the user, never the url: it may hold a password.
+//!
+//! Invariant: a connection has one session of the server to itself, with [`SETTINGS`].
 
 use std::borrow::Cow;
+use std::fmt;
+use std::sync::Arc;
 use std::time::Duration;
 
 use firedrill_runtime::{StoreError, refusal};
-use sqlx::Connection as _;
 use sqlx::migrate::MigrateError;
 use sqlx::postgres::{PgConnectOptions, PgConnection, PgPool, PgPoolOptions};
+use sqlx::{AssertSqlSafe, Connection as _, Executor as _, Row as _};
+use tokio::sync::OnceCell;
+use tokio::time::timeout;
 
+use crate::database_url;
 use crate::store::of_another_version;
 
-/// Most connections of one node.
+/// Most connections of the ledger; the rows have one more.
 const CONNECTIONS_MAX: u32 = 8;
 /// How long to wait for one.
 pub(super) const PATIENCE: Duration = Duration::from_secs(5);
+/// How long to wait for a second one beside the first: less, so that this is told as the reason.
+const SECOND_PATIENCE: Duration = Duration::from_secs(4);
 /// How long a node may be idle within a transaction. One that is frozen or cut off then loses its locks, and the
 /// others continue.
 pub(in crate::store) const REST_MS_MAX: &str = "3000";
 /// How long a transaction waits for a lock: longer than a node may be idle, shorter than its own caller waits.
 const LOCK_MS_MAX: &str = "5000";
 
+const SESSION_MODE: &str = "in PgBouncer, set pool_mode = session for this database";
+const NOT_SHOWN: &str = "(not shown)";
+
 /// PostgreSQL's codes, as far as the advice differs.
 mod code {
+    pub(super) const READ_ONLY: &str = "25006";
+    pub(super) const NO_STATEMENT: &str = "26000";
     /// The user does not exist, or may not connect from here.
     pub(super) const NOT_LET_IN: &str = "28000";
     pub(super) const WRONG_PASSWORD: &str = "28P01";
     pub(super) const NO_DATABASE: &str = "3D000";
+    /// Also if the user may not use the one that exists.
+    pub(super) const NO_SCHEMA: &str = "3F000";
     pub(super) const NO_PRIVILEGE: &str = "42501";
+    pub(super) const STATEMENT_EXISTS: &str = "42P05";
     pub(super) const TABLE_EXISTS: &str = "42P07";
     pub(super) const TOO_MANY: &str = "53300";
 }
 
-/// Where and how to connect.
-pub(super) type Options = PgConnectOptions;
+/// What every session is set to: a server with any other setting is not meant for money.
+const SETTINGS: [Setting; 6] = [
+    ("synchronous_commit", "on"),
+    ("default_transaction_isolation", "read committed"),
+    ("idle_in_transaction_session_timeout", REST_MS_MAX),
+    ("lock_timeout", LOCK_MS_MAX),
+    // The server keeps plans from when a table was new and small. So they must not read a whole table, and what seems costly
+    // for that reason must not be compiled.
+    ("enable_seqscan", "off"),
+    ("jit", "off"),
+];
 
-/// How to connect: a server with any other setting is not meant for money.
-pub(super) fn options(url: &str) -> Result<PgConnectOptions, StoreError> {
-    let options: PgConnectOptions = url.parse().map_err(|_| {
-        StoreError(
-            "[store] url cannot be read (its value is not shown): the form is \
-             postgres://USER:PASSWORD@HOST:PORT/DATABASE, optionally followed by ? and parameters of PostgreSQL, \
-             such as sslmode=disable"
-                .to_owned(),
-        )
-    })?;
-    Ok(options.application_name("firedrill").options([
-        ("synchronous_commit", "on"),
-        ("default_transaction_isolation", "read committed"),
-        ("idle_in_transaction_session_timeout", REST_MS_MAX),
-        ("lock_timeout", LOCK_MS_MAX),
-        // The server keeps plans from when a table was new and small. So they must not read a whole table, and what seems costly
-        // for that reason must not be compiled.
-        ("enable_seqscan", "off"),
-        ("jit", "off"),
-    ]))
+/// A name, and a value without quotes.
+type Setting = (&'static str, &'static str);
+
+/// Where and how to connect.
+#[derive(Clone)]
+pub(super) struct Options {
+    sqlx: PgConnectOptions,
+    /// The statements that prepare a session. They are no startup parameters: PgBouncer refuses those, or drops them without a word.
+    set: String,
+    /// No part of the url may be shown.
+    is_ambiguous: bool,
+    /// Filled once it is known that a connection keeps its session.
+    has_sessions: Arc<OnceCell<()>>,
+}
+
+impl Options {
+    /// With these settings, too.
+    pub(super) fn options(mut self, settings: impl IntoIterator<Item = Setting>) -> Self {
+        self.set.extend(settings.into_iter().map(|(name, value)| format!("SET {name} = '{value}';")));
+        self
+    }
+}
+
+impl fmt::Debug for Options {
+    /// sqlx would show the password.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Options").finish_non_exhaustive()
+    }
+}
+
+/// Reads the url.
+pub(super) fn options(url: &str) -> Result<Options, StoreError> {
+    // PgBouncer refuses `extra_float_digits`, and no column holds a float.
+    let sqlx = database_url::parse(url)?.application_name("firedrill").extra_float_digits(None);
+    let is_ambiguous = database_url::is_ambiguous(url);
+    Ok(Options { sqlx, set: String::new(), is_ambiguous, has_sessions: Arc::default() }.options(SETTINGS))
 }
 
 /// One connection.
 pub(super) async fn connect(options: &Options) -> Result<PgConnection, sqlx::Error> {
-    PgConnection::connect_with(options).await
+    let mut connection = PgConnection::connect_with(&options.sqlx).await?;
+    options.has_sessions.get_or_try_init(|| demand_sessions(&mut connection, &options.sqlx)).await?;
+    connection.execute(AssertSqlSafe(options.set.clone())).await?;
+    Ok(connection)
 }
 
 /// The connections of the ledger.
-pub(super) async fn pool(options: &PgConnectOptions) -> Result<PgPool, StoreError> {
-    let pool = PgPoolOptions::new().max_connections(CONNECTIONS_MAX).acquire_timeout(PATIENCE);
-    pool.connect_with(options.clone()).await.map_err(|why| Server { options }.problem(&why))
+pub(super) async fn pool(options: &Options) -> Result<PgPool, StoreError> {
+    let pool = || PgPoolOptions::new().max_connections(CONNECTIONS_MAX).acquire_timeout(PATIENCE);
+    let opened = async {
+        // A pool waits for a server that is just starting. This one sets nothing: its session may be somebody else's, too.
+        let mut first = pool().connect_lazy_with(options.sqlx.clone()).acquire().await?.detach();
+        options.has_sessions.get_or_try_init(|| demand_sessions(&mut first, &options.sqlx)).await?;
+        first.close().await?;
+        let set = options.set.clone();
+        let pool = pool().after_connect(move |connection, _| {
+            let set = AssertSqlSafe(set.clone());
+            Box::pin(async move { connection.execute(set).await.map(drop) })
+        });
+        pool.connect_with(options.sqlx.clone()).await
+    };
+    opened.await.map_err(|why| Server { options }.problem(&why))
+}
+
+/// What is wrong with a pooler between the node and the server.
+#[derive(Debug, thiserror::Error)]
+enum Pooler {
+    #[error(
+        "a pooler shares the server's sessions among its clients, so the node would lose the settings and locks that protect its data"
+    )]
+    Shares,
+    #[error("it serves one connection, but a second one waits")]
+    Full,
+}
+
+/// Fails if a pooler hands out the server's sessions by the transaction or by the statement.
+///
+/// No statement tells the mode, so two connections ask by turns which server process they have. An idle pooler gives both the
+/// same one; a busy one, or one that goes round, gives another one to a connection that asks twice in a row.
+async fn demand_sessions(first: &mut PgConnection, options: &PgConnectOptions) -> Result<(), sqlx::Error> {
+    const ROUNDS: usize = 8;
+    /// Without a prepared statement, which would stay behind in a shared session.
+    async fn process(connection: &mut PgConnection) -> Result<i32, sqlx::Error> {
+        connection.fetch_one("SELECT pg_backend_pid()").await?.try_get(0)
+    }
+    let refuse = |why: Pooler| sqlx::Error::Configuration(Box::new(why));
+    let asked = async {
+        let mut second = match PgConnection::connect_with(options).await {
+            // The server itself counts our connections.
+            Err(sqlx::Error::Database(why)) if why.code().is_some_and(|code| code == code::TOO_MANY) => {
+                return Ok(());
+            }
+            second => second?,
+        };
+        let (ours, theirs) = (process(first).await?, process(&mut second).await?);
+        for _ in 0..ROUNDS {
+            let again = [process(first).await?, process(first).await?, process(&mut second).await?];
+            if ours == theirs || again != [ours, ours, theirs] {
+                return Err(refuse(Pooler::Shares));
+            }
+        }
+        second.close().await
+    };
+    timeout(SECOND_PATIENCE, asked).await.unwrap_or_else(|_| Err(refuse(Pooler::Full)))
 }
 
 /// What messages refer to.
 pub(super) struct Server<'a> {
-    pub(super) options: &'a PgConnectOptions,
+    pub(super) options: &'a Options,
 }
 
 impl Server<'_> {
@@ -88,15 +187,36 @@ impl Server<'_> {
 
     pub(super) fn problem(&self, why: &sqlx::Error) -> StoreError {
         let (why, what_to_do) = self.told(why);
-        let (host, port) = (self.options.get_host(), self.options.get_port());
-        StoreError(format!("cannot use the PostgreSQL of [store] url, at {host}:{port}: {why}; {what_to_do}"))
+        let Options { sqlx, is_ambiguous, .. } = self.options;
+        let place = match sqlx.get_socket() {
+            _ if *is_ambiguous => NOT_SHOWN.to_owned(),
+            Some(folder) => format!("{}:{}", folder.display(), sqlx.get_port()),
+            None => format!("{}:{}", sqlx.get_host(), sqlx.get_port()),
+        };
+        StoreError(format!("cannot use the PostgreSQL of [store] url, at {place}: {why}; {what_to_do}"))
     }
 
     /// Why, and what to do.
     pub(super) fn told(&self, why: &sqlx::Error) -> (String, Cow<'static, str>) {
         const LOOK: &str = "check that it is running, and check the host and port";
         #[expect(clippy::wildcard_enum_match_arm, reason = "the variants are sqlx's and open-ended")]
-        match why {
+        let (why, what_to_do) = match why {
+            // Both quote names from the url.
+            sqlx::Error::Tls(_) if self.options.is_ambiguous => ("TLS fails".to_owned(), LOOK.into()),
+            sqlx::Error::Database(said) if self.options.is_ambiguous => (
+                format!("it refuses with code {}", said.code().unwrap_or_default()),
+                "its log says more".into(),
+            ),
+            sqlx::Error::Configuration(why) => match why.downcast_ref() {
+                Some(Pooler::Shares) => {
+                    (why.to_string(), format!("{SESSION_MODE}, or name the server itself in the url").into())
+                }
+                Some(Pooler::Full) => (
+                    why.to_string(),
+                    format!("in PgBouncer, raise pool_size to {} for each node", CONNECTIONS_MAX + 1).into(),
+                ),
+                None => (why.to_string(), "correct sslcert and sslkey; the key has to be unencrypted".into()),
+            },
             sqlx::Error::PoolTimedOut => (format!("nobody answered in {}", seconds(PATIENCE)), LOOK.into()),
             sqlx::Error::Io(why) => (refusal::connecting(why).into_owned(), LOOK.into()),
             sqlx::Error::Tls(why) => (
@@ -108,43 +228,89 @@ impl Server<'_> {
                 self.refused(&code, said.message())
             }
             why => (why.to_string(), LOOK.into()),
+        };
+        if self.options.is_ambiguous {
+            return (why, format!("{what_to_do}. The url {}", database_url::AMBIGUOUS).into());
         }
+        (why, what_to_do)
     }
 
-    /// Refusals by the server itself.
+    /// Refusals by the server itself, or by a pooler.
     fn refused(&self, code: &str, said: &str) -> (String, Cow<'static, str>) {
-        let (user, database) = (self.options.get_username(), self.database());
+        let (user, database) = (self.options.sqlx.get_username(), self.database());
         match code {
-            code::WRONG_PASSWORD => {
-                (format!("it refuses the password of user {user}"), "correct the password in the url".into())
-            }
+            code::WRONG_PASSWORD => (
+                format!("it refuses the password of user {user}"),
+                "correct the password in the url, or in a .pgpass that only its owner can read".into(),
+            ),
             code::NOT_LET_IN => (
                 format!("it does not admit user {user} ({said})"),
                 "check the user, and the server's pg_hba.conf".into(),
             ),
             code::NO_DATABASE => {
-                (format!("it has no database {database}"), "create it, or correct the name in the url".into())
+                (format!("it has no database {database}"), "correct the name in the url, or restore the database; create it only for a first start".into())
             }
-            code::NO_PRIVILEGE => (
-                format!("user {user} may not create tables in the database {database} ({said})"),
-                format!("GRANT CREATE, USAGE ON SCHEMA public TO {user}, or name another user").into(),
-            ),
+            code::NO_PRIVILEGE | code::NO_SCHEMA => self.not_allowed(said),
             code::TABLE_EXISTS => (
                 format!("the database {database} belongs to another program ({said})"),
                 "name a database that only firedrill uses".into(),
             ),
             code::TOO_MANY => (
                 format!("it has no free connection ({said})"),
-                format!("raise its max_connections: a node uses up to {CONNECTIONS_MAX}").into(),
+                format!("raise its max_connections: a node uses up to {}", CONNECTIONS_MAX + 1).into(),
+            ),
+            code::READ_ONLY => (format!("it only reads ({said})"), "name the primary in the url, not a standby".into()),
+            code::STATEMENT_EXISTS | code::NO_STATEMENT => (
+                format!("its session was also used by another client ({said})"),
+                format!("{SESSION_MODE}, and leave server_reset_query = DISCARD ALL").into(),
+            ),
+            _ if said.starts_with("unsupported startup parameter") => (
+                format!("a pooler does not pass the parameter options on ({said})"),
+                "remove it from the url and from PGOPTIONS, and give the user these settings with ALTER ROLE … SET".into(),
             ),
             _ => (format!("it says: {said}"), "its log may say more".into()),
         }
     }
 
-    /// If no user is named, PostgreSQL uses the name of the operating system's user.
-    pub(super) fn database(&self) -> &str {
-        self.options.get_database().unwrap_or_else(|| self.options.get_username())
+    /// All grants at once, so that the next start does not fail for another one.
+    fn not_allowed(&self, said: &str) -> (String, Cow<'static, str>) {
+        const OF_ANOTHER: [&str; 4] = [
+            "must be owner of",
+            "permission denied for table",
+            "permission denied for function",
+            "permission denied for schema issuance",
+        ];
+        let (user, database) = (self.options.sqlx.get_username(), self.database());
+        let (role, named) = (identifier(user), identifier(database));
+        if OF_ANOTHER.iter().any(|words| said.starts_with(words)) {
+            return (
+                format!("the tables in the database {database} belong to another user than {user} ({said})"),
+                format!(
+                    "name their owner in the url, or let {user} act as that owner: GRANT OWNER TO {role}"
+                )
+                .into(),
+            );
+        }
+        (
+            format!("user {user} may not create tables in the database {database} ({said})"),
+            format!(
+                "run this in that database, as its owner: GRANT CONNECT, CREATE ON DATABASE {named} TO {role}; GRANT CREATE, \
+                 USAGE ON SCHEMA public TO {role}"
+            )
+            .into(),
+        )
     }
+
+    /// If no database is named, PostgreSQL uses the name of the user.
+    pub(super) fn database(&self) -> &str {
+        let Options { sqlx, is_ambiguous, .. } = self.options;
+        if *is_ambiguous { NOT_SHOWN } else { sqlx.get_database().unwrap_or_else(|| sqlx.get_username()) }
+    }
+}
+
+/// A name as SQL writes it. Always in quotes: it may be a keyword, such as `user`.
+fn identifier(name: &str) -> String {
+    format!("\"{}\"", name.replace('"', "\"\""))
 }
 
 fn seconds(span: Duration) -> String {
