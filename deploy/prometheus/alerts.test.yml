@@ -1,0 +1,155 @@
+# For `promtool test rules`: each alert fires for the node `bad`, and for no other.
+rule_files: [alerts.yml]
+evaluation_interval: 1m
+tests:
+  - input_series:
+      - { series: 'up{job="a",instance="bad"}', values: 1x10 0x30 }
+      - { series: 'firedrill_build_info{job="a",instance="bad"}', values: 1x10 stale }
+      - { series: 'up{job="a",instance="restarted"}', values: 1x38 0 0 }
+      - { series: 'firedrill_build_info{job="a",instance="restarted"}', values: 1x38 stale }
+      - { series: 'up{job="b",instance="no-node"}', values: 0x40 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{alertname="FiredrillNodeDown",instance="bad"}', value: 1 }]
+  - input_series:
+      - { series: 'firedrill_cluster_targets_unreachable{instance="bad"}', values: 1x40 }
+      - { series: 'firedrill_cluster_targets_unreachable{instance="recovered"}', values: 1x5 0x35 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{alertname="FiredrillPeerUnreachable",instance="bad"}', value: 1 }]
+  - input_series:
+      - { series: 'firedrill_cluster_frames_rejected_total{instance="bad",reason="mac"}', values: 0+1x40 }
+      - { series: 'firedrill_cluster_frames_rejected_total{instance="recovered",reason="mac"}', values: 0 7x40 }
+      - { series: 'firedrill_cluster_frames_rejected_total{instance="replayed",reason="replay"}', values: 0+1x40 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{alertname="FiredrillFramesRejected",instance="bad"}', value: 1 }]
+  - input_series:
+      - { series: 'firedrill_cluster_duplicate_node_id_total{instance="bad"}', values: 0+1x40 }
+      - { series: 'firedrill_cluster_duplicate_node_id_total{instance="recovered"}', values: 0 7x40 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{alertname="FiredrillDuplicateNodeId",instance="bad"}', value: 1 }]
+  - input_series:
+      - { series: 'firedrill_cluster_folds_blocked{instance="bad",peer="c"}', values: 1x40 }
+      - { series: 'firedrill_cluster_folds_blocked{instance="recovered",peer="c"}', values: 1x5 0x35 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{alertname="FiredrillFoldsBlocked",instance="bad"}', value: 1 }]
+  - input_series:
+      - { series: 'firedrill_build_info{job="bad",instance="a",version="1"}', values: 1x70 }
+      - { series: 'firedrill_build_info{job="bad",instance="b",version="2"}', values: 1x70 }
+      - { series: 'firedrill_build_info{job="good",instance="a",version="2"}', values: 1x70 }
+      - { series: 'firedrill_build_info{job="good",instance="b",version="2"}', values: 1x70 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 70m
+        exp_samples: [{ labels: '{alertname="FiredrillVersionsDiffer",job="bad"}', value: 1 }]
+  - input_series:
+      - { series: 'firedrill_issuance_standstill{instance="bad"}', values: 1x40 }
+      - { series: 'firedrill_issuance_standstill{instance="recovered"}', values: 1x5 0x35 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{alertname="FiredrillIssuanceStandsStill",instance="bad"}', value: 1 }]
+  - input_series:
+      - { series: 'firedrill_issuance_missing_rows{instance="bad"}', values: 1x40 }
+      - { series: 'firedrill_issuance_missing_rows{instance="recovered"}', values: 1x5 0x35 }
+      - { series: 'firedrill_issuance_missing_rows{instance="catching-up"}', values: 9000-100x40 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{alertname="FiredrillRowsMissing",instance="bad"}', value: 1 }]
+  - input_series:
+      - { series: 'firedrill_issuance_writes_refused_total{instance="bad"}', values: 0+1x40 }
+      - { series: 'firedrill_issuance_writes_refused_total{instance="recovered"}', values: 0 7x40 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{alertname="FiredrillRowsNotWritten",instance="bad"}', value: 1 }]
+  - input_series:
+      - { series: 'firedrill_issuance_rows_conflicting_total{instance="bad"}', values: 0+1x40 }
+      - { series: 'firedrill_issuance_rows_conflicting_total{instance="recovered"}', values: 0 7x40 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{alertname="FiredrillRowsConflict",instance="bad"}', value: 1 }]
+  - input_series:
+      - { series: 'firedrill_issuance_settings_differ{instance="bad",key="rate"}', values: 1x40 }
+      - { series: 'firedrill_issuance_settings_differ{instance="recovered",key="rate"}', values: 1x5 0x35 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{alertname="FiredrillIssuanceSettingsDiffer",instance="bad"}', value: 1 }]
+  - input_series:
+      - { series: 'firedrill_netting_store_up{instance="bad"}', values: 0x40 }
+      - { series: 'firedrill_netting_store_up{instance="recovered"}', values: 0x5 1x35 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{alertname="FiredrillLedgerUnavailable",instance="bad"}', value: 1 }]
+  - input_series:
+      - { series: 'firedrill_netting_ledger_missing{instance="bad"}', values: 1x40 }
+      - { series: 'firedrill_netting_ledger_missing{instance="recovered"}', values: 1x5 0x35 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{alertname="FiredrillLedgerMissing",instance="bad"}', value: 1 }]
+  - input_series:
+      - { series: 'firedrill_netting_frozen_accounts{instance="bad"}', values: 1x40 }
+      - { series: 'firedrill_netting_frozen_accounts{instance="recovered"}', values: 1x5 0x35 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{alertname="FiredrillAccountsFrozen",instance="bad"}', value: 1 }]
+  - input_series:
+      - { series: 'firedrill_netting_altered_rows{instance="bad"}', values: 1x40 }
+      - { series: 'firedrill_netting_altered_rows{instance="recovered"}', values: 1x5 0x35 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{alertname="FiredrillLedgerAltered",instance="bad"}', value: 1 }]
+  - input_series:
+      - { series: 'firedrill_netting_settles_failed_total{instance="bad",code="CHAIN.BROKEN"}', values: 0+1x40 }
+      - { series: 'firedrill_netting_settles_failed_total{instance="recovered",code="CHAIN.BROKEN"}', values: 0 7x40 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{alertname="FiredrillSessionStuck",instance="bad"}', value: 1 }]
+  - input_series:
+      - { series: 'firedrill_netting_orphans_failed_total{instance="bad"}', values: 0+1x40 }
+      - { series: 'firedrill_netting_orphans_failed_total{instance="recovered"}', values: 0 7x40 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{alertname="FiredrillOrphansNotSettled",instance="bad"}', value: 1 }]
+  - input_series:
+      - { series: 'firedrill_netting_archive_failing{instance="bad"}', values: 1x40 }
+      - { series: 'firedrill_netting_archive_failing{instance="recovered"}', values: 1x5 0x35 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{alertname="FiredrillArchiveFailing",instance="bad"}', value: 1 }]
