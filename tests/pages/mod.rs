@@ -69,6 +69,9 @@ const ELSEWHERE: &[(&str, &str)] = &[
     ("for shard in 0 1 2 3 4 5 6 7; do\n  kubectl ", "needs a cluster"),
 ];
 
+/// Its commands are for root on a server. `src/daemon/tests/operate/handbook.rs` runs them below a folder of its own.
+const FOR_ROOT: &str = "docs/how-to/operate.md";
+
 /// Common tools that the pages use besides the command.
 const TOOLS: [&str; 5] = ["cd", "cp", "mkdir", "rm", "sed"];
 
@@ -218,7 +221,7 @@ fn work_through(page: &str) -> (Vec<String>, usize) {
 #[cfg(unix)]
 #[test]
 fn every_command_of_the_pages_does_what_it_says() {
-    let pages = pages();
+    let pages: Vec<_> = pages().into_iter().filter(|page| page != FOR_ROOT).collect();
     let worked: Vec<_> = std::thread::scope(|scope| {
         let threads: Vec<_> = pages.iter().map(|page| scope.spawn(|| work_through(page))).collect();
         threads.into_iter().map(|thread| thread.join().expect("a page can be worked through")).collect()

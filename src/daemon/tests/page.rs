@@ -6,7 +6,7 @@
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 #[path = "../../../tests/pages/blocks.rs"]
-mod blocks;
+pub(crate) mod blocks;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
@@ -200,7 +200,7 @@ fn a_node_nets_and_the_page_has_its_numbers() {
     let text = node.get("/metrics").body;
     let heads = text.lines().filter_map(|line| line.strip_prefix("# TYPE firedrill_netting_"));
     let heads: BTreeSet<&str> = heads.map(|head| head.split(' ').next().unwrap()).collect();
-    let table = PAGE.split("### Numbers to watch").nth(1).unwrap();
+    let table = include_str!("../../../docs/how-to/monitor.md").split("## Netting").nth(1).unwrap();
     let rows = table.lines().filter_map(|line| line.strip_prefix("| `"));
     let rows: BTreeSet<&str> = rows.map(|row| row.split(['`', '{']).next().unwrap()).collect();
     assert_eq!(rows, heads);

@@ -1,0 +1,263 @@
+//! `docs/how-to/operate.md`, followed by a shell: install, back up, restore, upgrade and roll back.
+//!
+//! The machine is a folder. This file stands in for systemd, by what the installed unit says, and everything belongs to the
+//! user of the test. `FIREDRILL_TEST_PREVIOUS` may name the binary of a release to upgrade from and roll back to, if
+//! that knows the settings in `deploy/systemd/firedrill.toml`.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use serde_json::{Value, json};
+
+use super::{ended, execute, is_installed, user_and_host};
+use crate::page::blocks::{blocks, commands, without_comment};
+use crate::support::{Daemon, SECRET, eventually, free_addr, postgres, scratch};
+
+const PAGE: &str = include_str!("../../../../docs/how-to/operate.md");
+const CURRENT: &str = env!("CARGO_BIN_EXE_firedrilld");
+/// As a later version leaves it.
+const LATER_MIGRATION: &str = "INSERT INTO _sqlx_migrations (version, description, success, checksum, execution_time) \
+                               SELECT 9999, 'later', success, checksum, 0 FROM _sqlx_migrations WHERE version = 1";
+
+/// The sections for one kind of store.
+struct Sections {
+    back_up: &'static str,
+    restore: &'static str,
+}
+
+const SQLITE: Sections = Sections { back_up: "Back up SQLite", restore: "Restore SQLite" };
+const POSTGRESQL: Sections = Sections { back_up: "Back up PostgreSQL", restore: "Restore PostgreSQL" };
+
+struct Machine {
+    root: PathBuf,
+    /// The ports of the page, and those that are free here.
+    ports: [(&'static str, String); 2],
+    /// What the page says to have in the shell.
+    variables: BTreeMap<&'static str, String>,
+    node: Option<Daemon>,
+}
+
+impl Machine {
+    /// One with a clone, in which the previous version was built, and the current one was downloaded to.
+    fn new(name: &str, store_url: Option<&str>) -> Self {
+        let root = scratch(name);
+        let ports = [":3000", ":7946"].map(|port| (port, format!(":{}", free_addr().port())));
+        let path = format!("{}/usr/local/bin:{}", root.display(), std::env::var("PATH").unwrap());
+        let machine = Self { root, ports, variables: BTreeMap::from([("PATH", path)]), node: None };
+        for folder in [
+            "usr/local/bin",
+            "etc/systemd/system",
+            "etc/firedrill",
+            "clone/deploy/systemd",
+            "clone/target/release",
+        ] {
+            fs::create_dir_all(machine.root.join(folder)).unwrap();
+        }
+        for file in ["deploy/systemd/firedrill.toml", "deploy/systemd/firedrilld.service"] {
+            let text =
+                fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(file)).unwrap();
+            fs::write(machine.root.join("clone").join(file), machine.here(&text)).unwrap();
+        }
+        let previous = std::env::var("FIREDRILL_TEST_PREVIOUS").unwrap_or_else(|_| CURRENT.to_owned());
+        for (file, version, binary) in
+            [("target/release/firedrilld", "previous", &*previous), ("firedrilld", "current", CURRENT)]
+        {
+            // Scripts, since a debug binary takes long to copy.
+            let file = machine.root.join("clone").join(file);
+            fs::write(
+                &file,
+                format!("#!/bin/sh\nFIREDRILL_CLUSTER__FACTS=version={version} exec '{binary}' \"$@\"\n"),
+            )
+            .unwrap();
+            fs::set_permissions(file, fs::Permissions::from_mode(0o755)).unwrap();
+        }
+        let url = store_url.map(|url| format!("FIREDRILL_STORE__URL={url}\n")).unwrap_or_default();
+        let quick = "FIREDRILL_ISSUANCE__BOOT_GRACE_Z=1\nFIREDRILL_ISSUANCE__CHECK_Z=1\n";
+        fs::write(
+            machine.root.join("etc/firedrill/environment"),
+            format!("{url}{quick}FIREDRILL_STORE__SECRET={SECRET}\n"),
+        )
+        .unwrap();
+        machine
+    }
+
+    /// A text with the paths, ports and owners of this machine.
+    fn here(&self, text: &str) -> String {
+        let mut text = text.replace(" -o firedrill", "").replace(" -g firedrill", "");
+        for (port, free) in &self.ports {
+            text = text.replace(port, free);
+        }
+        let folders = ["/etc/", "/usr/local/", "/var/"];
+        let marked = folders.iter().fold(text, |text, folder| text.replace(folder, &format!("\0{folder}")));
+        marked.replace('\0', &self.root.display().to_string())
+    }
+
+    fn follow(&mut self, heading: &str) {
+        let section: Vec<_> = blocks(PAGE).into_iter().filter(|block| block.heading == heading).collect();
+        assert!(!section.is_empty(), "the page has no {heading:?}");
+        let mut folder = self.root.join("clone");
+        for command in section.iter().flat_map(|block| commands(block.text)) {
+            let command = self.here(without_comment(&command).0);
+            match command.split(' ').collect::<Vec<_>>()[..] {
+                ["useradd", ..] => {}
+                ["cd", to] => folder.push(to),
+                ["systemctl", "start", "firedrilld"] | ["systemctl", "enable", "--now", "firedrilld"] => {
+                    assert!(self.node.is_none(), "{heading}: the node runs already");
+                    self.node = Some(Daemon::spawn(self.service()));
+                }
+                ["systemctl", "stop", "firedrilld"] => {
+                    if let Some(mut node) = self.node.take() {
+                        node.signal("TERM");
+                        assert!(node.wait().success(), "{}", node.log());
+                    }
+                }
+                _ => self.shell(&command, &folder),
+            }
+        }
+    }
+
+    fn shell(&self, command: &str, folder: &Path) {
+        let root = self.root.display().to_string();
+        let is_outside =
+            |word: &str| word.starts_with('/') && !word.starts_with(&root) && word != "/dev/stdin";
+        assert!(
+            !command.contains("systemctl") && !command.split([' ', '=']).any(is_outside),
+            "{command} would touch this machine"
+        );
+        let mut shell = Command::new("timeout");
+        shell.args(["60", "sh", "-c", command]).env_clear().envs(&self.variables).current_dir(folder);
+        let output = shell.output().unwrap();
+        assert!(output.status.success(), "{command}: {output:?}");
+    }
+
+    /// What systemd would start.
+    fn service(&self) -> Command {
+        let unit = fs::read_to_string(self.root.join("etc/systemd/system/firedrilld.service")).unwrap();
+        let setting =
+            |name: &str| unit.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix('=')).unwrap();
+        fs::create_dir_all(self.root.join("var/lib").join(setting("StateDirectory"))).unwrap();
+        let environment = fs::read_to_string(setting("EnvironmentFile").trim_start_matches('-')).unwrap();
+        let mut words = setting("ExecStart").split(' ');
+        let mut command = Command::new(words.next().unwrap());
+        command.args(words).current_dir(setting("WorkingDirectory"));
+        command.env_clear().envs(environment.lines().filter_map(|line| line.split_once('=')));
+        command
+    }
+
+    fn node(&self) -> &Daemon {
+        self.node.as_ref().unwrap()
+    }
+
+    /// The outcome of a transfer to Ann.
+    fn pay(&self, key: &str, minor: i64) -> Value {
+        let leg = |account: &str, minor: i64| json!({"account": account, "currency": "EUR", "minor": minor});
+        let body = json!({"key": key, "legs": [leg("external:bank", -minor), leg("wallet:ann", minor)]});
+        self.node().post_json("/netting/transfers", &body).json()["outcome"].clone()
+    }
+
+    /// The version that runs, and what Ann has.
+    fn state(&self) -> Value {
+        let version = &self.node().get("/members").json()["members"][0]["facts"]["version"];
+        json!([
+            version,
+            self.node().get("/netting/balances").json()["balances"]["wallet:ann"]["EUR"]["minor"]
+        ])
+    }
+
+    /// Waits for a row above this window.
+    fn seals_above(&self, window: u64) -> u64 {
+        eventually("a row is sealed", || {
+            self.node().get("/lease").json()["tip"].as_u64().filter(|tip| *tip > window)
+        })
+    }
+
+    /// The life of a node. `migrate` is a command that does to the store what a later version would.
+    fn live(&mut self, Sections { back_up, restore }: Sections, migrate: &str) {
+        self.follow("Install with systemd");
+        assert_eq!(self.pay("one", 100), "posted");
+        let tip = self.seals_above(0);
+        let audit = |machine: &Self| {
+            machine.node().get(&format!("/audit?window={tip}")).json()["prefix_digest"].clone()
+        };
+        let rows = audit(self);
+        assert!(rows.is_string(), "{rows}");
+        self.follow(back_up);
+
+        self.follow("Upgrade");
+        assert_eq!(self.pay("two", 20), "posted");
+        assert_eq!(self.state(), json!(["current", 120]));
+        self.shell(migrate, &self.root);
+        self.follow("Roll back");
+        let (code, said) = ended(self.service());
+        assert!(code == 1 && said.contains("later version"), "{said}");
+        self.follow(restore);
+        assert_eq!((self.state(), audit(self)), (json!(["previous", 100]), rows.clone()));
+        assert_eq!([self.pay("one", 100), self.pay("two", 20)], ["already", "posted"]);
+
+        // Another backup replaces the first, and is restored after a crash.
+        self.follow("Upgrade");
+        self.follow(back_up);
+        assert_eq!(self.pay("three", 3), "posted");
+        self.node = None;
+        self.follow(restore);
+        assert_eq!((self.state(), audit(self)), (json!(["current", 120]), rows));
+        assert_eq!([self.pay("two", 20), self.pay("three", 3)], ["already", "posted"]);
+        self.seals_above(self.seals_above(0));
+        assert_eq!(self.node().get("/health/netting").status, 200);
+    }
+}
+
+#[test]
+fn a_node_on_sqlite_is_installed_backed_up_upgraded_rolled_back_and_restored() {
+    if !is_installed("sqlite3") || !is_installed("curl") {
+        return;
+    }
+    let mut machine = Machine::new("operate-handbook-sqlite", None);
+    machine.live(
+        SQLITE,
+        &format!("sqlite3 -cmd '.timeout 5000' var/lib/firedrill/firedrill.db \"{LATER_MIGRATION}\""),
+    );
+    let replaced = fs::read_dir(machine.root.join("var/lib/firedrill/replaced")).unwrap();
+    assert_eq!(
+        replaced.filter(|kept| kept.as_ref().unwrap().path().join("firedrill.db").exists()).count(),
+        2
+    );
+}
+
+#[tokio::test]
+async fn a_node_on_postgresql_is_installed_backed_up_upgraded_rolled_back_and_restored() {
+    const NAME: &str = "operate_handbook";
+    let Some(url) = postgres(NAME).await else { return };
+    if !is_installed("pg_dump") || !is_installed("curl") {
+        return;
+    }
+    let (administrator, server) = user_and_host(&url);
+    let (host, port) = server.rsplit_once(':').unwrap();
+    let role = format!("DO $$ BEGIN CREATE ROLE {NAME} LOGIN; EXCEPTION WHEN duplicate_object THEN END $$");
+    execute(&url, &format!("{role}; ALTER DATABASE {NAME} OWNER TO {NAME}")).await;
+    let mut machine =
+        Machine::new("operate-handbook-postgres", Some(&format!("postgres://{NAME}@{server}/{NAME}")));
+    let variables =
+        [("PGHOST", host), ("PGPORT", port), ("PGUSER", administrator), ("DATABASE", NAME), ("OWNER", NAME)];
+    machine.variables.extend(variables.map(|(name, value)| (name, value.to_owned())));
+    machine.live(POSTGRESQL, &format!("psql {NAME} --command=\"{LATER_MIGRATION}\""));
+}
+
+#[test]
+fn every_shell_block_of_the_page_is_followed() {
+    let followed = [
+        "Install with systemd",
+        "Upgrade",
+        "Roll back",
+        SQLITE.back_up,
+        SQLITE.restore,
+        POSTGRESQL.back_up,
+        POSTGRESQL.restore,
+    ];
+    let others = blocks(PAGE).into_iter().filter(|block| !followed.contains(&block.heading));
+    // It needs a cluster; `deploy.rs` compares it with the StatefulSet.
+    assert_eq!(others.map(|block| block.heading).collect::<Vec<_>>(), ["Install on Kubernetes"]);
+}

@@ -1,0 +1,140 @@
+//! A real PgBouncer between the node and its PostgreSQL.
+
+use std::net::TcpStream;
+use std::process::{Child, Command, Stdio};
+
+use sqlx::{Connection as _, PgConnection};
+
+use super::{ISSUANCE, NETTING, ended, execute, is_installed, node, user_and_host, uses_both_stores};
+use crate::support::{Daemon, eventually, free_addr, postgres, scratch};
+
+/// Where Debian puts it, which is not on the path of every user.
+const DEBIAN: &str = "/usr/sbin/pgbouncer";
+
+/// A PgBouncer in front of a new database, killed when dropped.
+struct PgBouncer {
+    child: Child,
+    url: String,
+    /// The url of the database itself.
+    direct: String,
+}
+
+impl PgBouncer {
+    async fn start(name: &str, settings: &str) -> Option<Self> {
+        let direct = postgres(name).await?;
+        let program = if std::path::Path::new(DEBIAN).exists() { DEBIAN } else { "pgbouncer" };
+        if !is_installed(program) {
+            return None;
+        }
+        let (user, server) = user_and_host(&direct);
+        let (host, port) = server.rsplit_once(':').unwrap();
+        let (dir, addr) = (scratch(name), free_addr());
+        // It refuses to run as root.
+        let run_as = if rustix::process::geteuid().is_root() { "user = nobody" } else { "" };
+        let text = format!(
+            "[databases]\n{name} = host={host} port={port} user={user}\n[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {}\n\
+             unix_socket_dir =\nauth_type = any\n{run_as}\n{settings}\n",
+            addr.port()
+        );
+        std::fs::write(dir.join("pgbouncer.ini"), text).unwrap();
+        let child =
+            Command::new(program).arg(dir.join("pgbouncer.ini")).stderr(Stdio::null()).spawn().unwrap();
+        let started = Self { child, url: format!("postgres://{user}@{addr}/{name}"), direct };
+        eventually("PgBouncer listens", || TcpStream::connect(addr).ok());
+        Some(started)
+    }
+}
+
+impl Drop for PgBouncer {
+    fn drop(&mut self) {
+        let _ = (self.child.kill(), self.child.wait());
+    }
+}
+
+/// Records the settings under which the node writes, and gives its sessions other ones to begin with.
+const WITNESS: &str = r#"
+    CREATE TABLE public.seen (written TEXT, settings TEXT);
+    CREATE FUNCTION public.see() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+        INSERT INTO public.seen VALUES (TG_TABLE_NAME, concat_ws(', ', current_setting('synchronous_commit'),
+            current_setting('default_transaction_isolation'), current_setting('idle_in_transaction_session_timeout'),
+            current_setting('lock_timeout')));
+        RETURN NULL;
+    END $$;
+    CREATE TRIGGER see AFTER INSERT ON postings FOR EACH ROW EXECUTE FUNCTION public.see();
+    CREATE TRIGGER see AFTER INSERT OR UPDATE ON "issuance a".spine FOR EACH ROW EXECUTE FUNCTION public.see();"#;
+
+#[tokio::test]
+async fn in_session_mode_a_node_works_and_keeps_its_settings_and_its_lock() {
+    // The second one drops startup parameters without a word.
+    for (name, settings) in [
+        ("pgbouncer_plain", ""),
+        ("pgbouncer_ignoring", "ignore_startup_parameters = options,extra_float_digits"),
+    ] {
+        let Some(pooler) = PgBouncer::start(name, settings).await else { return };
+        let careless = ["synchronous_commit = off", "default_transaction_isolation = serializable"];
+        execute(&pooler.direct, &careless.map(|it| format!("ALTER DATABASE {name} SET {it};")).concat())
+            .await;
+        let start = || Daemon::spawn(node(name, &[ISSUANCE, NETTING], &pooler.url));
+        uses_both_stores(&start(), "before the kill");
+        execute(&pooler.direct, WITNESS).await;
+        let running = start();
+        uses_both_stores(&running, "after the kill");
+
+        let mut direct = PgConnection::connect(&pooler.direct).await.unwrap();
+        let (mut seen, began) = (Vec::<(String, String)>::new(), crate::support::now());
+        while seen.len() < 2 && began.elapsed() < crate::support::PATIENCE {
+            tokio::time::sleep(crate::support::PUSH).await;
+            seen = sqlx::query_as("SELECT DISTINCT * FROM seen ORDER BY 1")
+                .fetch_all(&mut direct)
+                .await
+                .unwrap();
+        }
+        let expected =
+            ["postings", "spine"].map(|table| (table.to_owned(), "on, read committed, 3s, 5s".to_owned()));
+        assert_eq!(seen, expected);
+        let locks = "SELECT count(*) FROM pg_locks JOIN pg_database ON oid = database \
+                     WHERE locktype = 'advisory' AND mode = 'ExclusiveLock' AND datname = current_database()";
+        assert_eq!(sqlx::query_scalar::<_, i64>(locks).fetch_one(&mut direct).await.unwrap(), 1);
+    }
+}
+
+#[tokio::test]
+async fn in_other_modes_a_node_does_not_start_and_says_what_to_set() {
+    for (name, settings) in [
+        ("pgbouncer_transaction", "pool_mode = transaction"),
+        ("pgbouncer_statement", "pool_mode = statement"),
+        (
+            "pgbouncer_round",
+            "pool_mode = transaction\nserver_round_robin = 1\nignore_startup_parameters = options,extra_float_digits",
+        ),
+    ] {
+        let Some(pooler) = PgBouncer::start(name, settings).await else { return };
+        // Two sessions in the pool, so that there is something to go round.
+        if name.ends_with("round") {
+            let mut one = PgConnection::connect(&pooler.url).await.unwrap();
+            let transaction = one.begin().await.unwrap();
+            execute(&pooler.url, "SELECT 1").await;
+            transaction.commit().await.unwrap();
+        }
+        for parts in [ISSUANCE, NETTING] {
+            let (code, said) = ended(node(name, &[parts], &pooler.url));
+            assert!(code == 1 && said.contains("set pool_mode = session"), "{name}: {said}");
+        }
+        let mut direct = PgConnection::connect(&pooler.direct).await.unwrap();
+        let tables = sqlx::query_scalar::<_, i64>("SELECT count(*) FROM pg_stat_user_tables");
+        assert_eq!(tables.fetch_one(&mut direct).await.unwrap(), 0, "{name}");
+    }
+}
+
+#[tokio::test]
+async fn options_that_it_refuses_and_a_pool_that_is_too_small_are_named() {
+    let Some(pooler) = PgBouncer::start("pgbouncer_small", "default_pool_size = 1").await else { return };
+    let url = format!("{}?options=-c%20work_mem%3D8MB", pooler.url);
+    let (_, said) = ended(node("pgbouncer_small", &[NETTING], &url));
+    assert!(said.contains("remove it from the url"), "{said}");
+    // It takes the node's whole patience.
+    if std::env::var_os("FIREDRILL_TEST_ALL").is_some() {
+        let (_, said) = ended(node("pgbouncer_small", &[NETTING], &pooler.url));
+        assert!(said.contains("raise pool_size to 9 for each node"), "{said}");
+    }
+}
