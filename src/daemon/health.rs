@@ -142,12 +142,12 @@ impl ArchiveHealth {
     }
 
     /// A pass has ended. Returns why the one before failed, if it did.
-    pub(crate) fn passed(&mut self, failure: Option<&String>, now_ms: i64) -> Option<String> {
+    pub(crate) fn passed(&mut self, failure: Option<String>, now_ms: i64) -> Option<String> {
         match failure {
             Some(_) => self.failures += 1,
             None => self.last_success_ms = Some(now_ms),
         }
-        std::mem::replace(&mut self.unable, failure.cloned())
+        std::mem::replace(&mut self.unable, failure)
     }
 }
 

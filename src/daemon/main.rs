@@ -32,10 +32,17 @@ struct CommandLine {
     /// copy of the rows as they were, peers send them again, and the ledger is not touched.
     #[arg(long, conflicts_with_all = ["check", "seal", "remove_future_rows", "check_archive"])]
     reset_rows: bool,
+
+    /// Bring back the issuance rows of a copy that no peer has, and exit
+    ///
+    /// TABLE is the copy that --reset-rows or --remove-future-rows has named. Altered rows stay out. Stop the node first.
+    #[arg(long, value_name = "TABLE")]
+    #[arg(conflicts_with_all = ["check", "seal", "remove_future_rows", "check_archive", "reset_rows"])]
+    restore_rows: Option<String>,
 }
 
 fn main() -> ExitCode {
-    let CommandLine { args, reset_rows } = CommandLine::parse();
+    let CommandLine { args, reset_rows, restore_rows } = CommandLine::parse();
     if args.keys {
         return answer(&settings::reference());
     }
@@ -88,7 +95,7 @@ fn main() -> ExitCode {
     } else if reset_rows {
         Some(runtime.block_on(reset::reset_rows(&settings.config)))
     } else {
-        None
+        restore_rows.map(|copy| runtime.block_on(reset::restore_rows(&settings.config, &copy)))
     };
     match done {
         Some(Ok(text)) => return answer(&text),

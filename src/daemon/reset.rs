@@ -1,4 +1,4 @@
-//! `firedrilld --reset-rows`: the way out for a node whose issuance rows were altered, which leaves its ledger alone.
+//! `--reset-rows` and `--restore-rows`: the way out for a node whose issuance rows were altered, which leaves its ledger alone.
 //!
 //! Spec: docs/recovery.md, Altered issuance rows.
 
@@ -14,6 +14,18 @@ use crate::store::{Postgres, Seals, Sqlite};
 /// # Errors
 /// [`StoreError`] says why nothing was changed, and what to do. The node has to be stopped.
 pub async fn reset_rows(config: &Config) -> Result<String, StoreError> {
+    reset(config, None).await
+}
+
+/// Brings back the sound rows of such a copy that the store lacks, for when no peer has them. Returns what was done.
+///
+/// # Errors
+/// As [`reset_rows`].
+pub async fn restore_rows(config: &Config, copy: &str) -> Result<String, StoreError> {
+    reset(config, Some(copy)).await
+}
+
+async fn reset(config: &Config, copy: Option<&str>) -> Result<String, StoreError> {
     let (Some(issuance), Some(node)) = (&config.issuance, &config.cluster.node_id) else {
         return Err(StoreError("there are no rows on disk: [issuance] is off".to_owned()));
     };
@@ -26,8 +38,8 @@ pub async fn reset_rows(config: &Config) -> Result<String, StoreError> {
             // In the wrong folder, a new file would be found sound.
             let file = Path::new(file);
             std::fs::metadata(file).map_err(|why| StoreError(refusal::reading(file, &why)))?;
-            Sqlite::reset_file(file, seals, calendar).await
+            Sqlite::reset_file(file, seals, calendar, copy).await
         }
-        StoreUrl::Postgres(url) => Postgres::reset_schema(url, node, seals, calendar).await,
+        StoreUrl::Postgres(url) => Postgres::reset_schema(url, node, seals, calendar, copy).await,
     }
 }

@@ -5,6 +5,7 @@
 //! Spec: docs/archive.md; docs/netting.md, What is old.
 
 use std::convert::Infallible;
+use std::error::Error as _;
 use std::time::Duration;
 
 use firedrill_core::config::Config;
@@ -15,7 +16,7 @@ use tracing::{error, info, warn};
 
 use super::Meter;
 use crate::archive::Archive;
-use crate::store::{Ledger, Record};
+use crate::store::{Ledger, LedgerError, Record};
 
 /// How long to wait once nothing is left.
 const PAUSE: Duration = Duration::from_secs(60);
@@ -33,7 +34,8 @@ pub(crate) async fn retain(config: &Config, ledger: Option<&Ledger>, meter: &Met
     loop {
         let done = retention.pass(!is_sound).await;
         is_sound = done.is_ok();
-        let before = meter.archived(|health| health.passed(done.as_ref().err(), now_ms()));
+        let before =
+            meter.archived(|health| health.passed(done.as_ref().err().map(Failure::to_string), now_ms()));
         match done {
             Ok(records) => {
                 if before.is_some() {
@@ -44,13 +46,24 @@ pub(crate) async fn retain(config: &Config, ledger: Option<&Ledger>, meter: &Met
                 }
             }
             Err(why) => {
-                if before.as_ref() != Some(&why) {
-                    error!(%why, "nothing leaves the ledger, and nothing is lost");
+                if before != Some(why.to_string()) {
+                    let cause = why.source().map(tracing::field::display);
+                    error!(%why, cause, "nothing leaves the ledger, and nothing is lost");
                 }
                 sleep(RETRY_PAUSE).await;
             }
         }
     }
+}
+
+/// Why a pass failed.
+#[derive(Debug, thiserror::Error)]
+enum Failure {
+    /// The cause may name accounts and keys, and health answers without a token.
+    #[error("the ledger refuses or does not answer: the log says why")]
+    Ledger(#[from] LedgerError),
+    #[error("{0}")]
+    Folder(String),
 }
 
 struct Retention<'a> {
@@ -65,9 +78,8 @@ struct Retention<'a> {
 impl Retention<'_> {
     /// Takes some records out of the ledger, and says how many. With `probes`, a folder that cannot be written is a failure even
     /// while nothing is old yet.
-    async fn pass(&mut self, probes: bool) -> Result<usize, String> {
-        let of_ledger = |why| format!("the ledger does not answer: {why}");
-        let (records, before_ms) = self.ledger.old_dated(self.age).await.map_err(of_ledger)?;
+    async fn pass(&mut self, probes: bool) -> Result<usize, Failure> {
+        let (records, before_ms) = self.ledger.old_dated(self.age).await?;
         if records.is_empty() {
             if let Some(archive) = self.archive.clone().filter(|_| probes) {
                 on_disk(move || archive.probe()).await?;
@@ -84,7 +96,7 @@ impl Retention<'_> {
             self.meter.archived(|health| health.files += 1);
         }
         let records: Vec<Record> = records.into_iter().map(|(record, _)| record).collect();
-        self.ledger.forget(&records, before_ms).await.map_err(of_ledger)?;
+        self.ledger.forget(&records, before_ms).await?;
         self.filed.clear();
         let records = records.len();
         if self.archive.is_some() {
@@ -104,8 +116,8 @@ impl Retention<'_> {
 /// A disk that hangs must not hold up the admin server, which shares this task.
 async fn on_disk<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, String> + Send + 'static,
-) -> Result<T, String> {
-    spawn_blocking(work).await.map_err(|why| why.to_string())?
+) -> Result<T, Failure> {
+    spawn_blocking(work).await.unwrap_or_else(|why| Err(why.to_string())).map_err(Failure::Folder)
 }
 
 fn now_ms() -> i64 {

@@ -206,14 +206,15 @@ impl Rows<Schema> {
         Self::on(Schema::open(url, node, seals).await?, calendar).await
     }
 
-    /// Opens the rows of a node, and removes those that cannot be trusted. Returns what was done.
+    /// Opens the rows of a node, for [`Rows::reset`].
     pub(crate) async fn reset_schema(
         url: &str,
         node: &NodeId,
         seals: Seals,
         calendar: Calendar,
+        copy: Option<&str>,
     ) -> Result<String, StoreError> {
-        Self::reset(Schema::open(url, node, seals).await?, calendar).await
+        Self::reset(Schema::open(url, node, seals).await?, calendar, copy).await
     }
 }
 

@@ -2,7 +2,7 @@
 //!
 //! A stream has no gaps, so it ends before its first row that is altered or missing. The node notes how far it went, and is not
 //! ready until peers have sent the rest again. A node that never had a peer has nobody to ask, and nobody knows its numbers: its
-//! sound rows go on as another stream.
+//! sound rows go on as another stream. So do those of a copy, for an operator who finds that no peer has them.
 //!
 //! Invariant: whatever changes is copied first, in the same transaction.
 //!
@@ -21,28 +21,42 @@ use crate::store::columns::{Done, Failure};
 use crate::store::sql::Sql;
 use crate::store::table::Db;
 
+/// How far below its old boot a renumbered stream's may be.
+const BOOT_OFFSET_MAX: u64 = 1_000_000;
+
 #[expect(private_bounds, reason = "the databases are a closed set")]
 impl<D: Database> Rows<D> {
-    /// Resets the rows in an open database, and closes it. Returns what was done.
-    pub(in crate::store) async fn reset(database: D, calendar: Calendar) -> Result<String, StoreError> {
+    /// Resets the rows in an open database, or restores those of a `copy`, and closes it. Returns what was done.
+    pub(in crate::store) async fn reset(
+        database: D,
+        calendar: Calendar,
+        copy: Option<&str>,
+    ) -> Result<String, StoreError> {
         let mut store = Self { database, told: None };
         let seals = store.database.seals().clone();
         let done = async {
-            let sql = store.database.begin().await?;
-            let mut db = Db { sql, seals: &seals };
-            let mut done = reset_notes(db.sql, calendar).await?;
-            done.extend(reset_spine(&mut db).await?);
+            let mut db = Db { sql: store.database.begin().await?, seals: &seals };
+            let done = match copy {
+                Some(copy) => restore(&mut db, copy).await?,
+                None => [reset_notes(db.sql, calendar).await?, reset_spine(&mut db).await?].concat(),
+            };
             db.execute("COMMIT", Vec::new()).await?;
             Ok(done)
         };
         let done: Done<Vec<String>> = done.await;
         store.database.disconnect().await;
-        let done = done.map_err(|why| store.problem("write", &why))?;
         let name = store.database.name();
-        if done.is_empty() {
-            return Ok(format!("{name}: no issuance row is altered or missing, and nothing was changed\n"));
+        match done {
+            Ok(done) if done.is_empty() => {
+                Ok(format!("{name}: no issuance row is altered or missing, and nothing was changed\n"))
+            }
+            Ok(done) => Ok(format!(
+                "{name}: start the node again; the ledger was not touched\n  {}\n",
+                done.join("\n  ")
+            )),
+            Err(Failure::Refused(why)) => Err(StoreError(format!("{name}: {why}"))),
+            Err(why) => Err(store.problem("write", &why)),
         }
-        Ok(format!("{name}: start the node again; the ledger was not touched\n  {}\n", done.join("\n  ")))
     }
 }
 
@@ -54,7 +68,7 @@ pub(super) async fn copy<S: Sql>(sql: &mut S, table: &str) -> Done<String> {
 }
 
 async fn reset_spine<S: Sql>(db: &mut Db<'_, S>) -> Done<Vec<String>> {
-    let (sound, altered) = table::read_sound(db).await?;
+    let (sound, altered) = table::read_sound(db, SPINE.name).await?;
     let (mut kept, cut) = split(&sound);
     if altered == 0 && cut.is_empty() {
         return Ok(Vec::new());
@@ -72,7 +86,10 @@ async fn reset_spine<S: Sql>(db: &mut Db<'_, S>) -> Done<Vec<String>> {
         notes::note_heads(db.sql, &heads).await?;
         let rows: u64 = cut.iter().map(Stamped::rows).sum();
         done.push(format!("rows removed after an altered or missing one: {rows}"));
-        done.push("peers send all of these again: see missing_rows in /health".to_owned());
+        done.push(format!(
+            "peers send all of these again. If missing_rows in /health stays above 0 and no node has them, stop this one and \
+             run `firedrilld --restore-rows {copy}`"
+        ));
     } else {
         kept.extend(renumbered(cut, &sound));
         done.push(
@@ -96,11 +113,48 @@ fn split(rows: &[Stamped]) -> (Vec<Stamped>, Vec<Stamped>) {
     (kept, cut)
 }
 
-/// The rest of each stream as a stream of its own, under the next boot that none of `all` has.
-fn renumbered(mut cut: Vec<Stamped>, all: &[Stamped]) -> Vec<Stamped> {
-    let mut taken: BTreeSet<Origin> = all.iter().map(|row| row.origin.clone()).collect();
+/// Adds the sound rows of a copy that reach beyond their streams, and gives up what is missing before them.
+async fn restore<S: Sql>(db: &mut Db<'_, S>, copy: &str) -> Done<Vec<String>> {
+    let refused = |why: &str| {
+        Failure::Refused(format!(
+            "{copy:?} {why}: give the table that --reset-rows or --remove-future-rows has named"
+        ))
+    };
+    let stamp = copy.strip_prefix("spine_before_");
+    if !stamp.is_some_and(|stamp| stamp.bytes().all(|byte| byte.is_ascii_digit())) {
+        return Err(refused("is not a copy of the rows"));
+    }
+    let here = table::read(db).await?;
+    let found = table::read_sound(db, copy).await;
+    let (mut rows, altered) =
+        found.map_err(|why| refused(&format!("cannot be read, or was restored before ({why})")))?;
+    let ends: BTreeMap<&Origin, Seq> = here.iter().map(|row| (&row.origin, row.last_seq())).collect();
+    rows.retain(|row| ends.get(&row.origin).is_none_or(|end| row.last_seq() > *end));
+    let mut heads = notes::heads(db.sql).await?;
+    heads.retain(|origin, head| {
+        head.given_up = true;
+        rows.iter().any(|row| row.origin == *origin && row.last_seq() >= head.seq)
+    });
+    notes::note_heads(db.sql, &heads).await?;
+    let count: u64 = rows.iter().map(Stamped::rows).sum();
+    table::insert(db, &renumbered(rows, &here)).await?;
+    // A second time would add them again, under yet another origin.
+    db.execute(&format!("ALTER TABLE {copy} RENAME TO {copy}_restored"), Vec::new()).await?;
+    Ok(vec![
+        format!("sound rows restored: {count}"),
+        format!("left out, as altered or of another [store] secret: {altered}"),
+        format!("the copy is now called {copy}_restored"),
+    ])
+}
+
+/// The rest of each stream as a stream of its own, under an origin that none of these and of `others` has.
+fn renumbered(mut cut: Vec<Stamped>, others: &[Stamped]) -> Vec<Stamped> {
+    let mut taken: BTreeSet<Origin> = cut.iter().chain(others).map(|row| row.origin.clone()).collect();
+    // Another node may renumber the same stream from another row on, and must not arrive at the same origin.
+    let offset = SystemClock::new().now().wall.unix_micros().unsigned_abs() % BOOT_OFFSET_MAX;
     for stream in cut.chunk_by_mut(|one, next| one.origin == next.origin) {
         let mut origin = stream[0].origin.clone();
+        origin.boot = Incarnation(origin.boot.0.saturating_sub(offset));
         while !taken.insert(origin.clone()) {
             origin.boot = Incarnation(origin.boot.0.wrapping_add(1));
         }

@@ -53,11 +53,12 @@ pub(super) async fn read<S: Sql>(db: &mut Db<'_, S>) -> Done<Vec<Stamped>> {
     Ok(rows)
 }
 
-/// The rows that are as they were written, in the same order, and how many are not.
-pub(super) async fn read_sound<S: Sql>(db: &mut Db<'_, S>) -> Done<(Vec<Stamped>, usize)> {
-    let found = db.find_each(&SPINE, "", Vec::new()).await?;
-    let sound = found.iter().filter(|(_, is_true)| *is_true);
-    let mut rows: Vec<Stamped> = sound.filter_map(|(row, _)| stamped(row).ok()).collect();
+/// The rows of [`SPINE`] or a copy of it that are as they were written, in the same order, and how many are not.
+pub(super) async fn read_sound<S: Sql>(db: &mut Db<'_, S>, table: &str) -> Done<(Vec<Stamped>, usize)> {
+    let columns = format!("seal, {}", SPINE.columns.join(", "));
+    let found = db.sql.select(&columns, &format!("FROM {table}"), Vec::new()).await?;
+    let sound = found.iter().filter(|row| row[0] == Value::Int(db.seals.seal(SPINE.name, &row[1..])));
+    let mut rows: Vec<Stamped> = sound.filter_map(|row| stamped(&row[1..]).ok()).collect();
     sort(&mut rows);
     let altered = found.len() - rows.len();
     Ok((rows, altered))

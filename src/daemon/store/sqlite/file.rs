@@ -215,13 +215,14 @@ impl File {
 }
 
 impl Rows<File> {
-    /// Opens a file, and removes the rows that cannot be trusted. Returns what was done.
+    /// Opens a file, for [`Rows::reset`].
     pub(crate) async fn reset_file(
         path: &Path,
         seals: Seals,
         calendar: Calendar,
+        copy: Option<&str>,
     ) -> Result<String, StoreError> {
-        Self::reset(File::open(path, seals).await?, calendar).await
+        Self::reset(File::open(path, seals).await?, calendar, copy).await
     }
 }
 

@@ -73,6 +73,32 @@ fn an_altered_row_comes_back_from_a_peer_and_the_money_stays() {
 }
 
 #[test]
+fn sound_rows_that_no_peer_has_come_back_from_the_copy() {
+    for url in stores("advice_copy") {
+        let node = Node::issuing("advice-copy", url.as_deref());
+        let daemon = node.start();
+        has_rows(&daemon, 4);
+        daemon.stop();
+        let rows = sql(&node.url, "SELECT origin FROM spine").len() as u64;
+        let window = sql(&node.url, "SELECT CAST(MAX(\"window\") AS TEXT) FROM spine")[0].parse().unwrap();
+        sql(&node.url, "INSERT INTO had_peers VALUES (1)");
+        sql(&node.url, "UPDATE spine SET amount = '9.000000000000' WHERE seq = 2");
+        let told = follow_advice(&node);
+        let advice: Vec<&str> = told.split('`').nth(1).unwrap().split(' ').skip(1).collect();
+        for other in ["spine", "accounts", "spine_before_1", "spine_before_1; DROP TABLE spine"] {
+            says(&node.run(&[advice[0], other]).1, &["give the table that --reset-rows"]);
+        }
+        says(&node.run(&advice).1, &[&format!("sound rows restored: {}", rows - 2)]);
+        says(&node.run(&advice).1, &["was restored before"]);
+
+        let daemon = node.start();
+        assert_eq!(daemon.metric("firedrill_issuance_missing_rows"), 0);
+        assert_eq!(audit(&daemon, window)[0], rows - 1);
+        patiently("it issues again", || (tip(&daemon) > window).then_some(()));
+    }
+}
+
+#[test]
 fn a_lone_node_keeps_every_sound_row_whatever_was_altered() {
     let node = Node::issuing("advice-lone", None).with("STORE__SECRET", "the secret of the store");
     assert_eq!(node.run(&["--reset-rows"]).0, 1, "there is no file yet, and none is made");

@@ -103,6 +103,18 @@ fn a_new_file_in_the_place_of_one_with_money_is_reported_until_that_is_back_or_g
 }
 
 #[test]
+fn a_ledger_that_is_emptied_under_a_running_node_is_reported() {
+    for url in stores("readiness_emptied") {
+        let node = Node::netting("readiness-emptied", url.as_deref());
+        fund(&node.start(), "wallet:ann", 100);
+        let daemon = node.start();
+        becomes_ready(&daemon);
+        sql(&node.url, "DELETE FROM accounts");
+        becomes_unready(&daemon, "not the ledger that had the money");
+    }
+}
+
+#[test]
 fn archive_files_of_this_node_show_that_an_empty_ledger_is_the_wrong_one() {
     for url in stores("readiness_files") {
         let node = Node::netting("readiness-files", url.as_deref())
