@@ -113,6 +113,16 @@ mod tests {
         assert_eq!(told(&spine, 5), ("pending", None), "b went on from a row at 6");
     }
 
+    #[test]
+    fn a_window_is_pending_until_its_row_is_durable() {
+        let (mut spine, _) = Spine::from_rows(node("b"), [stamped("a.1", 1, row(1, 2, 1, None))].to_vec());
+        let taken = spine.take([stamped("a.1", 2, row(2, 3, 1, None))]).rows.remove(0);
+        assert_eq!(told(&spine, 3), ("pending", None));
+        assert_eq!(spine.winners_from(Window(3)).count(), 0);
+        spine.persisted(&taken.origin, taken.seq);
+        assert_eq!(told(&spine, 3), ("issued", Some(3)));
+    }
+
     proptest! {
         #[test]
         fn the_row_is_the_lowest_winner_that_covers_the_window(streams in any_streams(), window in 0_u64..40) {

@@ -142,7 +142,7 @@ impl Spine {
     /// The durable winners of `window` and of those above it, by window.
     pub fn winners_from(&self, window: Window) -> impl Iterator<Item = Entry<'_>> {
         let near = self.winners.near(window);
-        let after = near.map_or(Bound::Unbounded, |(first, _)| Bound::Excluded(first));
+        let after = Bound::Excluded(near.map_or(window, |(first, _)| first));
         let begun = near.map(|(first, won)| won.after(first, window.since(first).div_ceil(won.step)).1);
         let others = self.winners.0.range((after, Bound::Unbounded)).map(|(_, won)| *won);
         begun.into_iter().chain(others).flat_map(move |won| {
