@@ -62,6 +62,41 @@ struct Tick {
     state: &'static str,
     /// The row that issued for the window, or the one that continued after it.
     row: Option<Found>,
+    #[serde(flatten)]
+    beside: Option<Beside>,
+}
+
+/// The fields of the row that a tick has none of its own for: clients read them at the top level, too.
+#[derive(Debug, Serialize)]
+struct Beside {
+    from_window: Window,
+    elapsed: u64,
+    rate: Decimal,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    phase: Option<Decimal>,
+    genesis_pegged: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    epoch: Option<Epoch>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    issuer: Option<NodeId>,
+    origin: Origin,
+    seq: Seq,
+}
+
+impl Beside {
+    fn of(Found { row, origin, seq }: &Found) -> Self {
+        Self {
+            from_window: row.from_window,
+            elapsed: row.elapsed,
+            rate: row.rate,
+            phase: row.phase,
+            genesis_pegged: row.genesis_pegged,
+            epoch: row.epoch(),
+            issuer: row.issuer().cloned(),
+            origin: origin.clone(),
+            seq: *seq,
+        }
+    }
 }
 
 /// A row of the spine, and its number within its origin.
@@ -91,7 +126,8 @@ async fn at(State(admin): State<Admin>, at: Result<Query<At>, QueryRejection>) -
             Coverage::Pending | Coverage::BeforeFirstRow => None,
         };
         let (key, amount) = (window.key().to_string(), config.rate);
-        Ok(Tick { key, amount, z: Z(z), window, state: coverage.name(), row })
+        let beside = row.as_ref().map(Beside::of);
+        Ok(Tick { key, amount, z: Z(z), window, state: coverage.name(), row, beside })
     })
 }
 

@@ -116,6 +116,11 @@ fn kill_9_of_the_issuer_is_followed_by_a_takeover_and_its_return_as_a_replica() 
     let at = |z: u64| b.get(&format!("/issuance/at?z={z}")).json();
     let tick = at(shared);
     assert_eq!((&tick["state"], &tick["row"]["key"]), (&"issued".into(), &tick["key"]), "{tick}");
+    for field in
+        ["from_window", "elapsed", "rate", "phase", "genesis_pegged", "epoch", "issuer", "origin", "seq"]
+    {
+        assert!(!tick[field].is_null() && tick[field] == tick["row"][field], "{field}: {tick}");
+    }
     // Every tick has its key and its amount, whatever the rows say: this is the protocol's own example.
     let example = at(2_301_711_961);
     assert_eq!(example["key"], "zeq-issuance-v1:w2301711961");
