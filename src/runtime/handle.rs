@@ -49,9 +49,17 @@ impl ClusterHandle {
         self.view().members
     }
 
-    /// Whether this node has learned what the others know since it started: wait for it before you stop the next one.
+    /// Whether this node has learned what the others know since it started, and would do its part if the issuer stopped: wait for
+    /// it before you stop the next one.
     pub fn has_caught_up(&self) -> bool {
-        self.shared.look().endpoint.node().has_caught_up()
+        let state = self.shared.look();
+        let node = state.endpoint.node();
+        node.has_caught_up() && node.issuance().is_none_or(Issuance::stands_by)
+    }
+
+    /// The ids of the peers that keep the cluster from folding counts: they do not fold, and may still run.
+    pub fn folds_blocked_by(&self) -> Vec<String> {
+        self.shared.look().endpoint.node().folds_blocked_by().map(str::to_owned).collect()
     }
 
     /// Everything this node believes, as of the last thing it handled.

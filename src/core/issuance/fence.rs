@@ -11,7 +11,7 @@
 //!   `fence_z` may differ: the claimant says how long it would like to be supported; the elector binds itself for that time or for its own `fence_z`,
 //!   whichever is shorter, and answers with it.
 //! - Promises are not durable. Instead, after its start an elector makes none for as long as those of an earlier boot
-//!   may last. That length is durable before the first promise.
+//!   may last, unless the other electors waive them. That length is durable before the first promise.
 //! - The highest epoch it ever promised is durable before it answers: epochs do not regress.
 //! - A node without a majority lets its promises expire before it asks again, at a random moment: two halves that kept
 //!   refreshing theirs would wait for each other for ever. This also applies to a holder that lost its majority.
@@ -23,11 +23,14 @@
 //!
 //! Spec: docs/issuance.md, Fencing.
 
+mod waiver;
+
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
+use self::waiver::Notice;
 use super::election::{Consent, Decision, Electorate, ElectorateDigest, Fitness};
 use super::seal::Role;
 use super::window::Epoch;
@@ -60,7 +63,7 @@ pub enum Kind {
     Grant,
     /// To continue supporting one.
     Renewal,
-    /// Nothing more: the asking boot ends, and relies on no promise.
+    /// Nothing more: the asking boot ends, and relies on no promise; or it waives those of the elector's earlier boots.
     Release,
 }
 
@@ -90,7 +93,8 @@ pub struct Reply {
     pub electorate: ElectorateDigest,
     /// Yes, or why not.
     pub verdict: Verdict,
-    /// With a promise: how long it lasts, in microseconds. Versions that do not send it promise for their `fence_z`.
+    /// With a promise: how long it lasts, in microseconds. Versions that do not send it promise for their `fence_z`. With
+    /// [`Verdict::Starting`], it makes the reply a notice that asks for a waiver.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lasts_us: Option<u64>,
 }
@@ -166,6 +170,11 @@ pub struct Elector {
     fence: Duration,
     /// Everything that was promised before the start has expired by then.
     opens_at: Instant,
+    /// Those promises may be longer than the ones of this boot.
+    shortened: bool,
+    /// The round under which it asks for waivers, and who has sent one.
+    notice_round: Option<u64>,
+    waived: BTreeSet<NodeId>,
     promise: Option<Promise>,
     /// The highest epoch promised, perhaps not durable yet.
     highest: Option<Epoch>,
@@ -191,6 +200,9 @@ impl Elector {
             electorate,
             fence,
             opens_at: now.after(before),
+            shortened: before > fence,
+            notice_round: None,
+            waived: BTreeSet::new(),
             promise: None,
             highest: stored.map(|stored| stored.epoch),
             durable: stored,
@@ -204,6 +216,10 @@ impl Elector {
         let members = self.electorate.members();
         let same = request.electorate == self.electorate.digest();
         if !same || !members.contains(from) || !members.contains(&self.me) {
+            return Handled::Ignored;
+        }
+        if self.is_waiver(request) {
+            self.waived.insert(from.clone());
             return Handled::Ignored;
         }
         if request.kind == Kind::Release {
@@ -242,7 +258,7 @@ impl Elector {
     }
 
     fn refusal(&self, now: Instant, from: &NodeId, request: &Request) -> Option<Verdict> {
-        if now < self.opens_at {
+        if self.is_starting_for(now, from) {
             return Some(Verdict::Starting);
         }
         if self.promise.as_ref().is_some_and(|promise| promise.to != *from && now < promise.until) {
@@ -331,6 +347,8 @@ struct Sent {
 #[derive(Debug, Clone, Copy)]
 struct Promised {
     epoch: Epoch,
+    /// The question that it answers.
+    round: u64,
     /// When the question was sent.
     since: Instant,
     /// How long the elector bound itself.
@@ -357,6 +375,10 @@ pub struct Claimant {
     /// Grants of this attempt that may still be asked again because a refusal named a higher epoch.
     repeats: usize,
     repeat_due: bool,
+    /// The electors that have restarted.
+    notices: BTreeMap<NodeId, Notice>,
+    /// One of them waits for a renewal.
+    renewal_due: bool,
     last_sent: Option<Instant>,
 }
 
@@ -385,15 +407,15 @@ impl Claimant {
             starting: BTreeSet::new(),
             repeats: 0,
             repeat_due: false,
+            notices: BTreeMap::new(),
+            renewal_due: false,
             last_sent: None,
         }
     }
 
     /// What a node says before it ends, if it ever asked for support.
     pub fn last_request(&self) -> Option<Request> {
-        let (round, electorate) = (self.round, self.electorate.digest());
-        self.last_sent?;
-        Some(Request { kind: Kind::Release, round, epoch: Epoch(0), electorate, lasts_us: None })
+        self.last_sent.map(|_| self.release(self.round))
     }
 
     /// Those who refused may have changed their mind.
@@ -423,6 +445,7 @@ impl Claimant {
         self.rounds.insert(self.round, Sent { at: now, kind, epoch });
         self.last_sent = Some(now);
         self.starting.clear();
+        self.renewal_due = false;
         // Drawn even if a majority makes it unnecessary, so that the draws depend only on what was sent.
         let (least, most) = self.rules.claim_pause_percent;
         let wait = self.rng.between(percent_of(self.fence, least), percent_of(self.fence, most));
@@ -442,7 +465,8 @@ impl Claimant {
         match (intent, held) {
             (Intent::Nothing, _) => None,
             (Intent::Hold(wanted), Some(held)) if held.epoch == wanted => {
-                Some(self.last_sent.map_or(now, |sent| sent.after(self.renewal())))
+                let sent = self.last_sent.filter(|_| !self.renewal_due);
+                Some(sent.map_or(now, |sent| sent.after(self.renewal())))
             }
             // Granted: the next step is to promote, or to let it expire.
             (Intent::Claim(wanted) | Intent::Hold(wanted), Some(held)) if held.epoch >= wanted => {
@@ -473,10 +497,15 @@ impl Claimant {
         if !same || !self.electorate.members().contains(from) {
             return false;
         }
+        if reply.verdict == Verdict::Starting && reply.lasts_us.is_some() {
+            self.noticed(from, reply.round);
+            return true;
+        }
         let Some(sent) = self.rounds.get(&reply.round).copied() else { return false };
         let latest = reply.round == self.round;
         match reply.verdict {
-            Verdict::Promised => self.promised(from, sent, reply.lasts_us),
+            Verdict::Promised if self.is_before_notice(from, reply.round) => return false,
+            Verdict::Promised => self.promised(from, sent, reply),
             Verdict::Starting if latest => self.starting(from, sent),
             Verdict::Outdated { highest } => {
                 self.named = self.named.max(Some(highest));
@@ -497,11 +526,12 @@ impl Claimant {
         }
     }
 
-    fn promised(&mut self, from: &NodeId, Sent { at, epoch, .. }: Sent, lasts_us: Option<u64>) {
+    fn promised(&mut self, from: &NodeId, Sent { at, epoch, .. }: Sent, reply: &Reply) {
+        let Reply { round, lasts_us, .. } = *reply;
         let lasts = lasts_us.map_or(self.fence, |told| self.fence.min(Duration::from_micros(told)));
-        let newer = self.promises.get(from).is_none_or(|had| (had.epoch, had.since) < (epoch, at));
+        let newer = self.promises.get(from).is_none_or(|had| (had.epoch, had.round) < (epoch, round));
         if newer && lasts >= PROMISE_MIN {
-            self.promises.insert(from.clone(), Promised { epoch, since: at, lasts });
+            self.promises.insert(from.clone(), Promised { epoch, round, since: at, lasts });
         }
     }
 

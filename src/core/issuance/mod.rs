@@ -21,6 +21,7 @@ pub mod row;
 pub mod seal;
 pub mod shared;
 pub mod spine;
+pub mod standstill;
 #[cfg(test)]
 mod support;
 pub mod window;

@@ -12,10 +12,10 @@ use crate::id::{Incarnation, NodeId, Seq};
 use crate::io::{Alarm, Event, Lane, NodeOutput, Outbox, Outgoing};
 use crate::issuance::event::IssuanceEvent;
 use crate::issuance::machine::{Issuance, Wish};
-use crate::limits::FRAME_BYTES_MAX;
-use crate::time::Now;
+use crate::limits::{DIAL_BACKOFF_MAX, FRAME_BYTES_MAX};
+use crate::time::{Now, WallTime};
 use crate::wire::Header;
-use crate::wire::message::{Document, Message};
+use crate::wire::message::{Document, Message, RecordStatus};
 
 /// What a frame was about, once the document has taken it in.
 pub(super) enum Said {
@@ -80,6 +80,11 @@ impl Node {
     /// Lets the issuance do what is due, and carries its wishes out.
     pub(super) fn issue(&mut self, now: Now, out: &mut Outbox<NodeOutput>) {
         let Some(mut issuance) = self.issuance.take() else { return };
+        issuance.turned_off = self.turned_off;
+        // A peer that could not dial this node while it was down tries again after its back-off.
+        let hearing =
+            self.timing.patience(self.document().members.len()).down.saturating_add(DIAL_BACKOFF_MAX);
+        issuance.look_around(now.instant, hearing, |since| self.knows_all(since));
         for wish in issuance.run_due(now) {
             match wish {
                 Wish::Event(event) => out.push(NodeOutput::Event(Event::Issuance(event))),
@@ -88,6 +93,19 @@ impl Node {
             }
         }
         self.issuance = Some(issuance);
+    }
+
+    /// Whether every member that is recorded as alive is in view, and one of them has run since then: that one has pushed the
+    /// records of all others.
+    fn knows_all(&self, since: WallTime) -> bool {
+        let members = &self.document().members;
+        let alive = members.values().filter(|record| record.status == RecordStatus::Alive).count();
+        let in_view = || self.peers_in_view().filter_map(|(id, _)| members.get(id));
+        let in_view_alive = in_view().filter(|record| record.status == RecordStatus::Alive).count();
+        let is_whole = self.pushes_whole() && !self.outgrown;
+        is_whole
+            && in_view_alive + 1 >= alive
+            && in_view().any(|record| record.incarnation <= Self::boot(since))
     }
 
     /// What the issuance says before the last push: after that nothing is read.

@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use firedrill_core::config::IssuanceConfig;
-use firedrill_core::id::{NodeId, Seq};
+use firedrill_core::id::{Incarnation, NodeId, Seq};
 use firedrill_core::io::{Command, Event};
 use firedrill_core::issuance::machine::Issuance;
 use firedrill_core::issuance::row::{Lease, Origin, Row};
@@ -122,6 +122,15 @@ pub struct Twice {
     pub other: Arc<Row>,
 }
 
+/// The last goodbye that a node heard of a member.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Goodbye {
+    /// The member's last stream that the node knew then.
+    pub(super) stream: Option<Incarnation>,
+    /// When the member came into view again, by the node's clock.
+    pub(super) back_at: Option<Instant>,
+}
+
 /// What one boot of a host holds, according to its steps.
 #[derive(Debug, Clone, Default)]
 pub struct Holdings {
@@ -150,6 +159,8 @@ pub struct Holdings {
     rose_before: Instant,
     /// Members that came into view in this boot.
     pub heard: BTreeSet<NodeId>,
+    /// Those of them that said goodbye.
+    pub(super) goodbyes: BTreeMap<NodeId, Goodbye>,
     /// Whether an operator paused it.
     pub paused: bool,
     /// Ends of streams of which it says that it lacks rows.
@@ -257,6 +268,12 @@ impl AllRows {
         for event in look.events {
             if let Event::MemberUp { id, .. } = event {
                 holdings.heard.insert(id.clone());
+                if let Some(goodbye) = holdings.goodbyes.get_mut(id) {
+                    goodbye.back_at.get_or_insert(look.now.instant);
+                }
+            } else if let Event::MemberLeft { id } = event {
+                let stream = issuance.spine().last_boot(id);
+                holdings.goodbyes.insert(id.clone(), Goodbye { stream, back_at: None });
             }
         }
         if let Cause::Command(Command::PauseIssuance { paused }) = look.cause {

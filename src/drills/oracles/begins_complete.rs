@@ -7,9 +7,10 @@
 //! replication. So may rows that an operator gave up, the last few rows of an issuer that died with them if no running
 //! disk has them, and rows about which a node was told without its disk having time to note it.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 
-use firedrill_core::io::Command;
+use firedrill_core::id::{Incarnation, Seq};
+use firedrill_core::io::{Command, Event};
 use firedrill_core::issuance::event::IssuanceEvent;
 use firedrill_core::issuance::writer::Written;
 use firedrill_core::time::{Instant, micros};
@@ -24,6 +25,18 @@ use crate::scenario::model::HostIx;
 /// How many rows of each stream.
 type Rows = BTreeMap<usize, usize>;
 
+/// Which frame of a host.
+type Frame = (Incarnation, Seq);
+
+/// A host came to know of so many rows of a stream.
+#[derive(Debug, Clone, Copy)]
+struct Learned {
+    at: Instant,
+    /// The first frame that it made afterwards. An earlier one says nothing of them, however long it waits for a connection.
+    next: Frame,
+    rows: usize,
+}
+
 /// Records which nodes were told about which rows.
 #[derive(Debug)]
 pub(super) struct BeginsComplete {
@@ -33,10 +46,8 @@ pub(super) struct BeginsComplete {
 /// What one host can report, and what it was told.
 #[derive(Debug, Clone, Default)]
 struct Told {
-    /// What it could report as long ago as a frame may take.
-    tells: Rows,
-    /// What it came to know since, and when.
-    lately: VecDeque<(Instant, usize, usize)>,
+    /// What it came to know of each stream, in order.
+    learned: BTreeMap<usize, Vec<Learned>>,
     /// What it was told: since the last answer of its disk, since the one before, and earlier. Its note of it may have
     /// missed the write that was under way.
     fresh: Rows,
@@ -46,16 +57,20 @@ struct Told {
 }
 
 impl Told {
-    fn learns(&mut self, at: Instant, stream: usize, rows: usize) {
-        self.lately.push_back((at, stream, rows));
+    fn learns(&mut self, (at, next): (Instant, Frame), stream: usize, rows: usize) {
+        let learned = self.learned.entry(stream).or_default();
+        if learned.last().is_none_or(|last| last.rows < rows) {
+            learned.push(Learned { at, next, rows });
+        }
     }
 
-    /// Everything that it could report at a moment that is one frame delay ago.
-    fn told_at(&mut self, then: Instant) -> Rows {
-        while let Some((_, stream, rows)) = self.lately.pop_front_if(|(at, ..)| *at <= then) {
-            raise(&mut self.tells, stream, rows);
-        }
-        self.tells.clone()
+    /// Everything that it could report in a frame that it made at a moment that is one frame delay ago, or earlier.
+    fn told_at(&self, then: Instant, frame: Option<Frame>) -> Rows {
+        let is_in = |learned: &Learned| learned.at <= then && frame.is_none_or(|frame| learned.next <= frame);
+        let told = |(stream, learned): (&usize, &Vec<Learned>)| {
+            Some((*stream, learned[..learned.partition_point(is_in)].last()?.rows))
+        };
+        self.learned.iter().filter_map(told).collect()
     }
 
     fn disk_answered(&mut self) {
@@ -93,11 +108,12 @@ impl BeginsComplete {
 
     fn follow<S: Subject>(&mut self, sight: &Sight<'_, S>, turn: &Turn<'_>) {
         let (me, at) = (sight.look.host, sight.look.at);
+        let moment = (at, (sight.look.node.incarnation(), sight.look.node.next_seq()));
         if sight.changed.boot {
             self.boots(me, turn);
         }
         for gain in &turn.holdings.gained {
-            self.hosts[me.0].learns(at, gain.stream, gain.durable.1);
+            self.hosts[me.0].learns(moment, gain.stream, gain.durable.1);
         }
         match sight.look.cause {
             Cause::Disk(Written::Durable) => self.hosts[me.0].disk_answered(),
@@ -116,7 +132,12 @@ impl BeginsComplete {
             | Cause::Call(..)
             | Cause::Answered(_) => {}
         }
-        for event in turn.events() {
+        let mut frame = None;
+        for event in sight.look.events {
+            if let Event::Accepted { incarnation, seq, .. } = event {
+                frame = Some((*incarnation, *seq));
+            }
+            let Event::Issuance(event) = event else { continue };
             if matches!(event, IssuanceEvent::LossAccepted { .. }) {
                 let gone: Vec<_> =
                     self.hosts[me.0].wanted().filter(|wanted| is_lost_tail(sight, turn, *wanted)).collect();
@@ -131,10 +152,10 @@ impl BeginsComplete {
                 continue;
             }
             let then = at.as_micros().saturating_sub(micros(sight.world.frame_delay_max()));
-            for (stream, rows) in self.hosts[sender.0].told_at(Instant::from_micros(then)) {
+            for (stream, rows) in self.hosts[sender.0].told_at(Instant::from_micros(then), frame) {
                 if rows > turn.holdings.of(stream).0 {
                     raise(&mut self.hosts[me.0].fresh, stream, rows);
-                    self.hosts[me.0].learns(at, stream, rows);
+                    self.hosts[me.0].learns(moment, stream, rows);
                 }
             }
         }

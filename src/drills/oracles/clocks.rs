@@ -115,6 +115,11 @@ impl Clocks {
         right * 2 >= running
     }
 
+    /// Whether two clocks run, and one of them is right.
+    pub(super) fn is_one_against_one(&self, world: &World) -> bool {
+        self.right(world) == (1, 2)
+    }
+
     /// How many clocks that run are right, and how many run.
     fn right(&self, world: &World) -> (usize, usize) {
         let runs = |host: &HostIx| {

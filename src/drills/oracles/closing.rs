@@ -10,7 +10,7 @@
 //! Not required: on an empty spine without the configured issuer; without a majority of the electorate where a fence
 //! needs one; where an operator paused a node; of a node that is alone, or among wrong clocks, below a tip from the
 //! future; of a node that waits for rows that were on a disk and are on none that runs, unless they are few enough to
-//! do without; where more than half of the clocks are wrong. If nodes differ in settings that they have to share, most
+//! do without; where more than half of the clocks are wrong, or one of two is after two had agreed on a wrong time. If nodes differ in settings that they have to share, most
 //! of all hosts have to run and have the same ones.
 //!
 //! Spec: docs/issuance.md, Election; What partitions do.
@@ -204,12 +204,14 @@ fn is_due(world: &World, all_rows: &AllRows, clocks: &Clocks, members: &[Member<
     if config.fencing == Fencing::Majority && supported * 2 <= config.eligible.len() {
         return false;
     }
+    // Of two clocks, the one that has left a time that both had agreed on is never trusted, though it may be the right one.
+    let stands_alone = clocks.outvoted() && clocks.is_one_against_one(world);
     let able = || {
         let waits = |holdings| waits_for_lost_rows(all_rows, members, holdings);
         let in_time = |member: &&Member<'_>| {
             clocks.is_right(member.0)
                 && (clocks.most_are_right(world)
-                    || (clocks.half_are_right(world) && is_above_tip(world, member, at)))
+                    || (clocks.half_are_right(world) && is_above_tip(world, member, at) && !stands_alone))
         };
         members.iter().filter(in_time).filter(move |(_, holdings, _)| !waits(holdings))
     };
@@ -274,7 +276,12 @@ fn tip_of_one_pull_ago(world: &World, members: &[Member<'_>], at: Instant) -> Op
         let now = true_window(config, then).0.saturating_add(WINDOWS_BETWEEN_ROWS);
         holdings.tip_at(then).filter(|tip| tip.0 <= now)
     });
-    tips.max()
+    let tip = tips.max()?;
+    // An issuer that has set that row aside seals below it, and what it sealed since is still on its way.
+    let seals_below =
+        |holdings: &Holdings| holdings.sealed.is_some_and(|(sealed, window)| sealed > then && window <= tip);
+    let below = members.iter().filter(|(_, holdings, _)| seals_below(holdings));
+    below.map(|(_, holdings, _)| holdings.tip_at(then)).fold(Some(tip), Option::min)
 }
 
 /// Every node has every row up to there that any of them has.

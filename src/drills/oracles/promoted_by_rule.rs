@@ -1,5 +1,5 @@
-//! Promotions that the rules of an election forbid: in the grace of a boot or of a wake-up, on an empty spine that the
-//! configured issuer can begin, without another candidate, past a holder that answered, past a better candidate,
+//! Promotions that the rules of an election forbid: in the grace of a wake-up, or of a boot unless the issuer said goodbye, on an
+//! empty spine that the configured issuer can begin, without another candidate, past a holder that answered, past a better candidate,
 //! behind an answer, or by a node that could not seal.
 //!
 //! The answers are the ones that the node itself names as the basis of its decision; the oracle knows by itself who is
@@ -15,6 +15,7 @@ use firedrill_core::issuance::event::IssuanceEvent;
 use firedrill_core::issuance::window::{Epoch, Window};
 
 use super::all_rows::epoch_told;
+use super::promoted_in_silence::has_holder_left;
 use super::sight::{Sight, Subject, Turn};
 use super::world::World;
 use super::{Broken, Oracle, Rule, When, span};
@@ -46,7 +47,7 @@ impl Oracle for PromotedByRule {
             let IssuanceEvent::Promoted { epoch } = event else { continue };
             let up = sight.look.now.instant.since(turn.holdings.booted_at);
             let grace = turn.issuance.config().boot_grace_z.duration();
-            let against = if up < grace {
+            let against = if up < grace && !has_holder_left(sight, &turn) {
                 Some(format!("it booted {} ago, within its grace of {}", span(up), span(grace)))
             } else if let Some(woke) = woke_within(sight, turn.issuance.config()) {
                 Some(format!("it was held until {} ago, within its grace of {}", span(woke), span(grace)))

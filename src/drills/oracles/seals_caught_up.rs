@@ -1,27 +1,92 @@
 //! A node that has just started seals only when it knows what it missed: the grace of its boot is over, or it knows
 //! every row that the members in its view had durable when it booted. If all have left since, one of them has to have
 //! sent it everything.
+//!
+//! Where nodes only stop and start on a prompt network, its view is no excuse either: its first row is not of an epoch that another
+//! node had ended before the two met.
 
+use std::collections::BTreeMap;
+
+use firedrill_core::id::NodeId;
+use firedrill_core::io::Event;
 use firedrill_core::issuance::event::IssuanceEvent;
+use firedrill_core::issuance::window::Epoch;
+use firedrill_core::time::Instant;
 
-use super::sight::{Sight, Subject};
+use super::all_rows::epoch_told;
+use super::sight::{Sight, Subject, Turn};
 use super::world::{PeerIx, World};
-use super::{Broken, Oracle, Rule, When, span};
+use super::{Broken, Oracle, Rule, When, clock, span};
+use crate::scenario::model::HostIx;
 
 /// Checks every row that is sealed in the grace of a boot.
 #[derive(Debug)]
-pub(super) struct SealsCaughtUp;
+pub(super) struct SealsCaughtUp {
+    boots: Vec<Boot>,
+}
+
+/// What the present boot of a host has done.
+#[derive(Debug, Clone, Default)]
+struct Boot {
+    /// When each member first came into view.
+    met: BTreeMap<NodeId, Instant>,
+    has_stamped: bool,
+    /// The epoch at which it stamps rows, and since when; none after the disk refused one.
+    stamps: Option<(Option<Epoch>, Instant)>,
+}
 
 impl SealsCaughtUp {
-    pub(super) const fn new(_world: &World) -> Self {
-        Self
+    pub(super) fn new(world: &World) -> Self {
+        Self { boots: vec![Boot::default(); world.hosts().len()] }
+    }
+
+    /// Takes a turn in. Returns the epoch of the boot's first row, if that was stamped in it.
+    fn follow<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Option<Epoch> {
+        let (boot, at) = (&mut self.boots[sight.look.host.0], sight.look.at);
+        if sight.changed.boot {
+            *boot = Boot::default();
+        }
+        let mut first = None;
+        for event in sight.look.events {
+            if let Event::MemberUp { id, .. } = event {
+                boot.met.entry(id.clone()).or_insert(at);
+            } else if let Event::Issuance(IssuanceEvent::SealRefused { .. }) = event {
+                boot.stamps = None;
+            } else if let Event::Issuance(IssuanceEvent::Sealing { epoch, .. }) = event {
+                first = first.or(epoch.filter(|_| !boot.has_stamped));
+                boot.has_stamped = true;
+                boot.stamps = boot.stamps.filter(|(before, _)| before == epoch).or(Some((*epoch, at)));
+            }
+        }
+        first
+    }
+
+    /// A host that this one can reach, and that stamped a row of a later epoch before the two met; that epoch, and when.
+    fn successor<S: Subject>(
+        &self,
+        sight: &Sight<'_, S>,
+        turn: &Turn<'_>,
+        epoch: Epoch,
+    ) -> Option<(HostIx, Option<Epoch>, Instant)> {
+        let (world, me) = (sight.world, &sight.host().facts);
+        let booted_at = sight.host().running().filter(|_| world.is_polite())?.at;
+        (0..self.boots.len()).map(HostIx).find_map(|other| {
+            let (host, (later, since)) = (world.host(other), self.boots[other.0].stamps?);
+            let was_up = host.running().is_some_and(|boot| boot.at < booted_at) && !host.departs;
+            let is_seed = me.seeds.contains(&host.facts.addr) || host.facts.seeds.contains(&me.addr);
+            // Otherwise it may belong to another cluster, or to another issuance.
+            let mut held = turn.all_rows.holdings(other).held.iter();
+            let follows = held.any(|held| turn.all_rows.streams()[held.stream].origin.node == me.id);
+            let before = self.boots[sight.look.host.0].met.get(&host.facts.id).is_none_or(|met| since < *met);
+            (later > Some(epoch) && was_up && is_seed && follows && before).then_some((other, later, since))
+        })
     }
 }
 
 impl Oracle for SealsCaughtUp {
     const RULE: Rule = Rule {
         name: "seals_caught_up",
-        invariant: "during the grace of its boot, no node seals before it knows every row that the nodes in its view had",
+        invariant: "during the grace of its boot, no node seals before it knows every row that the nodes in its view had, nor at an epoch that a handover ended",
         why: "A node that comes back remembers the lease as it was. If it seals before it has asked, it seals at an \
          epoch that is over.",
         source: "docs/issuance.md, Seal",
@@ -31,6 +96,7 @@ impl Oracle for SealsCaughtUp {
 
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let Some(turn) = sight.turn() else { return Ok(()) };
+        let first = self.follow(sight);
         let seals = |event: &IssuanceEvent| matches!(event, IssuanceEvent::Sealing { .. });
         let up = sight.look.now.instant.since(turn.holdings.booted_at);
         if up >= turn.issuance.config().boot_grace_z.duration() || !turn.events().any(seals) {
@@ -45,6 +111,12 @@ impl Oracle for SealsCaughtUp {
                 contradiction,
             ))
         };
+        if let Some((other, epoch, since)) = first.and_then(|epoch| self.successor(sight, &turn, epoch)) {
+            let other = sight.world.name(other);
+            let ended =
+                format!("{other} has sealed at {}, a later one, since {}", epoch_told(epoch), clock(since));
+            return broken(ended, vec![other.to_owned()]);
+        }
         // What a member had when this node booted, and this node does not know.
         let unknown = |peer: &PeerIx| {
             // Of two hosts with one id nobody can say which one answered.

@@ -1,7 +1,7 @@
 //! Sabotages of the fence.
 
 use firedrill_core::issuance::election::{Ballot, elect};
-use firedrill_core::issuance::fence::{Handled, PromiseRecord, Reply, Request, Verdict, intent};
+use firedrill_core::issuance::fence::{Handled, Kind, PromiseRecord, Reply, Request, Verdict, intent};
 use firedrill_core::issuance::machine::Recovered;
 use firedrill_core::issuance::seal::{self, SealView};
 use firedrill_core::rules::Rules;
@@ -66,6 +66,25 @@ pub(super) const TABLE: &[Sabotage] = &[
         disk: |found| {
             let none = |record| PromiseRecord { lasts_us: Some(0), ..record };
             Recovered { promised: found.promised.map(none), ..found }
+        },
+        ..FENCING
+    },
+    Sabotage {
+        guard: "waivers_of_all",
+        without: "an elector that has restarted takes one waiver for those of all, though the holder has sent none",
+        drill: "restart an elector of a holder that is cut off, and let another ask it",
+        shown: shown_in("restarted-elector"),
+        caught_by: &["fence_excludes"],
+        rules: Rules {
+            vote: |elector, now, from, request| {
+                if request.kind == Kind::Release {
+                    for other in elector.awaited(now).cloned().collect::<Vec<_>>() {
+                        elector.handle(now, &other, request);
+                    }
+                }
+                elector.handle(now, from, request)
+            },
+            ..Rules::PROTOCOL
         },
         ..FENCING
     },

@@ -33,6 +33,30 @@ pub(super) const TABLE: &[Sabotage] = &[
         ..ISSUANCE
     },
     Sabotage {
+        guard: "return_waits",
+        without: "an issuer that returns seals as soon as one node has answered, which may not know of its successor",
+        drill: "stop the issuer, and start it again before everybody has pulled from its successor",
+        shown: shown_in("returns-and-seals"),
+        caught_by: &["seals_caught_up"],
+        ..ISSUANCE
+    },
+    Sabotage {
+        guard: "successor_answers_late",
+        without: "an issuer that returns is told that there is no later row, by the node that is writing one",
+        drill: "stop the issuer, and start it again while the first row of its successor waits for the disk",
+        shown: shown_in("returns-during-the-first-row"),
+        caught_by: &["seals_caught_up"],
+        ..ISSUANCE
+    },
+    Sabotage {
+        guard: "goodbye_ends_with_rows",
+        without: "a node that has not heard the issuer return replaces it while its new rows arrive",
+        drill: "restart the issuer, and cut the way to the first in rank after its goodbye",
+        shown: shown_in("goodbye-and-new-rows"),
+        caught_by: &["promoted_in_silence"],
+        ..ISSUANCE
+    },
+    Sabotage {
         guard: "resume_from_shared_tip",
         without: "a successor goes on from its own last row, whatever others sealed since",
         drill: "kill the issuer until another took over",

@@ -317,3 +317,58 @@ fn an_issuer_holds_a_successor_claims_and_who_cannot_seal_does_neither() {
     }
     assert_eq!(claimant().tick(secs(0), Intent::Nothing), None);
 }
+
+/// The round under which the electors below ask for waivers.
+const NOTICE: u64 = 99;
+
+fn waiver(round: u64) -> Request {
+    Request { round, ..request(Kind::Release, 0) }
+}
+
+#[test]
+fn an_elector_that_starts_supports_a_node_once_all_others_have_waived_for_this_boot() {
+    let mut c = elector(Some(5)).with_waivers(NOTICE);
+    c.handle(secs(1), &id("b"), &waiver(NOTICE + 1));
+    assert_eq!(verdict(&c.handle(secs(2), &id("a"), &renewal(5))), Verdict::Starting);
+    c.handle(secs(3), &id("b"), &waiver(NOTICE));
+    assert_eq!(verdict(&c.handle(secs(4), &id("b"), &grant(6))), Verdict::Starting, "a has not waived");
+    assert_eq!(verdict(&c.handle(secs(5), &id("a"), &renewal(5))), PROMISED);
+}
+
+#[test]
+fn with_a_shorter_fence_it_needs_the_waiver_of_that_node_too() {
+    let mut c = Elector::new(id("c"), abc(), FENCE / 2, Some(record(5)), secs(0)).with_waivers(NOTICE);
+    c.handle(secs(1), &id("b"), &waiver(NOTICE));
+    assert_eq!(verdict(&c.handle(secs(2), &id("a"), &renewal(5))), Verdict::Starting);
+}
+
+#[test]
+fn a_holder_waives_a_promise_once_it_is_replaced_and_anybody_else_at_once() {
+    let notice = elector(Some(5)).with_waivers(NOTICE).notice(secs(0), &id("a")).unwrap();
+    let promise = |Request { round, electorate, lasts_us, .. }| Reply {
+        round,
+        electorate,
+        verdict: PROMISED,
+        lasts_us,
+    };
+    let hold = Intent::Hold(Epoch(5));
+    for holds in [true, false] {
+        let mut a = Claimant::new(abc(), FENCE, &Seed::from_u64(1), secs(0), &Rules::PROTOCOL);
+        let old = promise(a.tick(secs(0), hold).unwrap());
+        a.answered(&id("c"), &old);
+        if holds {
+            a.answered(&id("a"), &old);
+        }
+        a.answered(&id("c"), &notice);
+        if holds {
+            assert_eq!(a.waivers(secs(1)), []);
+            let new = promise(a.tick(secs(1), hold).expect("it renews at once"));
+            a.answered(&id("c"), &new);
+        }
+        assert_eq!(a.waivers(secs(1)), [(id("c"), Request { lasts_us: None, ..waiver(NOTICE) })]);
+        // Late, or twice: neither brings the old promise back.
+        a.answered(&id("c"), &old);
+        a.answered(&id("a"), &old);
+        assert_eq!(a.held(secs(2)).is_some(), holds);
+    }
+}

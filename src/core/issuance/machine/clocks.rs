@@ -80,10 +80,11 @@ impl Issuance {
         if apart(self.steady_since.wall_at(now.instant), now.wall) > self.reading_error_max() {
             self.steady_since = now;
         }
-        if self.is_present_supported(now.instant) {
+        if self.present.at(now.instant).is_some_and(|present| self.is_shown(now.instant, present.wall)) {
             self.supported_at = now.instant;
         }
         if let Some(wall) = self.told_time(now) {
+            self.agreed_at = now.instant;
             self.present.set(now.instant, Vouched::by_others(wall));
         } else if self.is_past_start(now.instant)
             && self.wants_present(now)
@@ -142,20 +143,26 @@ impl Issuance {
     /// time: for example, a virtual machine was suspended, and its clock corrected.
     fn wants_present(&self, now: Now) -> bool {
         let Some(present) = self.present.at(now.instant) else { return true };
-        apart(now.wall, present.wall) > self.spans.silence && self.is_patience_over(now.instant)
+        apart(now.wall, present.wall) > self.spans.silence && self.is_patience_over(now)
     }
 
-    /// Whether the clock of a peer in view shows the present.
-    fn is_present_supported(&self, now: Instant) -> bool {
-        let Some(present) = self.present.at(now) else { return false };
+    /// Whether the clock of a peer in view shows this time.
+    fn is_shown(&self, now: Instant, time: WallTime) -> bool {
         self.readings(now)
-            .any(|reading| apart(reading.wall.after(now.since(reading.at)), present.wall) <= self.tolerance())
+            .any(|reading| apart(reading.wall.after(now.since(reading.at)), time) <= self.tolerance())
     }
 
     /// Whether no node has reported a time other than the wall clock's for so long that this node may rely on it.
-    fn is_patience_over(&self, now: Instant) -> bool {
-        let since = self.steady_since.instant.max(self.awake_since).max(self.supported_at);
-        now.since(since) >= self.spans.trust
+    ///
+    /// If clocks are split, each side may have taken its present from the other, and would wait for it for ever. So a peer's clock
+    /// speaks for the present only while somebody seals, unless this clock stands alone against a time that others confirmed.
+    fn is_patience_over(&self, now: Now) -> bool {
+        let is_confirmed = self.present.at(now.instant).is_some_and(|present| present.latest.is_some());
+        let stands_alone = is_confirmed && !self.is_shown(now.instant, now.wall);
+        let supported_at =
+            if stands_alone { self.supported_at } else { self.supported_at.min(self.tip_at.instant) };
+        let since = self.steady_since.instant.max(self.awake_since).max(self.agreed_at).max(supported_at);
+        now.instant.since(since) >= self.spans.trust
     }
 
     /// How far the wall clock is above the tip, if this node may accept it as the present by itself: within
@@ -165,7 +172,7 @@ impl Issuance {
         // Every node that takes part has answered a pull by then.
         let is_settled = self.company_since.is_some_and(|since| now.instant.since(since) >= self.spans.pull);
         let is_alone =
-            (!self.had_peers && (is_settled || self.live.is_empty())) || self.is_patience_over(now.instant);
+            (!self.had_peers && (is_settled || self.live.is_empty())) || self.is_patience_over(now);
         let Some(tip) = self.spine.fold().tip else { return is_alone.then_some(Duration::ZERO) };
         let gap = self.above(now.wall, tip);
         if is_alone && self.window(now) > Some(tip) {

@@ -27,7 +27,9 @@ impl Issuance {
             promoted: self.promoted,
             issued_at: self.issued_at,
             window: self.window(now),
-            caught_up: self.is_past_start(now.instant) && !self.lacks_rows(),
+            caught_up: self.is_past_start(now.instant)
+                && !self.lacks_rows()
+                && !self.may_have_successor(now.instant),
             clock: self.clock(now),
             outvoted: self.is_outvoted(now.instant),
             in_flight: sealing.is_some(),

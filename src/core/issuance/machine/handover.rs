@@ -8,10 +8,13 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::Issuance;
-use crate::id::NodeId;
+use crate::id::{Incarnation, NodeId};
+use crate::issuance::election::Decision;
 use crate::issuance::message::Page;
+use crate::issuance::row::Lease;
 use crate::issuance::window::Window;
 use crate::limits::{FAREWELLS, PAGE_BYTES_MAX};
+use crate::rules::Guard;
 use crate::time::{Duration, Instant, Now};
 use crate::wire::message::Message;
 
@@ -20,6 +23,18 @@ pub(super) const UNASKED: u64 = 0;
 /// An issuer that is back within this time after its goodbye keeps its lease. It is longer than the default push interval: if an earlier
 /// boot said that goodbye, the present one is heard meanwhile.
 const HANDOVER_PAUSE: Duration = Duration::from_millis(700);
+
+/// The goodbye of a holder.
+#[derive(Debug, Clone)]
+pub(super) struct Resignation {
+    lease: Lease,
+    /// Its last stream by then. Rows of a later one show that it is back, though it may not be heard here.
+    stream: Option<Incarnation>,
+    /// From when it may be replaced.
+    from: Instant,
+    /// Until when, once it is back.
+    until: Instant,
+}
 
 impl Issuance {
     /// What a node says before it stops, and to whom.
@@ -57,7 +72,8 @@ impl Issuance {
         let now = self.at.instant;
         let lease = self.spine.fold().lease.as_ref().filter(|lease| lease.holder == *peer);
         let Some(lease) = lease.cloned() else { return };
-        self.resigned = Some((lease, now.after(HANDOVER_PAUSE)));
+        let (stream, from) = (self.spine.last_boot(peer), now.after(HANDOVER_PAUSE));
+        self.resigned = Some(Resignation { lease, stream, from, until: Instant::FAR_FUTURE });
         self.next_check = now.after(HANDOVER_PAUSE);
         if let Some(fence) = &mut self.fence {
             // Who had promised to support it may support this node now.
@@ -67,10 +83,18 @@ impl Issuance {
 
     /// A peer came into view. If it is the issuer that said goodbye, it goes on where it was.
     pub(super) fn returned(&mut self, peer: &NodeId) {
-        if self.resigned.take_if(|(lease, _)| lease.holder == *peer).is_none() {
+        let now = self.at.instant;
+        let is_away = |resigned: &&mut Resignation| {
+            resigned.lease.holder == *peer && resigned.until == Instant::FAR_FUTURE
+        };
+        let Some(resigned) = self.resigned.as_mut().filter(is_away) else { return };
+        if matches!(self.decision, Some(Decision::NoMajority { .. })) {
+            // Electors may be bound to this node by now, and of no use to the other: the votes and one more round decide.
+            resigned.until = now.after(self.spans.probe.saturating_mul(2));
             return;
         }
-        self.next_check = self.at.instant;
+        self.resigned = None;
+        self.next_check = now;
         // It cannot know of a promotion without a row. With a fence it cannot seal either, as the promises are given.
         if self.fence.is_none()
             && self.writer.sealing().is_none()
@@ -80,10 +104,30 @@ impl Issuance {
         }
     }
 
+    /// The goodbye of the present holder, unless it is back.
+    pub(super) fn resignation(&self, now: Instant) -> Option<&Resignation> {
+        self.resigned.as_ref().filter(|Resignation { lease, stream, until, .. }| {
+            let seals_again = self.spine.last_boot(&lease.holder) != *stream
+                && self.turned_off != Some(Guard::GoodbyeEndsWithRows);
+            now < *until && self.spine.fold().lease.as_ref() == Some(lease) && !seals_again
+        })
+    }
+
     /// Whether the holder of the lease has said goodbye, and had time to come back.
     pub(super) fn has_holder_left(&self, now: Instant) -> bool {
-        let lease = self.spine.fold().lease.as_ref();
-        self.resigned.as_ref().is_some_and(|(left, since)| *since <= now && Some(left) == lease)
+        self.resignation(now).is_some_and(|resigned| resigned.from <= now)
+    }
+
+    /// Whether a peer holds the lease, and this node's first row at a later epoch is due or on its way to the disk. A page could
+    /// not show that row, and a holder that returns would take it for leave to seal.
+    pub(super) fn is_replacing(&self, now: Now, peer: &NodeId) -> bool {
+        let Some(lease) = self.spine.fold().lease.as_ref().filter(|lease| lease.holder == *peer) else {
+            return false;
+        };
+        let is_due = self.promoted.is_some() && self.could_seal(now);
+        let is_under_way =
+            self.writer.sealing().is_some_and(|stamped| stamped.row.epoch() > Some(lease.epoch));
+        (is_due || is_under_way) && self.turned_off != Some(Guard::SuccessorAnswersLate)
     }
 
     /// How long nobody has sealed, as far as an election is concerned.

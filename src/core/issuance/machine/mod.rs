@@ -12,6 +12,7 @@
 //!
 //! Spec: docs/issuance.md, The present; Role; Seal; Election; Replication; Disk.
 
+mod arrival;
 mod clocks;
 mod duty;
 mod handover;
@@ -27,6 +28,8 @@ use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
+use self::arrival::Arrival;
+use self::handover::Resignation;
 use super::election::{Answer, Decision, Electorate, Round};
 use super::event::IssuanceEvent;
 use super::fence::{Claimant, Elector, Intent, PromiseRecord};
@@ -43,7 +46,7 @@ use crate::id::{Incarnation, NodeId};
 use crate::limits::MEMBERS_MAX;
 use crate::metrics::IssuanceMetrics;
 use crate::rng::Seed;
-use crate::rules::Rules;
+use crate::rules::{Guard, Rules};
 use crate::time::{Duration, Instant, Now};
 use crate::wire::message::Message;
 
@@ -91,6 +94,8 @@ pub struct Issuance {
     /// Names the stream of rows that this boot seals, unless an earlier boot had this number.
     boot: Incarnation,
     rules: &'static Rules,
+    /// None, except in a simulation.
+    pub(crate) turned_off: Option<Guard>,
     calendar: Calendar,
     spans: Spans,
     electorate: Electorate,
@@ -99,6 +104,7 @@ pub struct Issuance {
     awake_since: Instant,
     /// When it had something to do next, as of the last call.
     due_at: Instant,
+    arrival: Arrival,
 
     spine: Spine,
     missing: Missing,
@@ -132,6 +138,8 @@ pub struct Issuance {
     leaps_since: Option<Instant>,
     /// When a peer's clock last confirmed the present against this node's own clock.
     supported_at: Instant,
+    /// When clocks last agreed.
+    agreed_at: Instant,
     /// What this node reports about its configuration.
     settings: Settings,
     /// How peers heard since this boot are configured differently, for those that reported it.
@@ -146,8 +154,8 @@ pub struct Issuance {
     tip_at: Now,
     /// When a row of this node became durable last, if one did in this boot.
     sealed_at: Option<Instant>,
-    /// The lease whose holder has said goodbye, and when it may be replaced.
-    resigned: Option<(Lease, Instant)>,
+    /// The last goodbye of a holder.
+    resigned: Option<Resignation>,
     /// The epoch of a promotion that is not sealed yet.
     promoted: Option<Epoch>,
     /// The epoch at which this boot was issuer last, until it stands down.
@@ -274,6 +282,7 @@ impl Issuance {
         let fence = (config.fencing == Fencing::Majority).then(|| {
             let span = config.fence_z.duration();
             let elector = Elector::new(me.clone(), electorate.clone(), span, recovered.promised, now);
+            let elector = elector.with_waivers(seed.fork("waivers").rng().u64() >> 1);
             let claimant = Claimant::new(electorate.clone(), span, seed, now, rules);
             Fence { elector, claimant, intent: Intent::Nothing, held: None }
         });
@@ -282,12 +291,14 @@ impl Issuance {
             me: me.clone(),
             boot,
             rules,
+            turned_off: None,
             calendar: config.calendar(),
             spans: (rules.spans)(config),
             electorate,
             booted_at: now,
             awake_since: now,
             due_at: now,
+            arrival: Arrival::default(),
             writer: Writer::default(),
             pulls: Pulls::new(
                 now,
@@ -309,6 +320,7 @@ impl Issuance {
             steady_since: at,
             leaps_since: None,
             supported_at: now,
+            agreed_at: now,
             settings: Settings::of(config),
             differing: BTreeMap::new(),
             condensed: Window(0),

@@ -23,7 +23,7 @@ impl Issuance {
         // Others should not wait for a node that may not promote itself yet. The node that has to begin needs no
         // promotion.
         let begins = self.spine.fold().is_empty() && self.config.issuer == self.me;
-        let ready = condition.is_holder || begins || !self.in_grace(now.instant);
+        let ready = condition.is_holder || begins || !self.is_too_new(now.instant);
         let answer = Answer {
             fit: condition.fitness().is_ok() && ready,
             tip: self.spine.durable_tip(),
@@ -120,7 +120,7 @@ impl Issuance {
             me: &self.me,
             configured: &self.config.issuer,
             is_issuer: self.role(now).is_issuer(),
-            in_boot_grace: self.in_grace(now.instant),
+            in_boot_grace: self.is_too_new(now.instant),
             fold,
             horizon: self.spine.horizon(),
             set_aside: &set_aside,
@@ -225,6 +225,10 @@ impl Issuance {
                 }
             }
         }
+        let waivers = self.fence.as_mut().map(|fence| fence.claimant.waivers(now.instant));
+        for (to, waiver) in waivers.into_iter().flatten() {
+            self.send(&to, Message::Claim(waiver));
+        }
         let role = self.role(now);
         let Some(fence) = &mut self.fence else { return };
         let held = fence.claimant.held(now.instant).map(|held| held.epoch);
@@ -256,7 +260,10 @@ impl Issuance {
         self.takes_part(from);
         self.stirred = true;
         let Some(fence) = &mut self.fence else { return };
+        let is_news =
+            fence.elector.is_waiver(request) && fence.elector.awaited(now.instant).any(|id| id == from);
         match (self.rules.vote)(&mut fence.elector, now.instant, from, request) {
+            Handled::Ignored if is_news => self.waived(now.instant),
             Handled::Ignored | Handled::Waiting => {}
             Handled::Answer(reply) => self.vote(from, reply),
             Handled::Store(record) => self.writer.promise(record),

@@ -54,6 +54,10 @@ impl Issuance {
     pub(crate) fn pulled(&mut self, now: Now, from: &NodeId, pull: &Pull) {
         self.takes_part(from);
         self.compare(from, pull.settings.as_ref());
+        if self.is_replacing(now, from) {
+            // It asks again.
+            return;
+        }
         let settings = self.differs(from).then(|| self.settings.clone());
         let told_bytes = settings.as_ref().map_or(0, Settings::escaped_bytes);
         let range = (pull.from.as_ref(), pull.until.as_ref());
@@ -130,6 +134,9 @@ impl Issuance {
             }
         }
         self.pulls.answered(from, page.round, page.more);
+        if !page.more && page.round != UNASKED {
+            self.greet_elector(now.instant, from);
+        }
     }
 
     /// Whether rows are missing that have to be here before this node issues.

@@ -3,6 +3,7 @@
 #![allow(clippy::wildcard_enum_match_arm, reason = "a test looks for one kind of message or event")]
 
 mod clocks;
+mod deploys;
 mod elections;
 mod pulls;
 mod settings;
@@ -23,6 +24,8 @@ use crate::issuance::window::Z;
 use crate::time::WallTime;
 
 const Z_US: u64 = 777_001;
+/// A member that is up is heard within this time.
+const HEARING: Duration = Duration::from_millis(4500);
 
 fn id(name: &str) -> NodeId {
     NodeId::new(name).unwrap()
@@ -82,6 +85,8 @@ struct Rig {
     events: Vec<IssuanceEvent>,
     /// Who answers probes, each at once: whether it is fit, its tip and its epoch.
     standing: BTreeMap<NodeId, (bool, u64, u64)>,
+    /// Whether every member is in view, by the word of one that has run for long.
+    knows_all: bool,
 }
 
 /// The wall clock at the origin, in microseconds: the first moment of window 1,000,000.
@@ -105,8 +110,17 @@ impl Rig {
         );
         let (sent, writes, events) = (Vec::new(), Vec::new(), Vec::new());
         let standing = BTreeMap::new();
-        let mut rig =
-            Self { issuance, us: 0, wall_offset_us: 0, peers_offset_us: 0, sent, writes, events, standing };
+        let mut rig = Self {
+            issuance,
+            us: 0,
+            wall_offset_us: 0,
+            peers_offset_us: 0,
+            sent,
+            writes,
+            events,
+            standing,
+            knows_all: true,
+        };
         rig.run();
         rig
     }
@@ -123,6 +137,7 @@ impl Rig {
 
     fn run(&mut self) {
         let now = self.now();
+        self.issuance.look_around(now.instant, HEARING, |_| self.knows_all);
         for wish in self.issuance.run_due(now) {
             match wish {
                 Wish::Send { to, message } => self.sent.push((to, message)),

@@ -6,18 +6,19 @@ use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
-use super::Issuance;
+use super::{Issuance, Spans};
 use crate::config::IssuanceConfig;
 use crate::id::{NodeId, Seq};
 use crate::issuance::audit::{Audit, AuditError};
 use crate::issuance::decimal::Decimal;
-use crate::issuance::election::{Answer, Decision, Fitness};
+use crate::issuance::election::{Answer, Decision, Fitness, Unfit};
 use crate::issuance::row::{Lease, Origin, Row};
 use crate::issuance::seal::Role;
 use crate::issuance::spine::Spine;
+use crate::issuance::standstill::Standstill;
 use crate::issuance::window::{Epoch, Window, Z};
 use crate::metrics::{IssuanceMetrics, Series, SeriesKind};
-use crate::time::{Instant, Now, micros};
+use crate::time::{Duration, Instant, Now, micros};
 
 /// What a node believes of the issuance, at its last handled instant.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -160,6 +161,11 @@ impl Issuance {
             ),
             gauge("firedrill_issuance_silence_z", "Ticks since the tip rose.", Z::within(self.silence()).0),
             gauge(
+                "firedrill_issuance_standstill",
+                "1 while no row has come for longer than a failover takes, else 0: /health has the reason and the remedy.",
+                self.standstill().is_some().into(),
+            ),
+            gauge(
                 "firedrill_issuance_superseded_rows",
                 "Rows that lost their window to another.",
                 self.spine.superseded_rows(),
@@ -186,6 +192,32 @@ impl Issuance {
     /// How long its tip has not risen.
     pub fn silence(&self) -> crate::time::Duration {
         self.silence_at(self.at)
+    }
+
+    /// Why its tip has not risen for longer than a failover takes; none while it does.
+    pub fn standstill(&self) -> Option<Standstill> {
+        let Spans { silence, grace, check, pull, probe, .. } = self.spans;
+        if self.silence()
+            <= [check, pull, probe].into_iter().fold(silence.max(grace), Duration::saturating_add)
+        {
+            return None;
+        }
+        let is_issuer = self.role_at_last().is_issuer();
+        let may_issue = is_issuer || (self.config.failover && self.electorate.includes(&self.me));
+        let is_empty = self.spine.fold().is_empty();
+        Some(match (self.able(), &self.decision) {
+            _ if !is_issuer && (is_empty || !self.config.failover) => Standstill::IssuerAway,
+            _ if !may_issue => Standstill::Elsewhere,
+            (Err(unfit), _) => Standstill::Unable(unfit),
+            _ if is_issuer && !self.could_seal(self.at) => Standstill::NoMajority,
+            // Its clock stands in the window of the tip.
+            _ if is_issuer && self.window_at_last() <= self.tip => Standstill::Unable(Unfit::ClockBehindTip),
+            // It seals at this moment.
+            _ if is_issuer => return None,
+            (_, Some(Decision::NoMajority { .. })) => Standstill::NoMajority,
+            (_, Some(Decision::FieldOfOne { .. })) => Standstill::NoOtherCandidate,
+            (Ok(()), _) => Standstill::Elsewhere,
+        })
     }
 
     /// When its tip rose last; its boot at the earliest.

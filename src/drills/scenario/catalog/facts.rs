@@ -243,6 +243,17 @@ pub const FACTS: &[Fact] = &[
         doc: "How many rows all running hosts (or those in `on`) know to be missing there.",
     },
     Fact {
+        fact: FactName::Belief(Sort::Truth, |node| {
+            let issues =
+                node.issuance().is_none_or(|issuance| issuance.stands_by() && issuance.missing_rows() == 0);
+            Some(Belief::Truth(node.has_caught_up() && issues))
+        }),
+        name: "ready",
+        kind: Kind::table(CLAIM),
+        example: "ready = { on = \"c\", is = true }",
+        doc: "Whether all running hosts (or those in `on`) are ready, as /health/ready says: a deploy may stop the next one.",
+    },
+    Fact {
         fact: FactName::SealedBy,
         name: "sealed_by",
         kind: Kind::HOST_OR_ANY,

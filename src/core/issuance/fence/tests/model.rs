@@ -1,5 +1,5 @@
 //! The claim, tried on random clusters: electors and claimants whose clocks run up to 1 % fast or slow, over links
-//! that lose, delay and overtake, with cuts one way, restarts that forget promises, last words that release them, and slow disks.
+//! that lose, delay and overtake, with cuts one way, restarts that forget promises, last words that release them, waivers, and slow disks.
 //! Nodes may promise for different times, and change that as they restart.
 //!
 //! Checked at every event: no two nodes hold at that instant, and a new holder's epoch is above the last one's.
@@ -50,9 +50,11 @@ struct Node {
 struct Lack {
     rules: &'static Rules,
     found: fn(PromiseRecord) -> PromiseRecord,
+    /// Whether nodes are of a version that has waivers.
+    waivers: bool,
 }
 
-const NOTHING: Lack = Lack { rules: &Rules::PROTOCOL, found: |record| record };
+const NOTHING: Lack = Lack { rules: &Rules::PROTOCOL, found: |record| record, waivers: false };
 
 struct Cluster {
     now: u64,
@@ -128,6 +130,7 @@ impl Cluster {
         let fence = Duration::from_micros(FENCE_US * percent / 100);
         let elector =
             Elector::new(id(NAMES[node]), electorate.clone(), fence, stored.map(self.lack.found), now);
+        let elector = elector.with_waivers(seed.fork("waivers").rng().u64() >> 1);
         (elector, Claimant::new(electorate, fence, &seed, now, self.lack.rules))
     }
 
@@ -216,10 +219,28 @@ impl Cluster {
                 self.send(node, to, Event::Ask { from: node, to, request });
             }
         }
+        self.waive(node, now);
         if self.nodes[node].up {
             let boot = self.nodes[node].boot;
             let wait = self.rng.between(FENCE_US / 40, FENCE_US / 20);
             self.after(wait, Event::Tick { node, boot });
+        }
+    }
+
+    /// Asks for waivers now and then, and gives those that are due.
+    fn waive(&mut self, node: usize, now: Instant) {
+        if !self.nodes[node].up || !self.lack.waivers {
+            return;
+        }
+        for (to, name) in NAMES.iter().enumerate().take(self.nodes.len()) {
+            let notice = self.nodes[node].elector.notice(now, &id(name));
+            if let Some(reply) = notice.filter(|_| self.rng.chance_ppm(300_000)) {
+                self.send(node, to, Event::Tell { from: node, to, reply });
+            }
+        }
+        for (to, request) in self.nodes[node].claimant.waivers(now) {
+            let to = NAMES.iter().position(|name| *name == to.as_str()).unwrap();
+            self.send(node, to, Event::Ask { from: node, to, request });
         }
     }
 
@@ -358,13 +379,33 @@ const EAGER: (u64, u64) = (25, 25);
 /// Storms among such claimants, which try the ends of promises far more often.
 fn storms_broken(spread_ppm: u64, fences: Fences, found: fn(PromiseRecord) -> PromiseRecord) -> usize {
     const RULES: Rules = Rules { claim_pause_percent: EAGER, ..Rules::PROTOCOL };
-    let lack = Lack { rules: &RULES, found };
+    let lack = Lack { rules: &RULES, found, ..NOTHING };
     (0..SEEDS).filter(|seed| Cluster::new(*seed, spread_ppm, fences, lack).storm().is_err()).count()
 }
 
 #[test]
 fn exclusion_depends_on_no_pause_of_the_claimants() {
     assert_eq!(storms_broken(SPREAD_PPM, EQUAL, |record| record), 0);
+}
+
+#[test]
+fn waivers_keep_the_claim_and_each_of_them_is_needed() {
+    const ALL: Rules = Rules { claim_pause_percent: EAGER, ..Rules::PROTOCOL };
+    const ONE: Rules = Rules {
+        vote: |elector, now, from, request| {
+            if elector.is_waiver(request) {
+                elector.waived.extend(NAMES.map(id));
+            }
+            elector.handle(now, from, request)
+        },
+        ..ALL
+    };
+    let broken = |rules, fences| {
+        let lack = Lack { rules, waivers: true, ..NOTHING };
+        (0..SEEDS).find_map(|seed| Cluster::new(seed, SPREAD_PPM, fences, lack).storm().err())
+    };
+    assert_eq!(broken(&ALL, EQUAL).or(broken(&ALL, FAR_APART)), None);
+    assert!(broken(&ONE, EQUAL).is_some());
 }
 
 #[test]
