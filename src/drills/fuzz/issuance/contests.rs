@@ -5,6 +5,9 @@
 
 use std::time::Duration;
 
+use firedrill_core::config::IssuanceConfig;
+use firedrill_core::issuance::window::Z;
+
 use super::{Sketch, hosts, ms};
 use crate::fuzz::planned::one;
 use crate::scenario::catalog::{between, on};
@@ -20,6 +23,7 @@ pub(super) fn tell(sketch: &mut Sketch) {
         power_after_promise,
         taking_turns,
         two_halves,
+        longer_fence,
     ]);
     tell(sketch);
 }
@@ -60,21 +64,38 @@ fn late_promise(sketch: &mut Sketch) {
     sketch.lengthen(at_ms + apart_ms);
 }
 
-/// An issuer holds with just enough promises and seals nothing, because its clock stands still, so the others see a
-/// silence. Its electors restart as the issuer is cut off, and others ask for what they have forgotten.
+/// An issuer holds with just enough promises and its rows reach nobody, so the others see a silence. Its electors restart as the issuer
+/// is cut off, perhaps with a shorter fence, and others ask for what they have forgotten.
 fn restarted_elector(sketch: &mut Sketch) {
+    sketch.slow_down();
+    if sketch.draw.one_in(2) {
+        let fence_z = Z(sketch.fence_least_z());
+        for host in &mut sketch.hosts {
+            host.restarted = host.issuance.clone().map(|config| IssuanceConfig { fence_z, ..config });
+        }
+    }
     let (electors, others) = sketch.just_a_majority();
     let (silence_ms, fence_ms) = (ms(sketch.config.silence_z.0), ms(sketch.config.fence_z.0));
     let issuer = one(sketch.issuer);
-    let at_ms = sketch.settled_ms();
+    let at_ms = sketch.settled_ms() + fence_ms;
     let wait_ms = ms(sketch.takeover_z()) + sketch.draw.between(0, 2 * fence_ms);
     let apart_ms = wait_ms + 2 * silence_ms;
-    sketch.plan(at_ms, Some(apart_ms), on("clock_freeze", issuer.clone()));
+    sketch.drop_pages(at_ms, apart_ms, issuer.clone(), electors.clone());
     sketch.cut_off(at_ms, apart_ms, &issuer, &others);
+    // Nobody waits for them to take over. The restart ends the pause.
+    sketch.plan(at_ms, None, on("pause_issuance", electors.clone()));
     sketch.plan(at_ms + wait_ms, Some(2 * silence_ms), on("isolate", issuer));
-    let restart = on("restart", electors);
-    sketch.plan(at_ms + wait_ms, None, restart);
+    sketch.plan(at_ms + wait_ms, None, on("restart", electors));
     sketch.lengthen(at_ms + apart_ms);
+}
+
+/// The issuer still has a long fence when everybody else has a short one, and is cut off.
+fn longer_fence(sketch: &mut Sketch) {
+    sketch.configure_one(sketch.issuer, |config| (config.silence_z, config.fence_z) = (Z(60), Z(45)));
+    let at_ms = sketch.settled_ms() + ms(60);
+    let lasts_ms = ms(sketch.takeover_z() + 2 * sketch.config.fence_z.0);
+    sketch.plan(at_ms, Some(lasts_ms), on("isolate", one(sketch.issuer)));
+    sketch.lengthen(at_ms + lasts_ms);
 }
 
 /// Disks are slow when the issuer dies, and the power of its electors fails right after they promised its successor an

@@ -4,12 +4,15 @@
 //!
 //! A seed draws the intervals of an issuance, short ones, in every relation that the configuration allows; a cluster;
 //! then faults of processes, network, clocks and disks, most of them aimed at the issuer, singly and in bursts, and
-//! occasionally as [`stories`] that random faults hardly ever produce.
+//! occasionally as [`stories`], [`mishaps`] and [`deploys`] that random faults hardly ever produce.
 //!
 //! Times are in ticks (Z) of about 0.777 s, because the relation of a fault to silence, check and pull matters.
 
 mod contests;
+mod deploys;
 mod faults;
+mod mishaps;
+mod settings;
 mod stories;
 
 use std::collections::BTreeSet;
@@ -24,11 +27,11 @@ use super::coverage::{FENCING_GOALS, Goal, ISSUANCE_GOALS};
 use super::draw::Draw;
 use super::planned::{self, Planned, one};
 use super::{Profile, Venue};
-use crate::scenario::catalog::on;
+use crate::scenario::catalog::{between, needs_bytes, on};
 use crate::scenario::hosts::{Seeds, made_up, plain};
 use crate::scenario::model::{Action, Host, HostIx, LinkSpec, Scenario, Target, Value};
 
-/// Longest drill, in ticks: four minutes.
+/// Longest drill, in ticks, unless its story needs a long spine: four minutes.
 const TICKS_MAX: u64 = 310;
 /// Of most drills, and of one in twenty.
 const HOSTS_MAX: u64 = 5;
@@ -101,6 +104,7 @@ const PROBES_MS: [u64; 3] = [300, 500, 2000];
 struct Sketch {
     draw: Draw,
     theme: Theme,
+    venue: Venue,
     config: IssuanceConfig,
     /// Which host is the configured issuer.
     issuer: HostIx,
@@ -109,6 +113,8 @@ struct Sketch {
     limit_z: u64,
     kinds: Vec<Kind>,
     planned: Vec<Planned>,
+    /// Its story leaves no room for random faults: among nodes of different settings, little is promised after them.
+    is_complete: bool,
 }
 
 impl Sketch {
@@ -135,21 +141,42 @@ impl Sketch {
         let limit_z = (config.boot_grace_z.0 + silences * config.silence_z.0).clamp(20, TICKS_MAX);
         let net = net(&mut draw);
         let (kinds, planned) = (Vec::new(), Vec::new());
-        let mut sketch = Self { draw, theme, config, issuer, hosts, net, limit_z, kinds, planned };
+        let mut sketch = Self {
+            draw,
+            theme,
+            venue,
+            config,
+            issuer,
+            hosts,
+            net,
+            limit_z,
+            kinds,
+            planned,
+            is_complete: false,
+        };
         sketch.kinds = Kind::swarm(&mut sketch.draw);
         if theme == Theme::Fencing {
             sketch.fencing();
-        } else if sketch.draw.one_in(3) {
-            stories::tell(&mut sketch);
+        } else {
+            match sketch.draw.between(0, 11) {
+                0..=3 => stories::tell(&mut sketch),
+                4..=6 => mishaps::tell(&mut sketch),
+                7 => deploys::rolling(&mut sketch),
+                _ => {}
+            }
         }
-        if sketch.planned.is_empty() || sketch.draw.one_in(2) {
+        if sketch.planned.is_empty() || (sketch.draw.one_in(2) && !sketch.is_complete) {
             sketch.faults();
+        }
+        let rotates = sketch.planned.iter().any(|planned| planned.action.is("rotate_secret"));
+        if venue != Venue::Fast && !rotates && sketch.draw.one_in(6) {
+            deploys::rotation(&mut sketch);
         }
         sketch
     }
 
     /// Additions for the drills of the fence: clock rates within its guarantee, a list that differs, promises of
-    /// different lengths, a contest for them, and in half of them one-way cuts and pauses.
+    /// different lengths, a contest for them or a deploy, and in half of them one-way cuts and pauses.
     fn fencing(&mut self) {
         if self.draw.one_in(2) {
             let rate_ppm = [990_000, 995_000, 1_000_000, 1_005_000, 1_010_000];
@@ -166,6 +193,8 @@ impl Sketch {
         }
         if self.draw.one_in(2) {
             contests::tell(self);
+        } else if self.draw.one_in(3) {
+            deploys::rolling(self);
         }
         if self.draw.one_in(2) {
             self.kinds.extend([Kind::Cut, Kind::Pause]);
@@ -189,15 +218,19 @@ impl Sketch {
     /// Each host would promise for a time of its own, within what the configuration allows, and for another one once it
     /// has restarted.
     fn fences_differ(&mut self) {
-        let most = self.config.fence_z.0;
-        let probes_ms = u128::from(2 * self.config.probe_timeout_ms);
-        let least = (1..most).find(|fence| Z(*fence).duration().as_millis() >= probes_ms).unwrap_or(most);
+        let (least, most) = (self.fence_least_z(), self.config.fence_z.0);
         for host in &mut self.hosts {
             host.restarted.clone_from(&host.issuance);
             for config in host.issuances_mut() {
                 config.fence_z = Z(self.draw.between(least, most));
             }
         }
+    }
+
+    /// The shortest fence that the configuration allows.
+    fn fence_least_z(&self) -> u64 {
+        let (most, probes_ms) = (self.config.fence_z.0, u128::from(2 * self.config.probe_timeout_ms));
+        (1..most).find(|fence| Z(*fence).duration().as_millis() >= probes_ms).unwrap_or(most)
     }
 
     /// Faults that come singly or in bursts, mostly once somebody issues.
@@ -267,14 +300,29 @@ impl Sketch {
         (0..self.hosts.len()).map(HostIx).filter(|host| *host != self.issuer).collect()
     }
 
+    /// A host other than the configured issuer.
+    fn replica(&mut self) -> HostIx {
+        let others = self.others();
+        self.draw.pick(&others)
+    }
+
+    /// No rows pass these ways, and everything else does.
+    fn drop_pages(&mut self, at_ms: u64, lasts_ms: u64, from: Target, to: Target) {
+        self.plan(at_ms, Some(lasts_ms), between("cut", from, to).with("only", Value::Kinds(vec!["page"])));
+    }
+
     fn lengthen(&mut self, until_ms: u64) {
-        let needed = until_ms * 1_287 / 1_000_000 + 2;
-        self.limit_z = self.limit_z.max(needed).min(TICKS_MAX);
+        self.last_until(until_ms.min(ms(TICKS_MAX - 2)));
+    }
+
+    fn last_until(&mut self, until_ms: u64) {
+        self.limit_z = self.limit_z.max(until_ms * 1_287 / 1_000_000 + 2);
     }
 
     fn scenario(self, seed: u64) -> Scenario {
         let drill = planned::drill(self.theme.name(), seed, ms(self.limit_z), self.planned);
-        Scenario { hosts: self.hosts, net: self.net, ..drill }
+        let needs_full = drill.steps.iter().any(|step| needs_bytes(step.action.verb));
+        Scenario { hosts: self.hosts, net: self.net, needs_full, ..drill }
     }
 }
 
@@ -351,7 +399,7 @@ mod tests {
 
     #[test]
     fn intervals_keep_the_rules_of_the_configuration() {
-        let mut fenced = 0;
+        let (mut fenced, mut long) = (0, 0);
         for seed in 0..2_000 {
             let scenario = Issuance.draw(seed, Venue::Fast);
             let config = scenario.hosts[0].issuance.clone().unwrap();
@@ -362,8 +410,10 @@ mod tests {
                 assert!(config.eligible.len() >= 3 && config.fence_z.0 * 10 <= silence * 8, "seed {seed}");
                 assert!(config.failover && config.eligible.contains(&config.issuer), "seed {seed}");
             }
-            assert!(scenario.time_limit <= Duration::from_millis(ms(TICKS_MAX)), "seed {seed}");
+            assert!(scenario.time_limit <= Duration::from_millis(ms(3 * TICKS_MAX)), "seed {seed}");
+            long += usize::from(scenario.time_limit > Duration::from_millis(ms(TICKS_MAX)));
         }
+        assert!(long < 100, "{long}");
         assert!((300..700).contains(&fenced), "{fenced}");
     }
 
@@ -387,6 +437,19 @@ mod tests {
         }
         assert!((500..750).contains(&both), "{both}");
         assert!(fences_differ > 150, "{fences_differ}");
+    }
+
+    #[test]
+    fn both_profiles_draw_quick_deploys_and_replace_secrets_where_frames_are_signed() {
+        for profile in [&Issuance as &dyn Profile, &Fencing] {
+            let drills = |venue| (0..300).map(move |seed| profile.draw(seed, venue));
+            let count =
+                |drill: &Scenario, verb| drill.steps.iter().filter(|step| step.action.is(verb)).count();
+            let deploys = drills(Venue::Fast).filter(|drill| count(drill, "stop") >= drill.hosts.len());
+            assert!(deploys.count() > 15, "{}", profile.name());
+            let rotations = |venue| drills(venue).filter(|drill| count(drill, "rotate_secret") > 0).count();
+            assert!(rotations(Venue::Full) > 30 && rotations(Venue::Fast) == 0, "{}", profile.name());
+        }
     }
 
     #[test]

@@ -17,6 +17,7 @@ pub(super) fn tell(sketch: &mut Sketch) {
         cold_start,
         lagging_catch_up,
         asks_before_it_is_known,
+        asks_before_it_is_known,
         clock_wrong_alone,
         clock_wrong_alone,
     ]);

@@ -151,7 +151,7 @@ impl Sketch {
         };
         sketch.widths();
         sketch.clients();
-        if sketch.draw.one_in(4) {
+        if sketch.draw.one_in(3) {
             stories::tell(&mut sketch);
         }
         if sketch.planned.is_empty() || sketch.draw.one_in(2) {

@@ -11,12 +11,13 @@ use crate::scenario::model::{StoreSpec, StoreState, Target, Value, owner};
 
 /// Adds one of them.
 pub(super) fn tell(sketch: &mut Sketch) {
-    match sketch.draw.between(0, 5) {
+    match sketch.draw.between(0, 6) {
         0 => dies_settling(sketch),
         1 => swept_alive(sketch),
         2 => lost_answers(sketch),
         3 => forgotten_chunk(sketch),
         4 => forgotten_movements(sketch),
+        5 => orphaned_in_the_future(sketch),
         _ => crossed_settles(sketch),
     }
 }
@@ -45,6 +46,15 @@ fn swept_alive(sketch: &mut Sketch) {
         let apart = sketch.draw.between(1, sketch.epoch_ms);
         sketch.plan(at_ms + n * apart, None, action("store_clock_step").with("by", Value::Offset(by_us)));
     }
+}
+
+/// A writer dies for good, and the store's clock goes back by an hour: its sessions seem not to have begun.
+fn orphaned_in_the_future(sketch: &mut Sketch) {
+    let at_ms = sketch.draw.between(sketch.epoch_ms, 4 * sketch.epoch_ms);
+    let whom = owner(&sketch.scope());
+    sketch.plan(at_ms, None, on("kill", whom));
+    let back_ms = at_ms + sketch.draw.between(1, sketch.epoch_ms);
+    sketch.plan(back_ms, None, action("store_clock_step").with("by", Value::Offset(-3_600_000_000)));
 }
 
 /// Nearly every answer is lost, and writers die in between.
