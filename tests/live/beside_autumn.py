@@ -113,17 +113,17 @@ def deploys(cluster: Cluster) -> None:
         is_member = all(PEER in node.members() for node in cluster.ours)
         if warned_at is None and is_member and any(warns(node) for node in cluster.ours):
             warned_at = deploy
-    require(warned_at is not None, "no metric and log line named the service while it was still a member")
     # Long enough for ours to forget a service that has fallen silent. They keep sending to it, as it is a seed.
     cluster.watch(cluster.nodes, FORGOTTEN_AFTER_S + 5)
     for node in cluster.ours:
         cluster.restart(node)
         cluster.watch(cluster.nodes, 3)
+    require(warned_at is not None, "no metric and log line named the service while it was still a member")
     print(f"  the first warning came at deploy {warned_at}")
 
 
 def warns(node: Node) -> bool:
-    has_metric = any(f'"{PEER}"' in series and value > 0 for series, value in node.metrics().items())
+    has_metric = node.metrics().get(f'firedrill_cluster_folds_blocked{{peer="{PEER}"}}') == 1
     return has_metric and any("WARN" in line and PEER in line and "fold" in line for line in node.log().splitlines())
 
 

@@ -93,6 +93,13 @@ class Node:
     def environment(self) -> dict[str, str]:
         return variables("FIREDRILL", {**self.settings, "server.bind_addr": f"127.0.0.1:{self.port}"})
 
+    def check(self, binary: Path) -> None:
+        """Fails unless this binary accepts the node's configuration."""
+        done = subprocess.run(
+            [binary, "--check"], cwd=self.folder, env=self.environment(), capture_output=True, text=True, check=False
+        )
+        require(done.returncode == 0, f"--check refuses the configuration of {self.name}:\n{done.stdout}{done.stderr}")
+
     def spawn(self, binary: Path) -> None:
         self.boots += 1
         with self._log_path().open("wb") as log:

@@ -1,4 +1,4 @@
-"""A rolling upgrade of three real nodes under load, as docs/how-to/run-real-nodes.md describes it.
+"""A rolling upgrade of three real nodes under load, as docs/how-to/operate.md describes it.
 
     .ci/postgres python3 tests/live/upgrade.py --old OLD --new NEW --store postgres --folder target/upgrade
 
@@ -106,6 +106,7 @@ def play(old: Path, new: Path, store: str, folder: Path, number: int) -> str:
         try:
             wait_for_progress(callers)
             for index in ORDERS[(number - 1) % len(ORDERS)]:
+                nodes[index].check(new)
                 nodes[index].stop()
                 nodes[index].start(new)
                 wait_for_progress(callers)
