@@ -364,11 +364,15 @@ impl LedgerState {
             |id: &SessionId| self.sessions.get(id).is_some_and(|session| session.phase != Phase::Settled);
         let mut positions = self.positions.clone();
         positions.retain(|id, _| is_unsettled(id));
-        for (id, positions) in &mut positions {
-            positions.values_mut().for_each(|position| *position = Position::default());
+        positions
+            .values_mut()
+            .flat_map(Positions::values_mut)
+            .for_each(|position| *position = Position::default());
+        // Also those whose positions are missing.
+        for id in self.sessions.keys().filter(|id| is_unsettled(id)) {
             for leg in self.legs_posted(id).into_iter().filter(|leg| leg.account.is_wallet()) {
                 let place = (leg.account.clone(), leg.currency.clone());
-                let position = positions.entry(place).or_default();
+                let position = positions.entry(id.clone()).or_default().entry(place).or_default();
                 position.posted = position.posted.saturating_add(leg.minor);
             }
         }
