@@ -38,7 +38,7 @@ pub struct Args {
     /// Give every row of the store a new checksum, and exit
     ///
     /// After you have set or replaced store.secret, which keys the checksums. Whatever the rows say counts as right from then on.
-    /// Stop all nodes first; with an SQLite file each, run this for every node.
+    /// Stop all nodes first. Once is enough for a PostgreSQL; with an SQLite file each, run this for every node.
     #[arg(long)]
     pub seal: bool,
 
@@ -106,6 +106,7 @@ What the admin server answers:
         /netting/scopes/SCOPE/session  /netting/nodes
         /netting/scopes/SCOPE/settle  /netting/transfers  /netting/sweep
         /netting/sessions/SESSION/recover  /netting/reconcile
+        /netting/confirm-clock
 
 Beyond loopback it needs tokens: FIREDRILL_SERVER__WRITE_TOKENS for everything,
 FIREDRILL_SERVER__READ_TOKENS for GET alone (curl -H 'Authorization: Bearer …').

@@ -26,6 +26,14 @@ struct CommandLine {
     #[command(flatten)]
     args: Args,
 
+    /// Enter postings into the statements and balances that lack them, and exit
+    ///
+    /// When the log or POST /netting/reconcile names such postings. Stop all nodes first, and run it once. Whatever
+    /// sessions and movements say counts as right from then on, and so do postings of an older version.
+    #[arg(long, conflicts_with_all = ["check", "seal", "remove_future_rows", "check_archive"])]
+    #[arg(conflicts_with_all = ["reset_rows", "restore_rows"])]
+    repair: bool,
+
     /// Remove the issuance rows that cannot be trusted, and exit
     ///
     /// For a stopped node that does not start because a row was altered or is missing. A table of the store keeps a
@@ -42,7 +50,7 @@ struct CommandLine {
 }
 
 fn main() -> ExitCode {
-    let CommandLine { args, reset_rows, restore_rows } = CommandLine::parse();
+    let CommandLine { args, repair, reset_rows, restore_rows } = CommandLine::parse();
     if args.keys {
         return answer(&settings::reference());
     }
@@ -90,6 +98,8 @@ fn main() -> ExitCode {
     };
     let done = if args.remove_future_rows {
         Some(runtime.block_on(store::remove_future_rows(&settings.config)))
+    } else if repair {
+        Some(runtime.block_on(store::repair(&settings.config)))
     } else if args.seal {
         Some(runtime.block_on(store::seal(&settings.config)))
     } else if reset_rows {

@@ -1,7 +1,7 @@
 //! Looks for rows of the ledger that were altered, as long as the node runs: at its start for a moment as fast as it can, then
-//! slowly.
+//! slowly. Meanwhile it stores the node's uptime, by which rows age.
 //!
-//! Spec: docs/netting.md, What is altered.
+//! Spec: docs/netting.md, What is altered; Time.
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;
@@ -22,9 +22,29 @@ const REST: Duration = Duration::from_secs(600);
 /// Most rows that the log names each time.
 const NAMED_MAX: usize = 20;
 
+/// Between two looks at the store's clock.
+const TICK: Duration = Duration::from_secs(2);
+
 /// Does so for ever.
 pub(crate) async fn inspect(ledger: Option<&Ledger>, meter: &Meter) -> Infallible {
     let Some(ledger) = ledger else { return std::future::pending().await };
+    tokio::select! {
+        biased;
+        never = tick(ledger) => never,
+        never = look(ledger, meter) => never,
+    }
+}
+
+async fn tick(ledger: &Ledger) -> Infallible {
+    loop {
+        sleep(TICK).await;
+        if let Err(why) = ledger.tick().await {
+            debug!(%why, "the ledger's time cannot be stored now");
+        }
+    }
+}
+
+async fn look(ledger: &Ledger, meter: &Meter) -> Infallible {
     let mut inspector = ledger.inspector().await;
     let (began, mut found) = (Instant::now(), BTreeSet::new());
     loop {

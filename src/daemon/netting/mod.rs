@@ -18,6 +18,7 @@ mod retention;
 mod series;
 mod settled;
 mod statement;
+mod upkeep;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -37,6 +38,7 @@ use firedrill_core::netting::store::{
 };
 use firedrill_runtime::Ledger;
 use serde::Serialize;
+use tracing::warn;
 
 pub(crate) use self::ending::settle_all;
 pub(crate) use self::inspection::inspect;
@@ -49,6 +51,7 @@ pub(crate) use self::retention::retain;
 use crate::admin::{Admin, Json};
 use crate::routes::Routes;
 use crate::serve::HTTP;
+use crate::store::LedgerError;
 
 /// What the routes need besides the node.
 #[derive(Clone)]
@@ -83,7 +86,8 @@ pub(crate) fn routes() -> Routes {
         .get("/netting/orphans", orphans)
         .post("/netting/sweep", sweep)
         .post("/netting/sessions/{session}/recover", recover)
-        .post("/netting/reconcile", reconcile)
+        .post("/netting/reconcile", upkeep::reconcile)
+        .post("/netting/confirm-clock", upkeep::confirm_clock)
         .get("/netting/balances", balances)
         .get("/netting/statement", statement::statement)
         .get("/netting/settled", settled::settled)
@@ -112,6 +116,27 @@ async fn read_ledger(admin: &Admin, operation: Operation, request: Request) -> R
     answer
 }
 
+/// Waits for what the store is asked outside of its contract.
+async fn answered<T>(asking: impl Future<Output = Result<T, LedgerError>>) -> Result<T, Refusal> {
+    let answer = tokio::time::timeout(ANSWER_PATIENCE, asking).await.ok();
+    let answer = answer
+        .and_then(|answer| answer.inspect_err(|why| warn!(%why, "the netting store does not answer")).ok());
+    answer.ok_or_else(|| Refusal::of(&NettingError::Unavailable))
+}
+
+/// The refusal of a movement. An altered one conflicts with its own retry, whose caller must not pay again under another key.
+async fn not_recorded(admin: &Admin, scope: &Scope, why: &NettingError) -> Refusal {
+    let (NettingError::Conflict(key), Some(netting)) = (why, &admin.netting) else { return Refusal::of(why) };
+    let result = netting.ledger.handle(Request::Result { scope: scope.clone(), key: key.clone() });
+    match tokio::time::timeout(ANSWER_PATIENCE, result).await {
+        Ok(Ok(Answered::Verdicts(found))) if found == [Verdict::Conflict] => {
+            Refusal::altered_movement(scope, key)
+        }
+        Ok(Ok(_)) => Refusal::of(why),
+        Ok(Err(Unavailable)) | Err(_) => Refusal::of(&NettingError::Unavailable),
+    }
+}
+
 /// The result of `read` for a request; refusals here are counted here, because they never become calls.
 fn at_the_door<T>(
     admin: &Admin,
@@ -124,11 +149,15 @@ fn at_the_door<T>(
 
 /// Makes a call. If the scope belongs to another node, the refusal says where that is.
 async fn call(admin: &Admin, uri: &Uri, call: Call) -> Result<Reply, Refusal> {
+    let recording = if let Call::Record(scope, _) = &call { Some(scope.clone()) } else { None };
     let why = match admin.cluster.call(call).await {
         Ok(reply) => return Ok(reply),
         Err(why) => why,
     };
-    let refusal = Refusal::of(&why);
+    let refusal = match recording {
+        Some(scope) => not_recorded(admin, &scope, &why).await,
+        None => Refusal::of(&why),
+    };
     let NettingError::Misrouted { owner, .. } = why else { return Err(refusal) };
     let address = address_of(admin, on(admin)?, &owner);
     Err(refusal.for_the_owner(owner, address, uri))
@@ -245,17 +274,19 @@ async fn record_all(State(admin): State<Admin>, scope: Segment, asked: Asked) ->
         let address = address_of(&admin, on(&admin)?, owner);
         return Err(Refusal::of(why).for_the_owner(owner.clone(), address, &asked.uri));
     }
-    let answered = |(key, reply)| match reply {
-        Ok(Reply::Recorded { session, seq, outcome }) => {
-            Entry { key, fate: Some(Fate::accepted(session, seq, outcome)), refusal: None }
-        }
-        other => {
-            let Refusal { code, error, hint, .. } =
-                other.err().map_or_else(confused, |why| Refusal::of(&why));
-            Entry { key, fate: None, refusal: Some(Why { code, error, hint }) }
-        }
-    };
-    Ok(Json(Batch { results: keys.into_iter().zip(replies).map(answered).collect() }))
+    let mut results = Vec::with_capacity(keys.len());
+    for (key, reply) in keys.into_iter().zip(replies) {
+        let Refusal { code, error, hint, .. } = match reply {
+            Ok(Reply::Recorded { session, seq, outcome }) => {
+                results.push(Entry { key, fate: Some(Fate::accepted(session, seq, outcome)), refusal: None });
+                continue;
+            }
+            Ok(_) => confused(),
+            Err(why) => not_recorded(&admin, &scope, &why).await,
+        };
+        results.push(Entry { key, fate: None, refusal: Some(Why { code, error, hint }) });
+    }
+    Ok(Json(Batch { results }))
 }
 
 #[derive(Debug, Serialize)]
@@ -291,7 +322,8 @@ async fn result(State(admin): State<Admin>, segments: Segments, asked: Asked) ->
     match verdict {
         Some(Verdict::Accepted { session, seq, outcome }) => Ok(Json(Fate::accepted(session, seq, outcome))),
         Some(Verdict::Rejected(reason)) => Ok(Json(Fate::refused(reason))),
-        Some(Verdict::Conflict | Verdict::Closed | Verdict::Pending | Verdict::Altered(_)) => Err(confused()),
+        Some(Verdict::Conflict) => Err(Refusal::altered_movement(&scope, &key)),
+        Some(Verdict::Closed | Verdict::Pending | Verdict::Altered(_)) => Err(confused()),
         None => Err(Refusal::unknown_movement(&scope, &key)),
     }
 }
@@ -401,22 +433,6 @@ async fn sweep(State(admin): State<Admin>, asked: Asked) -> Answer<Swept> {
             .map(|one| Failed { session: one.session, code: one.why.code(), error: one.why.to_string() })
             .collect(),
     }))
-}
-
-#[derive(Debug, Serialize)]
-struct Reconciled {
-    accounts: u64,
-    adjusted: u64,
-    open: u64,
-}
-
-async fn reconcile(State(admin): State<Admin>, asked: Asked) -> Answer<Reconciled> {
-    at_the_door(&admin, Operation::Reconcile, || asked.nothing_more())?;
-    let Reply::Reconciled { accounts, adjusted, open } = call(&admin, &asked.uri, Call::Reconcile).await?
-    else {
-        return Err(confused());
-    };
-    Ok(Json(Reconciled { accounts, adjusted, open }))
 }
 
 #[derive(Debug, Serialize)]

@@ -17,6 +17,7 @@ use firedrill_core::placement::Placement;
 use serde::Deserialize;
 
 use super::refusal::Refusal;
+use super::settled::Cursor;
 use crate::admin::Admin;
 
 /// Most bytes of a body: enough for the longest movement in which every character is escaped, and for a full list of
@@ -44,7 +45,7 @@ const KEY_HINT: &str =
 const ACCOUNT_HINT: &str = "name accounts, as in /netting/balances?account=wallet:a, or leave them out to get all; after=NAME continues where an answer ended";
 const IN_BODY_HINT: &str = "correct it in the body; nothing was accepted";
 const STATEMENT_HINT: &str = "such as /netting/statement?account=wallet:a&currency=EUR; until=UNIX_MS gives what it had then, before=NUMBER the lines before that, limit=10 fewer";
-const SETTLED_HINT: &str = "such as /netting/settled?after=17&wait=30: after is `next` of the answer before, and wait is in seconds, at most 60";
+const SETTLED_HINT: &str = "such as /netting/settled?after=17&wait=30: after is `next` of the answer before (or give cursor=0, and then its `cursor`), and wait is in seconds, at most 60";
 const ONE_ACCOUNT_HINT: &str = "the only parameter is account, such as account=wallet:a";
 const NOTHING_HINT: &str = "it takes neither parameters nor a body";
 const NAME_HINT: &str = "percent-encode it as UTF-8, a / as %2F";
@@ -104,6 +105,7 @@ struct ToldStatement {
 #[serde(deny_unknown_fields)]
 struct ToldSettled {
     after: Option<u64>,
+    cursor: Option<String>,
     wait: Option<u64>,
 }
 
@@ -264,14 +266,23 @@ impl Asked {
         account.map(named).transpose()
     }
 
-    /// After which session to continue, and how long to wait for the next.
-    pub(super) fn settled(&self) -> Result<(u64, Duration), Refusal> {
-        let ToldSettled { after, wait } = self.parameters(SETTLED_HINT)?;
+    /// After which session to continue, whether `cursor` says so, and how long to wait for the next.
+    pub(super) fn settled(&self) -> Result<(Cursor, bool, Duration), Refusal> {
+        let ToldSettled { after, cursor, wait } = self.parameters(SETTLED_HINT)?;
         let wait = wait.unwrap_or(0);
         if wait > WAIT_MAX {
             return Err(bad(format!("wait is {wait}; at most {WAIT_MAX} seconds are allowed"), SETTLED_HINT));
         }
-        Ok((after.unwrap_or(0), Duration::from_secs(wait)))
+        let from = match (after, &cursor) {
+            (after, None) => Cursor { number: after.unwrap_or(0), mark: None },
+            (None, Some(cursor)) => Cursor::parse(cursor).ok_or_else(|| {
+                bad("cursor is neither a number nor that of an answer".to_owned(), SETTLED_HINT)
+            })?,
+            (Some(_), Some(_)) => {
+                return Err(bad("after and cursor cannot be combined".to_owned(), SETTLED_HINT));
+            }
+        };
+        Ok((from, cursor.is_some(), Duration::from_secs(wait)))
     }
 
     /// The lines of a statement.

@@ -10,7 +10,8 @@ use axum::response::{IntoResponse, Response};
 use firedrill_core::id::NodeId;
 use firedrill_core::netting::error::NettingError;
 use firedrill_core::netting::movement::MovementError;
-use firedrill_core::netting::names::{Key, Scope};
+use firedrill_core::netting::names::{Account, Currency, Key, Scope};
+use firedrill_core::netting::store::Line;
 use serde::Serialize;
 
 use crate::admin::Json;
@@ -20,6 +21,12 @@ pub(super) const MALFORMED: &str = "OP.MALFORMED";
 /// Seconds after which to retry a store that was away.
 const RETRY_AFTER: HeaderValue = HeaderValue::from_static("1");
 
+/// Most postings that a refusal names.
+const NAMED_MAX: usize = 20;
+/// What to do about a movement that is not what was written.
+const MOVEMENT_HINT: &str = "do not send it again under another key; copy just that row of the table movements from a backup, with \
+                             its checksum; until then, nothing more of its session is posted";
+
 /// Why a request was refused.
 #[derive(Debug)]
 pub(crate) struct Refusal {
@@ -28,6 +35,8 @@ pub(crate) struct Refusal {
     pub(super) error: String,
     pub(super) hint: &'static str,
     elsewhere: Option<Box<Elsewhere>>,
+    /// The last settled session that a follower and the store have in common.
+    resume: Option<u64>,
 }
 
 /// Where it is accepted.
@@ -65,14 +74,11 @@ impl Refusal {
             NettingError::UnknownSession(_) => {
                 (StatusCode::NOT_FOUND, "GET /netting/orphans lists sessions that are not settled")
             }
-            NettingError::ChainBroken { .. } => (
-                StatusCode::INTERNAL_SERVER_ERROR,
-                "compare the table movements with a backup of the store; until then, nothing of the session is posted",
-            ),
+            NettingError::ChainBroken { .. } => (StatusCode::INTERNAL_SERVER_ERROR, MOVEMENT_HINT),
             NettingError::Altered(_) => (
                 StatusCode::INTERNAL_SERVER_ERROR,
-                "nothing was done; find out who altered it, then POST /netting/reconcile restores it; if that does not help, its \
-                 statement was altered, too: correct both from a backup and run firedrilld --seal",
+                "nothing was done; find out who altered it, then POST /netting/reconcile restores it or says why not; if the \
+                 account stays refused, the end of its statement is gone: stop every node, and run firedrilld --repair",
             ),
             NettingError::Overflow { .. } => (
                 StatusCode::INTERNAL_SERVER_ERROR,
@@ -96,12 +102,12 @@ impl Refusal {
             ),
             NettingError::Confused | _ => (StatusCode::INTERNAL_SERVER_ERROR, "this node's log may say more"),
         };
-        Self { status, code: why.code(), error: why.to_string(), hint, elsewhere: None }
+        Self { status, code: why.code(), error: why.to_string(), hint, elsewhere: None, resume: None }
     }
 
     /// What is wrong with the form of a request.
     pub(super) fn malformed(status: StatusCode, error: String, hint: &'static str) -> Self {
-        Self { status, code: MALFORMED, error, hint, elsewhere: None }
+        Self { status, code: MALFORMED, error, hint, elsewhere: None, resume: None }
     }
 
     /// The same, with something else to do about it.
@@ -122,7 +128,63 @@ impl Refusal {
             error: format!("scope {scope:?} has no movement {key:?}"),
             hint: "if it was sent just now and not answered, send it again with the same key; one that is older than netting.archive.after_days has left the database, and would count again",
             elsewhere: None,
+            resume: None,
         }
+    }
+
+    fn new(status: StatusCode, code: &'static str, error: String, hint: &'static str) -> Self {
+        Self { status, code, error, hint, elsewhere: None, resume: None }
+    }
+
+    /// The row of a movement is not what was written.
+    pub(super) fn altered_movement(scope: &Scope, key: &Key) -> Self {
+        let error = format!(
+            "movement {key:?} of scope {scope:?} was altered in the database, so its result is not known"
+        );
+        Self::new(StatusCode::INTERNAL_SERVER_ERROR, "CHAIN.BROKEN", error, MOVEMENT_HINT)
+    }
+
+    /// A reconcile has stopped.
+    pub(super) fn would_drop(account: &Account, postings: &[String]) -> Self {
+        let mut named = postings[..postings.len().min(NAMED_MAX)].join(", ");
+        if postings.len() > NAMED_MAX {
+            named = format!("{named}, and {} more", postings.len() - NAMED_MAX);
+        }
+        Self::new(
+            StatusCode::INTERNAL_SERVER_ERROR,
+            "LEDGER.ALTERED",
+            format!(
+                "statements such as that of {account} lack postings, which balances restored from them would drop: {named}"
+            ),
+            "nothing was changed; make sure that your callers made these postings, stop every node, and run firedrilld --repair",
+        )
+    }
+
+    /// The lines that were asked for have left the database.
+    pub(super) fn archived(account: &Account, currency: &Currency, first: &Line) -> Self {
+        let Line { number, at_ms, .. } = first;
+        Self::new(
+            StatusCode::GONE,
+            "STATEMENT.ARCHIVED",
+            format!(
+                "the statement of {account} in {currency} has left the database before line {number}, which is from {at_ms}"
+            ),
+            "ask for that time or a later one; earlier postings are in the files of netting.archive.folder",
+        )
+    }
+
+    /// The store does not have the settled session that a follower saw last.
+    pub(super) fn history_changed(number: u64, resume: Option<u64>) -> Self {
+        let refusal = Self::new(
+            StatusCode::CONFLICT,
+            "HISTORY.CHANGED",
+            format!(
+                "the settled session that you saw as number {number} is not in this store: it was restored, or is another"
+            ),
+            "results that you saw after detail.resume, or any if that is missing, may be undone: follow again from there, or from \
+             0, and record the movements that are missing again, under their keys",
+        );
+        Self { resume, ..refusal }
     }
 
     /// A balance would exceed its range.
@@ -133,6 +195,7 @@ impl Refusal {
             error: format!("with transfer {key:?}, the balance of an account would exceed its range"),
             hint: "nothing was moved; check the balances of its accounts",
             elsewhere: None,
+            resume: None,
         }
     }
 
@@ -167,12 +230,21 @@ impl IntoResponse for Refusal {
             owner: Option<NodeId>,
             #[serde(skip_serializing_if = "Option::is_none")]
             address: Option<SocketAddr>,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            detail: Option<Detail>,
         }
-        let Self { status, code, error, hint, elsewhere } = self;
+        #[derive(Serialize)]
+        #[serde(rename_all = "snake_case")]
+        enum Detail {
+            Owner(NodeId),
+            Resume(u64),
+        }
+        let Self { status, code, error, hint, elsewhere, resume } = self;
         let (owner, address, location) = elsewhere.map_or((None, None, None), |elsewhere| {
             (Some(elsewhere.owner), elsewhere.address, elsewhere.location)
         });
-        let mut response = (status, Json(Body { code, error, hint, owner, address })).into_response();
+        let detail = owner.clone().map(Detail::Owner).or(resume.map(Detail::Resume));
+        let mut response = (status, Json(Body { code, error, hint, owner, address, detail })).into_response();
         if let Some(location) = location.and_then(|location| HeaderValue::from_str(&location).ok()) {
             response.headers_mut().insert(header::LOCATION, location);
         }

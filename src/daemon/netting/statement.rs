@@ -7,13 +7,13 @@ use axum::extract::State;
 use firedrill_core::netting::error::NettingError;
 use firedrill_core::netting::movement::Leg;
 use firedrill_core::netting::names::{Account, Key, SessionId};
-use firedrill_core::netting::store::{Answer as Answered, LINES_MAX, Line, Phase, Request, session_of};
+use firedrill_core::netting::store::{Answer as Answered, Line, Phase, Request, first_broken, session_of};
 use serde::Serialize;
 
 use super::meter::Operation;
 use super::read::{self, Asked};
 use super::refusal::Refusal;
-use super::{Answer, Fate, Segment, at_the_door, confused, read_ledger};
+use super::{Answer, Fate, Segment, answered, at_the_door, confused, on, read_ledger};
 use crate::admin::{Admin, Json};
 
 #[derive(Debug, Serialize)]
@@ -44,12 +44,22 @@ pub(super) async fn statement(State(admin): State<Admin>, asked: Asked) -> Answe
         asked.no_body()?;
         asked.statement()
     })?;
-    let limit = if let Request::Statement { limit, .. } = &request { *limit } else { LINES_MAX };
+    let Request::Statement { account, currency, before, limit, .. } = request.clone() else {
+        return Err(confused());
+    };
     let Answered::Statement(lines) = read_ledger(&admin, Operation::Statement, request).await? else {
         return Err(confused());
     };
     let is_full = lines.len() >= usize::try_from(limit).unwrap_or(usize::MAX);
-    let next = lines.last().map(|line| line.number).filter(|number| is_full && *number > 1);
+    let mut next = lines.last().map(|line| line.number).filter(|number| is_full && *number > 1);
+    if next.is_some() || (lines.is_empty() && before.is_none_or(|before| before > 1)) {
+        let first = answered(on(&admin)?.store.first_line(&account, &currency)).await?;
+        match first.filter(|first| first.number > 1) {
+            Some(first) if lines.is_empty() => return Err(Refusal::archived(&account, &currency, &first)),
+            Some(first) => next = next.filter(|next| *next > first.number),
+            None => {}
+        }
+    }
     Ok(Json(StatementAnswer { lines: lines.into_iter().map(ToldLine::from).collect(), next }))
 }
 
@@ -84,6 +94,9 @@ pub(super) async fn movements(
         return Err(Refusal::of(&NettingError::UnknownSession(session)));
     }
     let Answered::Journal(journal) = answer else { return Err(confused()) };
+    if let Some(seq) = first_broken(&journal.entries, journal.taken, journal.head) {
+        return Err(Refusal::of(&NettingError::ChainBroken { session, seq }));
+    }
     let is_meant = |legs: &[Leg]| {
         account.as_ref().is_none_or(|meant: &Account| legs.iter().any(|leg| leg.account == *meant))
     };

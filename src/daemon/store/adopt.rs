@@ -39,17 +39,28 @@ pub(super) async fn adopt<S: Sql>(sql: &mut S, seals: &Seals, tables: &[&Table])
         sql.lock("sealed").await?;
         id = id_of(sql).await?;
     }
-    if let Some(id) = id.filter(|_| !seals.renews()) {
+    if let Some(id) = id {
         let seals = seals.of_database(id);
         let rows = Db { sql, seals: &seals }.find_each(&SEALED, "", Vec::new()).await?;
-        if rows.iter().all(|(_, is_true)| *is_true) {
-            return Ok(seals);
+        match (rows.iter().all(|(_, is_true)| *is_true), seals.renews()) {
+            (true, false) => return Ok(seals),
+            (false, false) => {
+                return refused(
+                    "its checksums were made with another [store] secret, or without one: set the same as before. To change it, \
+                     stop every node, make sure that the data is right, and run `firedrilld --seal` with the new one; keep the old \
+                     one for the archive's files",
+                );
+            }
+            (false, true) if !seals.has_secret() => {
+                return refused(
+                    "its checksums were made with a [store] secret, and none is set, so anybody could make the new ones; nothing \
+                     was changed: set that secret, or a new one",
+                );
+            }
+            (_, true) => {}
         }
-        return refused(
-            "its checksums were made with another [store] secret, or without one: set the same as before. To change it, stop \
-             every node, make sure that the data is right, and run `firedrilld --seal`",
-        );
     }
+    let is_first = id.is_none();
     let id = match id {
         Some(id) => id,
         None => Columns::of(sql.fetch(S::RANDOM.to_owned(), Vec::new()).await?.first()).int("a number")?,
@@ -58,10 +69,17 @@ pub(super) async fn adopt<S: Sql>(sql: &mut S, seals: &Seals, tables: &[&Table])
     let mut db = Db { sql, seals: &seals };
     if seals.renews() || !seals.has_secret() {
         seal(&mut db, tables).await?;
+        if is_first && tables.iter().any(|table| table.name == ledger::TABLES[0].name) {
+            // The migrations only estimate what unsettled sessions reserve. What cannot be read is left to the inspection.
+            match ledger::reconcile(&mut db).await {
+                Ok(()) | Err(Failure::Untrue(_)) => {}
+                Err(why) => return Err(why),
+            }
+        }
     } else if !is_empty(&mut db, tables).await? {
         return refused(
             "its rows have no checksums with [store] secret yet: stop every node, make sure that the data is right, and run \
-             `firedrilld --seal` once",
+             `firedrilld --seal`, once for a PostgreSQL and once for each SQLite file",
         );
     }
     db.put(&SEALED, vec![vec![Value::Int(1), id.into()]], "").await?;
@@ -83,8 +101,9 @@ async fn is_empty<S: Sql>(db: &mut Db<'_, S>, tables: &[&Table]) -> Done<bool> {
     Ok(true)
 }
 
-/// Gives every row a checksum of this node, whatever it says.
-async fn seal<S: Sql>(db: &mut Db<'_, S>, tables: &[&Table]) -> Done<()> {
+/// Gives every row a checksum of this node, whatever it says. Returns how many had another.
+pub(super) async fn seal<S: Sql>(db: &mut Db<'_, S>, tables: &[&Table]) -> Done<usize> {
+    let mut sealed = 0;
     for table in tables {
         let mut last: Option<Vec<Value>> = None;
         loop {
@@ -94,9 +113,10 @@ async fn seal<S: Sql>(db: &mut Db<'_, S>, tables: &[&Table]) -> Done<()> {
             for (row, is_true) in rows {
                 if !is_true {
                     db.update(table, row).await?;
+                    sealed += 1;
                 }
             }
         }
     }
-    Ok(())
+    Ok(sealed)
 }

@@ -7,6 +7,7 @@
 mod adopt;
 mod columns;
 mod ledger;
+mod offline;
 mod postgres;
 mod rows;
 mod seals;
@@ -24,7 +25,9 @@ use firedrill_runtime::{Clock as _, MemoryStore, Store, StoreError, SystemClock}
 use sqlx::SqlSafeStr as _;
 use sqlx::migrate::{MigrateError, Migration, MigrationType, Migrator};
 
+pub(crate) use ledger::{History, Mark};
 pub use ledger::{Inspector, Ledger, LedgerError, Record};
+pub use offline::{repair, seal};
 pub use postgres::Postgres;
 pub use rows::Rows;
 pub(crate) use seals::Seals;
@@ -45,10 +48,18 @@ impl Stores {
     /// # Errors
     /// [`StoreError`] says what is wrong, and what to do.
     pub(crate) async fn open(config: &Config) -> Result<Self, StoreError> {
-        Self::sealed(config, Seals::of(config.store.secret.as_ref())).await
+        let stores = Self::connect(config).await?;
+        if let Some(ledger) = &stores.ledger {
+            ledger
+                .keep_settings(config)
+                .await
+                .map_err(|why| StoreError(format!("{}: {why}", config.store.url)))?;
+        }
+        Ok(stores)
     }
 
-    async fn sealed(config: &Config, seals: Seals) -> Result<Self, StoreError> {
+    async fn connect(config: &Config) -> Result<Self, StoreError> {
+        let seals = Seals::of(config.store.secret.as_ref());
         let Config { issuance, netting, store, .. } = config;
         if issuance.is_none() && netting.is_none() {
             return Ok(Self::default());
@@ -60,7 +71,10 @@ impl Stores {
             }),
             StoreUrl::Sqlite(file) => {
                 let file = sqlite::File::open(Path::new(file), seals).await?;
-                let ledger = netting.as_ref().map(|_| Arc::new(Ledger::on(file.again())));
+                let ledger = match netting {
+                    Some(_) => Some(Arc::new(Ledger::on(file.again()).await?)),
+                    None => None,
+                };
                 let rows: Option<Box<dyn Store>> = match issuance {
                     Some(issuance) => Some(Box::new(Sqlite::on(file, issuance.calendar()).await?)),
                     None => None,
@@ -88,44 +102,6 @@ impl Stores {
 /// A node that issues has a name: the configuration asks for it.
 fn node_of(config: &Config) -> Result<&NodeId, StoreError> {
     config.cluster.node_id.as_ref().ok_or_else(|| StoreError("set cluster.node_id".to_owned()))
-}
-
-/// Gives every row of the store a new checksum, for an operator who has stopped all nodes and trusts the data. Returns what was
-/// done.
-///
-/// # Errors
-/// [`StoreError`] says why not, and what to do.
-pub async fn seal(config: &Config) -> Result<String, StoreError> {
-    let seals = Seals::of(config.store.secret.as_ref()).renewing();
-    let Stores { rows, ledger } = Stores::sealed(config, seals).await?;
-    if rows.is_none() && ledger.is_none() {
-        return Err(StoreError("there is nothing to seal: [issuance] and [netting] are off".to_owned()));
-    }
-    if let Some(mut rows) = rows {
-        rows.close().await;
-    }
-    let mut wrong = Vec::new();
-    if let Some(ledger) = ledger {
-        let mut inspector = ledger.inspector().await;
-        let mut is_last = false;
-        while !is_last {
-            let step = inspector.step().await.map_err(|why| StoreError(why.to_string()))?;
-            wrong.extend(step.0);
-            is_last = step.1;
-        }
-        drop(inspector);
-        ledger.close().await;
-    }
-    if !wrong.is_empty() {
-        return Err(StoreError(format!(
-            "{}: every row has a new checksum, but these do not follow from the rest, and are refused: {}; restore a backup, or \
-             let POST /netting/reconcile restore balances",
-            config.store.url,
-            wrong.join("; ")
-        )));
-    }
-    let secret = if config.store.secret.is_some() { "with [store] secret" } else { "without a secret" };
-    Ok(format!("{}: every row has a new checksum, {secret}\n", config.store.url))
 }
 
 /// Removes rows that are later than this machine's clock by more than the clocks of a cluster may differ: those are

@@ -1,41 +1,52 @@
 //! Opens the ledger's tables in a PostgreSQL, and brings them up to date.
 
 mod connect;
+mod offline;
 mod schema;
+mod upgrade;
 
 use firedrill_runtime::StoreError;
-use sqlx::postgres::PgPool;
+use sqlx::postgres::{PgConnection, PgPool};
 
-pub(super) use self::connect::REST_MS_MAX;
 use self::connect::{PATIENCE, Server, options, pool};
+pub(super) use self::offline::{repair, seal};
 pub use self::schema::Postgres;
 use super::adopt::adopt;
 use super::columns::Failure;
+use super::ledger;
 use super::seals::Seals;
-use super::{ledger, migrator};
-
-/// The tables, by version.
-const MIGRATIONS: [(i64, &str, &str); 3] = [
-    (1, "netting", include_str!("../migrations/postgres/1_netting.sql")),
-    (2, "positions", include_str!("../migrations/postgres/2_positions.sql")),
-    (3, "seals", include_str!("../migrations/postgres/3_seals.sql")),
-];
 
 /// Connects for the netting, and updates its tables.
 pub(super) async fn open(url: &str, seals: &Seals) -> Result<(PgPool, Seals), StoreError> {
     let options = options(url)?;
     let server = Server { options: &options };
     let pool = pool(&options).await?;
-    migrator(MIGRATIONS).run(&pool).await.map_err(|why| server.not_migrated(&why))?;
-    let adopted = async {
-        let mut transaction = pool.begin().await?;
-        let seals = adopt(&mut *transaction, seals, &ledger::TABLES).await?;
-        transaction.commit().await?;
-        Ok(seals)
-    };
-    match adopted.await {
-        Ok(seals) => Ok((pool, seals)),
-        Err(Failure::Database(why)) => Err(server.problem(&why)),
-        Err(why) => Err(StoreError(format!("the database {} of [store] url: {why}", server.database()))),
+    upgrade::list_versions(&pool).await.map_err(|why| server.not_migrated(&why))?;
+    let mut transaction = pool.begin().await.map_err(|why| server.problem(&why))?;
+    upgrade::take_turn(&mut transaction).await.map_err(|why| server.problem(&why))?;
+    let seals = ledger_tables(&server, &mut transaction, seals).await?;
+    transaction.commit().await.map_err(|why| server.problem(&why))?;
+    Ok((pool, seals))
+}
+
+/// Updates the tables and adopts their rows, in the caller's transaction: other nodes see all of it or nothing, and a start that
+/// is refused leaves them their database.
+async fn ledger_tables(
+    server: &Server<'_>,
+    transaction: &mut PgConnection,
+    seals: &Seals,
+) -> Result<Seals, StoreError> {
+    upgrade::lock_tables(transaction).await.map_err(|why| failed(server, why))?;
+    upgrade::migrate(transaction).await.map_err(|why| server.not_migrated(&why))?;
+    ledger::check_whole(transaction).await.map_err(|why| failed(server, why))?;
+    adopt(transaction, seals, &ledger::TABLES).await.map_err(|why| failed(server, why))
+}
+
+fn failed(server: &Server<'_>, why: Failure) -> StoreError {
+    match why {
+        Failure::Database(why) => server.problem(&why),
+        why @ (Failure::Untrue(_) | Failure::Refused(_)) => {
+            StoreError(format!("the database {} of [store] url: {why}", server.database()))
+        }
     }
 }

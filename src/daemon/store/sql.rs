@@ -61,6 +61,10 @@ pub(super) trait Sql: Send {
     const SNAPSHOT: &'static str;
     /// Draws a number.
     const RANDOM: &'static str;
+    /// 1 if the ledger's tables have their keys, else 0. A restore drops those first, and adds them when all rows are in.
+    const WHOLE: &'static str;
+    /// A text that is another in a database that was restored from a dump or copied.
+    const IDENTITY: &'static str;
 
     /// The rows that a statement returns.
     fn fetch(

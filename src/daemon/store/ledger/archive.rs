@@ -8,14 +8,15 @@ use std::collections::BTreeSet;
 
 use firedrill_core::netting::movement::{Leg, Movement};
 use firedrill_core::netting::names::{Account, Currency, Key, Scope};
-use firedrill_core::netting::store::Reason;
 use firedrill_core::netting::store::memory::{Known, LedgerState};
+use firedrill_core::netting::store::{Line, Reason};
 use firedrill_core::time::WallTime;
 use serde::{Deserialize, Serialize};
 
-use super::rows::{MOVEMENTS, POSTINGS, SESSIONS, take_movement, take_posting, take_session};
+use super::rows::{LINES, MOVEMENTS, POSTINGS, SESSIONS, line_of, take_movement, take_posting, take_session};
 use super::settled::Settled;
 use super::tables::Job;
+use super::unlisted::check_timed;
 use crate::store::columns::{Columns, Done};
 use crate::store::sql::{Sql, Value};
 use crate::store::table::{Db, Table};
@@ -27,7 +28,7 @@ const OTHERS_MAX: u32 = 1_000;
 /// Up to when something may have left: one row.
 pub(super) const ARCHIVED: Table = Table { name: "archived", columns: &["one", "until_ms"], keys: 1 };
 /// Postings that belong to no session, as their index has them.
-const ALONE: &str = "substr(id, 1, 4) NOT IN ('net_', 'mv_s')";
+pub(super) const ALONE: &str = "substr(id, 1, 4) NOT IN ('net_', 'mv_s')";
 
 /// Something that leaves the database.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -74,25 +75,46 @@ impl Record {
     }
 }
 
-/// Finds what is older than this, and the time that it is older than. Nothing leaves a store in memory.
+/// Finds what is from before a time. Nothing leaves a store in memory.
 pub(super) struct Old {
-    pub(super) age_ms: i64,
+    pub(super) before_ms: i64,
 }
 
 impl Job for Old {
-    type Output = (Vec<(Record, i64)>, i64);
+    type Output = Vec<(Record, i64)>;
 
     fn only_reads(&self) -> bool {
         true
     }
 
-    async fn on_tables<S: Sql>(&self, db: &mut Db<'_, S>, now: WallTime) -> Done<Self::Output> {
-        let before_ms = now.unix_ms().saturating_sub(self.age_ms);
-        Ok((old(db, before_ms).await?, before_ms))
+    async fn on_tables<S: Sql>(&self, db: &mut Db<'_, S>, _now: WallTime) -> Done<Self::Output> {
+        check_timed(db).await?;
+        old(db, self.before_ms).await
     }
 
     fn in_memory(&self, _memory: &mut LedgerState) -> Self::Output {
-        (Vec::new(), i64::MIN)
+        Vec::new()
+    }
+}
+
+/// Reads the first line of a statement that has not left.
+pub(super) struct FirstLine<'a>(pub(super) &'a Account, pub(super) &'a Currency);
+
+impl Job for FirstLine<'_> {
+    type Output = Option<Line>;
+
+    fn only_reads(&self) -> bool {
+        true
+    }
+
+    async fn on_tables<S: Sql>(&self, db: &mut Db<'_, S>, _now: WallTime) -> Done<Option<Line>> {
+        let first = "WHERE account = $1 AND currency = $2 ORDER BY number LIMIT 1";
+        let found = db.find(&LINES, first, vec![self.0.as_str().into(), self.1.as_str().into()]).await?;
+        found.first().map(|row| line_of(row)).transpose()
+    }
+
+    fn in_memory(&self, memory: &mut LedgerState) -> Option<Line> {
+        memory.statements.get(&(self.0.clone(), self.1.clone()))?.lines.first().cloned()
     }
 }
 
@@ -140,7 +162,8 @@ async fn old<S: Sql>(db: &mut Db<'_, S>, before_ms: i64) -> Done<Vec<(Record, i6
         let postings = posted.chain(memory.refused.into_iter().map(|row| (row, true)));
         records.extend(postings.map(|((id, legs), refused)| (Record::Posting { id, legs, refused }, at_ms)));
     }
-    let refused = format!("WHERE session IS NULL AND at_ms < $1 ORDER BY at_ms LIMIT {OTHERS_MAX}");
+    let refused =
+        format!("WHERE session IS NULL AND at_ms > 0 AND at_ms < $1 ORDER BY at_ms LIMIT {OTHERS_MAX}");
     for row in sound(db, &MOVEMENTS, &refused, before_ms).await? {
         let mut memory = LedgerState::default();
         take_movement(&mut memory, &row)?;

@@ -14,6 +14,7 @@ use firedrill_core::netting::store::{Line, Request, first_broken};
 
 use super::TABLES;
 use super::archive::archived_until;
+use super::clock::SET_BACK_MS;
 use super::load::{load_entries, load_postings};
 use super::rows::{
     ACCOUNTS, LINES, POSITIONS, POSTINGS, RESULTS, SESSIONS, line_of, place_of, take_position, take_posting,
@@ -26,8 +27,6 @@ use crate::store::table::{Db, LIST_MAX, Table};
 
 /// Sessions of one step: each has up to a few thousand movements.
 const SESSIONS_MAX: usize = 4;
-/// By how much the clock of a store may be set back.
-const SET_BACK_MS: i64 = 3_600_000;
 /// What a statement begins with if it is younger than its account.
 const OPENING: &str = "opening";
 
@@ -204,8 +203,8 @@ async fn postings<S: Sql>(db: &mut Db<'_, S>, rows: &[Vec<Value>]) -> Done<Vec<S
     let lacks = |(name, legs): &(String, Vec<Leg>)| found.get(name) != Some(&legs.len());
     let mut lacking: BTreeMap<String, Vec<Leg>> = memory.postings.into_iter().filter(lacks).collect();
     if let Some(until_ms) = archived_until(db).await? {
-        // Their lines may have left the database.
-        let old = "SELECT id FROM postings WHERE id = $1 AND at_ms < $2";
+        // Their lines may have left the database. One without a time never had any.
+        let old = "SELECT id FROM postings WHERE id = $1 AND at_ms > 0 AND at_ms < $2";
         for name in lacking.keys().cloned().collect::<Vec<_>>() {
             let values = vec![name.as_str().into(), until_ms.saturating_add(SET_BACK_MS).into()];
             if !db.fetch(old, values).await?.is_empty() {

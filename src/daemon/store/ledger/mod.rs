@@ -6,28 +6,36 @@
 //!
 //! SQLite has one writer at a time. PostgreSQL has several: rows are locked before they are read. If two transactions
 //! create the same thing at once, a unique constraint detects it by name, and the later one starts again. A node that
-//! stops in the middle of a transaction, frozen or cut off, blocks the others for at most [`postgres::REST_MS_MAX`].
+//! stops in the middle of a transaction, frozen or cut off, blocks the others for at most 3 s.
 //!
 //! For the netting every failure is [`Unavailable`]: nobody knows what was done. The log says why, at most once per
 //! [`TELL_PAUSE`].
 
 mod archive;
 mod check;
+mod clock;
+mod history;
 mod load;
+mod redate;
+mod repair;
 mod rows;
 mod save;
+mod settings;
 mod settled;
 mod tables;
+mod unlisted;
 mod words;
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::{Mutex as Lock, PoisonError};
 use std::time::Duration;
 
+use firedrill_core::config::Config;
 use firedrill_core::netting::machine::ANSWER_PATIENCE;
-use firedrill_core::netting::names::Account;
+use firedrill_core::netting::names::{Account, Currency};
 use firedrill_core::netting::store::memory::LedgerState;
-use firedrill_core::netting::store::{Answer, Request, Unavailable, Verdict};
+use firedrill_core::netting::store::{Answer, Line, Request, Unavailable, Verdict};
 use firedrill_core::time::WallTime;
 use firedrill_runtime::{Clock as _, StoreError, StoreFuture, SystemClock};
 use sqlx::Connection as _;
@@ -37,14 +45,21 @@ use tokio::time::{Instant, timeout};
 use tracing::{error, info, warn};
 
 pub use self::archive::Record;
-use self::archive::{ARCHIVED, Forget, Old};
+use self::archive::{ARCHIVED, FirstLine, Forget, Old};
 use self::check::Progress;
+use self::clock::{Aged, CLOCK, Confirm, GAPS, Tick, Witness};
+pub(super) use self::history::Copy;
+use self::history::{COPY, FORKS, Follow};
+pub(crate) use self::history::{History, Mark};
+pub(super) use self::repair::{Repaired, reconcile, repair};
 use self::rows::{ACCOUNTS, LINES, MOVEMENTS, POSITIONS, POSTINGS, RESULTS, SESSIONS};
-use self::tables::{Handle, Job};
-use super::columns::Failure;
+use self::settings::{Keep, SETTINGS};
+use self::tables::{Begin, Handle, Job};
+use self::unlisted::Lacking;
+use super::columns::{Done, Failure};
 use super::postgres;
 use super::seals::Seals;
-use super::sql::Sql;
+use super::sql::{Sql, Value};
 use super::sqlite::File;
 use super::table::{Db, Table};
 
@@ -65,8 +80,10 @@ const CONSTRAINTS: [&str; 7] = [
     "lines_pkey",
 ];
 /// Its tables with checksums.
-pub(super) const TABLES: [&Table; 8] =
-    [&SESSIONS, &MOVEMENTS, &ACCOUNTS, &LINES, &POSTINGS, &POSITIONS, &RESULTS, &ARCHIVED];
+pub(super) const TABLES: [&Table; 13] = [
+    &SESSIONS, &MOVEMENTS, &ACCOUNTS, &LINES, &POSTINGS, &POSITIONS, &RESULTS, &ARCHIVED, &CLOCK, &GAPS,
+    &SETTINGS, &COPY, &FORKS,
+];
 /// PostgreSQL's codes for conflicting transactions.
 const IN_THE_WAY: [&str; 2] = ["40001", "40P01"];
 
@@ -81,6 +98,11 @@ pub struct Ledger {
     kind: Kind,
     seals: Seals,
     failures: Lock<Failures>,
+    witness: Witness,
+    copy: Copy,
+    /// Accounts that lack postings of an older node. The database refuses such a node, and a repair needs a stop, so they stay the
+    /// same.
+    frozen: BTreeSet<(Account, Currency)>,
 }
 
 #[derive(Debug)]
@@ -102,7 +124,25 @@ impl Ledger {
     }
 
     fn of(kind: Kind, seals: Seals) -> Self {
-        Self { kind, seals, failures: Lock::default() }
+        let (failures, witness, copy, frozen) = Default::default();
+        Self { kind, seals, failures, witness, copy, frozen }
+    }
+
+    /// Looks at the clock and the tables, before anything is asked.
+    async fn begun(mut self) -> Result<Self, LedgerError> {
+        let (last, unlisted) = self.carry_out(&Begin(&self.copy)).await?;
+        self.copy.saw(last);
+        self.frozen = unlisted.iter().map(unlisted::Unlisted::place).collect();
+        if let Some(first) = unlisted.first() {
+            error!(
+                posting = first.posting,
+                accounts = self.frozen.len(),
+                "an older node posted after an upgrade, and balances lack that; their accounts are refused: stop every node, and run \
+                 `firedrilld --repair`"
+            );
+        }
+        self.tick().await?;
+        Ok(self)
     }
 
     /// One in an SQLite file, which is created if it does not exist.
@@ -110,14 +150,18 @@ impl Ledger {
     /// # Errors
     /// [`StoreError`] says what is wrong, and what to do.
     pub async fn in_file(path: &Path) -> Result<Self, StoreError> {
-        Ok(Self::on(File::open(path, Seals::default()).await?))
+        Self::on(File::open(path, Seals::default()).await?).await
     }
 
     /// Like [`Ledger::in_file`], on an open file.
-    pub(crate) fn on(file: File) -> Self {
-        let seals = file.seals().clone();
+    pub(crate) async fn on(file: File) -> Result<Self, StoreError> {
+        let (seals, path) = (file.seals().clone(), file.path().to_owned());
         let [reader, writer] = [file.again(), file].map(|file| Box::new(Mutex::new(file)));
-        Self::of(Kind::Sqlite { writer, reader }, seals)
+        let ledger = Self { copy: Copy::of_file(&path), ..Self::of(Kind::Sqlite { writer, reader }, seals) };
+        ledger
+            .begun()
+            .await
+            .map_err(|why| StoreError(format!("cannot open the ledger in {}: {why}", path.display())))
     }
 
     /// One in the PostgreSQL at `url`, whose tables are updated.
@@ -131,7 +175,10 @@ impl Ledger {
     /// The same, whose rows have these checksums.
     pub(crate) async fn sealed_in_postgres(url: &str, seals: Seals) -> Result<Self, StoreError> {
         let (pool, seals) = postgres::open(url, &seals).await?;
-        Ok(Self::of(Kind::Postgres(pool), seals))
+        let begun = Self::of(Kind::Postgres(pool), seals).begun().await;
+        begun.map_err(|why| {
+            StoreError(format!("cannot open the ledger in the PostgreSQL of [store] url: {why}"))
+        })
     }
 
     /// Carries out a request. `now` is the clock of the store in memory; databases have their own.
@@ -139,10 +186,61 @@ impl Ledger {
     /// # Errors
     /// [`LedgerError`]: nobody knows whether it was carried out.
     pub async fn handle(&self, now: WallTime, request: &Request) -> Result<Answer, LedgerError> {
-        self.carry_out(&Handle(now, request)).await
+        let (answer, number) =
+            self.carry_out(&Handle { now, request, copy: &self.copy, frozen: &self.frozen }).await?;
+        if let Some(number) = number {
+            self.copy.saw(number);
+        }
+        Ok(answer)
+    }
+
+    /// Stores the settings that give its amounts their meaning, or compares them with those that it has.
+    pub(super) async fn keep_settings(&self, config: &Config) -> Result<(), LedgerError> {
+        self.carry_out(&Keep::of(config)).await
+    }
+
+    /// Stores that this process has been running, which is what makes rows [old](Ledger::old), and dates back what a clock that was
+    /// ahead has left. Call it every few seconds.
+    ///
+    /// # Errors
+    /// [`LedgerError`]: the next call does it.
+    pub async fn tick(&self) -> Result<(), LedgerError> {
+        while self.carry_out(&Tick).await? {}
+        Ok(())
+    }
+
+    /// Takes an operator's word that the store's clock is right: all time up to now counts towards the age of rows, and later rows
+    /// are dated back. Returns that clock, in Unix milliseconds.
+    ///
+    /// # Errors
+    /// [`LedgerError`]: nobody knows whether it did.
+    pub async fn confirm_clock(&self) -> Result<i64, LedgerError> {
+        let now_ms = self.carry_out(&Confirm(&self.witness, SystemClock::new().now().wall)).await?;
+        self.tick().await?;
+        Ok(now_ms)
+    }
+
+    /// The numbers of settled sessions, with the marks of these.
+    pub(crate) async fn history(&self, numbers: [u64; 2]) -> Result<History, LedgerError> {
+        self.carry_out(&Follow(numbers, &self.copy)).await
+    }
+
+    /// The first line of a statement that has not left the database.
+    pub(crate) async fn first_line(
+        &self,
+        account: &Account,
+        currency: &Currency,
+    ) -> Result<Option<Line>, LedgerError> {
+        self.carry_out(&FirstLine(account, currency)).await
+    }
+
+    /// The postings because of which a reconcile stopped at this account.
+    pub(crate) async fn lacking(&self, account: &Account) -> Result<Vec<String>, LedgerError> {
+        self.carry_out(&Lacking(account)).await
     }
 
     /// What is older than this, with the time that it is older than; a part of it if there is much. Nothing in memory.
+    /// Only time counts in which a process [ticked](Ledger::tick), or that an operator [confirmed](Ledger::confirm_clock).
     ///
     /// # Errors
     /// [`LedgerError`]: it cannot be read now.
@@ -157,7 +255,8 @@ impl Ledger {
     /// [`LedgerError`]: it cannot be read now.
     pub async fn old_dated(&self, age: Duration) -> Result<(Vec<(Record, i64)>, i64), LedgerError> {
         let age_ms = i64::try_from(age.as_millis()).unwrap_or(i64::MAX);
-        self.carry_out(&Old { age_ms }).await
+        let before_ms = self.carry_out(&Aged { age_ms }).await?;
+        Ok((self.carry_out(&Old { before_ms }).await?, before_ms))
     }
 
     /// The id that was drawn for its database; none in memory.
@@ -179,9 +278,9 @@ impl Ledger {
             Kind::Sqlite { writer, reader } => {
                 let (file, begin) =
                     if job.only_reads() { (reader, "BEGIN") } else { (writer, "BEGIN IMMEDIATE") };
-                on_sqlite(&mut *file.lock().await, &self.seals, begin, job).await
+                on_sqlite(&mut *file.lock().await, self, begin, job).await
             }
-            Kind::Postgres(pool) => on_postgres(pool, &self.seals, job).await,
+            Kind::Postgres(pool) => on_postgres(pool, self, job).await,
         }
     }
 
@@ -287,9 +386,24 @@ async fn snapshot<S: Sql>(
     progress: &mut Progress,
 ) -> Result<(Vec<String>, bool), Failure> {
     sql.execute(S::SNAPSHOT.to_owned(), Vec::new()).await?;
+    check_whole(sql).await?;
     let found = check::step(&mut Db { sql, seals }, progress).await?;
     sql.execute("COMMIT".to_owned(), Vec::new()).await?;
     Ok(found)
+}
+
+/// Refuses tables that are being restored: what is read there is wrong, and what is written aborts the restore.
+pub(super) async fn check_whole<S: Sql>(sql: &mut S) -> Done<()> {
+    let is_whole = sql.fetch(S::WHOLE.to_owned(), Vec::new()).await? == [[Value::Int(1)]];
+    if is_whole { Ok(()) } else { Err(not_whole()) }
+}
+
+fn not_whole() -> Failure {
+    Failure::Refused(
+        "the ledger's tables lack their keys, as during a restore: let the restore end; if it has failed, repeat it into an empty \
+         database"
+            .to_owned(),
+    )
 }
 
 /// What the log has reported about failures.
@@ -318,7 +432,7 @@ fn altered(answer: &Answer) -> Option<&Account> {
 impl Failures {
     fn tell_altered(&mut self, account: &Account) {
         if self.altered_at.is_none_or(|at| at.elapsed() >= TELL_PAUSE) {
-            error!(%account, "the balance of this account was altered in the database, and is refused: POST /netting/reconcile restores it");
+            error!(%account, "the balance of this account was altered in the database, and is refused: POST /netting/reconcile restores it, or says why not");
             self.altered_at = Some(Instant::now());
         }
     }
@@ -342,14 +456,14 @@ impl Failures {
 
 async fn on_sqlite<J: Job>(
     file: &mut File,
-    seals: &Seals,
+    Ledger { seals, witness, .. }: &Ledger,
     begin: &'static str,
     job: &J,
 ) -> Result<J::Output, LedgerError> {
     file.check().map_err(LedgerError)?;
     let done = async {
         let mut transaction = file.connection().await?.begin_with(begin).await?;
-        let answer = tables::carry_out(&mut Db { sql: &mut *transaction, seals }, job).await?;
+        let answer = tables::carry_out(&mut Db { sql: &mut *transaction, seals }, witness, job).await?;
         transaction.commit().await?;
         Ok::<_, Failure>(answer)
     };
@@ -366,9 +480,9 @@ async fn on_sqlite<J: Job>(
 
 /// Nobody waits for an answer after [`ANSWER_PATIENCE`]. A connection without an answer by then may be dead without
 /// knowing it. It is closed, which frees its place and, on the server, its locks.
-async fn on_postgres<J: Job>(pool: &PgPool, seals: &Seals, job: &J) -> Result<J::Output, LedgerError> {
+async fn on_postgres<J: Job>(pool: &PgPool, ledger: &Ledger, job: &J) -> Result<J::Output, LedgerError> {
     let mut connection = pool.acquire().await.map_err(told)?;
-    match timeout(ANSWER_PATIENCE, again_and_again(&mut connection, seals, job)).await {
+    match timeout(ANSWER_PATIENCE, again_and_again(&mut connection, ledger, job)).await {
         Ok(answer) => answer.map_err(told),
         Err(late) => {
             drop(connection.detach());
@@ -379,7 +493,7 @@ async fn on_postgres<J: Job>(pool: &PgPool, seals: &Seals, job: &J) -> Result<J:
 
 async fn again_and_again<J: Job>(
     connection: &mut PgConnection,
-    seals: &Seals,
+    Ledger { seals, witness, .. }: &Ledger,
     job: &J,
 ) -> Result<J::Output, Failure> {
     let mut tries = 1;
@@ -387,7 +501,7 @@ async fn again_and_again<J: Job>(
         let done = async {
             let begin = if job.needs_snapshot() { "BEGIN ISOLATION LEVEL REPEATABLE READ" } else { "BEGIN" };
             let mut transaction = connection.begin_with(begin).await?;
-            let answer = tables::carry_out(&mut Db { sql: &mut *transaction, seals }, job).await?;
+            let answer = tables::carry_out(&mut Db { sql: &mut *transaction, seals }, witness, job).await?;
             transaction.commit().await?;
             Ok(answer)
         };

@@ -150,6 +150,16 @@ fn altered(key: &Key) -> Movement {
     Movement::new(key.clone(), legs).expect("it is made by the rules")
 }
 
+/// Whether one of the movements that were taken in is not what was written.
+pub(super) fn has_altered_movement(memory: &LedgerState) -> bool {
+    let refused = memory.keys.values().filter_map(|known| match known {
+        Known::Rejected(movement, _) => Some(movement),
+        Known::Accepted(..) => None,
+    });
+    let mut movements = memory.entries.values().map(|entry| &entry.movement).chain(refused);
+    movements.any(|movement| *movement == altered(movement.key()))
+}
+
 pub(super) fn movement_row(
     memory: &LedgerState,
     (scope, key): (&Scope, &Key),

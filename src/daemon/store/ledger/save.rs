@@ -4,10 +4,10 @@ use firedrill_core::netting::store::memory::LedgerState;
 
 use super::load::is_settled;
 use super::rows::{
-    ACCOUNTS, LINES, MOVEMENTS, POSITIONS, POSTINGS, RESULTS, SESSIONS, account_row, line_row, movement_row,
+    ACCOUNTS, LINES, MOVEMENTS, POSITIONS, POSTINGS, SESSIONS, account_row, line_row, movement_row,
     position_row, posting_row, session_row,
 };
-use crate::store::columns::{Columns, Done};
+use crate::store::columns::Done;
 use crate::store::sql::Sql;
 use crate::store::table::Db;
 
@@ -35,16 +35,10 @@ async fn save_sessions<S: Sql>(db: &mut Db<'_, S>, before: &LedgerState, after: 
     // It is listed last.
     const TURN: &str = "UPDATE sessions SET turn = (SELECT COALESCE(MAX(turn), 0) + 1 FROM sessions WHERE phase <> 'settled') \
                         WHERE id = $1";
-    const COUNT: &str = "UPDATE settled SET last = last + 1 RETURNING last";
     let changed = || after.sessions.iter().filter(|(id, session)| before.sessions.get(*id) != Some(session));
     // The session that closes makes room for the one that opens.
     for (id, session) in changed().filter(|(id, _)| before.sessions.contains_key(*id)) {
         db.update(&SESSIONS, session_row(id, session)?).await?;
-        if is_settled(after, id) && !is_settled(before, id) {
-            let number = db.fetch(COUNT, Vec::new()).await?;
-            let number = Columns::of(number.first()).int("settled.last")?;
-            db.insert(&RESULTS, vec![vec![number.into(), id.as_str().into()]]).await?;
-        }
     }
     for (id, session) in changed().filter(|(id, _)| !before.sessions.contains_key(*id)) {
         db.insert(&SESSIONS, vec![session_row(id, session)?]).await?;

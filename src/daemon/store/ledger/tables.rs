@@ -1,14 +1,19 @@
 //! From tables to memory and back: the rows that a request touches are read, the contract handles them, and changed rows are
 //! written.
 
+use std::collections::BTreeSet;
+
 use firedrill_core::netting::names::SessionId;
 use firedrill_core::netting::store::memory::LedgerState;
-use firedrill_core::netting::store::{Answer, Request, SETTLED_MAX, SettledSession, Unsettled};
+use firedrill_core::netting::store::{Answer, Request, SETTLED_MAX, SettledSession, Unsettled, Verdict};
 use firedrill_core::time::WallTime;
 
-use super::load::load;
-use super::rows::{RESULTS, SESSIONS, take_session};
+use super::clock::{self, Timing, Witness};
+use super::history::Copy;
+use super::load::{is_settled, load};
+use super::rows::{RESULTS, SESSIONS, has_altered_movement, take_session};
 use super::save::save;
+use super::unlisted::{self, Place, Unlisted};
 use super::words::word;
 use crate::store::columns::{Columns, Done};
 use crate::store::sql::{Sql, Value};
@@ -28,7 +33,12 @@ pub(super) trait Job: Sync {
         false
     }
 
-    /// Does it at the time of the database.
+    /// What it does with the ledger's time.
+    fn timing(&self) -> Timing {
+        if self.only_reads() { Timing::Reads } else { Timing::Dates }
+    }
+
+    /// Does it at the ledger's time.
     fn on_tables<S: Sql>(
         &self,
         db: &mut Db<'_, S>,
@@ -38,47 +48,93 @@ pub(super) trait Job: Sync {
     fn in_memory(&self, memory: &mut LedgerState) -> Self::Output;
 }
 
-/// Carries out a request. The time is that of the store in memory.
-pub(super) struct Handle<'a>(pub(super) WallTime, pub(super) &'a Request);
+/// Carries out a request. Its output has the number of the session that it settled, if it did.
+pub(super) struct Handle<'a> {
+    /// The time of the store in memory.
+    pub(super) now: WallTime,
+    pub(super) request: &'a Request,
+    pub(super) copy: &'a Copy,
+    /// Accounts that count as altered, whatever their rows say.
+    pub(super) frozen: &'a BTreeSet<Place>,
+}
 
 impl Job for Handle<'_> {
-    type Output = Answer;
+    type Output = (Answer, Option<i64>);
 
     fn needs_snapshot(&self) -> bool {
-        matches!(self.1, Request::Balances(_))
+        matches!(self.request, Request::Balances(_))
     }
 
     fn only_reads(&self) -> bool {
-        self.1.is_read()
+        self.request.is_read()
     }
 
-    async fn on_tables<S: Sql>(&self, db: &mut Db<'_, S>, now: WallTime) -> Done<Answer> {
-        if let Request::ListUnsettled { limit, takes_turn } = self.1 {
-            return list_unsettled(db, now, *limit, *takes_turn).await;
+    async fn on_tables<S: Sql>(&self, db: &mut Db<'_, S>, now: WallTime) -> Done<Self::Output> {
+        let Self { request, copy, frozen, .. } = *self;
+        if let Request::ListUnsettled { limit, takes_turn } = request {
+            return Ok((list_unsettled(db, now, *limit, *takes_turn).await?, None));
         }
-        if let Request::Settled { after } = self.1 {
-            return settled(db, *after).await;
+        if let Request::Settled { after } = request {
+            return Ok((settled(db, *after).await?, None));
+        }
+        let reconciles = *request == Request::Reconcile;
+        if reconciles && let Some(first) = unlisted::untimed(db).await?.into_iter().next() {
+            return Ok((Answer::Altered(first.leg.account), None));
         }
         let mut memory = LedgerState::default();
-        load(db, &mut memory, self.1).await?;
+        load(db, &mut memory, request).await?;
+        if reconciles && let Some(account) = unlisted::dropped(db, &memory).await? {
+            return Ok((Answer::Altered(account), None));
+        }
+        if matches!(request, Request::Result { .. }) && has_altered_movement(&memory) {
+            // The key names something else than what was recorded, so nothing is known of that.
+            return Ok((Answer::Verdicts(vec![Verdict::Conflict]), None));
+        }
+        memory.altered.extend(frozen.iter().cloned());
         if self.only_reads() {
-            return Ok(memory.handle(now, self.1));
+            return Ok((memory.handle(now, request), None));
         }
         let before = memory.clone();
-        let answer = memory.handle(now, self.1);
+        let answer = memory.handle(now, request);
         save(db, now.unix_ms(), &before, &memory).await?;
-        Ok(answer)
+        let mut number = None;
+        for id in memory.sessions.keys().filter(|id| is_settled(&memory, id) && !is_settled(&before, id)) {
+            number = Some(copy.number(db, id.as_str(), now.unix_ms()).await?);
+        }
+        Ok((answer, number))
     }
 
-    fn in_memory(&self, memory: &mut LedgerState) -> Answer {
-        memory.handle(self.0, self.1)
+    fn in_memory(&self, memory: &mut LedgerState) -> Self::Output {
+        (memory.handle(self.now, self.request), None)
+    }
+}
+
+/// The first transaction of a process. Its output is the number of the last settled session, and what older nodes left unlisted.
+pub(super) struct Begin<'a>(pub(super) &'a Copy);
+
+impl Job for Begin<'_> {
+    type Output = (i64, Vec<Unlisted>);
+
+    fn timing(&self) -> Timing {
+        Timing::Begins
+    }
+
+    async fn on_tables<S: Sql>(&self, db: &mut Db<'_, S>, _now: WallTime) -> Done<Self::Output> {
+        Ok((self.0.begin(db).await?, unlisted::untimed(db).await?))
+    }
+
+    fn in_memory(&self, _memory: &mut LedgerState) -> Self::Output {
+        (0, Vec::new())
     }
 }
 
 /// Does a job in a transaction that has begun.
-pub(super) async fn carry_out<S: Sql, J: Job>(db: &mut Db<'_, S>, job: &J) -> Done<J::Output> {
-    let now = db.fetch(S::NOW_MS, Vec::new()).await?;
-    let now_ms = Columns::of(now.first()).int("the clock")?;
+pub(super) async fn carry_out<S: Sql, J: Job>(
+    db: &mut Db<'_, S>,
+    witness: &Witness,
+    job: &J,
+) -> Done<J::Output> {
+    let now_ms = clock::now(db, witness, job.timing()).await?;
     job.on_tables(db, WallTime::from_unix_ms(now_ms)).await
 }
 

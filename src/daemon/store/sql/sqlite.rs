@@ -11,6 +11,9 @@ impl Sql for SqliteConnection {
     const NOW_MS: &'static str = "SELECT CAST(unixepoch('subsec') * 1000 AS INTEGER)";
     const SNAPSHOT: &'static str = "BEGIN";
     const RANDOM: &'static str = "SELECT random()";
+    /// A file is restored as a whole.
+    const WHOLE: &'static str = "SELECT 1";
+    const IDENTITY: &'static str = "SELECT ''";
 
     async fn fetch(&mut self, statement: String, parameters: Vec<Value>) -> Result<Rows, sqlx::Error> {
         let arguments: SqliteArguments = arguments(parameters)?;

@@ -1,0 +1,182 @@
+//! The numbers of settled sessions, and what a restore does to those who follow them.
+//!
+//! A restored ledger would give numbers out again that its followers have seen. So one that finds that it is a copy, or has
+//! fallen behind, forks: it leaves out every number that the lost sessions can have had, and a follower who has one of these is
+//! told. A disk that was restored as a whole looks like the original; then only a [`Mark`] tells.
+//!
+//! Spec: docs/netting.md, Results.
+
+use std::io::Write as _;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicI64, Ordering};
+
+use firedrill_core::netting::names::SessionId;
+use firedrill_core::netting::store::memory::{LedgerState, Session};
+use firedrill_core::time::WallTime;
+use sha2::{Digest as _, Sha256};
+use tracing::{debug, warn};
+
+use super::rows::{RESULTS, SESSIONS, take_session};
+use super::tables::Job;
+use crate::store::columns::{Columns, Done};
+use crate::store::sql::{Sql, Value};
+use crate::store::table::{Db, Table};
+
+pub(super) const COPY: Table = Table { name: "ledger_copy", columns: &["one", "identity"], keys: 1 };
+pub(super) const FORKS: Table =
+    Table { name: "ledger_forks", columns: &["after_number", "until_number"], keys: 1 };
+
+/// What is known of a ledger outside of its tables, and so is not restored with them.
+#[derive(Debug, Default)]
+pub(in crate::store) struct Copy {
+    /// The highest number that was given out, as far as this process knows.
+    seen: AtomicI64,
+    /// The lock of an SQLite file, which keeps `seen` for the next process, and its identity.
+    lock: Option<(PathBuf, String)>,
+}
+
+impl Copy {
+    /// Of an SQLite file that is open.
+    pub(in crate::store) fn of_file(file: &Path) -> Self {
+        let mut lock = file.as_os_str().to_owned();
+        lock.push(".lock");
+        let seen = std::fs::read_to_string(&lock).ok().and_then(|text| text.trim().parse().ok());
+        let identity = std::fs::metadata(&lock).map(|found| {
+            let created = found.created().ok().and_then(|at| at.duration_since(std::time::UNIX_EPOCH).ok());
+            #[cfg(unix)]
+            let inode = std::os::unix::fs::MetadataExt::ino(&found);
+            #[cfg(not(unix))]
+            let inode = 0;
+            format!("{inode}:{}", created.unwrap_or_default().as_nanos())
+        });
+        Self {
+            seen: AtomicI64::new(seen.unwrap_or(0)),
+            lock: Some((lock.into(), identity.unwrap_or_default())),
+        }
+    }
+
+    /// A number is durable.
+    pub(super) fn saw(&self, number: i64) {
+        if self.seen.fetch_max(number, Ordering::Relaxed) >= number {
+            return;
+        }
+        let Some((lock, _)) = &self.lock else { return };
+        // Not synced: a lower number only notices less.
+        let file = std::fs::OpenOptions::new().write(true).open(lock);
+        if let Err(why) = file.and_then(|mut file| file.write_all(format!("{number:>20}\n").as_bytes())) {
+            debug!(%why, file = %lock.display(), "the number of the last settled session is not noted");
+        }
+    }
+
+    /// Which copy this is, and whether the tables say so.
+    async fn identity<S: Sql>(&self, db: &mut Db<'_, S>) -> Done<(Vec<Value>, Option<bool>)> {
+        let statement = format!("SELECT ({}), (SELECT identity FROM ledger_copy)", S::IDENTITY);
+        let found = db.fetch(&statement, Vec::new()).await?;
+        let mut columns = Columns::of(found.first());
+        let identity =
+            columns.text("the identity")? + self.lock.as_ref().map_or("", |(_, identity)| identity);
+        let is_stored = columns.maybe_text("ledger_copy.identity")?.map(|stored| stored == identity);
+        Ok((vec![Value::Int(1), identity.into()], is_stored))
+    }
+
+    /// Notes which copy this is, unless the ledger has done so before. Returns its last number.
+    pub(super) async fn begin<S: Sql>(&self, db: &mut Db<'_, S>) -> Done<i64> {
+        if let (row, None) = self.identity(db).await? {
+            db.put(&COPY, vec![row], "").await?;
+        }
+        last(db).await
+    }
+
+    /// Gives a session that is settled the next number, and returns that.
+    pub(super) async fn number<S: Sql>(&self, db: &mut Db<'_, S>, session: &str, now_ms: i64) -> Done<i64> {
+        let seen = self.seen.load(Ordering::Relaxed);
+        let next = db.fetch("UPDATE settled SET last = last + 1 RETURNING last", Vec::new()).await?;
+        let mut number = Columns::of(next.first()).int("settled.last")?;
+        let (identity, is_stored) = self.identity(db).await?;
+        if is_stored == Some(false) || number <= seen {
+            // Fewer sessions are settled than milliseconds pass, so this is beyond what was lost, earlier forks included.
+            let (after, until) = (number - 1, now_ms.max(seen).max(number));
+            db.put(&FORKS, vec![vec![after.into(), until.into()]], "").await?;
+            db.put(&COPY, vec![identity], "").await?;
+            number = until + 1;
+            db.execute("UPDATE settled SET last = $1", vec![number.into()]).await?;
+            warn!(
+                after,
+                number,
+                "the ledger was restored or moved: followers of /netting/settled who were beyond `after` are told"
+            );
+        }
+        db.insert(&RESULTS, vec![vec![number.into(), session.into()]]).await?;
+        Ok(number)
+    }
+}
+
+async fn last<S: Sql>(db: &mut Db<'_, S>) -> Done<i64> {
+    Columns::of(db.fetch("SELECT last FROM settled", Vec::new()).await?.first()).int("settled.last")
+}
+
+/// Tells a settled session from any other that had its number, also from itself in another history.
+pub(crate) type Mark = u64;
+
+fn mark(id: &SessionId, session: &Session) -> Mark {
+    let digest = Sha256::digest(format!("{id}\n{}\n{}", session.head, session.stamp.unix_ms()));
+    Mark::from_be_bytes(std::array::from_fn(|byte| digest[byte]))
+}
+
+/// What a follower has to know about the numbers.
+#[derive(Debug, Default)]
+pub(crate) struct History {
+    /// The last one.
+    pub(crate) last: u64,
+    /// Whether it was restored since it gave that out, and so will fork there.
+    pub(crate) is_copy: bool,
+    /// Those that were left out: after the first of a pair, up to the second.
+    pub(crate) forks: Vec<(u64, u64)>,
+    /// Of the sessions that were asked for, unless they have left.
+    pub(crate) marks: [Option<Mark>; 2],
+}
+
+/// Reads the history, with the marks of these numbers.
+pub(super) struct Follow<'a>(pub(super) [u64; 2], pub(super) &'a Copy);
+
+impl Job for Follow<'_> {
+    type Output = History;
+
+    fn only_reads(&self) -> bool {
+        true
+    }
+
+    fn needs_snapshot(&self) -> bool {
+        true
+    }
+
+    async fn on_tables<S: Sql>(&self, db: &mut Db<'_, S>, _now: WallTime) -> Done<History> {
+        let (seen, last) = (self.1.seen.load(Ordering::Relaxed), last(db).await?);
+        let is_copy = last < seen || self.1.identity(db).await?.1 == Some(false);
+        let mut history = History { last: last.cast_unsigned(), is_copy, ..History::default() };
+        for row in db.find(&FORKS, "", Vec::new()).await? {
+            let mut columns = Columns::of(Some(&row));
+            history.forks.push((
+                columns.count("ledger_forks.after_number")?,
+                columns.count("ledger_forks.until_number")?,
+            ));
+        }
+        for (number, found) in self.0.into_iter().zip(&mut history.marks).filter(|(number, _)| *number > 0) {
+            let which = "WHERE id = (SELECT session FROM results WHERE number = $1)";
+            let mut memory = LedgerState::default();
+            for row in db.find(&SESSIONS, which, vec![number.cast_signed().into()]).await? {
+                take_session(&mut memory, &row)?;
+            }
+            *found = memory.sessions.first_key_value().map(|(id, session)| mark(id, session));
+        }
+        Ok(history)
+    }
+
+    fn in_memory(&self, memory: &mut LedgerState) -> History {
+        let marks = self.0.map(|number| {
+            let id = memory.settled.get(usize::try_from(number.checked_sub(1)?).ok()?)?;
+            Some(mark(id, memory.sessions.get(id)?))
+        });
+        History { last: memory.settled.len() as u64, marks, ..History::default() }
+    }
+}

@@ -1,0 +1,113 @@
+//! Settings that give the ledger's amounts their meaning. The first node that has one stores it, and a node with another value
+//! does not start.
+//!
+//! Absent: the calendar of a node's own rows, which is kept with them; and what every row says itself, such as its rate or the
+//! width of a session's chunks.
+//!
+//! Spec: docs/netting.md, What is issued.
+
+use firedrill_core::config::Config;
+use firedrill_core::netting::names::Account;
+use firedrill_core::netting::store::memory::LedgerState;
+use firedrill_core::time::WallTime;
+use tracing::info;
+
+use super::tables::Job;
+use crate::store::columns::{Columns, Done, Failure};
+use crate::store::sql::Sql;
+use crate::store::table::{Db, Table};
+
+pub(super) const SETTINGS: Table = Table { name: "ledger_settings", columns: &["name", "value"], keys: 1 };
+const CURRENCY: &str = "netting.credit.currency";
+
+struct Setting {
+    name: &'static str,
+    value: String,
+    /// What another value would do.
+    harm: &'static str,
+}
+
+/// Stores the settings that the ledger lacks, and compares the others.
+pub(super) struct Keep(Vec<Setting>);
+
+impl Keep {
+    /// Those of a node. They matter for what is credited, so there are none without an account for that.
+    pub(super) fn of(config: &Config) -> Self {
+        const OTHER_SUM: &str = "what was credited would count as part of another issuance";
+        let Some(credit) = config.netting.as_ref().and_then(|netting| netting.credit.as_ref()) else {
+            return Self(Vec::new());
+        };
+        let mut all = vec![
+            (CURRENCY, credit.currency.to_string(), "everything issued would be credited once more"),
+            (
+                "netting.credit.places",
+                credit.places.to_string(),
+                "every amount would be off by a power of ten",
+            ),
+        ];
+        if let Some(issuance) = &config.issuance {
+            all.push(("issuance.genesis_ms", issuance.genesis_ms.to_string(), OTHER_SUM));
+            all.push(("issuance.width", issuance.width.to_string(), OTHER_SUM));
+        }
+        Self(all.into_iter().map(|(name, value, harm)| Setting { name, value, harm }).collect())
+    }
+}
+
+impl Job for Keep {
+    type Output = ();
+
+    async fn on_tables<S: Sql>(&self, db: &mut Db<'_, S>, _now: WallTime) -> Done<()> {
+        if self.0.is_empty() {
+            return Ok(());
+        }
+        // Nodes that start together must agree.
+        db.sql.lock(SETTINGS.name).await?;
+        let owed = "SELECT currency FROM accounts WHERE account = $1 ORDER BY currency";
+        let owed = db.fetch(owed, vec![Account::issuance().as_str().into()]).await?;
+        let credited = owed.iter().map(|row| Columns::of(Some(row)).text("accounts.currency"));
+        let credited = credited.collect::<Done<Vec<_>>>()?;
+        let (mut new, mut differences) = (Vec::new(), Vec::new());
+        for Setting { name, value, harm } in &self.0 {
+            let stored = match db.find_each(&SETTINGS, "WHERE name = $1", vec![(*name).into()]).await?.pop() {
+                Some((row, true)) => Columns::of(row.get(1..)).text("ledger_settings.value")?,
+                Some((row, false)) => {
+                    return Err(Failure::Refused(format!(
+                        "{} was altered: set its value back, or delete it and start with the value that the ledger has always had",
+                        SETTINGS.name_of(&row)
+                    )));
+                }
+                // A ledger from before the table still shows this one.
+                None if *name == CURRENCY && !credited.is_empty() && !credited.contains(value) => {
+                    credited.join(" or ")
+                }
+                None => {
+                    new.push((*name, value.as_str()));
+                    continue;
+                }
+            };
+            if stored != *value {
+                differences.push(format!(
+                    "{name} = {stored}, and this node has {value}, so {harm}: set it to {stored}"
+                ));
+            }
+        }
+        if !differences.is_empty() {
+            let or = if credited.is_empty() {
+                ". Nothing is credited yet: if the ledger's value is the wrong one, stop every node and run `DELETE FROM ledger_settings`"
+            } else {
+                ""
+            };
+            return Err(Failure::Refused(format!(
+                "its ledger is kept with {}{or}",
+                differences.join("; and with ")
+            )));
+        }
+        for (name, value) in new {
+            db.insert(&SETTINGS, vec![vec![name.into(), value.into()]]).await?;
+            info!(name, value, "the ledger keeps this setting from now on");
+        }
+        Ok(())
+    }
+
+    fn in_memory(&self, _memory: &mut LedgerState) {}
+}

@@ -1,0 +1,130 @@
+//! What an operator does to a store while no node uses it: `--seal` and `--repair`.
+//!
+//! Spec: docs/netting.md, What is altered; Upgrades.
+
+use std::fmt::Write as _;
+use std::path::Path;
+
+use firedrill_core::config::{Config, StoreUrl};
+use firedrill_runtime::StoreError;
+use sqlx::Connection as _;
+
+use super::columns::Done;
+use super::ledger::{self, Copy, Ledger, Repaired};
+use super::postgres;
+use super::seals::Seals;
+use super::sqlite::File;
+use super::table::Db;
+
+/// Most findings that an error names.
+const NAMED_MAX: usize = 20;
+
+/// Gives every row of the store a new checksum, for an operator who has stopped all nodes and trusts the data: in a PostgreSQL,
+/// those of every node. Returns what was done.
+///
+/// # Errors
+/// [`StoreError`] says why not, and what to do.
+pub async fn seal(config: &Config) -> Result<String, StoreError> {
+    let (url, nets) = (&config.store.url, config.netting.is_some());
+    if config.issuance.is_none() && !nets {
+        return Err(StoreError("there is nothing to seal: [issuance] and [netting] are off".to_owned()));
+    }
+    let seals = Seals::of(config.store.secret.as_ref());
+    let renewing = seals.clone().renewing();
+    let ledger = match url {
+        StoreUrl::Memory => None,
+        StoreUrl::Sqlite(file) => Some(Ledger::on(File::open(Path::new(file), renewing).await?).await?),
+        StoreUrl::Postgres(url) => match postgres::seal(url, &renewing, nets).await? {
+            true => Some(Ledger::sealed_in_postgres(url, seals).await?),
+            false => None,
+        },
+    };
+    let secret = if config.store.secret.is_some() { "with [store] secret" } else { "without a secret" };
+    let done = format!("{url}: every row has a new checksum, {secret}");
+    if let Some(ledger) = ledger {
+        let advice = "run `firedrilld --repair`, which restores balances and statements from the postings";
+        inspect(ledger, &done, advice).await?;
+    }
+    Ok(format!("{done}\n"))
+}
+
+/// Enters every posting into the statements and balances that lack it, for an operator who has stopped all nodes and trusts the
+/// sessions, movements and postings. Returns what was done.
+///
+/// # Errors
+/// [`StoreError`] says why not, or what is still wrong, and what to do.
+pub async fn repair(config: &Config) -> Result<String, StoreError> {
+    let nothing = |why: &str| Err(StoreError(format!("there is no ledger to repair: {why}")));
+    let seals = Seals::of(config.store.secret.as_ref());
+    let (repaired, ledger) = match &config.store.url {
+        _ if config.netting.is_none() => return nothing("[netting] is off"),
+        StoreUrl::Memory => return nothing("[store] url keeps it in memory"),
+        StoreUrl::Sqlite(path) => {
+            let mut file = File::open(Path::new(path), seals).await?;
+            let repaired =
+                repair_file(&mut file).await.map_err(|why| StoreError(format!("{path}: {why}")))?;
+            (repaired, Ledger::on(file).await?)
+        }
+        StoreUrl::Postgres(url) => {
+            (postgres::repair(url, &seals).await?, Ledger::sealed_in_postgres(url, seals).await?)
+        }
+    };
+    let Repaired { postings, balances, rows } = repaired;
+    let mut done = format!(
+        "{}: {} postings were entered into their statements, and {rows} other rows of sessions got a checksum",
+        config.store.url,
+        postings.len()
+    );
+    // Writing to a String cannot fail.
+    for posting in postings {
+        let _ = write!(done, "\n  entered {posting}");
+    }
+    for ((account, currency), minor) in balances {
+        let overdrawn = minor < 0 && account.is_wallet();
+        let note = if overdrawn {
+            ": it spent that while its balance was too high, and pays nothing until it has money again"
+        } else {
+            ""
+        };
+        let _ = write!(done, "\n  {account} has {minor} {currency}{note}");
+    }
+    let advice = "copy just these rows from a backup, with their checksums, and repair again; restoring all of a backup would lose \
+                  what came after it";
+    inspect(ledger, &done, advice).await?;
+    Ok(format!("{done}\n"))
+}
+
+async fn repair_file(file: &mut File) -> Done<Repaired> {
+    let (seals, copy) = (file.seals().clone(), Copy::of_file(file.path()));
+    let mut transaction = file.connection().await?.begin_with("BEGIN IMMEDIATE").await?;
+    let repaired = ledger::repair(&mut Db { sql: &mut *transaction, seals: &seals }, &copy).await?;
+    transaction.commit().await?;
+    Ok(repaired)
+}
+
+/// Inspects all of a ledger after something was `done`, and closes it.
+async fn inspect(ledger: Ledger, done: &str, advice: &str) -> Result<(), StoreError> {
+    let mut inspector = ledger.inspector().await;
+    let (mut wrong, mut is_last) = (Vec::new(), false);
+    while !is_last {
+        let step = inspector
+            .step()
+            .await
+            .map_err(|why| StoreError(format!("{done}\nbut it cannot be inspected: {why}")))?;
+        wrong.extend(step.0);
+        is_last = step.1;
+    }
+    drop(inspector);
+    ledger.close().await;
+    if wrong.is_empty() {
+        return Ok(());
+    }
+    if wrong.len() > NAMED_MAX {
+        let more = wrong.split_off(NAMED_MAX).len();
+        wrong.push(format!("and {more} more"));
+    }
+    Err(StoreError(format!(
+        "{done}\nbut these do not follow from the rest, and are refused: {}; {advice}",
+        wrong.join("; ")
+    )))
+}
