@@ -1,6 +1,6 @@
 //! The Prometheus text format (version 0.0.4).
 //!
-//! Absent: escaping. Every name, label and help text is a constant of the core without quotes or newlines; a test
+//! Only the ids of peers are escaped. Every other name, label and help text is a constant without quotes or newlines; a test
 //! checks this.
 
 use std::fmt::Write as _;
@@ -39,6 +39,18 @@ pub(crate) fn build_info() -> String {
     text + concat!("firedrill_build_info{version=\"", env!("CARGO_PKG_VERSION"), "\"} 1\n")
 }
 
+/// A series for each peer that keeps counts from being folded.
+pub(crate) fn folds_blocked(peers: &[String]) -> String {
+    let (name, mut text) = ("firedrill_cluster_folds_blocked", String::new());
+    let help = "Peers that do not fold counts and may still run. While there is one, the document grows with every deploy.";
+    head(&mut text, name, "gauge", help);
+    for peer in peers {
+        let peer = peer.replace('\\', r"\\").replace('"', "\\\"").replace('\n', r"\n");
+        let _ = writeln!(text, "{name}{{peer=\"{peer}\"}} 1");
+    }
+    text
+}
+
 /// The header of a name.
 pub(crate) fn head(text: &mut String, name: &str, kind: &str, help: &str) {
     // Writing to a String cannot fail.
@@ -52,6 +64,14 @@ mod tests {
     use firedrill_core::metrics::Metrics;
 
     use super::*;
+
+    #[test]
+    fn the_id_of_a_peer_cannot_end_its_label_or_its_line() {
+        let text = folds_blocked(&["a".to_owned(), "b\"\\\n".to_owned()]);
+        let series: Vec<&str> = text.lines().skip(2).collect();
+        let escaped = r#"firedrill_cluster_folds_blocked{peer="b\"\\\n"} 1"#;
+        assert_eq!(series, [r#"firedrill_cluster_folds_blocked{peer="a"} 1"#, escaped]);
+    }
 
     #[test]
     fn every_name_has_one_head_and_needs_no_escaping() {

@@ -90,6 +90,16 @@ pub(crate) struct IssuanceHealth {
     differing: Vec<Differs>,
     /// Rows that a peer has or had and this node lacks, by the node that sealed them.
     missing_rows: BTreeMap<NodeId, u64>,
+    /// Why nobody issues, once that has lasted longer than a failover takes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    standstill: Option<Standstill>,
+}
+
+/// Why issuance stands still, and what an operator can do.
+#[derive(Debug, Serialize)]
+struct Standstill {
+    reason: String,
+    remedy: &'static str,
 }
 
 /// A setting that differs on a peer.
@@ -116,6 +126,9 @@ impl IssuanceHealth {
             unable: issuance.able().err().map(|why| why.to_string()),
             differing: differing.collect(),
             missing_rows: issuance.missing_of(),
+            standstill: issuance
+                .standstill()
+                .map(|why| Standstill { reason: why.to_string(), remedy: why.remedy() }),
         }
     }
 }
@@ -227,6 +240,7 @@ mod tests {
                 },
             }],
             missing_rows: BTreeMap::from([(NodeId::new("node-a").unwrap(), 4100)]),
+            standstill: None,
         };
         let text = serde_json::to_string(&Health::of(view, Some(issuance), None)).unwrap();
         assert_eq!(
