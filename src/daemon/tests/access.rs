@@ -73,7 +73,8 @@ fn each_request_of_the_document_needs_its_token() {
                 (send(node.admin, &method, &at, &[], b"").unwrap(), with(&node, READ, &method, &at));
             let is_open = path.starts_with("/health") || path == "/metrics";
             if is_open {
-                assert_eq!(nobody.status, 200, "{path}");
+                // This node has no netting.
+                assert_eq!(nobody.status, if path == "/health/netting" { 503 } else { 200 }, "{path}");
                 continue;
             }
             assert_eq!(refusal(&nobody), is(401, "TOKEN.NEEDED"), "{method} {path}");
