@@ -237,8 +237,13 @@ fn the_protocol_names_code_and_drills_that_exist() {
 #[test]
 fn the_readme_begins_with_a_drill_and_names_the_tests() {
     let readme = fs::read_to_string(root().join("README.md")).expect("there is a README");
-    for wanted in ["cargo run -- run scenarios/gossip/partition-heal.toml", "cargo test --workspace"] {
-        assert!(readme.lines().any(|line| line == wanted), "the README lacks `{wanted}`");
+    let first: Vec<&str> = readme.lines().take(30).collect();
+    let drill = "cargo run -- run scenarios/issuance/failover-drill.toml --engine turmoil";
+    for wanted in [drill, "cargo test --workspace"] {
+        assert!(first.contains(&wanted), "the first 30 lines of the README lack `{wanted}`");
+    }
+    for word in ["Deterministic simulation testing", "sans-IO"] {
+        assert!(first.iter().any(|line| line.contains(word)), "the first 30 lines of the README lack {word:?}");
     }
 }
 

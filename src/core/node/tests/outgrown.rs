@@ -9,7 +9,7 @@ fn outgrown() -> Rig {
     let mut counters = SharedMap::new();
     let cells = (0..900).map(|n| (Cell { node: id(&long), incarnation: Incarnation(n) }, u64::MAX)).collect();
     counters.insert(CounterName::new("c").unwrap(), cells);
-    let state = Arc::new(Document { members: SharedMap::from([(id("b"), alive(5))]), counters, folds: None });
+    let state = Arc::new(Document { members: SharedMap::from([(id("b"), alive(5))]), counters, folds: Some(Folds::new()) });
     rig.hear("b", 5, Message::push(state));
     rig
 }
@@ -18,7 +18,9 @@ fn outgrown() -> Rig {
 fn a_document_above_the_frame_travels_in_parts_that_begin_with_the_sender() {
     let mut rig = outgrown();
     rig.until(3 * P);
-    let [first, second, ..] = &rig.sent[..] else { panic!("two rounds") };
+    let b = "10.0.0.2:1".parse().unwrap();
+    let to_b: Vec<_> = rig.sent.iter().filter(|sent| sent.targets.contains(&b)).collect();
+    let [first, second, ..] = to_b[..] else { panic!("two rounds") };
     for outgoing in [first, second] {
         assert!(outgoing.body_bytes <= FRAME_BYTES_MAX);
         assert!(pushed(outgoing).members.contains_key(&id("self")));
