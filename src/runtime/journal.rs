@@ -71,6 +71,14 @@ impl Journal {
         }
     }
 
+    /// Says once a minute why nobody issues, and what to do.
+    pub(crate) fn standstill(&mut self, now: Instant, of: &Node) {
+        let Some(reason) = of.issuance().and_then(|issuance| issuance.standstill()) else { return };
+        if self.warnings.may_warn("standstill", now) {
+            error!(node = %self.node, %reason, remedy = reason.remedy(), "issuance stands still");
+        }
+    }
+
     /// A violated invariant of the code.
     pub(crate) fn alarm(&self, alarm: &Alarm) {
         error!(node = %self.node, %alarm, "invariant broken: please report this as a bug");

@@ -229,6 +229,7 @@ impl State {
             });
         }
         self.journal.folding(self.endpoint.node());
+        self.journal.standstill(now.instant, self.endpoint.node());
         answer
     }
 

@@ -340,6 +340,11 @@ pub(super) fn hosts(
                         .add(name.span, format!("`{}` takes no part in the cluster", name.name), "this host")
                         .help("remove `enabled` from the configuration; the harness sets it");
                 }
+                if config.cluster.advertise_name().is_some() {
+                    problems
+                        .add(name.span, format!("`{}` advertises a host name", name.name), "this host")
+                        .help("a drill has no name server: write an IP address in `advertise_addr`");
+                }
                 hosts.push(Host {
                     name: name.name.clone(),
                     id,
