@@ -105,6 +105,16 @@ struct Gap {
     until_ms: i64,
 }
 
+impl Gap {
+    fn of(row: &[Value]) -> Done<Self> {
+        let mut columns = Columns::of(Some(row));
+        Ok(Self {
+            from_ms: columns.int("ledger_gaps.from_ms")?,
+            until_ms: columns.int("ledger_gaps.until_ms")?,
+        })
+    }
+}
+
 fn missing() -> Failure {
     Failure::Refused(
         "the row of ledger_clock is missing or altered, as when another database was restored in place of this one: restart this node"
@@ -225,16 +235,10 @@ async fn advance<S: Sql>(db: &mut Db<'_, S>, witness: &Witness) -> Done<i64> {
     Ok(clock.at_ms)
 }
 
-/// The gaps, the latest first.
+/// The gaps that are what was written, the latest first.
 async fn gaps<S: Sql>(db: &mut Db<'_, S>) -> Done<Vec<Gap>> {
-    let gap = |row: &Vec<Value>| {
-        let mut columns = Columns::of(Some(row));
-        Ok(Gap {
-            from_ms: columns.int("ledger_gaps.from_ms")?,
-            until_ms: columns.int("ledger_gaps.until_ms")?,
-        })
-    };
-    db.find(&GAPS, "ORDER BY from_ms DESC", Vec::new()).await?.iter().map(gap).collect()
+    let found = db.find_each(&GAPS, "ORDER BY from_ms DESC", Vec::new()).await?;
+    found.iter().filter(|(_, is_true)| *is_true).map(|(row, _)| Gap::of(row)).collect()
 }
 
 async fn add_gap<S: Sql>(db: &mut Db<'_, S>, Gap { from_ms, until_ms }: Gap) -> Done<()> {
@@ -288,7 +292,10 @@ impl Job for Aged {
     }
 
     async fn on_tables<S: Sql>(&self, db: &mut Db<'_, S>, now: WallTime) -> Done<i64> {
-        Ok(aged(&gaps(db).await?, now.unix_ms(), self.age_ms))
+        // Without one that was altered, rows would leave too early.
+        let found = db.find(&GAPS, "ORDER BY from_ms DESC", Vec::new()).await?;
+        let gaps = found.iter().map(|row| Gap::of(row)).collect::<Done<Vec<_>>>()?;
+        Ok(aged(&gaps, now.unix_ms(), self.age_ms))
     }
 
     fn in_memory(&self, _memory: &mut LedgerState) -> i64 {

@@ -6,16 +6,16 @@
 //!
 //! Spec: docs/netting.md, Results.
 
-use std::io::Write as _;
-use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicI64, Ordering};
+use std::path::Path;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use firedrill_core::netting::names::SessionId;
 use firedrill_core::netting::store::memory::{LedgerState, Session};
 use firedrill_core::time::WallTime;
 use sha2::{Digest as _, Sha256};
-use tracing::{debug, warn};
+use tracing::warn;
 
+use super::note::Note;
 use super::rows::{RESULTS, SESSIONS, take_session};
 use super::tables::Job;
 use crate::store::columns::{Columns, Done};
@@ -30,41 +30,28 @@ pub(super) const FORKS: Table =
 #[derive(Debug, Default)]
 pub(in crate::store) struct Copy {
     /// The highest number that was given out, as far as this process knows.
-    seen: AtomicI64,
-    /// The lock of an SQLite file, which keeps `seen` for the next process, and its identity.
-    lock: Option<(PathBuf, String)>,
+    seen: Mutex<i64>,
+    /// Keeps that for the next process on an SQLite file.
+    note: Option<Note>,
 }
 
 impl Copy {
     /// Of an SQLite file that is open.
     pub(in crate::store) fn of_file(file: &Path) -> Self {
-        let mut lock = file.as_os_str().to_owned();
-        lock.push(".lock");
-        let seen = std::fs::read_to_string(&lock).ok().and_then(|text| text.trim().parse().ok());
-        let identity = std::fs::metadata(&lock).map(|found| {
-            let created = found.created().ok().and_then(|at| at.duration_since(std::time::UNIX_EPOCH).ok());
-            #[cfg(unix)]
-            let inode = std::os::unix::fs::MetadataExt::ino(&found);
-            #[cfg(not(unix))]
-            let inode = 0;
-            format!("{inode}:{}", created.unwrap_or_default().as_nanos())
-        });
-        Self {
-            seen: AtomicI64::new(seen.unwrap_or(0)),
-            lock: Some((lock.into(), identity.unwrap_or_default())),
-        }
+        let (note, seen) = Note::of(file);
+        Self { seen: Mutex::new(seen), note: Some(note) }
+    }
+
+    fn seen(&self) -> MutexGuard<'_, i64> {
+        self.seen.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// A number is durable.
     pub(super) fn saw(&self, number: i64) {
-        if self.seen.fetch_max(number, Ordering::Relaxed) >= number {
-            return;
-        }
-        let Some((lock, _)) = &self.lock else { return };
-        // Not synced: a lower number only notices less.
-        let file = std::fs::OpenOptions::new().write(true).open(lock);
-        if let Err(why) = file.and_then(|mut file| file.write_all(format!("{number:>20}\n").as_bytes())) {
-            debug!(%why, file = %lock.display(), "the number of the last settled session is not noted");
+        let mut seen = self.seen();
+        if number > *seen {
+            *seen = number;
+            self.note.iter().for_each(|note| note.write(number));
         }
     }
 
@@ -73,8 +60,7 @@ impl Copy {
         let statement = format!("SELECT ({}), (SELECT identity FROM ledger_copy)", S::IDENTITY);
         let found = db.fetch(&statement, Vec::new()).await?;
         let mut columns = Columns::of(found.first());
-        let identity =
-            columns.text("the identity")? + self.lock.as_ref().map_or("", |(_, identity)| identity);
+        let identity = columns.text("the identity")? + self.note.as_ref().map_or("", |note| &note.series);
         let is_stored = columns.maybe_text("ledger_copy.identity")?.map(|stored| stored == identity);
         Ok((vec![Value::Int(1), identity.into()], is_stored))
     }
@@ -89,7 +75,7 @@ impl Copy {
 
     /// Gives a session that is settled the next number, and returns that.
     pub(super) async fn number<S: Sql>(&self, db: &mut Db<'_, S>, session: &str, now_ms: i64) -> Done<i64> {
-        let seen = self.seen.load(Ordering::Relaxed);
+        let seen = *self.seen();
         let next = db.fetch("UPDATE settled SET last = last + 1 RETURNING last", Vec::new()).await?;
         let mut number = Columns::of(next.first()).int("settled.last")?;
         let (identity, is_stored) = self.identity(db).await?;
@@ -151,7 +137,8 @@ impl Job for Follow<'_> {
     }
 
     async fn on_tables<S: Sql>(&self, db: &mut Db<'_, S>, _now: WallTime) -> Done<History> {
-        let (seen, last) = (self.1.seen.load(Ordering::Relaxed), last(db).await?);
+        let seen = *self.1.seen();
+        let last = last(db).await?;
         let is_copy = last < seen || self.1.identity(db).await?.1 == Some(false);
         let mut history = History { last: last.cast_unsigned(), is_copy, ..History::default() };
         for row in db.find(&FORKS, "", Vec::new()).await? {

@@ -200,7 +200,10 @@ async fn load_unsettled<S: Sql>(db: &mut Db<'_, S>, memory: &mut LedgerState) ->
         let which = "WHERE account = $1 AND currency = $2 ORDER BY number DESC LIMIT 1";
         let names = vec![account.as_str().into(), currency.as_str().into()];
         let last = db.find_each(&LINES, which, names).await?.pop();
-        let statement = memory.statements.entry((account, currency)).or_default();
+        let place = (account, currency);
+        // Otherwise the account was made up, and has nothing.
+        let had_lines = last.is_some() || stated_lines(db, &place).await? > 0;
+        let statement = memory.statements.entry(place).or_default();
         match last {
             Some((row, true)) => {
                 let line = line_of(&row)?;
@@ -210,11 +213,21 @@ async fn load_unsettled<S: Sql>(db: &mut Db<'_, S>, memory: &mut LedgerState) ->
                     statement.lines.push(line);
                 }
             }
-            Some((_, false)) => statement.count = statement.count.max(1),
-            None => {}
+            Some((_, false)) | None => statement.count = statement.count.max(had_lines.into()),
         }
     }
     Ok(())
+}
+
+/// How many lines the row of an account says that it has, whether or not that row is what was written.
+pub(super) async fn stated_lines<S: Sql>(
+    db: &mut Db<'_, S>,
+    (account, currency): &(Account, Currency),
+) -> Done<u64> {
+    let names = vec![account.as_str().into(), currency.as_str().into()];
+    let found = db.fetch("SELECT lines FROM accounts WHERE account = $1 AND currency = $2", names).await?;
+    let lines = found.first().map_or(Ok(0), |row| Columns::of(Some(row)).int("accounts.lines"))?;
+    Ok(u64::try_from(lines).unwrap_or(0))
 }
 
 /// The names under which chunks are posted and undone.
@@ -370,9 +383,7 @@ async fn load_statement<S: Sql>(
     let mut end = before.map_or(i64::MAX, |before| i64::try_from(before).unwrap_or(i64::MAX));
     if let Some(until_ms) = until_ms {
         // Times only rise, so halving finds the first line that is later.
-        let longest =
-            db.fetch("SELECT lines FROM accounts WHERE account = $1 AND currency = $2", names()).await?;
-        let lines = longest.first().map_or(Ok(0), |row| Columns::of(Some(row)).int("accounts.lines"))?;
+        let lines = stated_lines(db, &(account.clone(), currency.clone())).await?.cast_signed();
         let (mut first, mut last) = (1, lines.saturating_add(1).min(end));
         while first < last {
             let middle = first + (last - first) / 2;

@@ -16,6 +16,7 @@ mod check;
 mod clock;
 mod history;
 mod load;
+mod note;
 mod redate;
 mod repair;
 mod rows;

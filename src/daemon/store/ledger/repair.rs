@@ -14,7 +14,7 @@ use firedrill_core::time::WallTime;
 use super::archive::archived_until;
 use super::clock::{self, Timing, Witness};
 use super::history::Copy;
-use super::load::load;
+use super::load::{load, stated_lines};
 use super::rows::{ACCOUNTS, LINES, MOVEMENTS, POSTINGS, SESSIONS, account_row, line_of, line_row};
 use super::save::save;
 use super::unlisted::{self, Place, UNTIMED, Unlisted};
@@ -75,17 +75,23 @@ async fn enter<S: Sql>(db: &mut Db<'_, S>, place: &Place, mut legs: Vec<Unlisted
     let count = db.fetch(&format!("SELECT COUNT(*) FROM lines {OF_ACCOUNT}"), names()).await?;
     let count = Columns::of(count.first()).count("the number of lines")?;
     let until_ms = archived_until(db).await?.unwrap_or(i64::MIN);
-    // A line that is missing before the last one is in the balance already.
+    // A line that is missing before the last one is in the balance already, and one without a posting cannot be written again.
+    let explained = legs.iter().filter(|one| one.had_line).count() as u64;
+    let unexplained = stated_lines(db, place).await?.saturating_sub(explained);
     let mut last = match &ends[..] {
-        [None, None] => Line { number: 0, posting: String::new(), minor: 0, balance: 0, at_ms: 0 },
+        [None, None] if unexplained == 0 => {
+            Line { number: 0, posting: String::new(), minor: 0, balance: 0, at_ms: 0 }
+        }
         [Some((first, true)), Some((last, true))]
-            if last.number - first.number + 1 == count && (first.number == 1 || first.at_ms <= until_ms) =>
+            if unexplained <= last.number
+                && last.number - first.number + 1 == count
+                && (first.number == 1 || first.at_ms <= until_ms) =>
         {
             last.clone()
         }
         _ => {
             return Err(Failure::Refused(format!(
-                "the statement of {account} in {currency} lacks posting {}, but lines before its end are missing or altered; nothing \
+                "the statement of {account} in {currency} lacks posting {}, but other lines of it are missing or altered; nothing \
                  was changed: copy just those lines from a backup, with their checksums, and repair again",
                 legs[0].posting
             )));

@@ -34,6 +34,8 @@ pub(super) struct Unlisted {
     pub(super) leg: Leg,
     /// Whether the posting is what was written.
     pub(super) is_true: bool,
+    /// Whether its line was removed; one of an older node never had any.
+    pub(super) had_line: bool,
 }
 
 impl Unlisted {
@@ -71,13 +73,14 @@ async fn among<S: Sql>(db: &mut Db<'_, S>, which: &str, values: Vec<Value>) -> D
     let mut found = Vec::new();
     for (row, is_true) in db.find_each(&POSTINGS, &format!("{which} ORDER BY id"), values).await? {
         let mut memory = LedgerState::default();
+        let had_line = row.last() != Some(&Value::Int(0));
         // The inspection names one that cannot be read.
         if take_posting(&mut memory, &row).is_ok() {
             let legs = memory
                 .postings
                 .into_iter()
                 .flat_map(|(id, legs)| legs.into_iter().map(move |leg| (id.clone(), leg)));
-            found.extend(legs.map(|(posting, leg)| Unlisted { posting, leg, is_true }));
+            found.extend(legs.map(|(posting, leg)| Unlisted { posting, leg, is_true, had_line }));
         }
     }
     let names: BTreeSet<&str> = found.iter().map(|one| one.posting.as_str()).collect();

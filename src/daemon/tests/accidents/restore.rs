@@ -49,6 +49,8 @@ async fn a_follower_of_what_a_restore_lost_is_told_however_much_is_settled_since
         let daemon = node.start();
         settle_one(&daemon, "kept");
         let backup = dump(&node).await;
+        let note = node.file().map(|file| file.with_extension("db.settled"));
+        let noted = note.as_ref().map(|note| std::fs::read(note).unwrap());
         stop(daemon);
         let daemon = node.start();
         settle_one(&daemon, "lost");
@@ -56,10 +58,12 @@ async fn a_follower_of_what_a_restore_lost_is_told_however_much_is_settled_since
         assert_eq!(lost, [2], "a restart leaves no number out");
         stop(daemon);
 
-        for round in 0..2 {
+        for round in 0..3 {
             restore(&node, &backup);
-            if let Some(file) = node.file().filter(|_| round == 1) {
-                std::fs::remove_file(file.with_extension("db.lock")).unwrap();
+            match (round, note.as_ref().zip(noted.as_ref())) {
+                (1, Some((note, noted))) => std::fs::write(note, noted).unwrap(),
+                (2, Some((note, _))) => std::fs::remove_file(note).unwrap(),
+                _ => {}
             }
             let daemon = node.start();
             let mut sessions = Vec::new();
@@ -89,13 +93,14 @@ async fn a_follower_of_what_a_restore_lost_is_told_however_much_is_settled_since
 #[tokio::test]
 async fn a_cursor_tells_even_if_the_store_cannot_know_that_it_was_restored() {
     let node = Node::on_each("cursor").await.remove(0);
-    let lock = node.file().unwrap().with_extension("db.lock");
+    let [note, snapshot] = ["db.settled", "snapshot"].map(|name| node.file().unwrap().with_extension(name));
     let daemon = node.start();
     settle_one(&daemon, "kept");
     let cursor =
         |answer: Result<Value, Value>| format!("cursor={}", answer.unwrap()["cursor"].as_str().unwrap());
     let kept = cursor(follow(&daemon, "cursor=0"));
-    let (backup, lock_then) = (dump(&node).await, std::fs::read(&lock).unwrap());
+    let backup = dump(&node).await;
+    std::fs::hard_link(&note, &snapshot).unwrap();
     settle_one(&daemon, "lost");
     let lost = cursor(follow(&daemon, &kept));
     assert_eq!(cursor(follow(&daemon, &lost)), lost, "there is nothing new");
@@ -104,7 +109,7 @@ async fn a_cursor_tells_even_if_the_store_cannot_know_that_it_was_restored() {
 
     // As a snapshot of the disk does it.
     restore(&node, &backup);
-    std::fs::write(&lock, lock_then).unwrap();
+    std::fs::rename(snapshot, note).unwrap();
     let daemon = node.start();
     for key in ["new", "newer", "newest"] {
         assert_eq!(follow(&daemon, &lost), Err(Value::Null), "before {key}");

@@ -15,7 +15,7 @@ use sqlx::postgres::{PgConnectOptions, PgConnection};
 use sqlx::{AssertSqlSafe, Connection as _, Executor as _, SqlSafeStr as _};
 
 use super::{Node, balance, fund, stop, transfer};
-use crate::altered::inspect;
+use crate::altered::{self, inspect};
 use crate::ledger::{ask, pay};
 
 /// Creates the tables as the releases did: 1 and 3.
@@ -285,7 +285,10 @@ async fn harm(node: &Node, since: Since) {
 
 #[tokio::test]
 async fn what_an_older_node_posted_is_never_dropped_and_a_repair_brings_it_into_the_balances() {
-    for (reconciled, sealed) in [(false, false), (true, false), (false, true), (true, true)] {
+    let count = if std::env::var_os("FIREDRILL_TEST_ALL").is_some() { 4 } else { 2 };
+    for (reconciled, sealed) in
+        [(false, false), (true, true), (true, false), (false, true)].into_iter().take(count)
+    {
         let since = Since { reconciled, sealed };
         let Some(node) = Node::on_postgres("repair").await else { return };
         harm(&node, since).await;
@@ -342,7 +345,32 @@ async fn a_reconcile_does_not_undo_a_payment_whose_line_is_gone() {
         // This one is in the balance already.
         assert_eq!(backdoor.write("DELETE FROM lines WHERE account = 'wallet:ann' AND number = 2").await, 1);
         let why = node.run("--repair").unwrap_err();
-        assert!(why.contains("lacks posting tx_ten, but lines before its end are missing"), "{why}");
+        assert!(why.contains("lacks posting tx_ten, but other lines of it are missing"), "{why}");
         assert_eq!(balance(&node.start(), "wallet:ann"), Ok((40, 0)));
+    }
+}
+
+#[tokio::test]
+async fn a_balance_whose_postings_have_left_is_not_made_up_from_the_rest() {
+    for node in Node::on_each("baseless").await {
+        let ledger = node.ledger().await;
+        for wallet in ["wallet:ann", "wallet:bob"] {
+            altered::transfer(&ledger, wallet, "external:bank", wallet, 100).await;
+        }
+        tokio::time::sleep(Duration::from_millis(3)).await;
+        let (records, before_ms) = ledger.old(Duration::ZERO).await.unwrap();
+        ledger.forget(&records, before_ms).await.unwrap();
+        tokio::time::sleep(Duration::from_millis(3)).await;
+        altered::transfer(&ledger, "more", "external:bank", "wallet:bob", 1).await;
+        let mut backdoor = node.backdoor().await;
+        assert_eq!(backdoor.write("DELETE FROM lines WHERE account LIKE 'wallet:%'").await, 3);
+        assert_eq!(backdoor.write("UPDATE accounts SET reserved = 1 WHERE account = 'wallet:ann'").await, 1);
+        ask(&ledger, &Request::Reconcile).await;
+        ledger.close().await;
+        drop(ledger);
+        let why = node.run("--repair").unwrap_err();
+        assert!(why.contains("wallet:bob in EUR lacks posting tx_more, but other lines"), "{why}");
+        let kept = "SELECT CAST(minor AS TEXT) FROM accounts WHERE account LIKE 'wallet:%' ORDER BY account";
+        assert_eq!(backdoor.read(kept).await.unwrap(), ["100", "101"]);
     }
 }
