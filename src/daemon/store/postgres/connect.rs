@@ -6,6 +6,7 @@
 
 use std::borrow::Cow;
 use std::fmt;
+use std::io::ErrorKind;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,24 +14,29 @@ use firedrill_runtime::{StoreError, refusal};
 use sqlx::migrate::MigrateError;
 use sqlx::postgres::{PgConnectOptions, PgConnection, PgPool, PgPoolOptions};
 use sqlx::{AssertSqlSafe, Connection as _, Executor as _, Row as _};
-use tokio::sync::OnceCell;
+use tokio::sync::Mutex;
 use tokio::time::timeout;
 
 use crate::database_url;
 use crate::store::of_another_version;
 
-/// Most connections of the ledger; the rows have one more.
+/// Most connections of the ledger.
 const CONNECTIONS_MAX: u32 = 8;
+/// The rows have one more.
+const NODE_CONNECTIONS_MAX: u32 = CONNECTIONS_MAX + 1;
 /// How long to wait for one.
 pub(super) const PATIENCE: Duration = Duration::from_secs(5);
 /// How long to wait for a second one beside the first: less, so that this is told as the reason.
 const SECOND_PATIENCE: Duration = Duration::from_secs(4);
+/// The same while requests wait.
+const SECOND_PATIENCE_LATER: Duration = Duration::from_secs(1);
 /// How long a node may be idle within a transaction. One that is frozen or cut off then loses its locks, and the
 /// others continue.
 pub(in crate::store) const REST_MS_MAX: &str = "3000";
 /// How long a transaction waits for a lock: longer than a node may be idle, shorter than its own caller waits.
 const LOCK_MS_MAX: &str = "5000";
 
+const NAME: &str = "firedrill";
 const SESSION_MODE: &str = "in PgBouncer, set pool_mode = session for this database";
 const NOT_SHOWN: &str = "(not shown)";
 
@@ -51,7 +57,11 @@ mod code {
 }
 
 /// What every session is set to: a server with any other setting is not meant for money.
-const SETTINGS: [Setting; 6] = [
+const SETTINGS: [Setting; 8] = [
+    // Nodes are found by this name, to which PgBouncer may have added the client's address.
+    ("application_name", NAME),
+    // Tells a session that has these from one that has not.
+    ("firedrill.prepared", "yes"),
     ("synchronous_commit", "on"),
     ("default_transaction_isolation", "read committed"),
     ("idle_in_transaction_session_timeout", REST_MS_MAX),
@@ -73,8 +83,8 @@ pub(super) struct Options {
     set: String,
     /// No part of the url may be shown.
     is_ambiguous: bool,
-    /// Filled once it is known that a connection keeps its session.
-    has_sessions: Arc<OnceCell<()>>,
+    /// Locked while it is found out, so that only one connection takes a second one for that.
+    sessions: Arc<Mutex<Sessions>>,
 }
 
 impl Options {
@@ -82,6 +92,35 @@ impl Options {
     pub(super) fn options(mut self, settings: impl IntoIterator<Item = Setting>) -> Self {
         self.set.extend(settings.into_iter().map(|(name, value)| format!("SET {name} = '{value}';")));
         self
+    }
+
+    /// Gives the session of a new connection its settings, unless it is somebody else's, too.
+    async fn prepare(&self, connection: &mut PgConnection) -> Result<(), sqlx::Error> {
+        let mut sessions = self.sessions.lock().await;
+        let found = match *sessions {
+            Sessions::Own => None,
+            Sessions::Unknown => look_for_pooler(connection, &self.sqlx, SECOND_PATIENCE).await?,
+            // The node's own connections may fill a pooler.
+            Sessions::InDoubt => look_for_pooler(connection, &self.sqlx, SECOND_PATIENCE_LATER)
+                .await?
+                .filter(|found| matches!(found, Pooler::Shares)),
+        };
+        if let Some(why) = found {
+            return Err(sqlx::Error::Configuration(Box::new(why)));
+        }
+        *sessions = Sessions::Own;
+        drop(sessions);
+        connection.execute(AssertSqlSafe(self.set.clone())).await.map(drop)
+    }
+
+    /// Whether an idle connection is alive, and still has its session. It costs one round trip, like sqlx's ping.
+    async fn is_prepared(&self, connection: &mut PgConnection) -> bool {
+        let found = connection.fetch_one("SELECT current_setting('firedrill.prepared', true) = 'yes'").await;
+        let is_prepared = found.is_ok_and(|row| row.try_get(0).unwrap_or(false));
+        if !is_prepared {
+            *self.sessions.lock().await = Sessions::InDoubt;
+        }
+        is_prepared
     }
 }
 
@@ -95,77 +134,103 @@ impl fmt::Debug for Options {
 /// Reads the url.
 pub(super) fn options(url: &str) -> Result<Options, StoreError> {
     // PgBouncer refuses `extra_float_digits`, and no column holds a float.
-    let sqlx = database_url::parse(url)?.application_name("firedrill").extra_float_digits(None);
+    let sqlx = database_url::parse(url)?.application_name(NAME).extra_float_digits(None);
     let is_ambiguous = database_url::is_ambiguous(url);
-    Ok(Options { sqlx, set: String::new(), is_ambiguous, has_sessions: Arc::default() }.options(SETTINGS))
+    Ok(Options { sqlx, set: String::new(), is_ambiguous, sessions: Arc::new(Mutex::new(Sessions::Unknown)) }
+        .options(SETTINGS))
 }
 
 /// One connection.
 pub(super) async fn connect(options: &Options) -> Result<PgConnection, sqlx::Error> {
     let mut connection = PgConnection::connect_with(&options.sqlx).await?;
-    options.has_sessions.get_or_try_init(|| demand_sessions(&mut connection, &options.sqlx)).await?;
-    connection.execute(AssertSqlSafe(options.set.clone())).await?;
+    options.prepare(&mut connection).await?;
+    // Whoever connects again has lost this one.
+    *options.sessions.lock().await = Sessions::InDoubt;
     Ok(connection)
 }
 
 /// The connections of the ledger.
 pub(super) async fn pool(options: &Options) -> Result<PgPool, StoreError> {
     let pool = || PgPoolOptions::new().max_connections(CONNECTIONS_MAX).acquire_timeout(PATIENCE);
+    let (for_new, for_idle) = (Arc::new(options.clone()), Arc::new(options.clone()));
     let opened = async {
-        // A pool waits for a server that is just starting. This one sets nothing: its session may be somebody else's, too.
+        // A pool waits for a server that is just starting, but only logs an error of `after_connect`.
         let mut first = pool().connect_lazy_with(options.sqlx.clone()).acquire().await?.detach();
-        options.has_sessions.get_or_try_init(|| demand_sessions(&mut first, &options.sqlx)).await?;
+        options.prepare(&mut first).await?;
         first.close().await?;
-        let set = options.set.clone();
-        let pool = pool().after_connect(move |connection, _| {
-            let set = AssertSqlSafe(set.clone());
-            Box::pin(async move { connection.execute(set).await.map(drop) })
-        });
-        pool.connect_with(options.sqlx.clone()).await
+        pool()
+            .after_connect(move |connection, _| {
+                let options = Arc::clone(&for_new);
+                Box::pin(async move { options.prepare(connection).await })
+            })
+            .test_before_acquire(false)
+            .before_acquire(move |connection, _| {
+                let options = Arc::clone(&for_idle);
+                Box::pin(async move { Ok(options.is_prepared(connection).await) })
+            })
+            .connect_with(options.sqlx.clone())
+            .await
     };
     opened.await.map_err(|why| Server { options }.problem(&why))
 }
 
-/// What is wrong with a pooler between the node and the server.
+/// What is known of whether each connection has a session to itself.
+#[derive(Clone, Copy, PartialEq)]
+enum Sessions {
+    Unknown,
+    Own,
+    /// It had, but a connection has failed since: a pooler may have been restarted in another mode.
+    InDoubt,
+}
+
+/// What is wrong with a pooler between the node and the server, and what to do.
 #[derive(Debug, thiserror::Error)]
 enum Pooler {
     #[error(
-        "a pooler shares the server's sessions among its clients, so the node would lose the settings and locks that protect its data"
+        "a pooler shares the server's sessions among its clients, so the node would lose the settings and locks that protect \
+         its data; {SESSION_MODE}"
     )]
     Shares,
-    #[error("it serves one connection, but a second one waits")]
+    #[error(
+        "it serves one connection, but a second one waits; in PgBouncer, raise pool_size to {NODE_CONNECTIONS_MAX} for each node"
+    )]
     Full,
 }
 
-/// Fails if a pooler hands out the server's sessions by the transaction or by the statement.
+/// Whether a pooler hands out the server's sessions by the transaction or by the statement.
 ///
 /// No statement tells the mode, so two connections ask by turns which server process they have. An idle pooler gives both the
 /// same one; a busy one, or one that goes round, gives another one to a connection that asks twice in a row.
-async fn demand_sessions(first: &mut PgConnection, options: &PgConnectOptions) -> Result<(), sqlx::Error> {
-    const ROUNDS: usize = 8;
+async fn look_for_pooler(
+    first: &mut PgConnection,
+    options: &PgConnectOptions,
+    patience: Duration,
+) -> Result<Option<Pooler>, sqlx::Error> {
+    const ROUNDS: usize = 4;
     /// Without a prepared statement, which would stay behind in a shared session.
     async fn process(connection: &mut PgConnection) -> Result<i32, sqlx::Error> {
         connection.fetch_one("SELECT pg_backend_pid()").await?.try_get(0)
     }
-    let refuse = |why: Pooler| sqlx::Error::Configuration(Box::new(why));
-    let asked = async {
-        let mut second = match PgConnection::connect_with(options).await {
-            // The server itself counts our connections.
-            Err(sqlx::Error::Database(why)) if why.code().is_some_and(|code| code == code::TOO_MANY) => {
-                return Ok(());
-            }
-            second => second?,
-        };
-        let (ours, theirs) = (process(first).await?, process(&mut second).await?);
-        for _ in 0..ROUNDS {
-            let again = [process(first).await?, process(first).await?, process(&mut second).await?];
-            if ours == theirs || again != [ours, ours, theirs] {
-                return Err(refuse(Pooler::Shares));
-            }
-        }
-        second.close().await
+    let ours = process(first).await?;
+    let second = async {
+        let mut second = PgConnection::connect_with(options).await?;
+        Ok::<_, sqlx::Error>((process(&mut second).await?, second))
     };
-    timeout(SECOND_PATIENCE, asked).await.unwrap_or_else(|_| Err(refuse(Pooler::Full)))
+    let (theirs, mut second) = match timeout(patience, second).await {
+        Err(_) => return Ok(Some(Pooler::Full)),
+        // The server itself counts our connections.
+        Ok(Err(sqlx::Error::Database(why))) if why.code().is_some_and(|code| code == code::TOO_MANY) => {
+            return Ok(None);
+        }
+        Ok(second) => second?,
+    };
+    for _ in 0..ROUNDS {
+        let again = [process(first).await?, process(first).await?, process(&mut second).await?];
+        if ours == theirs || again != [ours, ours, theirs] {
+            return Ok(Some(Pooler::Shares));
+        }
+    }
+    second.close().await.map(|()| None)
 }
 
 /// What messages refer to.
@@ -207,16 +272,14 @@ impl Server<'_> {
                 format!("it refuses with code {}", said.code().unwrap_or_default()),
                 "its log says more".into(),
             ),
-            sqlx::Error::Configuration(why) => match why.downcast_ref() {
-                Some(Pooler::Shares) => {
-                    (why.to_string(), format!("{SESSION_MODE}, or name the server itself in the url").into())
-                }
-                Some(Pooler::Full) => (
-                    why.to_string(),
-                    format!("in PgBouncer, raise pool_size to {} for each node", CONNECTIONS_MAX + 1).into(),
-                ),
-                None => (why.to_string(), "correct sslcert and sslkey; the key has to be unencrypted".into()),
+            sqlx::Error::Configuration(why) => match why.to_string().split_once("; ") {
+                Some((told, what_to_do)) if why.is::<Pooler>() => (told.to_owned(), what_to_do.to_owned().into()),
+                _ => (why.to_string(), "correct sslcert and sslkey; the key has to be unencrypted".into()),
             },
+            sqlx::Error::Io(why) if matches!(why.kind(), ErrorKind::NotFound | ErrorKind::PermissionDenied) => (
+                format!("a file cannot be used: {}", refusal::using(why)),
+                "check sslrootcert, sslcert and sslkey, or the folder of the socket and that the server is running".into(),
+            ),
             sqlx::Error::PoolTimedOut => (format!("nobody answered in {}", seconds(PATIENCE)), LOOK.into()),
             sqlx::Error::Io(why) => (refusal::connecting(why).into_owned(), LOOK.into()),
             sqlx::Error::Tls(why) => (
@@ -257,7 +320,7 @@ impl Server<'_> {
             ),
             code::TOO_MANY => (
                 format!("it has no free connection ({said})"),
-                format!("raise its max_connections: a node uses up to {}", CONNECTIONS_MAX + 1).into(),
+                format!("raise its max_connections: a node uses up to {NODE_CONNECTIONS_MAX}").into(),
             ),
             code::READ_ONLY => (format!("it only reads ({said})"), "name the primary in the url, not a standby".into()),
             code::STATEMENT_EXISTS | code::NO_STATEMENT => (

@@ -3,10 +3,11 @@
 use std::net::TcpStream;
 use std::process::{Child, Command, Stdio};
 
-use sqlx::{Connection as _, PgConnection};
+use sqlx::postgres::PgConnectOptions;
+use sqlx::{Connection as _, Executor as _, PgConnection};
 
 use super::{ISSUANCE, NETTING, ended, execute, is_installed, node, user_and_host, uses_both_stores};
-use crate::support::{Daemon, eventually, free_addr, postgres, scratch};
+use crate::support::{Daemon, eventually, free_addr, postgres, scratch, scratched};
 
 /// Where Debian puts it, which is not on the path of every user.
 const DEBIAN: &str = "/usr/sbin/pgbouncer";
@@ -33,7 +34,7 @@ impl PgBouncer {
         let run_as = if rustix::process::geteuid().is_root() { "user = nobody" } else { "" };
         let text = format!(
             "[databases]\n{name} = host={host} port={port} user={user}\n[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {}\n\
-             unix_socket_dir =\nauth_type = any\n{run_as}\n{settings}\n",
+             unix_socket_dir =\nauth_type = any\nadmin_users = {user}\n{run_as}\n{settings}\n",
             addr.port()
         );
         std::fs::write(dir.join("pgbouncer.ini"), text).unwrap();
@@ -124,6 +125,32 @@ async fn in_other_modes_a_node_does_not_start_and_says_what_to_set() {
         let tables = sqlx::query_scalar::<_, i64>("SELECT count(*) FROM pg_stat_user_tables");
         assert_eq!(tables.fetch_one(&mut direct).await.unwrap(), 0, "{name}");
     }
+}
+
+#[tokio::test]
+async fn a_running_node_says_what_to_set_when_the_mode_changes() {
+    const NAME: &str = "pgbouncer_changed";
+    let Some(pooler) = PgBouncer::start(NAME, "pool_mode = session").await else { return };
+    let running = Daemon::spawn(node(NAME, &[ISSUANCE, NETTING], &pooler.url));
+    uses_both_stores(&running, "before");
+    let switch = async |from: &str, to: &str| {
+        let file = scratched(NAME).join("pgbouncer.ini");
+        std::fs::write(&file, std::fs::read_to_string(&file).unwrap().replace(from, to)).unwrap();
+        let (user, host) = user_and_host(&pooler.url);
+        // Its console takes no startup parameters that it does not know.
+        let console: PgConnectOptions = format!("postgres://{user}@{host}/pgbouncer").parse().unwrap();
+        let mut console = PgConnection::connect_with(&console.extra_float_digits(None)).await.unwrap();
+        console.execute("RELOAD").await.unwrap();
+        let others = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity \
+                      WHERE datname = current_database() AND pid <> pg_backend_pid()";
+        execute(&pooler.direct, others).await;
+    };
+    switch("= session", "= transaction").await;
+    running.logs("set pool_mode = session");
+    eventually("netting is not ready", || (running.get("/health/netting").status == 503).then_some(()));
+    switch("= transaction", "= session").await;
+    eventually("netting is ready", || (running.get("/health/netting").status == 200).then_some(()));
+    uses_both_stores(&running, "after");
 }
 
 #[tokio::test]
