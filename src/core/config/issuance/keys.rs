@@ -124,8 +124,9 @@ pub(in super::super) const BOOT_GRACE_Z: Key = Key::new(
     Kind::U64 { min: 1, max: SPAN_Z_MAX },
     Some("40"),
     "from 1 to 40000000",
-    "Ticks after a start during which this node elects nobody, and seals only after every live peer has answered a \
-     pull: it first learns what happened while it was away. Two or three times `pull_z` is comfortable.",
+    "Ticks after a start during which this node elects nobody unless the issuer says goodbye, and seals only after every \
+     live peer has answered a pull: it first learns what happened while it was away. \
+     Two or three times `pull_z` is comfortable.",
     Differing::Free("Nodes may differ: each waits for its own time."),
 );
 
@@ -198,7 +199,8 @@ pub(in super::super) const FENCE_Z: Key = Key::new(
     Some("45"),
     "from 1 to 111196; with fencing at most 0.8 x silence_z, and at least 2 x probe_timeout_ms",
     "Ticks for which an elector is bound by one promise, when `fencing` is \"majority\". After a start it promises \
-     nothing until the promises of its earlier boot have expired. A promise must expire well before `silence_z`, or \
+     nothing until the promises of its earlier boot have expired, or the other electors \
+     have waived them. A promise must expire well before `silence_z`, or \
      a successor waits for promises to an issuer that is gone. Shorter stops an isolated issuer sooner, and renews \
      more often.",
     Differing::Free(
