@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 mod advertise;
+mod deploy;
 mod grants;
 // Its commands are GNU's.
 #[cfg(target_os = "linux")]
