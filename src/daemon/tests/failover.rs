@@ -207,3 +207,53 @@ fn a_rolling_deploy_loses_at_most_one_window_for_each_stop() {
     });
     assert!(lost.iter().all(|lost| lost.is_some_and(|lost| lost <= 3)), "{lost:?}");
 }
+
+/// From their first restart on, silence, grace and promises last an hour: whoever waits for one of them stops this test.
+#[test]
+fn with_fencing_a_deploy_that_waits_for_readiness_waits_for_nothing_else() {
+    let dir = scratch("deploy-fenced");
+    let names = ["drill-a", "drill-b", "drill-c"];
+    let start = |node: &str, seeds: &[SocketAddr], times: &[(&str, &str)]| {
+        let mut command = node_command("fenced", node, &dir, seeds);
+        let fenced = [("FENCING", "majority"), ("ELIGIBLE", "drill-a,drill-b,drill-c")];
+        for (key, value) in fenced.iter().chain(times) {
+            command.env(format!("FIREDRILL_ISSUANCE__{key}"), value);
+        }
+        Daemon::spawn(command)
+    };
+    let short = [("FENCE_Z", "4")];
+    let long = [("FENCE_Z", "4800"), ("SILENCE_Z", "6000"), ("BOOT_GRACE_Z", "4800"), ("PULL_Z", "20")];
+    let a = start(names[0], &[], &short);
+    let b = start(names[1], &[a.cluster], &short);
+    let c = start(names[2], &[a.cluster, b.cluster], &short);
+    let mut nodes = [a, b, c];
+    patiently("everybody has rows", || nodes.iter().all(|node| tip(node) > 0).then_some(()));
+    for place in [2, 1, 0, 2, 1, 0] {
+        nodes[place].signal("TERM");
+        assert!(nodes[place].wait().success());
+        let others = || nodes.iter().enumerate().filter(|(other, _)| *other != place).map(|(_, node)| node);
+        let last = others().map(tip).max().unwrap();
+        patiently("the others go on without it", || others().any(|node| tip(node) > last + 1).then_some(()));
+        let seeds: Vec<SocketAddr> = others().map(|node| node.cluster).collect();
+        nodes[place] = start(names[place], &seeds, &long);
+        patiently("it is ready", || (nodes[place].get("/health/ready").status == 200).then_some(()));
+        assert_eq!(nodes[place].metric("firedrill_issuance_seals_total"), 0, "no seal after return");
+    }
+}
+
+#[test]
+fn health_a_metric_and_the_log_say_why_issuance_stands_still_and_what_to_do() {
+    let node = start("drill-a", &scratch("standstill"), &[]);
+    let standstill =
+        || node.get("/health").json()["components"]["cluster:issuance"]["details"]["standstill"].clone();
+    assert_eq!((standstill(), node.metric("firedrill_issuance_standstill")), (Value::Null, 0));
+    assert_eq!(node.post("/issuance/pause").status, 200);
+    let told = patiently("it stands still", || Some(standstill()).filter(|told| !told.is_null()));
+    assert_eq!(told["reason"], "this node cannot seal: it is paused");
+    assert_eq!(told["remedy"], "POST /issuance/resume here");
+    assert_eq!(node.metric("firedrill_issuance_standstill"), 1);
+    node.logs("issuance stands still");
+    node.logs("POST /issuance/resume here");
+    assert_eq!(node.post("/issuance/resume").status, 200);
+    eventually("the remedy helps", || standstill().is_null().then_some(()));
+}
