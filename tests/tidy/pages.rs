@@ -243,7 +243,10 @@ fn the_readme_begins_with_a_drill_and_names_the_tests() {
         assert!(first.contains(&wanted), "the first 30 lines of the README lack `{wanted}`");
     }
     for word in ["Deterministic simulation testing", "sans-IO"] {
-        assert!(first.iter().any(|line| line.contains(word)), "the first 30 lines of the README lack {word:?}");
+        assert!(
+            first.iter().any(|line| line.contains(word)),
+            "the first 30 lines of the README lack {word:?}"
+        );
     }
 }
 

@@ -159,6 +159,8 @@ struct Promise {
     /// The question that it answered last.
     round: u64,
     until: Instant,
+    /// Until when other boots of the node may rely on it. A request may be late, so one of those may be the boot that runs.
+    others_until: Instant,
 }
 
 /// One vote: whom this node supports, and until when.
@@ -232,11 +234,13 @@ impl Elector {
         let lasts = request.lasts_us.map_or(self.fence, |asked| self.fence.min(Duration::from_micros(asked)));
         // Counted from now, not from when the answer leaves: the claimant counts from even earlier. Earlier promises
         // still hold, however short this one is.
-        let mut until = now.after(lasts);
+        let (mut until, mut others_until) = (now.after(lasts), now);
         if let Some(promise) = self.promise.as_ref().filter(|promise| promise.to == *from) {
             until = until.max(promise.until);
+            let is_same_boot = promise.round.abs_diff(request.round) < ROUNDS_OF_A_BOOT;
+            others_until = if is_same_boot { promise.others_until } else { promise.until };
         }
-        self.promise = Some(Promise { to: from.clone(), round: request.round, until });
+        self.promise = Some(Promise { to: from.clone(), round: request.round, until, others_until });
         self.highest = self.highest.max(Some(request.epoch));
         let reply = Reply { lasts_us: Some(micros(lasts)), ..self.reply(request, Verdict::Promised) };
         if self.is_durable(request.epoch) {
@@ -280,7 +284,11 @@ impl Elector {
     /// A boot that asked `round` last has ended. A promise to another boot of its node stands: a goodbye may be late.
     fn release(&mut self, node: &NodeId, round: u64) {
         let is_of_boot = |promised: u64| round.wrapping_sub(promised) < ROUNDS_OF_A_BOOT;
-        self.promise.take_if(|promise| promise.to == *node && is_of_boot(promise.round));
+        if let Some(promise) =
+            self.promise.as_mut().filter(|promise| promise.to == *node && is_of_boot(promise.round))
+        {
+            promise.until = promise.others_until;
+        }
         self.waiting.retain(|to, (_, reply)| to != node || !is_of_boot(reply.round));
     }
 

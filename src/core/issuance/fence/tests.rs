@@ -372,3 +372,13 @@ fn a_holder_waives_a_promise_once_it_is_replaced_and_anybody_else_at_once() {
         assert_eq!(a.held(secs(2)).is_some(), holds);
     }
 }
+
+#[test]
+fn a_late_request_and_goodbye_of_an_earlier_boot_release_no_promise_to_the_next() {
+    let (earlier, next) = (1 << 40, 1 << 50);
+    let mut c = elector(Some(5));
+    c.handle(secs(100), &id("a"), &Request { round: next, ..renewal(5) });
+    c.handle(secs(110), &id("a"), &Request { round: earlier, ..renewal(5) });
+    c.handle(secs(111), &id("a"), &Request { round: earlier, ..request(Kind::Release, 0) });
+    assert_eq!(c.promised(secs(111)), Some((&id("a"), secs(200))));
+}

@@ -9,7 +9,11 @@ fn outgrown() -> Rig {
     let mut counters = SharedMap::new();
     let cells = (0..900).map(|n| (Cell { node: id(&long), incarnation: Incarnation(n) }, u64::MAX)).collect();
     counters.insert(CounterName::new("c").unwrap(), cells);
-    let state = Arc::new(Document { members: SharedMap::from([(id("b"), alive(5))]), counters, folds: Some(Folds::new()) });
+    let state = Arc::new(Document {
+        members: SharedMap::from([(id("b"), alive(5))]),
+        counters,
+        folds: Some(Folds::new()),
+    });
     rig.hear("b", 5, Message::push(state));
     rig
 }
