@@ -316,10 +316,12 @@ impl Membership {
 
     /// A member that was answered with a tombstone (the "refused return" rule) may live at another address than the
     /// tombstone's, if that came from a replayed frame: pushes also go to the address that the member itself gives.
+    /// The same goes for a boot that has the incarnation of the one before, at another address.
     fn lives_elsewhere(&mut self, our: &MemberRecord, id: &NodeId, their: &MemberRecord) {
         let noted = self.reaped.refuses(id, their.incarnation, self.rules);
         let answered = noted.is_some_and(|noted| is_answer(our, noted));
-        let Some(peer) = self.peers.get_mut(id).filter(|_| answered) else { return };
+        let moved = our.incarnation == their.incarnation && our.addr != their.addr;
+        let Some(peer) = self.peers.get_mut(id).filter(|_| answered || moved) else { return };
         if peer.answer_at != their.addr.socket() {
             peer.answer_at = their.addr.socket();
             self.targets = None;

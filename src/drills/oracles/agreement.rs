@@ -263,13 +263,19 @@ impl Agreement {
         if self.is_full() {
             return Ok(());
         }
+        // A node that does not fold may go without what others have folded.
+        let anywhere = self
+            .taking_part()
+            .fold(Folds::new(), |all, (_, belief)| joined(&all, &folds_of(&belief.document)));
         for (name, counter) in world.counters() {
             for (cell, truth) in counter.cells.iter().filter(|(_, truth)| !truth.shared) {
                 let (writer, boot) = truth.writer;
                 let lives = self.beliefs[writer.0]
                     .as_ref()
                     .is_some_and(|belief| belief.boot == boot && !belief.departed);
-                let single = |(_, belief): &(HostIx, &Belief)| !holds(&folds_of(&belief.document), cell);
+                let single = |(_, belief): &(HostIx, &Belief)| {
+                    !holds(belief.document.folds.as_ref().unwrap_or(&anywhere), cell)
+                };
                 for (host, belief) in self.taking_part().filter(single) {
                     let held = value_of(&belief.document.counters, name, cell).unwrap_or(0);
                     if held > truth.value || (lives && held < truth.value) {

@@ -65,7 +65,15 @@ impl Oracle for CounterBounded {
                 if holds(folds, cell) {
                     // One cell holds all up to there, and whatever else is there would be counted twice.
                     let is_fold = folds.get(&cell.node) == Some(&cell.incarnation);
-                    known = truth.filter(|_| is_fold).map_or(0, |truth| truth.up_to(cell));
+                    if is_fold {
+                        // A node that does not fold may hold cells below a sum, and adds them to it.
+                        let below =
+                            cells.iter().filter(|(other, _)| other.node == cell.node && *other < cell);
+                        let below = below.fold(0, |sum: u64, (_, value)| sum.saturating_add(*value));
+                        known = truth.map_or(0, |truth| truth.up_to(cell)).saturating_sub(below);
+                    } else if node.document().folds.is_some() {
+                        known = 0;
+                    }
                 }
                 // By the end of the step, its increment may be in a sum or in a cell that the node has left.
                 let allowed = known.saturating_add(if cell.node == *node.id() { pending } else { 0 });

@@ -30,9 +30,6 @@ pub(super) fn rolling(sketch: &mut Sketch) {
 /// The others deploy while a host that does not fold is held or cut off, for about as long as it takes to forget it.
 pub(super) fn while_a_legacy_host_is_away(sketch: &mut Sketch) {
     let (host, mut at_ms) = (legacy_host(sketch), begin(sketch));
-    if sketch.draw.one_in(2) {
-        at_ms = deploy(sketch, at_ms, Some(host));
-    }
     let lasts_ms = sketch.suspicions(180, 280);
     let away = sketch.draw.pick(&["pause", "isolate"]);
     sketch.plan(at_ms, Some(lasts_ms), on(away, one(host)));
@@ -48,6 +45,14 @@ pub(super) fn while_a_legacy_host_is_away(sketch: &mut Sketch) {
         deploy_ms += sketch.suspicions(0, 110);
         deploy_ms = deploy(sketch, deploy_ms, Some(host));
     }
+}
+
+/// The others deploy beside a host that does not fold, which is then held until they have forgotten it.
+pub(super) fn until_a_legacy_host_is_forgotten(sketch: &mut Sketch) {
+    let (host, at_ms) = (legacy_host(sketch), begin(sketch));
+    let at_ms = deploy(sketch, at_ms, Some(host));
+    let lasts_ms = sketch.suspicions(215, 260);
+    sketch.plan(at_ms, Some(lasts_ms), on("pause", one(host)));
 }
 
 /// A host that does not fold leaves, the others deploy and fold, and it comes back with nothing.

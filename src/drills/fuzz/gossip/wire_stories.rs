@@ -19,6 +19,7 @@ const STORIES: &[fn(&mut Sketch)] = &[
     a_stop_beside_the_dead,
     another_port,
     captured_frame_on_every_connection,
+    captured_frame_on_every_connection,
     rotated_secret,
 ];
 
@@ -134,12 +135,12 @@ fn another_port(sketch: &mut Sketch) {
 
 /// Strangers take every connection of a host with a frame that they captured, and then a peer has to dial it anew.
 fn captured_frame_on_every_connection(sketch: &mut Sketch) {
-    // Slow enough that strangers are not closed as idle before the cluster has to agree.
-    sketch.pace(1_000, 8_000);
+    sketch.pace(1_000, 3_000);
     let ((to, peer), at_ms) = (sketch.way(), sketch.opening());
     let flood =
         action("flood").with("connections", Value::Count(200)).with("send", FloodKind::Captured.name());
-    let back_ms = at_ms + sketch.draw.between(1, 2) * sketch.push_ms;
+    // By then it is out of the view.
+    let back_ms = at_ms + sketch.suspicions(10, 20);
     sketch.plan(at_ms - sketch.push_ms, None, on("kill", one(peer)));
     sketch.plan(at_ms, None, flood.with("to", one(to)));
     sketch.plan(back_ms, None, on("restart", one(peer)));
