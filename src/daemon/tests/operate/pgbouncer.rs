@@ -146,7 +146,14 @@ async fn a_running_node_says_what_to_set_when_the_mode_changes() {
         execute(&pooler.direct, others).await;
     };
     switch("= session", "= transaction").await;
-    running.logs("set pool_mode = session");
+    // Of the ledger's pool and of the rows. Colliding prepared statements, which later PgBouncers prevent, say other words.
+    let is_told = |line: &str| {
+        line.contains("shares the server's sessions") && line.contains("set pool_mode = session")
+    };
+    for is_of_pool in [true, false] {
+        let is_it = |line: &str| is_told(line) && line.contains("after_connect") == is_of_pool;
+        eventually("the log says what to set", || running.log().lines().any(is_it).then_some(()));
+    }
     eventually("netting is not ready", || (running.get("/health/netting").status == 503).then_some(()));
     switch("= transaction", "= session").await;
     eventually("netting is ready", || (running.get("/health/netting").status == 200).then_some(()));
