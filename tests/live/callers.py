@@ -13,7 +13,7 @@ from typing import Any
 
 from nodes import Failure, Node, eventually, legs, require
 
-WALLETS = [f"wallet:w{number}" for number in range(6)]
+WALLETS = 4
 SCOPES = [f"scope-{number}" for number in range(12)]
 # No wallet runs short, so every payment between them has to be posted, whatever a node says about it.
 FUNDS = 10**9
@@ -128,14 +128,19 @@ class Payment:
 
 
 class Paying(Caller):
-    """Pays through the nodes of one ledger. It repeats a call under its key until the answer is final."""
+    """Pays through the nodes of one ledger. It repeats a call under its key until the answer is final.
 
-    def __init__(self, nodes: list[Node], seed: str) -> None:
-        super().__init__(nodes, seed)
-        self.pause_s = 0.09 / len(nodes)
+    Callers of one ledger share its scopes and sessions. The names of their accounts and keys end in `@` and their own name.
+    """
+
+    def __init__(self, nodes: list[Node], seed: str, name: str) -> None:
+        super().__init__(nodes, f"{seed} {name}")
+        self.suffix = f"@{name}"
+        self.wallets = [f"wallet:w{number}{self.suffix}" for number in range(WALLETS)]
         self.books: Counter[str] = Counter()
         self.answered: list[Payment] = []
-        self.pending = deque(Payment(f"fund-{wallet}", None, "external:bank", wallet, FUNDS) for wallet in WALLETS)
+        bank = f"external:bank{self.suffix}"
+        self.pending = deque(Payment(f"fund-{wallet}", None, bank, wallet, FUNDS) for wallet in self.wallets)
         self.owners: dict[str | None, Node] = {}
         self.drain()
 
@@ -143,11 +148,11 @@ class Paying(Caller):
         # Calls that wait for a node must not hold up the load on the others.
         if self.pending:
             self.attempt(self.pending.popleft())
-        payer, payee = self.random.sample(WALLETS, 2)
+        payer, payee = self.random.sample(self.wallets, 2)
         if self.random.random() < 0.05:
             payer = "wallet:empty"
         scope = self.random.choice(SCOPES) if self.random.random() < 0.6 else None
-        key = f"pay-{len(self.answered) + len(self.pending)}"
+        key = f"pay-{len(self.answered) + len(self.pending)}{self.suffix}"
         self.attempt(Payment(key, scope, payer, payee, self.random.randint(1, 999)))
 
     def send(self, payment: Payment) -> tuple[int, Any]:
@@ -214,7 +219,9 @@ class Paying(Caller):
     def verify_balances(self) -> None:
         for node in self.nodes:
             balances = node.get("/netting/balances")["balances"]
-            found = {account: held["EUR"] for account, held in balances.items() if "EUR" in held}
+            # With the ledger's own accounts, which have to be empty.
+            own = (account for account in balances if account.endswith(self.suffix) or "@" not in account)
+            found = {account: balances[account]["EUR"] for account in own if "EUR" in balances[account]}
             minors = {account: held["minor"] for account, held in found.items() if held["minor"] != 0}
             require(minors == dict(self.books), f"callers have {dict(self.books)}, {node.name} has {minors}")
             require(all(held["reserved"] == 0 for held in found.values()), f"money is still reserved: {found}")
@@ -226,14 +233,17 @@ class Paying(Caller):
 
 
 class Auditing(Caller):
-    """Reads the newest issuance row. A row that was shown stays, and no window is issued twice."""
+    """Reads the newest issuance row. A window that was shown stays issued, and counts once in the supply.
+
+    Without fencing, two nodes may seal one window around a handover, and the higher epoch wins: docs/issuance.md, Rows.
+    """
 
     pause_s = 0.25
     FIELDS = ("window", "from_window", "amount", "issuer", "epoch")
 
     def __init__(self, nodes: list[Node], seed: str) -> None:
         super().__init__(nodes, seed)
-        self.rows: dict[int, list[object]] = {}
+        self.rows: dict[int, list[Any]] = {}
 
     def step(self) -> None:
         node = self.random.choice(self.nodes)
@@ -245,9 +255,7 @@ class Auditing(Caller):
         row = tick.json().get("row", tick.json()) if tick.status == 200 else None
         # 2d271c4 answers with its oldest row while that of the tip is being written.
         if row is not None and row["window"] == tip:
-            shown = [row[field] for field in self.FIELDS]
-            first = self.rows.setdefault(tip, shown)
-            require(first == shown, f"window {tip} was shown as {first}, and by {node.name} as {shown}")
+            self.rows.setdefault(tip, []).append(row)
 
     def progress(self) -> int:
         return len(self.rows)
@@ -262,12 +270,22 @@ class Auditing(Caller):
             return None if is_agreed else f"the tips are {tips}, and the audits up to {last} are {audits}"
 
         eventually(problem)
-        audit = self.nodes[0].get(f"/audit?window={last}")
-        require(audit["duplicates"] == 0 and audit["overlap"] == 0, f"a window was issued twice: {audit}")
-        shown_sum = sum(Decimal(str(row[self.FIELDS.index("amount")])) for row in self.rows.values())
-        require(shown_sum <= Decimal(audit["amount_sum"]), f"callers saw {shown_sum} issued, the audit is {audit}")
         for node in self.nodes:
             for window, shown in self.rows.items():
-                row = node.get(f"/issuance/at?z={window}")["row"] or {}
-                kept = [row.get(field) for field in self.FIELDS]
-                require(kept == shown, f"window {window} was shown as {shown}, and {node.name} has {kept}")
+                kept = node.get(f"/issuance/at?z={window}")["row"]
+                for row in shown:
+                    is_same = kept is not None and all(kept[field] == row[field] for field in self.FIELDS)
+                    has_lost = kept is not None and kept["window"] == window and kept["epoch"] > row["epoch"]
+                    require(is_same or has_lost, f"window {window} was shown as {row}, and {node.name} has {kept}")
+        self.verify_supply(last)
+
+    def verify_supply(self, last: int) -> None:
+        """Adds up the windows one by one, and compares that with the audit."""
+        node, supply, window = self.nodes[0], Decimal(0), last
+        while (tick := node.get(f"/issuance/at?z={window}"))["state"] in ("issued", "forfeited"):
+            supply += Decimal(tick["amount"]) if tick["state"] == "issued" else 0
+            window -= 1
+        require(tick["state"] == "before_first_row", f"there is a gap in the rows: {tick}")
+        audit = node.get(f"/audit?window={last}")
+        require(audit["duplicates"] == 0, f"two rows count for one window: {audit}")
+        require(Decimal(audit["supply"]) == supply, f"the windows add up to {supply}, and the audit is {audit}")

@@ -85,7 +85,7 @@ def wait_for_progress(callers: list[Caller]) -> None:
 def verify_credits(node: Node) -> None:
     held = node.get("/netting/balances?account=wallet:treasury")["balances"].get("wallet:treasury", {})
     credited = held.get("ZEQ", {}).get("minor", 0)
-    issued = Decimal(node.get("/audit")["amount_sum"]) * 100
+    issued = Decimal(node.get("/audit")["supply"]) * 100
     require(credited <= issued, f"{node.name} has credited {credited} minor units, but only {issued} were issued")
 
 
@@ -98,7 +98,7 @@ def play(old: Path, new: Path, store: str, folder: Path, number: int) -> str:
             node.start(old)
         wait_for_each_other(nodes)
         callers: list[Caller] = [Counting(nodes, f"counting {number}")]
-        callers += [Paying(ledger, f"paying {number} {ledger[0].name}") for ledger in ledgers]
+        callers += [Paying(ledger, f"paying {number}", node.name) for ledger in ledgers for node in ledger]
         if "issuance.enabled" in nodes[0].settings:
             callers.append(Auditing(nodes, f"auditing {number}"))
         for caller in callers:
