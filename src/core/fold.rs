@@ -15,6 +15,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use crate::counter::{Cells, Counters};
+use crate::foreign;
 use crate::id::{Cell, Incarnation, NodeId};
 use crate::wire::message::{Document, Folds};
 
@@ -26,7 +27,11 @@ pub(crate) fn news(ours: &Document, theirs: &Folds) -> Folds {
 
 /// Folds what a document holds as others folded it. Returns how many cells were replaced.
 pub(crate) fn learn(document: &mut Document, folds: &Folds) -> u64 {
-    let replaced = replace(&mut document.counters, folds, |at, below| at.max(below));
+    // A cell under the number of a new fold is of a boot that the folding node had not heard of. Only from a peer that does not
+    // fold can it be the sum itself.
+    let may_be_sum = foreign::marks(document.folds()).next().is_some();
+    let replaced =
+        replace(&mut document.counters, folds, if may_be_sum { u64::max } else { u64::saturating_add });
     document.folds.get_or_insert_default().extend(folds.iter().map(|(node, up_to)| (node.clone(), *up_to)));
     replaced
 }

@@ -83,6 +83,12 @@ pub const WATERMARKS_MAX: usize = 1024;
 pub const REAP_NOTES_MAX: usize = 1024;
 /// Counter names in the document. Cells are not bounded: each node folds its own.
 pub const COUNTERS_MAX: usize = 64;
+/// How long a frame may wait for a target that has just come up: the longest back-off with its jitter, and a dial.
+pub const REDIAL_MAX: Duration = Duration::from_millis(4_400);
+const _: () = assert!(
+    REDIAL_MAX.as_millis()
+        == DIAL_BACKOFF_MAX.as_millis() * DIAL_JITTER_PERCENT.1 as u128 / 100 + DIAL_TIMEOUT.as_millis()
+);
 /// Marks of peers that do not fold in a push that has only a part of the document. One is enough to hold folding back.
 pub(crate) const MARKS_PER_PUSH_MAX: usize = 16;
 /// In a part of the document, members leave one in this many bytes to the counters, and the sender's own counts leave

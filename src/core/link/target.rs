@@ -244,6 +244,12 @@ impl Target {
         self.failing = Some(Failing { why, ..self.failing.unwrap_or(first) });
         self.dials_failed += 1;
         turn.dials.failed[why as usize] += 1;
+        // Whoever answers there one day must not be sent the counts of long ago: they may have been folded since.
+        if self.failing.is_some_and(|failing| turn.now.since(failing.since) > turn.suspicion) {
+            let stale = self.queue.len().saturating_sub(1);
+            self.queue.drain(..stale);
+            turn.losses.add(Lane::Normal, stale);
+        }
         self.broken(turn);
     }
 

@@ -12,6 +12,7 @@ use super::Node;
 use crate::foreign::{self, Mark};
 use crate::id::{Cell, Incarnation, NodeId};
 use crate::io::{Lane, NodeOutput, Outbox};
+use crate::limits::REDIAL_MAX;
 use crate::part::Turn;
 use crate::rules::Guard;
 use crate::wire::inventory::Inventory;
@@ -119,8 +120,8 @@ impl Node {
                 .map(|document| Tailored { document, is_foreign: false });
         };
         document.counters.values().flat_map(|cells| cells.keys()).find(|cell| is_sum(cell))?;
-        // Single cells may be on their way to it from a node that has not heard of a fold yet.
-        let is_new = now.since(peer.first_at) <= self.timing.suspicion;
+        // Single cells may be on their way to it from a node that has not heard of a fold yet, or in a queue.
+        let is_new = now.since(peer.first_at) <= self.timing.suspicion.saturating_add(REDIAL_MAX);
         let mut overlapping = foreign::overlapping(self.replica.get(), &peer.document);
         if self.turned_off == Some(Guard::SumsWithheld) {
             overlapping.clear();

@@ -38,6 +38,8 @@ pub(super) struct Gossip {
     asked: BTreeMap<NodeId, Option<Arc<Inventory>>>,
     /// The document as it was in the last rounds, the oldest first.
     past: VecDeque<Arc<Document>>,
+    /// Where the last push of a small cluster went.
+    pub(super) told_whole: Option<Arc<[SocketAddr]>>,
     /// What our own counts added up to at our last beats, since those of earlier boots were last corrected.
     own_counts: VecDeque<(Beat, u16)>,
     /// What the counts in the document add up to.
@@ -61,6 +63,7 @@ impl Gossip {
             beat: Beat::NONE,
             asked: BTreeMap::new(),
             past: VecDeque::new(),
+            told_whole: None,
             own_counts: VecDeque::new(),
             sums: CountSums::default(),
             picks,
@@ -128,7 +131,9 @@ impl Node {
         }
         if has_grown {
             // They may still take the cluster for small, and expect a push in every round.
-            up_to_date.extend(partners.seen.iter().filter(|addr| !answered.contains(addr)));
+            let before = self.gossip.told_whole.take().unwrap_or_default();
+            let unseen = partners.unseen.iter().filter(|addr| before.contains(addr));
+            up_to_date.extend(partners.seen.iter().chain(unseen).filter(|addr| !answered.contains(addr)));
         } else if !is_round && answered.is_empty() {
             // A node that sees nobody may still be heard.
             let somebody = if partners.seen.is_empty() { &partners.unseen } else { &partners.seen };

@@ -62,6 +62,7 @@ impl Node {
         }
         let document = self.replica.shared();
         let targets = self.membership.targets(&document);
+        self.gossip.told_whole = Some(Arc::clone(&targets));
         let (targets, tailored) = self.tailor(targets, &document);
         let turn = self.turn.clone();
         let push = if fits { whole } else { Message::push(self.next_part(&document)) };

@@ -7,6 +7,7 @@
 use std::time::Duration;
 
 use firedrill::drill::Run;
+use firedrill_core::limits::REDIAL_MAX;
 use firedrill_core::time::Instant;
 
 use super::cluster::Cluster;
@@ -39,9 +40,10 @@ pub(super) fn settle(conductor: &mut Drill<'_, '_>, settled: &mut Settled) -> Ru
     let history = cluster.observer.world.history(began);
     let mut bound = liveness_bound(&history, settled.connections);
     if cluster.scenario.hosts.iter().any(|host| legacy::is_legacy(&host.config, 0)) {
-        bound.within =
-            bound.within.saturating_add(history.suspicion_longest).saturating_add(push.saturating_mul(3));
-        bound.because.push_str(", + S + 3 P until a node that does not fold is sent sums");
+        let wait =
+            history.suspicion_longest.saturating_add(REDIAL_MAX).saturating_add(push.saturating_mul(3));
+        bound.within = bound.within.saturating_add(wait);
+        bound.because.push_str(", + S + 3 P + 4.4 s until a node that does not fold is sent sums");
     }
     settled.bound = bound.within.saturating_add(cluster.scenario.settle_within.unwrap_or_default());
     let deadline = began.after(settled.bound);

@@ -40,6 +40,14 @@ impl Oracle for CounterBounded {
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let node = sight.look.node;
         let folds = &folds_of(node.document());
+        // It cannot refuse old cells that arrive after a sum: docs/protocol.md, Peers that do not fold.
+        let is_late = || {
+            sight.world.stale_at().is_some()
+                || sight.world.frame_delay_max() > sight.host().facts.timing.suspicion
+        };
+        if node.document().folds.is_none() && !folds.is_empty() && is_late() {
+            return Ok(());
+        }
         let sound = &mut self.sound[sight.look.host.0];
         if *folds != self.folds[sight.look.host.0] {
             self.folds[sight.look.host.0] = folds.clone();

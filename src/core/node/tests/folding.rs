@@ -140,18 +140,18 @@ fn a_sum_goes_to_a_peer_that_does_not_fold_only_with_a_label_and_beside_no_earli
     assert_eq!(sent_to_b(&rig), [], "b has not shown whether it folds");
     b_pushes(&mut rig, S, &push("c", &[], None));
     assert_eq!(sent_to_b(&rig), [], "single cells may be on their way to b");
-    b_pushes(&mut rig, 3 * S, &push("c", &[], None));
+    b_pushes(&mut rig, 4 * S, &push("c", &[], None));
     assert_eq!(sent_to_b(&rig), [("<folds>", 10, 0), ("c", 10, 7)]);
 
     let mut rig = told_of_a_fold();
-    b_pushes(&mut rig, 3 * S, &push("c", &[(7, 3)], None));
+    b_pushes(&mut rig, 4 * S, &push("c", &[(7, 3)], None));
     assert_eq!(sent_to_b(&rig), []);
 }
 
 #[test]
 fn a_sum_that_comes_back_with_its_label_is_not_added_to_what_it_holds() {
     let mut giver = told_of_a_fold();
-    b_pushes(&mut giver, 3 * S, &push("c", &[], None));
+    b_pushes(&mut giver, 4 * S, &push("c", &[], None));
     let Message::StatePush { state, .. } = &giver
         .sent
         .iter()
@@ -177,4 +177,12 @@ fn pushes_of_a_member_that_does_not_know_this_node_do_not_tell_all() {
     let members = SharedMap::from([(id("b"), alive(5))]);
     b_pushes(&mut rig, 3 * S, &Message::push(Document { members, ..Document::clone(&state) }));
     assert_eq!(cells(&rig).len(), 2);
+}
+
+#[test]
+fn a_boot_that_has_the_number_of_a_fold_keeps_its_count() {
+    let mut rig = Rig::new();
+    rig.hear("b", 5, push("c", &[(7, 3), (9, 4), (10, 1)], Some(&[])));
+    rig.hear("b", 5, push("c", &[(10, 7)], Some(&[("c", 10)])));
+    assert_eq!(cells(&rig), [(10, 8)]);
 }

@@ -1,5 +1,7 @@
 //! Stories of deploys: hosts restart in turn and fold their counts, also beside hosts that do not fold.
 
+use firedrill_core::facts::Facts;
+
 use super::{Draw, INTERVALS_MAX, Sketch};
 use crate::engine::legacy;
 use crate::fuzz::planned::one;
@@ -9,6 +11,10 @@ use crate::scenario::model::HostIx;
 /// Now and then a host of any drill does not fold, or not before its upgrade; rarely two.
 pub(super) fn legacy_hosts(sketch: &mut Sketch) {
     let mut draw = Draw::new(sketch.seed, "legacy hosts");
+    // Of two hosts with one id, nobody can tell which one folds.
+    if sketch.hosts.iter().skip(1).any(|host| host.id == sketch.hosts[0].id) {
+        return sketch.hosts.iter_mut().for_each(|host| host.config.facts = Facts::default());
+    }
     // Such a node stops pushing when its document outgrows the frame, and then no view agrees.
     if sketch.workloads.len() > 2 || !draw.one_in(12) {
         return;
