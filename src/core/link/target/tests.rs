@@ -282,3 +282,18 @@ fn a_target_closed_counts_all_it_held() {
     assert_eq!(out.as_slice(), [EndpointOutput::CloseLink { link: LinkId(0) }]);
     assert_eq!(losses, Losses { frames: 4, farewell: true });
 }
+
+#[test]
+fn a_target_that_comes_up_after_long_is_not_sent_the_frames_of_long_ago() {
+    let mut bench = Bench::new();
+    for number in 0..3 {
+        bench.send(0, Lane::Normal, number);
+    }
+    bench.act(at(1), |target, turn| target.dial_failed(DialError::Refused, turn));
+    assert_eq!(bench.target.queued(), 3, "a short outage loses nothing");
+    bench.wake(at(3_000));
+    bench.act(at(3_001), |target, turn| target.dial_failed(DialError::Refused, turn));
+    assert!(bench.wake(at(4_000)).contains(&dial(2)));
+    assert_eq!(bench.act(at(4_001), Target::connected), [write(2, 2)]);
+    assert_eq!(bench.losses.frames, 2);
+}
