@@ -4,6 +4,7 @@
 //!
 //! Spec: docs/issuance.md, Handover.
 
+use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
@@ -12,7 +13,6 @@ use crate::id::{Incarnation, NodeId};
 use crate::issuance::election::Decision;
 use crate::issuance::message::Page;
 use crate::issuance::row::Lease;
-use crate::issuance::window::Window;
 use crate::limits::{FAREWELLS, PAGE_BYTES_MAX};
 use crate::rules::Guard;
 use crate::time::{Duration, Instant, Now};
@@ -23,6 +23,9 @@ pub(super) const UNASKED: u64 = 0;
 /// An issuer that is back within this time after its goodbye keeps its lease. It is longer than the default push interval: if an earlier
 /// boot said that goodbye, the present one is heard meanwhile.
 const HANDOVER_PAUSE: Duration = Duration::from_millis(700);
+
+/// More rows than a page holds.
+const LAST_ROWS_MAX: u64 = 512;
 
 /// The goodbye of a holder.
 #[derive(Debug, Clone)]
@@ -50,18 +53,22 @@ impl Issuance {
         let tip = self.spine.durable_tip().filter(|_| self.config.failover && self.held_epoch().is_some())?;
         let candidates = self.candidates();
         let heirs = candidates.ranked().filter(|id| self.live.contains(*id)).take(FAREWELLS);
-        let mut last = self.spans.tail;
+        // Whoever lacks what came before them has to know, in whichever stream.
+        let (mut heads, heads_bytes) = self.heads_after((None, None), &BTreeMap::new());
+        let mut last = self.spans.tail.min(LAST_ROWS_MAX);
         let rows = loop {
             // Also those of an earlier boot, or of an issuer before: nobody may have asked for them either.
-            let known = self.spine.cursors_at(Window(tip.0.saturating_sub(last)));
-            let (rows, more) = self.spine.page((None, None), &known, PAGE_BYTES_MAX);
-            if !more {
+            let known = self.spine.cursors_at(self.spine.window_before(tip, last));
+            let (rows, more) =
+                self.spine.page((None, None), &known, PAGE_BYTES_MAX.saturating_sub(heads_bytes));
+            if !more || last == 0 {
                 break rows;
             }
             last /= 2;
         };
-        // Whoever lacks what came before them has to know.
-        let heads = rows.iter().map(|row| (row.origin.clone(), row.last_seq())).collect();
+        for row in &rows {
+            heads.entry(row.origin.clone()).or_insert_with(|| self.spine.durable_cursor(&row.origin));
+        }
         let (round, wall) = (UNASKED, now.wall.into());
         let page = Page { round, more: false, wall, agreed: None, rows, heads, settings: None };
         Some((heirs.cloned().collect(), Message::Page(Arc::new(page))))

@@ -81,7 +81,7 @@ impl Issuance {
 
     /// The ends of the streams in a range that continue after these cursors, on this disk or on one that was reported
     /// to this node; and how many bytes they take in a page.
-    fn heads_after(
+    pub(super) fn heads_after(
         &self,
         (from, until): (Option<&Origin>, Option<&Origin>),
         after: &BTreeMap<Origin, Seq>,
@@ -131,6 +131,10 @@ impl Issuance {
             let here = self.spine.durable_cursor(&origin);
             if let Some(head) = self.missing.told(&origin, seq, here) {
                 self.writer.note(origin, head);
+                if page.round == UNASKED {
+                    // Others may have them: they are asked now, and before anything is given up.
+                    self.pulls.start_over(now.instant);
+                }
             }
         }
         self.pulls.answered(from, page.round, page.more);

@@ -155,6 +155,13 @@ impl Spine {
         self.winners.0.values().filter_map(|won| self.entry(won.place, won.repeats, false))
     }
 
+    /// The window below the last so many durable winners up to `tip`.
+    pub(crate) fn window_before(&self, tip: Window, rows: u64) -> Window {
+        let below =
+            |window| Window(self.winners.last_up_to(window).map_or(0, |last| last.0.saturating_sub(1)));
+        (0..rows).fold(tip, |window, _| below(window))
+    }
+
     /// The durable rows that lost their window, stream by stream.
     pub fn superseded(&self) -> impl Iterator<Item = Entry<'_>> {
         self.index.values().flat_map(move |&stream| {
