@@ -161,6 +161,8 @@ pub struct Holdings {
     pub heard: BTreeSet<NodeId>,
     /// Those of them that said goodbye.
     pub(super) goodbyes: BTreeMap<NodeId, Goodbye>,
+    /// Whether any boot of this host has said goodbye, also one that was killed before it had ended.
+    pub(super) ever_departed: bool,
     /// Whether an operator paused it.
     pub paused: bool,
     /// Ends of streams of which it says that it lacks rows.
@@ -276,6 +278,7 @@ impl AllRows {
                 holdings.goodbyes.insert(id.clone(), Goodbye { stream, back_at: None });
             }
         }
+        holdings.ever_departed |= look.node.has_departed();
         if let Cause::Command(Command::PauseIssuance { paused }) = look.cause {
             holdings.paused = *paused;
         }
@@ -334,6 +337,7 @@ impl AllRows {
             booted_at: look.now.instant,
             tip_rose_at: look.now.instant,
             ever_durable: std::mem::take(&mut holdings.ever_durable),
+            ever_departed: holdings.ever_departed,
             at_boot,
             heard: heard.collect(),
             ..Holdings::default()

@@ -2,8 +2,8 @@
 //!
 //! Read from the clocks that the engine gives a node with every input, never from the node's conclusions.
 //!
-//! A clock counts as right if it is off by at most a quarter of `silence_z`. One wrong clock misleads nobody; two that
-//! are wrong in the same way at the same time may confirm each other, and from then on nothing is required of the tip.
+//! A clock counts as right if it is off by at most a quarter of the shortest `silence_z`. One wrong clock misleads nobody; two
+//! that are wrong in the same way at the same time may confirm each other, and from then on nothing is required of the tip.
 //!
 //! Spec: docs/issuance.md, The present.
 
@@ -56,8 +56,10 @@ impl Clocks {
     /// Before the first step.
     pub fn new(world: &World) -> Self {
         let off_max_us = |config: &IssuanceConfig| micros(config.silence_z.duration() / RIGHT_WITHIN);
+        // A clock that is right by its own node's settings may still mislead a node that allows less.
+        let least = world.hosts().iter().flat_map(|host| &host.facts.issuance).map(off_max_us).min();
         let clock = |host| Clock {
-            off_max_us: strictest(world, HostIx(host)).map_or(u64::MAX, off_max_us),
+            off_max_us: strictest(world, HostIx(host)).and(least).unwrap_or(u64::MAX),
             ..Clock::default()
         };
         Self { hosts: (0..world.hosts().len()).map(clock).collect(), outvoted: false }

@@ -66,7 +66,8 @@ impl Oracle for PromotedByRule {
 /// How long ago it was held for so long that it must have noticed, if its grace cannot be over.
 fn woke_within<S: Subject>(sight: &Sight<'_, S>, config: &IssuanceConfig) -> Option<Duration> {
     let host = sight.host();
-    let woke = sight.look.at.since(host.resumed_at?);
+    let booted_at = host.running()?.at;
+    let woke = sight.look.at.since(host.resumed_at.filter(|at| *at > booted_at)?);
     // Its next deadline may have lain a check ahead when it was held.
     let noticed = host.true_time(config.pull_z.duration().saturating_add(config.check_z.duration()));
     let grace = host.true_time_min(config.boot_grace_z.duration());

@@ -56,8 +56,10 @@ pub(super) fn has_holder_left<S: Subject>(sight: &Sight<'_, S>, turn: &Turn<'_>)
     let claim_ms = if config.fencing == Fencing::Majority { 2 * config.probe_timeout_ms } else { 0 };
     let is_back = |at| sight.look.now.instant.since(at) > Duration::from_millis(claim_ms);
     let hosts = sight.world.peer(holder).map_or(&[][..], |holder| sight.world.hosts_of(holder));
-    let said_it = hosts.iter().map(|host| sight.world.host(*host)).any(|host| {
-        host.departs || host.boots.iter().any(|boot| boot.ended.is_some_and(|(_, graceful)| graceful))
+    let said_it = hosts.iter().any(|host| {
+        let has_left =
+            sight.world.host(*host).boots.iter().any(|boot| boot.ended.is_some_and(|(_, graceful)| graceful));
+        has_left || turn.all_rows.holdings(*host).ever_departed
     });
     said_it
         && !goodbye.back_at.is_some_and(is_back)

@@ -58,7 +58,9 @@ pub(super) fn credited(store: &LedgerState, currency: &Currency) -> i128 {
 
 /// The most that may have been credited, in minor units.
 pub(super) fn issued(world: &World, rows: &AllRows) -> i128 {
-    let Some((credit, _)) = creditors(world).next() else { return 0 };
+    // A request may reach the store when no host runs any more.
+    let mut credits = world.hosts().iter().filter_map(|host| host.facts.netting.as_ref()?.credit.as_ref());
+    let Some(credit) = credits.next() else { return 0 };
     supply(rows, Window::MAX, credit).0
 }
 
