@@ -6,7 +6,7 @@ use super::{Sketch, hosts, ms};
 use crate::fuzz::Venue;
 use crate::fuzz::planned::one;
 use crate::scenario::catalog::{between, on};
-use crate::scenario::model::{HostIx, Target};
+use crate::scenario::model::{HOLDER, HostIx, Target};
 
 /// The stages of replacing a secret, in their order.
 const STAGES: [&str; 3] = ["install", "use", "remove"];
@@ -46,12 +46,16 @@ pub(super) fn rotation(sketch: &mut Sketch) {
     sketch.lengthen(at_ms);
 }
 
-/// The issuer is back before everybody has pulled from its successor.
+/// Again and again, the issuer is back before everybody has pulled from its successor. Whom it hears first is chance.
 pub(super) fn back_after_the_handover(sketch: &mut Sketch) {
-    let at_ms = calm_stop(sketch);
-    let back_ms = at_ms + sketch.draw.between(800, 3_000);
-    sketch.plan(back_ms, None, on("restart", one(sketch.issuer)));
-    sketch.lengthen(back_ms + ms(sketch.config.boot_grace_z.0));
+    let mut at_ms = calm_stop(sketch);
+    for _ in 0..8 {
+        let back_ms = at_ms + sketch.draw.between(800, 1_500);
+        sketch.plan(back_ms, None, on("restart", Target::DOWN));
+        at_ms = back_ms + sketch.draw.between(6_000, 9_000);
+        sketch.plan(at_ms, None, on("stop", HOLDER));
+    }
+    sketch.lengthen(at_ms);
 }
 
 /// The issuer is back while the first row of its successor waits for a slow disk.

@@ -33,7 +33,7 @@ const OF_THREE: &[Story] = &[
 const HOUR_US: i64 = 3_600_000_000;
 /// Rows that fit into a page, roughly.
 const PAGE_ROWS: u64 = 210;
-/// How long the pages of an issuer take, so that it can die between two of them.
+/// How long pages take, so that the issuer can die between two of them.
 const PAGE_MS: u64 = 2_000;
 
 /// Plans one story.
@@ -126,7 +126,7 @@ fn other_rate(sketch: &mut Sketch) {
 /// give the rest up.
 fn last_owner_dies(sketch: &mut Sketch) {
     let others = hosts(sketch.others());
-    let mut at_ms = dies_between_pages(sketch, &others, 2);
+    let mut at_ms = dies_between_pages(sketch, &sketch.others(), 2);
     if !sketch.draw.one_in(3) {
         at_ms += 2 * PAGE_MS + sketch.draw.between(0, 5_000);
         sketch.plan(at_ms, None, on("restart", others.clone()));
@@ -140,13 +140,15 @@ fn last_owner_dies(sketch: &mut Sketch) {
 
 /// One replica returns to a spine of two pages, and the issuer dies after the first, with rows that nobody has asked for.
 fn dies_while_one_catches_up(sketch: &mut Sketch) {
-    let replica = one(sketch.replica());
-    let at_ms = dies_between_pages(sketch, &replica, 1);
+    let replica = sketch.replica();
+    let at_ms = dies_between_pages(sketch, &[replica], 1);
     sketch.last_until(at_ms + ms(sketch.takeover_z()));
 }
 
 /// Keeps hosts down while the issuer seals more than so many pages, and kills it when it has sent them that many; returns when.
-fn dies_between_pages(sketch: &mut Sketch, away: &Target, pages: u64) -> u64 {
+fn dies_between_pages(sketch: &mut Sketch, away: &[HostIx], pages: u64) -> u64 {
+    let present = hosts((0..sketch.hosts.len()).map(HostIx).filter(|host| !away.contains(host)));
+    let away = hosts(away.iter().copied());
     sketch.unfence();
     sketch.slow_down();
     // Rows that are joined fit into any page.
@@ -155,9 +157,9 @@ fn dies_between_pages(sketch: &mut Sketch, away: &Target, pages: u64) -> u64 {
     sketch.plan(1, None, on("kill", away.clone()));
     let back_ms = sketch.settled_ms() + ms(pages * PAGE_ROWS + sketch.draw.between(40, 80));
     let latency = std::time::Duration::from_millis(PAGE_MS);
-    let slow = between("link", issuer.clone(), away.clone()).with("latency", Value::Range(latency, latency));
+    let slow = between("link", present, away.clone()).with("latency", Value::Range(latency, latency));
     sketch.plan(back_ms, Some(4 * PAGE_MS), slow);
-    sketch.plan(back_ms, None, on("restart", away.clone()));
+    sketch.plan(back_ms, None, on("restart", away));
     let at_ms = back_ms + pages * PAGE_MS + sketch.draw.between(PAGE_MS / 2, PAGE_MS);
     sketch.plan(at_ms, None, on("kill", issuer));
     at_ms
