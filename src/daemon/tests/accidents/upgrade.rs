@@ -211,6 +211,7 @@ async fn an_upgrade_under_load_has_every_acknowledged_payment_and_no_deadlock() 
         }));
     }
     while paid.load(Ordering::Relaxed) < 20 {
+        assert!(!writers[0].is_finished(), "nothing is paid");
         tokio::time::sleep(Duration::from_millis(5)).await;
     }
     let (ledger, _) = tokio::join!(node.ledger(), node.ledger());
@@ -239,6 +240,7 @@ async fn an_upgrade_gives_way_to_a_transaction_that_locks_in_another_order() {
         let url = node.url.clone();
         let upgrade = tokio::spawn(async move { Ledger::in_postgres(&url).await.map(drop) });
         while !sqlx::query_scalar::<_, bool>(WAITS).fetch_one(&mut older).await.unwrap() {
+            assert!(!upgrade.is_finished(), "it did not wait for the table");
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
         older.execute("DELETE FROM sessions; COMMIT").await.unwrap();
