@@ -176,7 +176,7 @@ impl Membership {
     }
 
     /// How long members may be silent: longer where somebody takes the cluster for large, and does not push to everybody.
-    fn patience(&self, now: Instant) -> Patience {
+    pub(crate) fn patience(&self, now: Instant) -> Patience {
         let is_large = self.inventory_at.is_some_and(|at| now.since(at) <= self.timing.far.down);
         if is_large { self.timing.far } else { self.timing.patience(self.peers.len() + 1) }
     }

@@ -13,7 +13,7 @@ use crate::io::{Alarm, Event, Lane, NodeOutput, Outbox, Outgoing};
 use crate::issuance::event::IssuanceEvent;
 use crate::issuance::machine::{Issuance, Wish};
 use crate::limits::{DIAL_BACKOFF_MAX, FRAME_BYTES_MAX};
-use crate::time::{Now, WallTime};
+use crate::time::{Instant, Now, WallTime};
 use crate::wire::Header;
 use crate::wire::message::{Document, Message, RecordStatus};
 
@@ -82,9 +82,8 @@ impl Node {
         let Some(mut issuance) = self.issuance.take() else { return };
         issuance.turned_off = self.turned_off;
         // A peer that could not dial this node while it was down tries again after its back-off.
-        let hearing =
-            self.timing.patience(self.document().members.len()).down.saturating_add(DIAL_BACKOFF_MAX);
-        issuance.look_around(now.instant, hearing, |since| self.knows_all(since));
+        let hearing = self.membership.patience(now.instant).down.saturating_add(DIAL_BACKOFF_MAX);
+        issuance.look_around(now.instant, hearing, |since| self.knows_all(now.instant, since));
         for wish in issuance.run_due(now) {
             match wish {
                 Wish::Event(event) => out.push(NodeOutput::Event(Event::Issuance(event))),
@@ -97,12 +96,14 @@ impl Node {
 
     /// Whether every member that is recorded as alive is in view, and one of them has run since then: that one has pushed the
     /// records of all others.
-    fn knows_all(&self, since: WallTime) -> bool {
+    fn knows_all(&self, now: Instant, since: WallTime) -> bool {
         let members = &self.document().members;
         let alive = members.values().filter(|record| record.status == RecordStatus::Alive).count();
         let in_view = || self.peers_in_view().filter_map(|(id, _)| members.get(id));
         let in_view_alive = in_view().filter(|record| record.status == RecordStatus::Alive).count();
-        let is_whole = self.pushes_whole() && !self.outgrown;
+        // In a large cluster, the first pushes bring so few records that it looks small by their number.
+        let is_small = self.membership.patience(now).down == self.timing.near.down;
+        let is_whole = is_small && !self.outgrown;
         is_whole
             && in_view_alive + 1 >= alive
             && in_view().any(|record| record.incarnation <= Self::boot(since))
