@@ -183,7 +183,9 @@ def names(node: Node, binary: Path) -> dict[str, list[str]]:
 
 
 def output(command: list[Any], folder: Path = ROOT, codes: tuple[int, ...] = (0,)) -> str:
-    done = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
+    # Under its bare name, since the command repeats that in what it prints.
+    arguments = [Path(command[0]).name, *command[1:]]
+    done = subprocess.run(arguments, executable=command[0], cwd=folder, capture_output=True, text=True, check=False)
     if done.returncode not in codes:
         raise SystemExit(f"{command} exited with {done.returncode}:\n{done.stdout}{done.stderr}")
     return done.stdout
