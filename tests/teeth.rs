@@ -144,6 +144,8 @@ const TEETH: &[(&str, Breakage, &str)] = &[
     ("cell_follows_boot", Guard("cell_renewed"), "partition-past-the-record"),
     ("dead_leaves_view", Guard("later_beat"), "large-comings-and-goings"),
     ("folded_when_told", Guard("folded_when_told"), "counts-that-one-peer-knows"),
+    ("folded_when_told", Guard("unfolded_remembered"), "legacy-peer-held"),
+    ("counter_bounded", Guard("sums_withheld"), "legacy-peer-outlives-all"),
     ("nudges_spaced", Guard("nudge_floor"), "graceful-leave"),
     ("unheard_redialled", Guard("silent_link_redialled"), "half-open"),
     ("dials_paced", OnBytes("dial_backoff"), "refused-dials"),

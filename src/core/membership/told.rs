@@ -122,8 +122,8 @@ impl Membership {
                 continue;
             }
             peer.beat = item.beat;
-            // Only a node that folds has beats.
-            if peer.folds() {
+            // Only a node that folds has beats; a goodbye is passed on for any node.
+            if !says_goodbye && peer.folds() {
                 (self.partners, self.doubtful) = (None, None);
             }
             // The first beat that is known may be of long ago.
