@@ -65,8 +65,12 @@ fn notes(url: &str) -> Result<Vec<String>, StoreError> {
         return Ok(vec![format!("[store] url {AMBIGUOUS}")]);
     }
     let mut notes = Vec::new();
+    // What follows a password may be the rest of it.
+    let mut follows_password = false;
     for (number, parameter) in (1..).zip(parameters(url)) {
         let name = name_of(parameter);
+        let may_be_secret = follows_password;
+        follows_password |= name.contains("password");
         if USED.contains(&name)
             || ["options[", "options%5B", "options%5b"].iter().any(|it| name.starts_with(it))
         {
@@ -75,7 +79,7 @@ fn notes(url: &str) -> Result<Vec<String>, StoreError> {
         let is_letter = |byte: u8| byte.is_ascii_alphabetic() || b"_-".contains(&byte);
         notes.push(match INSTEAD.iter().find(|(known, _)| *known == name) {
             Some((_, instead)) => format!("[store] url: the parameter {name} is ignored: {instead}"),
-            None if parameter.contains('=') && !name.is_empty() && name.bytes().all(is_letter) => {
+            None if !may_be_secret && parameter.contains('=') && !name.is_empty() && name.bytes().all(is_letter) => {
                 format!("[store] url: the parameter {name} is ignored: correct its name, or remove it")
             }
             None => format!(
@@ -188,6 +192,15 @@ mod tests {
     }
 
     #[test]
+    fn a_user_that_has_swallowed_a_password_is_not_shown() {
+        for url in
+            ["postgres://db/ledger?user=ann;password=hunter2", "postgres://ann;password=hunter2@db/ledger"]
+        {
+            assert!(is_ambiguous(url), "{url}");
+        }
+    }
+
+    #[test]
     fn whatever_stands_around_a_password_no_message_has_it() {
         let signs = ["", "/", "?", "#", "@", ":", "&", ",", "=", ";", "%", " "];
         for [one, other] in signs.into_iter().flat_map(|one| signs.map(|other| [one, other])) {
@@ -196,10 +209,11 @@ mod tests {
                 format!("postgres://ann:4711{one}hunter2{other}hunter2@db/ledger"),
                 format!("postgres://db/ledger?sslpassword=hunter2{one}hunter2{other}hunter2"),
                 format!("postgres://db/ledger?sslmode=require{one}password=hunter2{other}hunter2"),
+                format!("postgres://db/ledger?password=4711{one}hunterZ{other}4711"),
                 format!("postgres://db/ledger{one}password=hunter2{other}hunter2"),
             ] {
                 let said = format!("{:?} {}", notes(&url), StoreUrl::Postgres(url.clone()));
-                assert!(!said.contains("hunter2") && !said.contains("4711"), "{url}: {said}");
+                assert!(!said.contains("hunter") && !said.contains("4711"), "{url}: {said}");
             }
         }
     }

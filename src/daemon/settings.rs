@@ -119,7 +119,14 @@ impl Settings {
                 archive.after_days
             )
         });
-        idle.chain(deletes).collect()
+        // A typing error would otherwise show only after `after_days`.
+        let missing =
+            archive.and_then(|archive| archive.folder.as_ref()).filter(|folder| !Path::new(folder).exists());
+        let missing = missing.map(|folder| {
+            let path = std::path::absolute(folder).unwrap_or_else(|_| folder.into());
+            format!("netting.archive.folder {} does not exist, and is created with the first file: check its name", path.display())
+        });
+        idle.chain(deletes).chain(missing).collect()
     }
 
     /// Tries what a node finds out only while it runs.

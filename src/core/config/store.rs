@@ -43,9 +43,12 @@ impl StoreUrl {
         let Parts { user, host, path, query, fragment, .. } = Parts::of(url);
         let is_stray = |parameter: &str| {
             let name = parameter.split('=').next().unwrap_or_default();
-            parameter.contains('@') && (path.is_empty() || !WITH_AT.contains(&name))
+            // A second `=` is another parameter behind a wrong separator, and errors of the server repeat these values.
+            let hides_another = PUBLIC.contains(&name)
+                && parameter.replace("%3D", "=").replace("%3d", "=").matches('=').count() > 1;
+            hides_another || (parameter.contains('@') && (path.is_empty() || !WITH_AT.contains(&name)))
         };
-        user.is_some_and(|user| user.contains("%3A") || user.contains("%3a"))
+        user.is_some_and(|user| user.contains("%3A") || user.contains("%3a") || user.contains('='))
             || host.contains('=')
             || path.contains(['@', '='])
             || query.split('&').any(is_stray)
@@ -191,7 +194,7 @@ mod tests {
             ("postgres://db/ledger?sslpassword=hunter2@&user=ann@corp", "postgres://db/ledger?user=ann@corp"),
             ("postgres://db/ledger?pass%77ord=hunter2&token=hunter2&sslkey=hunter2", "postgres://db/ledger"),
             ("postgres://db/ledger?options=-c%20app.key%3Dhunter2#hunter2", "postgres://db/ledger"),
-            ("postgres://db/ledger?user=ann;password=hunter2", "postgres://db/ledger"),
+            ("postgres://db/ledger?user=ann;password=hunter2", "postgres://(not shown)"),
             ("postgres://ann:hunter2@a:1,b/ledger", "postgres://ann@a:1,b/ledger"),
             ("postgres://ann:hunter2?x@db/ledger", "postgres://(not shown)"),
             ("postgres://ann:hunter2#x@db/ledger", "postgres://(not shown)"),

@@ -96,7 +96,7 @@ fn the_check_refuses_a_folder_that_cannot_be_written_and_leaves_nothing_behind()
     }
     for folder in [".", "not/yet"] {
         let (code, told) = in_folder(folder).run(&["--check"]);
-        assert!(code == 0 && !told.contains("note"), "{told}");
+        assert!(code == 0 && told.contains("not/yet does not exist") == (folder != "."), "{told}");
     }
     assert_eq!(entries(&node.dir), before);
     // A node says so long before anything is old.

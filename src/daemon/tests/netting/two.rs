@@ -220,7 +220,7 @@ fn kill_9_during_a_settle_is_swept_by_the_other_node_and_the_ledger_is_exact() {
     eventually("sweeps settle all", || {
         let swept = b.post("/netting/sweep").json();
         assert_eq!(swept["failed"], json!([]), "{swept}");
-        (swept["scanned"] == 0).then_some(())
+        (swept["scanned"] == 0 && b.get("/netting/orphans").json()["orphans"] == json!([])).then_some(())
     });
     let found = assert_exact(&b);
     let mut spent = 0;

@@ -96,6 +96,12 @@ impl Machine {
     }
 
     fn follow(&mut self, heading: &str) {
+        assert_eq!(self.paste(heading), [""; 0]);
+    }
+
+    /// Runs every command of a section, whatever became of the one before. Returns those that failed.
+    fn paste(&mut self, heading: &str) -> Vec<String> {
+        let mut failed = Vec::new();
         let section: Vec<_> = blocks(PAGE).into_iter().filter(|block| block.heading == heading).collect();
         assert!(!section.is_empty(), "the page has no {heading:?}");
         let mut folder = self.root.join("clone");
@@ -114,12 +120,13 @@ impl Machine {
                         assert!(node.wait().success(), "{}", node.log());
                     }
                 }
-                _ => self.shell(&command, &folder),
+                _ => failed.extend(self.shell(&command, &folder).err()),
             }
         }
+        failed
     }
 
-    fn shell(&self, command: &str, folder: &Path) {
+    fn shell(&self, command: &str, folder: &Path) -> Result<(), String> {
         let root = self.root.display().to_string();
         let is_outside =
             |word: &str| word.starts_with('/') && !word.starts_with(&root) && word != "/dev/stdin";
@@ -130,7 +137,7 @@ impl Machine {
         let mut shell = Command::new("timeout");
         shell.args(["60", "sh", "-c", command]).env_clear().envs(&self.variables).current_dir(folder);
         let output = shell.output().unwrap();
-        assert!(output.status.success(), "{command}: {output:?}");
+        if output.status.success() { Ok(()) } else { Err(format!("{command}: {output:?}")) }
     }
 
     /// What systemd would start.
@@ -184,12 +191,15 @@ impl Machine {
         };
         let rows = audit(self);
         assert!(rows.is_string(), "{rows}");
+        // There is no backup yet, so nothing is replaced.
+        assert!(!self.paste(restore).is_empty());
+        assert_eq!(self.state(), json!(["previous", 100]));
         self.follow(back_up);
 
         self.follow("Upgrade");
         assert_eq!(self.pay("two", 20), "posted");
         assert_eq!(self.state(), json!(["current", 120]));
-        self.shell(migrate, &self.root);
+        self.shell(migrate, &self.root).unwrap();
         self.follow("Roll back");
         let (code, said) = ended(self.service());
         assert!(code == 1 && said.contains("later version"), "{said}");
@@ -225,6 +235,13 @@ fn a_node_on_sqlite_is_installed_backed_up_upgraded_rolled_back_and_restored() {
         replaced.filter(|kept| kept.as_ref().unwrap().path().join("firedrill.db").exists()).count(),
         2
     );
+
+    // The backup of a store that is gone does not replace the last one.
+    machine.node = None;
+    let backup = machine.root.join("var/backups/firedrill/firedrill.db");
+    let last = fs::read(&backup).unwrap();
+    fs::remove_file(machine.root.join("var/lib/firedrill/firedrill.db")).unwrap();
+    assert!(!machine.paste(SQLITE.back_up).is_empty() && fs::read(&backup).unwrap() == last);
 }
 
 #[tokio::test]
