@@ -82,7 +82,7 @@ mod tests {
         let up = [Event::MemberUp { id, addr, incarnation, facts: Facts::default() }];
         for (heard, known, fires) in [(&[][..], 1, false), (&up[..], 1, true), (&[][..], 2, true)] {
             let mut bench = Bench::new(&["b", "a"]);
-            bench.turn_off_all(&["promoted_by_rule", "late_round", "durable_first"]);
+            bench.turn_off_all(&["promoted_by_rule", "late_round", "durable_first", "left_by_own_word"]);
             bench.take(0, 2, mint("b", rows[..1].to_vec())).unwrap();
             bench.leave(1, 10);
             bench.events(0, 11, &[Event::MemberLeft { id: node_id("a") }]).unwrap();

@@ -75,6 +75,9 @@ const TEETH: &[(&str, &str)] = &[
     ("vm-suspended", "clock_trusted_late"),
     ("each-successor-dies", "resume_from_shared_tip"),
     ("issues-again-in-time", "silence_before_election"),
+    ("deploy-with-slow-starts", "seal_after_catch_up"),
+    ("deploy-with-slow-starts-fenced", "fence_before_seal"),
+    ("not-ready-without-waivers", "waivers_of_all"),
 ];
 
 /// Drills that no guard is behind: nothing happens in them, or their rule is a number or a fact that is told.

@@ -196,7 +196,8 @@ impl Sketch {
         } else if self.draw.one_in(3) {
             deploys::rolling(self);
         }
-        if self.draw.one_in(2) {
+        // A little more than half, as some fall behind the end of the drill.
+        if self.draw.between(1, 9) <= 5 {
             self.kinds.extend([Kind::Cut, Kind::Pause]);
             for kind in [Kind::Cut, Kind::Pause] {
                 let at_ms = self.settled_ms() + self.draw.between(0, ms(self.config.silence_z.0));
