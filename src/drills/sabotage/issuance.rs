@@ -79,11 +79,8 @@ pub(super) const TABLE: &[Sabotage] = &[
                 let clock = if view.clock == Clock::Unconfirmed { view.clock } else { Clock::Right };
                 seal::decide(&SealView { clock, ..*view }, role)
             },
-            // Or it would set its own row aside, and seal that window again with every write.
-            horizon: |present, silence| {
-                let own = present.wall.after(silence);
-                (Rules::PROTOCOL.horizon)(present, silence).map(|vouched| vouched.max(own))
-            },
+            // Nothing is set aside, either: the node would seal the window of such a row again with every write.
+            horizon: |_, _| None,
             ..Rules::PROTOCOL
         },
         ..ISSUANCE
