@@ -11,6 +11,7 @@
 //!
 //! Absent: the callers, and queues of due work; each engine has its own.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use firedrill_core::netting::movement::Movement;
@@ -64,10 +65,24 @@ pub(in crate::engine) struct Struck {
 
 /// Something that was done to the ledger.
 #[derive(Debug)]
-enum Change {
+pub(in crate::engine) enum Change {
     Handled(WallTime, Request),
     Failed(WallTime, Request),
     Tampered(SessionId, u64, Movement),
+    /// A crash took it back to this state.
+    Restored(Box<LedgerState>),
+}
+
+impl Change {
+    /// Does the same to a copy of the ledger.
+    pub(in crate::engine) fn repeat(self, ledger: &mut LedgerState, store: Store) {
+        match self {
+            Self::Handled(wall, request) => _ = (store.handle)(ledger, wall, &request),
+            Self::Failed(wall, request) => (store.fail)(ledger, wall, &request),
+            Self::Tampered(session, seq, altered) => _ = ledger.tamper(&session, seq, altered),
+            Self::Restored(durable) => *ledger = *durable,
+        }
+    }
 }
 
 /// The way back to what is durable. Synced and unsynced writes may alternate thousands of times before one crash, so the
@@ -86,11 +101,7 @@ impl Backup {
         let Self { mut ledger, changes, synced } = self;
         let (durable, fault) = synced?;
         for change in changes.into_iter().take(durable) {
-            match change {
-                Change::Handled(wall, request) => _ = (store.handle)(&mut ledger, wall, &request),
-                Change::Failed(wall, request) => (store.fail)(&mut ledger, wall, &request),
-                Change::Tampered(session, seq, altered) => _ = ledger.tamper(&session, seq, altered),
-            }
+            change.repeat(&mut ledger, store);
         }
         Some((ledger, fault))
     }
@@ -99,7 +110,9 @@ impl Backup {
 /// The store and the ways to it.
 #[derive(Debug)]
 pub struct StoreServer {
-    ledger: LedgerState,
+    ledger: Arc<LedgerState>,
+    /// Changes that were not taken yet, if somebody follows them.
+    journal: Option<Vec<Change>>,
     store: Store,
     clock: HostClock,
     ways: Vec<Way>,
@@ -118,7 +131,8 @@ impl StoreServer {
     /// An empty store, used by this many hosts.
     pub(in crate::engine) fn new(hosts: usize, seed: &Seed, store: Store) -> Self {
         Self {
-            ledger: LedgerState::default(),
+            ledger: Arc::default(),
+            journal: None,
             store,
             clock: HostClock::new(firedrill_world::WallTime::AT_START),
             ways: vec![Way::GOOD; hosts],
@@ -131,9 +145,19 @@ impl StoreServer {
         }
     }
 
-    /// What it holds.
-    pub(in crate::engine) const fn ledger(&self) -> &LedgerState {
+    /// The same store, which keeps its changes for [`Self::take_changes`].
+    pub(in crate::engine) fn with_journal(self) -> Self {
+        Self { journal: Some(Vec::new()), ..self }
+    }
+
+    /// What it holds. The next change copies it if a clone of this is still alive.
+    pub(in crate::engine) const fn ledger(&self) -> &Arc<LedgerState> {
         &self.ledger
+    }
+
+    /// What was done to the ledger since the last call.
+    pub(in crate::engine) fn take_changes(&mut self) -> Vec<Change> {
+        self.journal.as_mut().map(std::mem::take).unwrap_or_default()
     }
 
     /// What its clock shows.
@@ -159,7 +183,8 @@ impl StoreServer {
                 self.crash = Some(fault);
                 self.back_at = now.after(Duration::from_millis(self.rng.between(BACK_MS.0, BACK_MS.1)));
                 if let Some((synced, by)) = self.backup.take().and_then(|backup| backup.restore(self.store)) {
-                    let lost = std::mem::replace(&mut self.ledger, synced);
+                    self.note(|| Change::Restored(Box::new(synced.clone())));
+                    let lost = std::mem::replace(Arc::make_mut(&mut self.ledger), synced);
                     struck = Struck { felt: [Some(fault), by], lost: Some(lost) };
                 }
             }
@@ -184,12 +209,13 @@ impl StoreServer {
     fn handle(&mut self, now: Instant, request: &Request) -> Answer {
         let wall = self.wall(now);
         self.note(|| Change::Handled(wall, request.clone()));
-        (self.store.handle)(&mut self.ledger, wall, request)
+        (self.store.handle)(Arc::make_mut(&mut self.ledger), wall, request)
     }
 
-    fn note(&mut self, change: impl FnOnce() -> Change) {
-        if let Some(backup) = &mut self.backup {
-            backup.changes.push(change());
+    fn note(&mut self, change: impl Fn() -> Change) {
+        let backup = self.backup.as_mut().map(|backup| &mut backup.changes);
+        for changes in backup.into_iter().chain(&mut self.journal) {
+            changes.push(change());
         }
     }
 
@@ -207,7 +233,7 @@ impl StoreServer {
         let movement = self.ledger.entries.get(&(session.clone(), seq))?.movement.clone();
         let altered = doubled(&movement)?;
         self.note(|| Change::Tampered(session.clone(), seq, altered.clone()));
-        self.ledger.tamper(&session, seq, altered).then_some(session)
+        Arc::make_mut(&mut self.ledger).tamper(&session, seq, altered).then_some(session)
     }
 
     /// It is not carried out, or carried out unheard, or later when nobody waits for it.
@@ -273,7 +299,7 @@ impl Service for StoreServer {
             felt(self.crash);
             let wall = self.wall(now);
             self.note(|| Change::Failed(wall, request.clone()));
-            (self.store.fail)(&mut self.ledger, wall, request);
+            (self.store.fail)(Arc::make_mut(&mut self.ledger), wall, request);
             return Arrival { heard: self.broken(now, ticket), ..nothing };
         }
         felt(self.clock_fault);
@@ -302,7 +328,8 @@ impl Service for StoreServer {
             felt(fault);
         }
         let answer = if spec.state == StoreState::Unsynced && !request.is_read() {
-            let begin = || Backup { ledger: self.ledger.clone(), changes: Vec::new(), synced: None };
+            let begin =
+                || Backup { ledger: LedgerState::clone(&self.ledger), changes: Vec::new(), synced: None };
             let backup = self.backup.get_or_insert_with(begin);
             backup.synced.get_or_insert((backup.changes.len(), fault));
             self.handle(now, request)

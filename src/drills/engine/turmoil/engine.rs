@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 use std::panic::resume_unwind;
 use std::pin::pin;
+use std::sync::Arc;
 use std::task::{Context, Waker};
 use std::time::SystemTime;
 
@@ -27,7 +28,7 @@ use crate::engine::event::full::FullNode;
 use crate::engine::event::strangers as scripts;
 use crate::engine::traffic::FrameKind;
 use crate::engine::{Engine, Fault, FaultId, Flow, HostState, Loss, OwnFault, Stats, Transaction, Watch};
-use crate::sabotage::Sabotage;
+use crate::sabotage::{Sabotage, store_of};
 use crate::scenario::model::{FloodKind, Host, HostIx, LinkSpec};
 
 /// The longest run turmoil is asked for.
@@ -85,7 +86,7 @@ impl TurmoilEngine {
             .build();
         let fabric = Fabric::new(hosts, &net, &seed, tick, options);
         let registered = vec![false; hosts.len()];
-        let unseen = Unseen::default();
+        let unseen = Unseen::new(store_of(sabotage));
         let mut engine = Self { sim, fabric, sabotage, registered, strangers_registered: false, unseen };
         for (index, _) in hosts.iter().enumerate().filter(|(_, host)| host.from_start) {
             engine.boot(HostIx(index));
@@ -317,7 +318,7 @@ impl TurmoilEngine {
                     let Some(server) = &mut state.server else { return false };
                     let struck = server.apply(now, what, fault);
                     struck.felt.into_iter().flatten().for_each(|fault| state.faults.mark(fault));
-                    struck.lost.map(|had| (now, had, server.ledger().clone()))
+                    struck.lost.map(|had| (now, had, Arc::clone(server.ledger())))
                 };
                 // The observer may read the engine too, which takes the lock.
                 if let Some((at, had, has)) = lost {
@@ -481,7 +482,7 @@ impl Engine for TurmoilEngine {
             let at = state.at_store();
             let server = state.server.as_mut()?;
             let answer = server.at_once(at, request);
-            (at, server.wall(at), answer, server.ledger().clone())
+            (at, server.wall(at), answer, Arc::clone(server.ledger()))
         };
         watch.transacted(&Transaction {
             at: clocks::instant(at),
@@ -496,7 +497,7 @@ impl Engine for TurmoilEngine {
 
     fn with_store(&self, look: &mut dyn FnMut(&LedgerState)) {
         // The observer may read the engine too, which takes the lock.
-        let store = self.fabric.lock().server.as_ref().map(|server| server.ledger().clone());
+        let store = self.fabric.lock().server.as_ref().map(|server| Arc::clone(server.ledger()));
         if let Some(store) = store {
             look(&store);
         }

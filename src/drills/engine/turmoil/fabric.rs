@@ -195,7 +195,7 @@ impl Fabric {
             server: hosts
                 .iter()
                 .any(|host| host.netting.is_some())
-                .then(|| StoreServer::new(hosts.len(), seed, store_of(sabotage))),
+                .then(|| StoreServer::new(hosts.len(), seed, store_of(sabotage)).with_journal()),
             asked_at: Instant::ZERO,
             late: Vec::new(),
             pipes: BTreeMap::new(),
@@ -307,8 +307,8 @@ impl State {
         let arrival = server.arrives(now, host, request, ticket, &mut |fault| faults.mark(fault));
         stats.events += 1;
         if let Some(answer) = arrival.done {
-            let (wall, store) = (server.wall(now), Box::new(server.ledger().clone()));
-            let what = What::Transacted { wall, request: request.clone(), answer, store };
+            let (wall, changes) = (server.wall(now), server.take_changes());
+            let what = What::Transacted { wall, request: request.clone(), answer, changes };
             records.push(Record { at: now, host, boot: hosts[host.0].boot, what });
         }
         if let Some((at, ticket)) = arrival.again {

@@ -18,7 +18,9 @@ use firedrill_core::time::{Now, WallTime};
 use firedrill_world::{HostIx, Instant};
 
 use crate::engine::clocks;
+use crate::engine::store_server::Change;
 use crate::engine::{Cause, Counts, Flow, Replied, Step, Transaction, Watch};
+use crate::sabotage::Store;
 
 /// Why a node was called.
 #[derive(Debug)]
@@ -59,7 +61,8 @@ pub(super) enum What {
         wall: WallTime,
         request: Request,
         answer: Answer,
-        store: Box<LedgerState>,
+        /// What was done to the ledger since the transaction before, this one included.
+        changes: Vec<Change>,
     },
 }
 
@@ -73,19 +76,28 @@ pub(super) struct Record {
 }
 
 /// What the watch has yet to see, in order of time; what happened at one time, in the order in which it did.
-#[derive(Debug, Default)]
-pub(super) struct Unseen(VecDeque<Record>);
+#[derive(Debug)]
+pub(super) struct Unseen {
+    records: VecDeque<Record>,
+    /// The ledger after the last transaction that was shown. A copy in every record would take quadratic time.
+    ledger: LedgerState,
+    store: Store,
+}
 
 impl Unseen {
+    pub(super) fn new(store: Store) -> Self {
+        Self { records: VecDeque::new(), ledger: LedgerState::default(), store }
+    }
+
     /// Adds what happened since, none of it earlier than what is here.
     pub(super) fn add(&mut self, mut records: Vec<Record>) {
         records.sort_by_key(|record| record.at);
-        self.0.extend(records);
+        self.records.extend(records);
     }
 
     /// Shows the watch one thing after another until it says stop.
     pub(super) fn show(&mut self, watch: &mut dyn Watch) -> Flow {
-        while let Some(Record { at, host, boot, what }) = self.0.pop_front() {
+        while let Some(Record { at, host, boot, what }) = self.records.pop_front() {
             match what {
                 What::Handled(handled) => {
                     if watch.observe(&handled.step(at, host, boot)) == Flow::Stop {
@@ -93,8 +105,11 @@ impl Unseen {
                     }
                 }
                 What::Departed => watch.down(clocks::instant(at), host, boot, true),
-                What::Transacted { wall, request, answer, store } => {
-                    let (request, answer, store) = (&request, &answer, &*store);
+                What::Transacted { wall, request, answer, changes } => {
+                    for change in changes {
+                        change.repeat(&mut self.ledger, self.store);
+                    }
+                    let (request, answer, store) = (&request, &answer, &self.ledger);
                     let at = clocks::instant(at);
                     let transaction = Transaction { at, wall, host: Some(host), request, answer, store };
                     if watch.transacted(&transaction) == Flow::Stop {
