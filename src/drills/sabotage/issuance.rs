@@ -79,8 +79,6 @@ pub(super) const TABLE: &[Sabotage] = &[
                 let clock = if view.clock == Clock::Unconfirmed { view.clock } else { Clock::Right };
                 seal::decide(&SealView { clock, ..*view }, role)
             },
-            // Nothing is set aside, either: the node would seal the window of such a row again with every write.
-            horizon: |_, _| None,
             ..Rules::PROTOCOL
         },
         ..ISSUANCE

@@ -94,7 +94,8 @@ impl Issuance {
         if let Role::Issuer(epoch) = role {
             self.issued_at = epoch.or(self.issued_at);
         }
-        if let Some(row) = row {
+        // A row that is set aside does not raise the tip, so the tip alone would allow its window again with every write.
+        if let Some(row) = row.filter(|row| Some(row.window) != self.sealed_window) {
             self.stamp(row);
         }
     }
@@ -139,7 +140,7 @@ impl Issuance {
             self.metrics.seals_refused = self.metrics.seals_refused.saturating_add(1);
             return self.tell(IssuanceEvent::SealRefused { window });
         }
-        self.sealed_at = Some(now);
+        (self.sealed_at, self.sealed_window) = (Some(now), Some(window));
         let _taken = self.spine.take([stamped]);
         self.spine.persisted(&origin, seq);
         let duplicate = self.spine.at(window).is_none_or(|entry| *entry.origin != origin || entry.seq != seq);

@@ -154,6 +154,8 @@ pub struct Issuance {
     tip_at: Now,
     /// When a row of this node became durable last, if one did in this boot.
     sealed_at: Option<Instant>,
+    /// The window of that row.
+    sealed_window: Option<Window>,
     /// The last goodbye of a holder.
     resigned: Option<Resignation>,
     /// The epoch of a promotion that is not sealed yet.
@@ -328,6 +330,7 @@ impl Issuance {
             lease: fold.lease.clone(),
             tip_at: at,
             sealed_at: None,
+            sealed_window: None,
             resigned: None,
             promoted: None,
             issued_at: None,
