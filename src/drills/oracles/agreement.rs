@@ -278,7 +278,8 @@ impl Agreement {
                 };
                 for (host, belief) in self.taking_part().filter(single) {
                     let held = value_of(&belief.document.counters, name, cell).unwrap_or(0);
-                    if held > truth.value || (lives && held < truth.value) {
+                    // The rest of a cell that somebody has folded arrives in the sum.
+                    if held > truth.value || (lives && held < truth.value && !holds(&anywhere, cell)) {
                         let lived = if lives { "has run ever since" } else { "no longer takes part" };
                         return Err(Broken::new(
                             vec![world.name(host).to_owned(), world.name(writer).to_owned()],

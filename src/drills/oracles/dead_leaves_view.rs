@@ -11,8 +11,9 @@ use std::time::Duration;
 
 use firedrill_core::time::Instant;
 
+use super::bounds::strange_for;
 use super::sight::{Sight, Subject};
-use super::world::{PeerIx, World};
+use super::world::{Boot, PeerIx, World};
 use super::{Broken, Oracle, Rule, clock, span};
 use crate::scenario::model::HostIx;
 
@@ -64,7 +65,7 @@ impl DeadLeavesView {
         for &peer in &sight.told().view {
             let Some((dead, graceful)) = sight.world.dead_since(peer) else { continue };
             let from = reprieve(sight, peer).max(dead);
-            let told = graceful && sight.world.is_polite();
+            let told = graceful && sight.world.is_polite() && !has_just_moved(sight, dead);
             let patience = if told { delay } else { timeout.saturating_add(delay) };
             let gone_by = from.after(patience);
             if at > gone_by {
@@ -75,6 +76,12 @@ impl DeadLeavesView {
         self.due[sight.look.host.0] = due;
         Ok(())
     }
+}
+
+/// Whether a member that left at `dead` may have sent its last words to the viewer's old address.
+fn has_just_moved<S: Subject>(sight: &Sight<'_, S>, dead: Instant) -> bool {
+    let known_at = |boot: &Boot| boot.at.after(strange_for(&sight.world.history(dead), false));
+    sight.host().moved && sight.host().running().is_some_and(|boot| dead <= known_at(boot))
 }
 
 /// The last moment from which the viewer may rightly have started to wait again.

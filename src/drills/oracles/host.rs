@@ -75,6 +75,8 @@ pub struct Host {
     pub(super) moved: bool,
     /// A boot of it may have a wall clock that an earlier one had.
     pub(super) turned_back: bool,
+    /// Boots that said goodbye, and were killed before their departure was over.
+    pub(super) killed_departing: Vec<u32>,
 }
 
 impl Host {
@@ -93,6 +95,7 @@ impl Host {
             clock_wrong: false,
             moved: false,
             turned_back: false,
+            killed_departing: Vec::new(),
         }
     }
 
@@ -103,12 +106,25 @@ impl Host {
 
     /// Whether the boot said goodbye that had this incarnation, from its start or since a refutation.
     pub fn said_goodbye(&self, incarnation: Incarnation) -> bool {
-        let said = |boot: &Boot| boot.ended.map_or(self.departs, |(_, graceful)| graceful);
+        let said = |boot: &Boot| {
+            boot.ended.map_or(self.departs, |(_, graceful)| graceful)
+                || self.killed_departing.contains(&boot.boot)
+        };
         // A refutation raises a boot above where it began, so each boot since the highest below may have had it.
         let below = self.boots.iter().enumerate().filter(|(_, boot)| boot.incarnation <= incarnation);
         let highest = below.clone().rev().max_by_key(|(_, boot)| boot.incarnation);
         highest
             .is_some_and(|(first, _)| below.filter(|(place, _)| *place >= first).any(|(_, boot)| said(boot)))
+    }
+
+    /// The boot that runs ends.
+    pub(super) fn end_boot(&mut self, at: Instant, graceful: bool) {
+        let departed = std::mem::take(&mut self.departs);
+        let Some(boot) = self.boots.last_mut() else { return };
+        boot.ended = Some((at, graceful));
+        if departed && !graceful {
+            self.killed_departing.push(boot.boot);
+        }
     }
 
     /// When its latest boot began, if that was below an earlier one.

@@ -59,8 +59,10 @@ mod tests {
     use firedrill_core::id::Incarnation;
     use firedrill_core::wire::message::RecordStatus;
 
-    use super::super::testing::{Bench, node_id};
+    use super::super::testing::{Bench, ms, node_id};
     use super::*;
+    use crate::engine::Fault;
+    use crate::scenario::model::HostIx;
 
     #[test]
     fn a_departure_by_hearsay_fires_and_by_own_word_does_not() {
@@ -85,6 +87,18 @@ mod tests {
             }
             let fired = bench.events(0, 10, &left).err().map(|broken| broken.oracle);
             assert_eq!(fired == Some("left_by_own_word"), !says_goodbye, "{fired:?}");
+        }
+    }
+
+    #[test]
+    fn a_goodbye_counts_if_its_boot_is_killed_afterwards() {
+        for says_goodbye in [false, true] {
+            let mut bench = Bench::new(&["a", "b"]);
+            if says_goodbye {
+                bench.world.fault_applied(ms(5), &Fault::Stop(HostIx(1)));
+            }
+            bench.kill(1, 6);
+            assert_eq!(bench.world.host(HostIx(1)).said_goodbye(bench.nodes[1].incarnation), says_goodbye);
         }
     }
 }

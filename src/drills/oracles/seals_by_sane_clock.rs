@@ -4,9 +4,11 @@
 //! Judged by true time, whatever the node concludes from its clocks. Exceptions: a node with a wrong clock that nobody
 //! could correct (one without any peer since its start, or one that has been out of touch, or among clocks of which
 //! half were wrong, for five silences), and what follows once two clocks were wrong in the same way. Such a node
-//! relies on its clock until most clocks are right and were heard: of two, nobody can tell which is wrong.
+//! relies on its clock until most clocks are right and were heard: of two, nobody can tell which is wrong. The rows
+//! that it seals may confirm the wrong clock of another node, which is excused in the same way.
 
 use firedrill_core::issuance::event::IssuanceEvent;
+use firedrill_core::issuance::window::{Window, Z};
 use firedrill_core::time::Instant;
 
 use super::bounds::{SILENCES_WITHOUT_TIME, time_told_within};
@@ -25,12 +27,27 @@ pub(super) struct SealsBySaneClock {
     told_at: Vec<Instant>,
     /// The hosts that rely on a wrong clock because nobody could tell them the time.
     misled: Vec<bool>,
+    /// The highest window that was sealed by a wrong clock, and excused.
+    highest_wrong: Option<Window>,
 }
 
 impl SealsBySaneClock {
     pub(super) fn new(world: &World) -> Self {
         let hosts = world.hosts().len();
-        Self { met: vec![false; hosts], told_at: vec![Instant::ZERO; hosts], misled: vec![false; hosts] }
+        Self {
+            met: vec![false; hosts],
+            told_at: vec![Instant::ZERO; hosts],
+            misled: vec![false; hosts],
+            highest_wrong: None,
+        }
+    }
+
+    /// Whether rows of a wrong clock confirm this window: it is within `silence_z` of them and the time since the node's start.
+    fn follows_wrong_rows<S: Subject>(&self, sight: &Sight<'_, S>, turn: &Turn<'_>, window: Window) -> bool {
+        let (Some(wrong), Some(boot)) = (self.highest_wrong, sight.host().running()) else { return false };
+        let config = turn.issuance.config();
+        let slack = Z::within(sight.look.at.since(boot.at)).0 + config.silence_z.0;
+        window.0 <= wrong.0 + slack.div_ceil(config.width)
     }
 
     /// Takes a turn in, and says whether nobody could tell this host the time yet.
@@ -82,13 +99,19 @@ impl Oracle for SealsBySaneClock {
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let Some(turn) = sight.turn() else { return Ok(()) };
         let config = turn.issuance.config();
-        if self.is_excused(sight, &turn) || sight.tracker.clocks().outvoted() {
-            return Ok(());
-        }
         let sealing = |event: &IssuanceEvent| {
             if let IssuanceEvent::Sealing { window, .. } = event { Some(*window) } else { None }
         };
-        let Some(window) = turn.events().find_map(sealing) else { return Ok(()) };
+        let (host, clocks) = (sight.look.host, sight.tracker.clocks());
+        let window = turn.events().find_map(sealing);
+        let by_wrong_clock = window.filter(|_| !clocks.is_right(host));
+        self.misled[host.0] |=
+            by_wrong_clock.is_some_and(|window| self.follows_wrong_rows(sight, &turn, window));
+        if self.is_excused(sight, &turn) || clocks.outvoted() {
+            self.highest_wrong = self.highest_wrong.max(by_wrong_clock);
+            return Ok(());
+        }
+        let Some(window) = window else { return Ok(()) };
         let now = true_window(config, sight.look.at);
         let latest = latest_window(sight.host(), config, sight.look.at);
         if window <= latest {

@@ -189,10 +189,7 @@ impl World {
     /// A host went down. Reported before the oracles learn of it.
     pub fn went_down(&mut self, at: Instant, host: HostIx, graceful: bool) {
         let down = &mut self.hosts[host.0];
-        down.departs = false;
-        if let Some(boot) = down.boots.last_mut() {
-            boot.ended = Some((at, graceful));
-        }
+        down.end_boot(at, graceful);
         if let Some(since) = down.paused_since.take() {
             self.history.pause_longest = self.history.pause_longest.max(at.since(since));
         }
