@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use std::path::Path;
 
 use firedrill_core::config::{Config, StoreUrl};
-use firedrill_runtime::StoreError;
+use firedrill_runtime::{StoreError, refusal};
 use sqlx::Connection as _;
 
 use super::columns::Done;
@@ -60,6 +60,8 @@ pub async fn repair(config: &Config) -> Result<String, StoreError> {
         _ if config.netting.is_none() => return nothing("[netting] is off"),
         StoreUrl::Memory => return nothing("[store] url keeps it in memory"),
         StoreUrl::Sqlite(path) => {
+            // In the wrong folder, a new file would be found sound.
+            std::fs::metadata(path).map_err(|why| StoreError(refusal::reading(Path::new(path), &why)))?;
             let mut file = File::open(Path::new(path), seals).await?;
             let repaired =
                 repair_file(&mut file).await.map_err(|why| StoreError(format!("{path}: {why}")))?;

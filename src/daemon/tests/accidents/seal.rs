@@ -34,3 +34,10 @@ async fn one_seal_does_for_every_node_of_a_postgres() {
         stop(keyed(node).start());
     }
 }
+
+#[tokio::test]
+async fn a_repair_creates_no_file_to_find_sound() {
+    let node = Node::on_each("repair_nothing").await.remove(0);
+    let why = node.run("--repair").unwrap_err();
+    assert!(why.contains("ledger.db") && !node.file().unwrap().exists(), "{why}");
+}
