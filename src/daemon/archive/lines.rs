@@ -23,6 +23,10 @@ pub(super) enum LineError {
     Format(u32),
     #[error("it was altered, the line before it is missing, or [store] secret is not the one of then")]
     Altered,
+    #[error(
+        "it was altered, the line before it is missing, or it was written with a [store] secret, and none is set"
+    )]
+    AlteredOrKeyed,
     #[error("{0} does not follow from the rest")]
     Broken(String),
 }
@@ -97,7 +101,7 @@ impl Reader {
         let follows = |before| head.seal_of(&self.seals, before, record) == head.seal;
         // Where one file is complete, the next may begin.
         if !(follows(self.before) || self.missing == 0 && follows(0)) {
-            return Err(LineError::Altered);
+            return Err(if self.seals.has_secret() { LineError::Altered } else { LineError::AlteredOrKeyed });
         }
         let record: Record = serde_json::from_str(record).map_err(|_| LineError::Unreadable)?;
         if let Some(broken) = record.broken() {

@@ -78,7 +78,8 @@ impl Refusal {
             NettingError::Altered(_) => (
                 StatusCode::INTERNAL_SERVER_ERROR,
                 "nothing was done; find out who altered it, then POST /netting/reconcile restores it or says why not; if the \
-                 account stays refused, the end of its statement is gone: stop every node, and run firedrilld --repair",
+                 account stays refused, the end of its statement is gone, or an older node wrote after an upgrade: stop every node, and run \
+                 firedrilld --repair",
             ),
             NettingError::Overflow { .. } => (
                 StatusCode::INTERNAL_SERVER_ERROR,

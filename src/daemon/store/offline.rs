@@ -33,6 +33,13 @@ pub async fn seal(config: &Config) -> Result<String, StoreError> {
     let renewing = seals.clone().renewing();
     let ledger = match url {
         StoreUrl::Memory => None,
+        // No error: a script may seal before a node's first start.
+        StoreUrl::Sqlite(file) if !Path::new(file).exists() => {
+            return Ok(format!(
+                "{url} does not exist, so nothing was sealed: if the node has run before, use its working directory and its \
+                 [store] url\n"
+            ));
+        }
         StoreUrl::Sqlite(file) => Some(Ledger::on(File::open(Path::new(file), renewing).await?).await?),
         StoreUrl::Postgres(url) => match postgres::seal(url, &renewing, nets).await? {
             true => Some(Ledger::sealed_in_postgres(url, seals).await?),
@@ -88,7 +95,7 @@ pub async fn repair(config: &Config) -> Result<String, StoreError> {
         } else {
             ""
         };
-        let _ = write!(done, "\n  {account} has {minor} {currency}{note}");
+        let _ = write!(done, "\n  {account} has {minor} minor units of {currency}{note}");
     }
     let advice = "copy just these rows from a backup, with their checksums, and repair again; restoring all of a backup would lose \
                   what came after it";

@@ -2,14 +2,17 @@
 
 mod connect;
 mod offline;
+mod pool;
 mod schema;
 mod upgrade;
 
 use firedrill_runtime::StoreError;
-use sqlx::postgres::{PgConnection, PgPool};
+use sqlx::Connection as _;
+use sqlx::postgres::PgConnection;
 
-use self::connect::{PATIENCE, Server, options, pool};
+use self::connect::{PATIENCE, Server, Session, options};
 pub(super) use self::offline::{repair, seal};
+pub(super) use self::pool::Pool;
 pub use self::schema::Postgres;
 use super::adopt::adopt;
 use super::columns::Failure;
@@ -17,16 +20,16 @@ use super::ledger;
 use super::seals::Seals;
 
 /// Connects for the netting, and updates its tables.
-pub(super) async fn open(url: &str, seals: &Seals) -> Result<(PgPool, Seals), StoreError> {
+pub(super) async fn open(url: &str, seals: &Seals) -> Result<(Pool, Seals), StoreError> {
     let options = options(url)?;
     let server = Server { options: &options };
-    let pool = pool(&options).await?;
-    upgrade::list_versions(&pool).await.map_err(|why| server.not_migrated(&why))?;
-    let mut transaction = pool.begin().await.map_err(|why| server.problem(&why))?;
+    let mut first = Session::await_server(&options).await.map_err(|why| server.problem(&why))?;
+    upgrade::list_versions(&mut first.connection).await.map_err(|why| server.not_migrated(&why))?;
+    let mut transaction = first.connection.begin().await.map_err(|why| server.problem(&why))?;
     upgrade::take_turn(&mut transaction).await.map_err(|why| server.problem(&why))?;
     let seals = ledger_tables(&server, &mut transaction, seals).await?;
     transaction.commit().await.map_err(|why| server.problem(&why))?;
-    Ok((pool, seals))
+    Ok((Pool::new(options, first), seals))
 }
 
 /// Updates the tables and adopts their rows, in the caller's transaction: other nodes see all of it or nothing, and a start that

@@ -58,7 +58,7 @@ impl Seals {
         self.id
     }
 
-    pub(super) const fn has_secret(&self) -> bool {
+    pub(crate) const fn has_secret(&self) -> bool {
         self.has_secret
     }
 

@@ -40,7 +40,6 @@ use firedrill_core::netting::store::{Answer, Line, Request, Unavailable, Verdict
 use firedrill_core::time::WallTime;
 use firedrill_runtime::{Clock as _, StoreError, StoreFuture, SystemClock};
 use sqlx::Connection as _;
-use sqlx::postgres::{PgConnection, PgPool};
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
 use tracing::{error, info, warn};
@@ -58,7 +57,7 @@ use self::settings::{Keep, SETTINGS};
 use self::tables::{Begin, Handle, Job};
 use self::unlisted::Lacking;
 use super::columns::{Done, Failure};
-use super::postgres;
+use super::postgres::{self, Pool};
 use super::seals::Seals;
 use super::sql::{Sql, Value};
 use super::sqlite::File;
@@ -90,8 +89,18 @@ const IN_THE_WAY: [&str; 2] = ["40001", "40P01"];
 
 /// Why a request has no answer.
 #[derive(Debug, thiserror::Error)]
-#[error("{0}")]
-pub struct LedgerError(String);
+#[error("{why}")]
+pub struct LedgerError {
+    why: String,
+    /// The store works, and one of its rows is not what was written.
+    is_altered: bool,
+}
+
+impl LedgerError {
+    const fn of(why: String) -> Self {
+        Self { why, is_altered: false }
+    }
+}
 
 /// The store of the netting.
 #[derive(Debug)]
@@ -115,7 +124,7 @@ enum Kind {
         writer: Box<Mutex<File>>,
         reader: Box<Mutex<File>>,
     },
-    Postgres(PgPool),
+    Postgres(Pool),
 }
 
 impl Ledger {
@@ -281,7 +290,7 @@ impl Ledger {
                     if job.only_reads() { (reader, "BEGIN") } else { (writer, "BEGIN IMMEDIATE") };
                 on_sqlite(&mut *file.lock().await, self, begin, job).await
             }
-            Kind::Postgres(pool) => on_postgres(pool, self, job).await,
+            Kind::Postgres(pool) => in_time(on_postgres(pool, self, job)).await,
         }
     }
 
@@ -344,7 +353,7 @@ pub struct Inspector {
 enum Place {
     Memory,
     Sqlite(Box<File>),
-    Postgres(PgPool),
+    Postgres(Pool),
 }
 
 impl Inspector {
@@ -357,40 +366,35 @@ impl Inspector {
         match place {
             Place::Memory => Ok((Vec::new(), true)),
             Place::Sqlite(file) => {
-                let found = snapshot(file.connection().await.map_err(told)?, seals, progress).await;
+                let found = async {
+                    let sql = file.connection().await?;
+                    sql.execute(sqlx::SqliteConnection::SNAPSHOT.to_owned(), Vec::new()).await?;
+                    let found = next_page(sql, seals, progress).await?;
+                    sql.execute("COMMIT".to_owned(), Vec::new()).await?;
+                    Ok(found)
+                };
+                let found = found.await;
                 if found.is_err() {
                     file.disconnect().await;
                 }
                 found.map_err(told)
             }
             Place::Postgres(pool) => {
-                let mut connection = pool.acquire().await.map_err(told)?;
-                match timeout(ANSWER_PATIENCE, snapshot(&mut *connection, seals, progress)).await {
-                    Ok(Ok(found)) => Ok(found),
-                    Ok(Err(why)) => {
-                        drop(connection.detach());
-                        Err(told(why))
-                    }
-                    Err(late) => {
-                        drop(connection.detach());
-                        Err(told(late))
-                    }
-                }
+                let found = async {
+                    let mut transaction = pool.begin(sqlx::PgConnection::SNAPSHOT).await?;
+                    let found = next_page(transaction.sql(), seals, progress).await?;
+                    transaction.commit().await?;
+                    Ok(found)
+                };
+                in_time(found).await
             }
         }
     }
 }
 
-async fn snapshot<S: Sql>(
-    sql: &mut S,
-    seals: &Seals,
-    progress: &mut Progress,
-) -> Result<(Vec<String>, bool), Failure> {
-    sql.execute(S::SNAPSHOT.to_owned(), Vec::new()).await?;
+async fn next_page<S: Sql>(sql: &mut S, seals: &Seals, progress: &mut Progress) -> Done<(Vec<String>, bool)> {
     check_whole(sql).await?;
-    let found = check::step(&mut Db { sql, seals }, progress).await?;
-    sql.execute("COMMIT".to_owned(), Vec::new()).await?;
-    Ok(found)
+    check::step(&mut Db { sql, seals }, progress).await
 }
 
 /// Refuses tables that are being restored: what is read there is wrong, and what is written aborts the restore.
@@ -450,7 +454,13 @@ impl Failures {
             return;
         }
         let untold = self.untold;
-        error!(%why, not_shown = untold, "the netting store does not answer: check [store] url and its server");
+        let what_to_do = if why.is_altered {
+            "a row of the ledger is refused: if a node of release b78754c went on after an upgrade, stop every node, and run \
+             `firedrilld --repair`; otherwise copy just that row from a backup, with its checksum"
+        } else {
+            "the netting store does not answer: check [store] url and its server"
+        };
+        error!(%why, not_shown = untold, "{what_to_do}");
         *self = Self { told_at: Some(Instant::now()), awaited: true, untold: 0, altered_at: self.altered_at };
     }
 }
@@ -461,7 +471,7 @@ async fn on_sqlite<J: Job>(
     begin: &'static str,
     job: &J,
 ) -> Result<J::Output, LedgerError> {
-    file.check().map_err(LedgerError)?;
+    file.check().map_err(LedgerError::of)?;
     let done = async {
         let mut transaction = file.connection().await?.begin_with(begin).await?;
         let answer = tables::carry_out(&mut Db { sql: &mut *transaction, seals }, witness, job).await?;
@@ -470,7 +480,7 @@ async fn on_sqlite<J: Job>(
     };
     match done.await {
         // The file may have disappeared since it accepted this.
-        Ok(answer) => file.check().map_err(LedgerError).map(|()| answer),
+        Ok(answer) => file.check().map_err(LedgerError::of).map(|()| answer),
         Err(why) => {
             // SQLite has already rolled back some failures itself, which the connection does not know.
             file.disconnect().await;
@@ -480,41 +490,38 @@ async fn on_sqlite<J: Job>(
 }
 
 /// Nobody waits for an answer after [`ANSWER_PATIENCE`]. A connection without an answer by then may be dead without
-/// knowing it. It is closed, which frees its place and, on the server, its locks.
-async fn on_postgres<J: Job>(pool: &PgPool, ledger: &Ledger, job: &J) -> Result<J::Output, LedgerError> {
-    let mut connection = pool.acquire().await.map_err(told)?;
-    match timeout(ANSWER_PATIENCE, again_and_again(&mut connection, ledger, job)).await {
-        Ok(answer) => answer.map_err(told),
-        Err(late) => {
-            drop(connection.detach());
-            Err(told(late))
-        }
-    }
+/// knowing it. It is dropped with its transaction, which frees its place and, on the server, its locks.
+async fn in_time<T>(work: impl Future<Output = Done<T>>) -> Result<T, LedgerError> {
+    timeout(ANSWER_PATIENCE, work).await.map_err(|late| LedgerError::of(late.to_string()))?.map_err(told)
 }
 
-async fn again_and_again<J: Job>(
-    connection: &mut PgConnection,
+async fn on_postgres<J: Job>(
+    pool: &Pool,
     Ledger { seals, witness, .. }: &Ledger,
     job: &J,
-) -> Result<J::Output, Failure> {
+) -> Done<J::Output> {
+    let begin = if job.needs_snapshot() { "BEGIN ISOLATION LEVEL REPEATABLE READ" } else { "BEGIN" };
     let mut tries = 1;
     loop {
-        let done = async {
-            let begin = if job.needs_snapshot() { "BEGIN ISOLATION LEVEL REPEATABLE READ" } else { "BEGIN" };
-            let mut transaction = connection.begin_with(begin).await?;
-            let answer = tables::carry_out(&mut Db { sql: &mut *transaction, seals }, witness, job).await?;
-            transaction.commit().await?;
-            Ok(answer)
+        let mut transaction = pool.begin(begin).await?;
+        let done = match tables::carry_out(&mut Db { sql: transaction.sql(), seals }, witness, job).await {
+            Ok(answer) => transaction.commit().await.map(|()| answer).map_err(Failure::from),
+            Err(why) => {
+                transaction
+                    .roll_back(if let Failure::Database(cause) = &why { Some(cause) } else { None })
+                    .await;
+                Err(why)
+            }
         };
-        match done.await {
+        match done {
             Err(why) if tries < TRIES_MAX && is_in_the_way(&why) => tries += 1,
             done => return done,
         }
     }
 }
 
-fn told(why: impl std::fmt::Display) -> LedgerError {
-    LedgerError(why.to_string())
+fn told(why: Failure) -> LedgerError {
+    LedgerError { is_altered: matches!(why, Failure::Untrue(_)), why: why.to_string() }
 }
 
 /// Whether this transaction conflicted with another one and did nothing.

@@ -10,7 +10,7 @@ use firedrill_core::config::Config;
 use firedrill_core::netting::names::Account;
 use firedrill_core::netting::store::memory::LedgerState;
 use firedrill_core::time::WallTime;
-use tracing::info;
+use tracing::{info, warn};
 
 use super::tables::Job;
 use crate::store::columns::{Columns, Done, Failure};
@@ -19,6 +19,7 @@ use crate::store::table::{Db, Table};
 
 pub(super) const SETTINGS: Table = Table { name: "ledger_settings", columns: &["name", "value"], keys: 1 };
 const CURRENCY: &str = "netting.credit.currency";
+const PLACES: &str = "netting.credit.places";
 
 struct Setting {
     name: &'static str,
@@ -39,11 +40,7 @@ impl Keep {
         };
         let mut all = vec![
             (CURRENCY, credit.currency.to_string(), "everything issued would be credited once more"),
-            (
-                "netting.credit.places",
-                credit.places.to_string(),
-                "every amount would be off by a power of ten",
-            ),
+            (PLACES, credit.places.to_string(), "every amount would be off by a power of ten"),
         ];
         if let Some(issuance) = &config.issuance {
             all.push(("issuance.genesis_ms", issuance.genesis_ms.to_string(), OTHER_SUM));
@@ -95,7 +92,7 @@ impl Job for Keep {
             let or = if credited.is_empty() {
                 ". Nothing is credited yet: if the ledger's value is the wrong one, stop every node and run `DELETE FROM ledger_settings`"
             } else {
-                ""
+                ". If the ledger's value is the wrong one, see docs/netting.md, What is issued"
             };
             return Err(Failure::Refused(format!(
                 "its ledger is kept with {}{or}",
@@ -104,7 +101,15 @@ impl Job for Keep {
         }
         for (name, value) in new {
             db.insert(&SETTINGS, vec![vec![name.into(), value.into()]]).await?;
-            info!(name, value, "the ledger keeps this setting from now on");
+            if name == PLACES && !credited.is_empty() {
+                warn!(
+                    name,
+                    value,
+                    "the ledger keeps this setting from now on, and cannot tell whether its credits were made with it"
+                );
+            } else {
+                info!(name, value, "the ledger keeps this setting from now on");
+            }
         }
         Ok(())
     }

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use firedrill_runtime::{StoreError, refusal};
 use sqlx::migrate::MigrateError;
-use sqlx::postgres::{PgConnectOptions, PgConnection, PgPool, PgPoolOptions};
+use sqlx::postgres::{PgConnectOptions, PgConnection, PgPoolOptions};
 use sqlx::{AssertSqlSafe, Connection as _, Executor as _, Row as _};
 use tokio::sync::Mutex;
 use tokio::time::timeout;
@@ -21,7 +21,7 @@ use crate::database_url;
 use crate::store::of_another_version;
 
 /// Most connections of the ledger.
-const CONNECTIONS_MAX: u32 = 8;
+pub(super) const CONNECTIONS_MAX: u32 = 8;
 /// The rows have one more.
 const NODE_CONNECTIONS_MAX: u32 = CONNECTIONS_MAX + 1;
 /// How long to wait for one.
@@ -60,8 +60,8 @@ mod code {
 const SETTINGS: [Setting; 8] = [
     // Nodes are found by this name, to which PgBouncer may have added the client's address.
     ("application_name", NAME),
-    // Tells a session that has these from one that has not.
-    ("firedrill.prepared", "yes"),
+    // As when it connected: a session that was reset may have the database's.
+    ("client_encoding", "UTF8"),
     ("synchronous_commit", "on"),
     ("default_transaction_isolation", "read committed"),
     ("idle_in_transaction_session_timeout", REST_MS_MAX),
@@ -71,6 +71,11 @@ const SETTINGS: [Setting; 8] = [
     ("enable_seqscan", "off"),
     ("jit", "off"),
 ];
+
+/// Gives a session a mark that no other has had, and reads it.
+const SET_MARK: &str =
+    "SELECT set_config('firedrill.session', pg_backend_pid() || ' ' || clock_timestamp(), false)";
+const MARK: &str = "SELECT current_setting('firedrill.session', true)";
 
 /// A name, and a value without quotes.
 type Setting = (&'static str, &'static str);
@@ -94,8 +99,8 @@ impl Options {
         self
     }
 
-    /// Gives the session of a new connection its settings, unless it is somebody else's, too.
-    async fn prepare(&self, connection: &mut PgConnection) -> Result<(), sqlx::Error> {
+    /// Refuses a new connection whose session is somebody else's, too.
+    async fn check_sessions(&self, connection: &mut PgConnection) -> Result<(), sqlx::Error> {
         let mut sessions = self.sessions.lock().await;
         let found = match *sessions {
             Sessions::Own => None,
@@ -106,21 +111,15 @@ impl Options {
                 .filter(|found| matches!(found, Pooler::Shares)),
         };
         if let Some(why) = found {
-            return Err(sqlx::Error::Configuration(Box::new(why)));
+            return Err(why.into());
         }
         *sessions = Sessions::Own;
-        drop(sessions);
-        connection.execute(AssertSqlSafe(self.set.clone())).await.map(drop)
+        Ok(())
     }
 
-    /// Whether an idle connection is alive, and still has its session. It costs one round trip, like sqlx's ping.
-    async fn is_prepared(&self, connection: &mut PgConnection) -> bool {
-        let found = connection.fetch_one("SELECT current_setting('firedrill.prepared', true) = 'yes'").await;
-        let is_prepared = found.is_ok_and(|row| row.try_get(0).unwrap_or(false));
-        if !is_prepared {
-            *self.sessions.lock().await = Sessions::InDoubt;
-        }
-        is_prepared
+    /// A connection was lost, so the next one looks for a pooler again.
+    pub(super) async fn doubt_sessions(&self) {
+        *self.sessions.lock().await = Sessions::InDoubt;
     }
 }
 
@@ -140,38 +139,57 @@ pub(super) fn options(url: &str) -> Result<Options, StoreError> {
         .options(SETTINGS))
 }
 
-/// One connection.
-pub(super) async fn connect(options: &Options) -> Result<PgConnection, sqlx::Error> {
-    let mut connection = PgConnection::connect_with(&options.sqlx).await?;
-    options.prepare(&mut connection).await?;
-    // Whoever connects again has lost this one.
-    *options.sessions.lock().await = Sessions::InDoubt;
-    Ok(connection)
+/// A connection, and the mark that it left in its session.
+///
+/// sqlx gives prepared statements the same names on every connection. In the session of another one, a name would stand for other
+/// SQL, and a pooler that is switched to transaction mode hands sessions around without ending any connection.
+#[derive(Debug)]
+pub(super) struct Session {
+    pub(super) connection: PgConnection,
+    mark: Option<String>,
 }
 
-/// The connections of the ledger.
-pub(super) async fn pool(options: &Options) -> Result<PgPool, StoreError> {
-    let pool = || PgPoolOptions::new().max_connections(CONNECTIONS_MAX).acquire_timeout(PATIENCE);
-    let (for_new, for_idle) = (Arc::new(options.clone()), Arc::new(options.clone()));
-    let opened = async {
-        // A pool waits for a server that is just starting, but only logs an error of `after_connect`.
-        let mut first = pool().connect_lazy_with(options.sqlx.clone()).acquire().await?.detach();
-        options.prepare(&mut first).await?;
-        first.close().await?;
-        pool()
-            .after_connect(move |connection, _| {
-                let options = Arc::clone(&for_new);
-                Box::pin(async move { options.prepare(connection).await })
-            })
-            .test_before_acquire(false)
-            .before_acquire(move |connection, _| {
-                let options = Arc::clone(&for_idle);
-                Box::pin(async move { Ok(options.is_prepared(connection).await) })
-            })
-            .connect_with(options.sqlx.clone())
-            .await
-    };
-    opened.await.map_err(|why| Server { options }.problem(&why))
+impl Session {
+    /// Connects once.
+    pub(super) async fn connect(options: &Options) -> Result<Self, sqlx::Error> {
+        let session = Self::prepare(PgConnection::connect_with(&options.sqlx).await?, options).await?;
+        // Whoever connects again has lost this one.
+        options.doubt_sessions().await;
+        Ok(session)
+    }
+
+    /// Connects, and waits for a server that is just starting, as a pool of sqlx does.
+    pub(super) async fn await_server(options: &Options) -> Result<Self, sqlx::Error> {
+        let pool = PgPoolOptions::new().acquire_timeout(PATIENCE).connect_lazy_with(options.sqlx.clone());
+        Self::prepare(pool.acquire().await?.detach(), options).await
+    }
+
+    async fn prepare(mut connection: PgConnection, options: &Options) -> Result<Self, sqlx::Error> {
+        options.check_sessions(&mut connection).await?;
+        // In transaction mode, a pooler does not reset the session of a client that has gone.
+        if last_text(&mut connection, MARK.to_owned()).await?.is_some_and(|mark| !mark.is_empty()) {
+            connection.execute("DISCARD ALL").await?;
+        }
+        let mark = last_text(&mut connection, format!("{}{SET_MARK}", options.set)).await?;
+        Ok(Self { connection, mark })
+    }
+
+    /// Begins a transaction with this statement, unless that is in another session than its own. After a failure it must not be used.
+    pub(super) async fn begin(&mut self, begin: &str) -> Result<(), sqlx::Error> {
+        let found = last_text(&mut self.connection, format!("{begin}; {MARK}")).await?;
+        if found == self.mark { Ok(()) } else { Err(Pooler::Shares.into()) }
+    }
+}
+
+/// What the last of these statements returns. None of them is prepared.
+async fn last_text(connection: &mut PgConnection, statements: String) -> Result<Option<String>, sqlx::Error> {
+    connection.fetch_all(AssertSqlSafe(statements)).await?.last().map_or(Ok(None), |row| row.try_get(0))
+}
+
+/// Whether a failure shows that another client has prepared or dropped statements in this session.
+pub(super) fn is_crossed(why: &sqlx::Error) -> bool {
+    let code = why.as_database_error().and_then(|why| why.code());
+    code.is_some_and(|code| [code::STATEMENT_EXISTS, code::NO_STATEMENT].contains(&&*code))
 }
 
 /// What is known of whether each connection has a session to itself.
@@ -195,6 +213,12 @@ enum Pooler {
         "it serves one connection, but a second one waits; in PgBouncer, raise pool_size to {NODE_CONNECTIONS_MAX} for each node"
     )]
     Full,
+}
+
+impl From<Pooler> for sqlx::Error {
+    fn from(why: Pooler) -> Self {
+        Self::Configuration(Box::new(why))
+    }
 }
 
 /// Whether a pooler hands out the server's sessions by the transaction or by the statement.

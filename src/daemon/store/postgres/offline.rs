@@ -6,8 +6,7 @@ use firedrill_runtime::StoreError;
 use sqlx::Connection as _;
 use sqlx::postgres::PgConnection;
 
-use super::connect::connect;
-use super::{Server, failed, ledger_tables, options, upgrade};
+use super::{Server, Session, failed, ledger_tables, options, upgrade};
 use crate::store::adopt::adopt;
 use crate::store::columns::{Columns, Done, Failure};
 use crate::store::ledger::{self, Copy, Repaired};
@@ -25,7 +24,7 @@ pub(in crate::store) async fn seal(url: &str, seals: &Seals, nets: bool) -> Resu
     let options = options(url)?;
     let server = Server { options: &options };
     let failed = |why| failed(&server, why);
-    let mut connection = connect(&options).await.map_err(|why| server.problem(&why))?;
+    let mut connection = Session::connect(&options).await.map_err(|why| server.problem(&why))?.connection;
     let mut transaction = connection.begin().await.map_err(|why| server.problem(&why))?;
     be_alone(&mut transaction).await.map_err(failed)?;
     let has_ledger = nets || upgrade::has_table(&mut transaction, "swept").await.map_err(failed)?;
@@ -44,7 +43,7 @@ pub(in crate::store) async fn repair(url: &str, seals: &Seals) -> Result<Repaire
     let options = options(url)?;
     let server = Server { options: &options };
     let failed = |why| failed(&server, why);
-    let mut connection = connect(&options).await.map_err(|why| server.problem(&why))?;
+    let mut connection = Session::connect(&options).await.map_err(|why| server.problem(&why))?.connection;
     let mut transaction = connection.begin().await.map_err(|why| server.problem(&why))?;
     be_alone(&mut transaction).await.map_err(failed)?;
     let seals = ledger_tables(&server, &mut transaction, seals).await?;

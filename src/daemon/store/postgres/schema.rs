@@ -14,7 +14,7 @@ use firedrill_runtime::StoreError;
 use sqlx::Connection as _;
 use sqlx::postgres::PgConnection;
 
-use super::connect::{Options, connect};
+use super::connect::{Options, Session};
 use super::{PATIENCE, Server, options};
 use crate::store::adopt::adopt;
 use crate::store::columns::{Done, Failure};
@@ -50,7 +50,7 @@ pub struct Schema {
     name: String,
     /// The answer to [`OPENED`] when this process had opened it.
     opened: Option<Vec<Value>>,
-    connection: Option<PgConnection>,
+    session: Option<Session>,
     seals: Seals,
 }
 
@@ -67,7 +67,7 @@ impl Schema {
                 NAME_BYTES_MAX - "issuance ".len()
             )));
         }
-        let mut schema = Self { options, node: node.clone(), name, opened: None, connection: None, seals };
+        let mut schema = Self { options, node: node.clone(), name, opened: None, session: None, seals };
         for _ in 1..TRIES {
             // The machine of an earlier process may have just gone.
             if !matches!(schema.connection().await, Err(sqlx::Error::Protocol(_))) {
@@ -125,8 +125,21 @@ impl Schema {
         migrated.map_err(|why| Server { options: &self.options }.not_migrated(&why))
     }
 
-    async fn connect(&self) -> Result<PgConnection, sqlx::Error> {
-        let mut connection = connect(&self.options).await?;
+    async fn session(&mut self) -> Result<&mut Session, sqlx::Error> {
+        let session = match self.session.take() {
+            Some(session) => session,
+            None => tokio::time::timeout(PATIENCE, self.connect())
+                .await
+                .map_err(|_| sqlx::Error::PoolTimedOut)??,
+        };
+        Ok(self.session.insert(session))
+    }
+
+    async fn connect(&self) -> Result<Session, sqlx::Error> {
+        let mut session = Session::connect(&self.options).await?;
+        // The search path and the lock outlast the transaction.
+        session.begin("BEGIN").await?;
+        let connection = &mut session.connection;
         let (quoted, node) = (self.quoted(), &self.node);
         let usable = "SELECT has_schema_privilege(oid, 'USAGE')::INT::BIGINT FROM pg_namespace WHERE nspname::TEXT = $1";
         let usable = connection.fetch(usable.to_owned(), vec![self.name.as_str().into()]).await?;
@@ -156,9 +169,10 @@ impl Schema {
             )));
         }
         if let Some(opened) = &self.opened {
-            same_as(&mut connection, opened, node).await?;
+            same_as(connection, opened, node).await?;
         }
-        Ok(connection)
+        sqlx::raw_sql("COMMIT").execute(connection).await?;
+        Ok(session)
     }
 
     /// Its name in SQL.
@@ -220,8 +234,7 @@ impl Rows<Schema> {
 
 impl Database for Schema {
     type Connection = PgConnection;
-    /// `pg_restore --clean` drops this table first, too, so the two cannot deadlock; and it stays the same until the commit.
-    const BEGIN: &'static str = "BEGIN; LOCK TABLE spine IN ROW EXCLUSIVE MODE";
+    const BEGIN: &'static str = "BEGIN";
     const PATIENCE: Duration = Duration::from_secs(10);
 
     fn name(&self) -> String {
@@ -233,25 +246,26 @@ impl Database for Schema {
     }
 
     async fn connection(&mut self) -> Result<&mut PgConnection, sqlx::Error> {
-        let connection = match self.connection.take() {
-            Some(connection) => connection,
-            None => tokio::time::timeout(PATIENCE, self.connect())
-                .await
-                .map_err(|_| sqlx::Error::PoolTimedOut)??,
-        };
-        Ok(self.connection.insert(connection))
+        Ok(&mut self.session().await?.connection)
+    }
+
+    async fn begin_with(&mut self, begin: &str) -> Result<&mut PgConnection, sqlx::Error> {
+        let session = self.session().await?;
+        session.begin(begin).await?;
+        Ok(&mut session.connection)
     }
 
     async fn begin(&mut self) -> Result<&mut PgConnection, sqlx::Error> {
         let (opened, node) = (self.opened.clone().unwrap_or_default(), self.node.clone());
-        let connection = self.connection().await?;
-        sqlx::raw_sql(Self::BEGIN).execute(&mut *connection).await?;
+        let connection = self.begin_with(Self::BEGIN).await?;
+        // `pg_restore --clean` drops this table first, too, so the two cannot deadlock; and it stays the same until the commit.
+        sqlx::raw_sql("LOCK TABLE spine IN ROW EXCLUSIVE MODE").execute(&mut *connection).await?;
         same_as(connection, &opened, &node).await?;
         Ok(connection)
     }
 
     async fn disconnect(&mut self) {
-        if let Some(connection) = self.connection.take() {
+        if let Some(Session { connection, .. }) = self.session.take() {
             // A server that does not answer must not keep anybody waiting.
             let _closed = tokio::time::timeout(PATIENCE, connection.close()).await;
         }

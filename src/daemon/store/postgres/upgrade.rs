@@ -7,8 +7,8 @@
 use std::time::Duration;
 
 use sqlx::migrate::{Migrate as _, MigrateError};
-use sqlx::postgres::{PgConnection, PgPool};
-use sqlx::{AssertSqlSafe, Executor};
+use sqlx::postgres::PgConnection;
+use sqlx::{AssertSqlSafe, Connection as _, Executor};
 use tracing::info;
 
 use crate::store::columns::{Columns, Done, Failure};
@@ -41,8 +41,8 @@ pub(super) async fn take_turn(transaction: &mut PgConnection) -> Result<(), sqlx
 }
 
 /// Creates the table that lists the applied migrations, if there is none. It stays whatever becomes of them.
-pub(super) async fn list_versions(pool: &PgPool) -> Result<(), MigrateError> {
-    let mut transaction = pool.begin().await?;
+pub(super) async fn list_versions(connection: &mut PgConnection) -> Result<(), MigrateError> {
+    let mut transaction = connection.begin().await?;
     take_turn(&mut transaction).await?;
     transaction.ensure_migrations_table("_sqlx_migrations").await?;
     Ok(transaction.commit().await?)

@@ -59,13 +59,21 @@ pub(in crate::store) trait Database: fmt::Debug + Send + Sync + 'static {
     /// The connection. A new one waits for the end of the last one's transaction.
     fn connection(&mut self) -> impl Future<Output = Result<&mut Self::Connection, sqlx::Error>> + Send;
 
-    /// Begins a transaction that writes, on the rows that this process has read.
-    fn begin(&mut self) -> impl Future<Output = Result<&mut Self::Connection, sqlx::Error>> + Send {
+    /// Begins a transaction with this statement.
+    fn begin_with(
+        &mut self,
+        begin: &str,
+    ) -> impl Future<Output = Result<&mut Self::Connection, sqlx::Error>> + Send {
         async {
             let connection = self.connection().await?;
-            connection.execute(Self::BEGIN.to_owned(), Vec::new()).await?;
+            connection.execute(begin.to_owned(), Vec::new()).await?;
             Ok(connection)
         }
+    }
+
+    /// Begins a transaction that writes, on the rows that this process has read.
+    fn begin(&mut self) -> impl Future<Output = Result<&mut Self::Connection, sqlx::Error>> + Send {
+        self.begin_with(Self::BEGIN)
     }
 
     /// Closes the connection; the next use opens another.
@@ -250,7 +258,10 @@ impl<D: Database> Rows<D> {
         self.database.check()?;
         self.database.disconnect().await;
         let found = async {
-            if !self.holds(batch).await? {
+            self.database.begin_with("BEGIN").await?;
+            let holds = self.holds(batch).await?;
+            self.database.connection().await?.execute("COMMIT".to_owned(), Vec::new()).await?;
+            if !holds {
                 return Ok(Written::Refused);
             }
             self.database.secure().await?;

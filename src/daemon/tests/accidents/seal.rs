@@ -36,8 +36,10 @@ async fn one_seal_does_for_every_node_of_a_postgres() {
 }
 
 #[tokio::test]
-async fn a_repair_creates_no_file_to_find_sound() {
+async fn a_file_that_does_not_exist_is_neither_repaired_nor_sealed() {
     let node = Node::on_each("repair_nothing").await.remove(0);
     let why = node.run("--repair").unwrap_err();
-    assert!(why.contains("ledger.db") && !node.file().unwrap().exists(), "{why}");
+    assert!(why.contains("ledger.db"), "{why}");
+    assert!(node.run("--seal").unwrap().contains("nothing was sealed"));
+    assert!(!node.file().unwrap().exists());
 }

@@ -50,7 +50,9 @@ async fn a_ledger_without_stored_settings_adopts_them_once_if_they_fit_its_credi
         let why =
             node.with("NETTING__CREDIT__CURRENCY", "EUR").with("NETTING__CREDIT__PLACES", "0").refusal();
         assert!(why.contains("currency = ZEQ, and this node has EUR") && !why.contains("DELETE"), "{why}");
-        stop(node.with("NETTING__CREDIT__PLACES", "3").start());
+        let daemon = node.with("NETTING__CREDIT__PLACES", "3").start();
+        assert!(daemon.log().contains("cannot tell whether its credits"), "{}", daemon.log());
+        stop(daemon);
         assert!(node.refusal().contains("places = 3, and this node has 2"));
     }
 }

@@ -17,6 +17,7 @@ use sqlx::{AssertSqlSafe, Connection as _, Executor as _, SqlSafeStr as _};
 use super::{Node, balance, fund, stop, transfer};
 use crate::altered::{self, inspect};
 use crate::ledger::{ask, pay};
+use crate::support::eventually;
 
 /// Creates the tables as the releases did: 1 and 3.
 async fn tables(node: &Node, version: i64) {
@@ -315,7 +316,10 @@ async fn what_an_older_node_posted_is_never_dropped_and_a_repair_brings_it_into_
         ledger.close().await;
 
         let done = node.run("--repair").unwrap();
-        assert!(done.contains("entered tx_sixty") && done.contains("wallet:ann has 40 EUR"), "{done}");
+        assert!(
+            done.contains("entered tx_sixty") && done.contains("wallet:ann has 40 minor units of EUR"),
+            "{done}"
+        );
         assert!(node.run("--repair").unwrap().contains(": 0 postings were entered"));
         let daemon = node.start();
         assert_eq!(daemon.post("/netting/sessions/sess:half:1-1/recover").status, 200, "{since:?}");
@@ -325,6 +329,28 @@ async fn what_an_older_node_posted_is_never_dropped_and_a_repair_brings_it_into_
         assert_eq!(daemon.get("/netting/settled").json()["next"], 2, "followers get both sessions");
         assert_eq!(inspect(&node.ledger().await).await, Vec::<String>::new());
     }
+}
+
+#[tokio::test]
+async fn a_session_that_an_older_node_left_open_leads_to_the_repair() {
+    let Some(node) = Node::on_postgres("left_open").await else { return };
+    let daemon = node.start();
+    fund(&daemon, "wallet:ann");
+    stop(daemon);
+    let mut older = Older::connect(&node).await;
+    older.0.execute("SET session_replication_role = replica").await.unwrap();
+    older.accept("s", &pay("sixty", "wallet:ann", "wallet:bob", 60)).await.unwrap();
+    older.0.close().await.unwrap();
+
+    let daemon = node.start();
+    assert_eq!(daemon.post("/netting/reconcile").status, 503);
+    eventually("the log names the repair", || daemon.log().contains("--repair").then_some(()));
+    assert!(!daemon.log().contains("check [store] url and its server"), "{}", daemon.log());
+    stop(daemon);
+    node.run("--repair").unwrap();
+    let daemon = node.start();
+    assert_eq!(daemon.post("/netting/sessions/sess:s:1-1/recover").status, 200);
+    assert_eq!((balance(&daemon, "wallet:ann"), balance(&daemon, "wallet:bob")), (Ok((40, 0)), Ok((60, 0))));
 }
 
 #[tokio::test]

@@ -3,10 +3,12 @@
 use std::net::TcpStream;
 use std::process::{Child, Command, Stdio};
 
+use serde_json::json;
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{Connection as _, Executor as _, PgConnection};
 
 use super::{ISSUANCE, NETTING, ended, execute, is_installed, node, user_and_host, uses_both_stores};
+use crate::ledger::pay;
 use crate::support::{Daemon, eventually, free_addr, postgres, scratch, scratched};
 
 /// Where Debian puts it, which is not on the path of every user.
@@ -43,6 +45,21 @@ impl PgBouncer {
         let started = Self { child, url: format!("postgres://{user}@{addr}/{name}"), direct };
         eventually("PgBouncer listens", || TcpStream::connect(addr).ok());
         Some(started)
+    }
+
+    /// Changes its configuration while it runs. No connection ends by that.
+    async fn switch(&self, name: &str, from: &str, to: &str) {
+        let file = scratched(name).join("pgbouncer.ini");
+        std::fs::write(&file, std::fs::read_to_string(&file).unwrap().replace(from, to)).unwrap();
+        self.command("RELOAD").await;
+    }
+
+    async fn command(&self, command: &'static str) {
+        let (user, host) = user_and_host(&self.url);
+        // Its console takes no startup parameters that it does not know.
+        let console: PgConnectOptions = format!("postgres://{user}@{host}/pgbouncer").parse().unwrap();
+        let mut console = PgConnection::connect_with(&console.extra_float_digits(None)).await.unwrap();
+        console.execute(command).await.unwrap();
     }
 }
 
@@ -134,13 +151,7 @@ async fn a_running_node_says_what_to_set_when_the_mode_changes() {
     let running = Daemon::spawn(node(NAME, &[ISSUANCE, NETTING], &pooler.url));
     uses_both_stores(&running, "before");
     let switch = async |from: &str, to: &str| {
-        let file = scratched(NAME).join("pgbouncer.ini");
-        std::fs::write(&file, std::fs::read_to_string(&file).unwrap().replace(from, to)).unwrap();
-        let (user, host) = user_and_host(&pooler.url);
-        // Its console takes no startup parameters that it does not know.
-        let console: PgConnectOptions = format!("postgres://{user}@{host}/pgbouncer").parse().unwrap();
-        let mut console = PgConnection::connect_with(&console.extra_float_digits(None)).await.unwrap();
-        console.execute("RELOAD").await.unwrap();
+        pooler.switch(NAME, from, to).await;
         let others = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity \
                       WHERE datname = current_database() AND pid <> pg_backend_pid()";
         execute(&pooler.direct, others).await;
@@ -150,14 +161,54 @@ async fn a_running_node_says_what_to_set_when_the_mode_changes() {
     let is_told = |line: &str| {
         line.contains("shares the server's sessions") && line.contains("set pool_mode = session")
     };
-    for is_of_pool in [true, false] {
-        let is_it = |line: &str| is_told(line) && line.contains("after_connect") == is_of_pool;
+    for is_of_rows in [true, false] {
+        let is_it = |line: &str| is_told(line) && line.contains("a write failed") == is_of_rows;
         eventually("the log says what to set", || running.log().lines().any(is_it).then_some(()));
     }
     eventually("netting is not ready", || (running.get("/health/netting").status == 503).then_some(()));
     switch("= transaction", "= session").await;
     eventually("netting is ready", || (running.get("/health/netting").status == 200).then_some(()));
     uses_both_stores(&running, "after");
+}
+
+#[tokio::test]
+async fn no_statement_runs_in_the_session_of_another_connection_when_the_mode_changes() {
+    const NAME: &str = "pgbouncer_crossed";
+    // After RECONNECT, PgBouncer may wait for server_login_retry.
+    let settings = "pool_mode = session\nserver_login_retry = 1";
+    let Some(pooler) = PgBouncer::start(NAME, settings).await else { return };
+    let running = Daemon::spawn(node(NAME, &[ISSUANCE, NETTING], &pooler.url));
+    uses_both_stores(&running, "before");
+    let pay = |n: i64| {
+        let movement = json!(pay(&format!("key-{n}"), "external:bank", "wallet:bob", 1));
+        running.post_json("/netting/transfers", &movement).status
+    };
+    // Several at once, so that the node has several sessions to mix up.
+    let mut sent = 0;
+    let mut is_refused = || {
+        let keys = sent + 1..=sent + 4;
+        sent += 4;
+        std::thread::scope(|scope| {
+            let callers: Vec<_> = keys.map(|n| scope.spawn(move || pay(n))).collect();
+            callers.into_iter().any(|caller| caller.join().unwrap() == 503)
+        })
+    };
+    assert!(!(0..5).any(|_| is_refused()));
+    pooler.switch(NAME, "= session", "= transaction").await;
+    eventually("a transfer is refused", || is_refused().then_some(()));
+    let log = running.log();
+    let is_trouble = |line: &&str| line.contains(" why=") && line.contains("ERROR");
+    assert!(log.lines().filter(is_trouble).all(|line| line.contains("set pool_mode = session")), "{log}");
+
+    pooler.switch(NAME, "= transaction", "= session").await;
+    pooler.command("RECONNECT").await;
+    for n in 1..=sent {
+        eventually("a repeated transfer is answered", || (pay(n) == 200).then_some(()));
+    }
+    let tip = running.get("/lease").json()["tip"].clone();
+    eventually("a row is sealed", || (running.get("/lease").json()["tip"] != tip).then_some(()));
+    let balances = running.get("/netting/balances?account=wallet:bob").json();
+    assert_eq!(balances["balances"]["wallet:bob"]["EUR"]["minor"], sent);
 }
 
 #[tokio::test]
