@@ -53,6 +53,22 @@ pub(super) fn while_a_legacy_host_is_away(sketch: &mut Sketch) {
     }
 }
 
+/// All others restart while a host that does not fold is held, so nobody remembers it. They deploy and fold before it goes on,
+/// and deploy again once it is sent sums.
+pub(super) fn a_legacy_host_outlives_all(sketch: &mut Sketch) {
+    // Sums follow its first push after S and 4.4 s, and the drill has to last that long.
+    sketch.pace(sketch.push_ms.max(500), sketch.suspicion_ms.max(1_500));
+    let (host, at_ms) = (legacy_host(sketch), begin(sketch));
+    // Its last frames have arrived by then.
+    let restart_ms = at_ms + sketch.suspicion_ms;
+    sketch.plan(restart_ms, None, on("restart", sketch.others(&[host])));
+    let deploy_ms = restart_ms + sketch.suspicions(15, 30);
+    let folded_ms = deploy(sketch, deploy_ms, Some(host)) + sketch.suspicions(20, 40);
+    sketch.plan(at_ms, Some(folded_ms - at_ms), on("pause", one(host)));
+    let again_ms = folded_ms + sketch.suspicions(50, 70);
+    deploy(sketch, again_ms, Some(host));
+}
+
 /// The others deploy beside a host that does not fold, which is then held until they have forgotten it.
 pub(super) fn until_a_legacy_host_is_forgotten(sketch: &mut Sketch) {
     let (host, at_ms) = (legacy_host(sketch), begin(sketch));

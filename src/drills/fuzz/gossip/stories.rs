@@ -44,6 +44,7 @@ const STORIES: &[Story] = &[
     leave_to_a_stranger,
     deploys::rolling,
     deploys::while_a_legacy_host_is_away,
+    deploys::a_legacy_host_outlives_all,
     deploys::until_a_legacy_host_is_forgotten,
     deploys::before_a_legacy_host_joins,
     too_many_counters,
@@ -119,6 +120,11 @@ fn return_while_noted(sketch: &mut Sketch) {
     let elsewhere = known || sketch.draw.one_in(2);
     let verb = sketch.back(host, elsewhere);
     sketch.plan(back_ms, None, verb);
+    if known {
+        // That time counts from the end of the drill, and grows with losses.
+        sketch.limit_ms = back_ms + push_ms;
+        sketch.net.loss_ppm = 0;
+    }
 }
 
 /// Back with an old clock while its tombstone still circulates.

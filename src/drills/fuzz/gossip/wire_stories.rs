@@ -98,7 +98,7 @@ fn full_pipe(sketch: &mut Sketch) {
     let ((host, peer), at_ms) = (sketch.way(), sketch.opening());
     // A frame grows with the members in it; a third of the frames gets through.
     let hosts = sketch.hosts.len() as u64;
-    let bandwidth = sketch.draw.between(8 + 2 * hosts, 11 + 2 * hosts) * 1_000;
+    let bandwidth = sketch.draw.between(10 + 2 * hosts, 13 + 2 * hosts) * 1_000;
     let narrow = between("link", one(host), one(peer)).with("bandwidth", Value::Bandwidth(bandwidth));
     sketch.plan(at_ms, None, narrow);
     sketch.limit_ms = INTERVALS_MAX * sketch.push_ms;
