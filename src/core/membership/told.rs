@@ -60,9 +60,10 @@ impl Membership {
         is_alone && self.peers.values().all(has_told)
     }
 
-    /// A member has all counts of our earlier boots that we have.
-    pub(crate) fn confirm_counts(&mut self, id: &NodeId) {
-        if let Some(peer) = self.peers.get_mut(id) {
+    /// A member has all counts of our earlier boots that we have. A frame below its record may be of a boot that knew less.
+    pub(crate) fn confirm_counts(&mut self, id: &NodeId, incarnation: Incarnation) {
+        let is_heard = |peer: &&mut Peer| (self.rules.is_heard)(incarnation, peer.incarnation);
+        if let Some(peer) = self.peers.get_mut(id).filter(is_heard) {
             peer.confirms_counts = true;
         }
     }

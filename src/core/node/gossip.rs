@@ -15,7 +15,7 @@ use core::net::SocketAddr;
 
 use super::Node;
 use super::foreign::Tailored;
-use crate::id::NodeId;
+use crate::id::{Incarnation, NodeId};
 use crate::io::{Lane, NodeOutput, Outbox};
 use crate::limits::{FAREWELLS, NEWS_ROUNDS, WHOLE_MAX};
 use crate::map::SharedMap;
@@ -87,7 +87,7 @@ impl Node {
     pub(super) fn overhear(
         &mut self,
         now: Instant,
-        sender: &NodeId,
+        (sender, incarnation): (&NodeId, Incarnation),
         inventory: Option<&Arc<Inventory>>,
         refused: bool,
     ) {
@@ -99,7 +99,7 @@ impl Node {
             let own = self.membership.own_sum();
             let mut own = inventory.items.iter().filter(|item| item.record == own);
             if own.any(|item| self.gossip.own_counts.contains(&(item.beat, item.counts))) {
-                self.membership.confirm_counts(sender);
+                self.membership.confirm_counts(sender, incarnation);
             }
         }
     }

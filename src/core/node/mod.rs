@@ -317,7 +317,7 @@ impl Node {
                     self.mark(&sender, incarnation);
                 }
                 if (inventory.is_some() && self.knows_folding()) || !self.pushes_whole() {
-                    self.overhear(now, &sender, inventory.as_ref(), refused);
+                    self.overhear(now, from, inventory.as_ref(), refused);
                 }
                 Said::Document(state)
             }

@@ -338,6 +338,11 @@ impl Watch for Observer<'_> {
         if let Cause::Boot = step.cause {
             self.booted(step);
         }
+        for event in step.events {
+            if let Event::Refuted { to, .. } = event {
+                self.world.refuted(step.host, step.boot, *to);
+            }
+        }
         let changed = match self.oracles.after(&self.world, step) {
             Ok(changed) => changed,
             Err(violation) => {

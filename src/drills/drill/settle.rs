@@ -15,7 +15,7 @@ use super::{Drill, words};
 use crate::engine::clocks;
 use crate::engine::legacy;
 use crate::oracles::RULES;
-use crate::oracles::bounds::{Bound, liveness_bound};
+use crate::oracles::bounds::{Bound, FaultHistory, liveness_bound};
 use crate::outcome::EntryKind;
 
 /// How many suspicion timeouts nodes that never agree are watched for after the drill.
@@ -37,19 +37,8 @@ pub(super) fn settle(conductor: &mut Drill<'_, '_>, settled: &mut Settled) -> Ru
     let cluster = &mut conductor.levers;
     let began = cluster.engine.now();
     let push = cluster.push_longest();
-    let history = cluster.observer.world.history(began);
-    let mut bound = liveness_bound(&history, settled.connections);
-    if cluster.scenario.hosts.iter().any(|host| legacy::is_legacy(&host.config, 0)) {
-        let wait =
-            history.suspicion_longest.saturating_add(REDIAL_MAX).saturating_add(push.saturating_mul(3));
-        bound.within = bound.within.saturating_add(wait);
-        bound.because.push_str(", + S + 3 P + 4.4 s until a node that does not fold is sent sums");
-    }
-    settled.bound = bound.within.saturating_add(cluster.scenario.settle_within.unwrap_or_default());
-    let deadline = began.after(settled.bound);
-    if let Some(witness) = cluster.observer.witness() {
-        witness.settling(began, settled.bound, &bound);
-    }
+    let mut history = cluster.observer.world.history(began);
+    let mut bound = allow(cluster, began, &history, settled);
     let patience = cluster.suspicion_longest().saturating_mul(PARTED_FOR);
     let slice = (push / 4).max(Duration::from_millis(1));
     let mut agreed_since: Option<Instant> = None;
@@ -67,7 +56,15 @@ pub(super) fn settle(conductor: &mut Drill<'_, '_>, settled: &mut Settled) -> Ru
             parted_since = if in_vain { parted_since.or(Some(now)) } else { None };
             // Nobody has to find the others, or can: nothing is gained by watching them until the deadline.
             let enough = parted_since.is_some_and(|since| now >= since.after(patience));
-            if now >= deadline || enough {
+            // Refutations may lead two boots to one incarnation after the drill, too.
+            if now >= began.after(settled.bound)
+                && cluster.observer.world.history(began).same_millisecond
+                && !history.same_millisecond
+            {
+                history.same_millisecond = true;
+                bound = allow(cluster, began, &history, settled);
+            }
+            if now >= began.after(settled.bound) || enough {
                 cluster.did_not_settle(settled.bound, &bound, &why);
                 break;
             }
@@ -87,6 +84,29 @@ pub(super) fn settle(conductor: &mut Drill<'_, '_>, settled: &mut Settled) -> Ru
     conductor.pass_deadlines()?;
     conductor.levers.finish();
     Run::Continue(())
+}
+
+/// The bound after such faults, which `settled` and the witness learn, too.
+fn allow(
+    cluster: &mut Cluster<'_, '_>,
+    began: Instant,
+    history: &FaultHistory,
+    settled: &mut Settled,
+) -> Bound {
+    let mut bound = liveness_bound(history, settled.connections);
+    if cluster.scenario.hosts.iter().any(|host| legacy::is_legacy(&host.config, 0)) {
+        let wait = history
+            .suspicion_longest
+            .saturating_add(REDIAL_MAX)
+            .saturating_add(cluster.push_longest().saturating_mul(3));
+        bound.within = bound.within.saturating_add(wait);
+        bound.because.push_str(", + S + 3 P + 4.4 s until a node that does not fold is sent sums");
+    }
+    settled.bound = bound.within.saturating_add(cluster.scenario.settle_within.unwrap_or_default());
+    if let Some(witness) = cluster.observer.witness() {
+        witness.settling(began, settled.bound, &bound);
+    }
+    bound
 }
 
 impl Cluster<'_, '_> {

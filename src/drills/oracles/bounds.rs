@@ -126,8 +126,8 @@ impl IssuanceSpans {
 }
 
 /// Attempts of a claimant without a majority until it has one, each after a random wait of one to two fences: two that
-/// collide draw again.
-const CLAIMS: u32 = 4;
+/// collide draw again. If each needs the other's vote, they collide about seven times in ten; this many times in a row, once in 10⁹ runs.
+const CLAIMS: u32 = 58;
 /// A node waits this many silences for another node to tell it the time before it relies on its own clock.
 pub(super) const SILENCES_WITHOUT_TIME: u32 = 5;
 /// What disks, frames and the window of a row add to an election.

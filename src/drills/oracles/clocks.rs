@@ -33,8 +33,10 @@ struct Clock {
     off_us: i64,
     /// How far it may be and count as right. Without an issuance any clock is right.
     off_max_us: u64,
-    /// When the host's boot began, by its monotonic clock.
+    /// When the grace of the host's boot began, by its monotonic clock.
     booted_at: Instant,
+    /// When the host's last step was, by the same clock.
+    stepped_at: Instant,
     /// It was wrong while a boot was in its grace: the time at which a node without peers has only its clock to go by.
     began_wrong: bool,
 }
@@ -50,6 +52,9 @@ impl Clock {
 pub struct Clocks {
     hosts: Vec<Clock>,
     outvoted: bool,
+    /// How far a clock may be behind and still agree with a right one, on the node that allows most; zero if all allow the same.
+    tolerated_us: u64,
+    tolerated: bool,
 }
 
 impl Clocks {
@@ -57,12 +62,21 @@ impl Clocks {
     pub fn new(world: &World) -> Self {
         let off_max_us = |config: &IssuanceConfig| micros(config.silence_z.duration() / RIGHT_WITHIN);
         // A clock that is right by its own node's settings may still mislead a node that allows less.
-        let least = world.hosts().iter().flat_map(|host| &host.facts.issuance).map(off_max_us).min();
+        let allowed = || world.hosts().iter().flat_map(|host| &host.facts.issuance).map(off_max_us);
+        let (least, most) = (allowed().min(), allowed().max());
+        // Three quarters of a silence, the age of a reading, and what the right clock is off.
+        let tolerated_us =
+            most.filter(|_| most != least).map_or(0, |most| most * u64::from(RIGHT_WITHIN + 1));
         let clock = |host| Clock {
             off_max_us: strictest(world, HostIx(host)).and(least).unwrap_or(u64::MAX),
             ..Clock::default()
         };
-        Self { hosts: (0..world.hosts().len()).map(clock).collect(), outvoted: false }
+        Self {
+            hosts: (0..world.hosts().len()).map(clock).collect(),
+            outvoted: false,
+            tolerated_us,
+            tolerated: false,
+        }
     }
 
     /// Takes the clocks of a step in.
@@ -76,7 +90,18 @@ impl Clocks {
         let since_start = i64::try_from(at.as_micros()).unwrap_or(i64::MAX);
         let off_us = now.wall.unix_micros() - WALL_AT_START.offset_micros(since_start).unix_micros();
         clock.off_us = off_us;
-        if boots {
+        let before = std::mem::replace(&mut clock.stepped_at, now.instant);
+        let was_held_early = || {
+            let was_held = world
+                .host(host)
+                .resumed_at
+                .is_some_and(|resumed| at.since(resumed) < now.instant.since(before));
+            was_held
+                && strictest(world, host)
+                    .is_some_and(|config| before.since(clock.booted_at) <= config.boot_grace_z.duration())
+        };
+        // A node that was held in its grace has not accepted a time yet, and has its grace again.
+        if boots || was_held_early() {
             clock.booted_at = now.instant;
         }
         if !clock.is_right() {
@@ -90,6 +115,7 @@ impl Clocks {
         let off_us = clock.off_us;
         let Some(config) = strictest(world, host) else { return };
         clock.began_wrong |= now.instant.since(clock.booted_at) <= config.boot_grace_z.duration();
+        self.tolerated |= off_us < 0 && off_us.unsigned_abs() <= self.tolerated_us;
         let silence_us = micros(config.silence_z.duration());
         let alike = |(other, clock): (usize, &Clock)| {
             other != host.0
@@ -135,6 +161,11 @@ impl Clocks {
     /// Whether a boot of this host began with a wrong clock.
     pub fn began_wrong(&self, host: HostIx) -> bool {
         self.hosts[host.0].began_wrong
+    }
+
+    /// Whether a clock was ever behind by so little that a node with a longer `silence_z` may have passed its time on.
+    pub(super) const fn tolerated(&self) -> bool {
+        self.tolerated
     }
 
     /// Whether two clocks were ever wrong alike at one time.

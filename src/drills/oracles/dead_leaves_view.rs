@@ -65,7 +65,7 @@ impl DeadLeavesView {
         for &peer in &sight.told().view {
             let Some((dead, graceful)) = sight.world.dead_since(peer) else { continue };
             let from = reprieve(sight, peer).max(dead);
-            let told = graceful && sight.world.is_polite() && !has_just_moved(sight, dead);
+            let told = graceful && sight.world.is_polite() && !has_just_returned(sight, dead);
             let patience = if told { delay } else { timeout.saturating_add(delay) };
             let gone_by = from.after(patience);
             if at > gone_by {
@@ -78,10 +78,10 @@ impl DeadLeavesView {
     }
 }
 
-/// Whether a member that left at `dead` may have sent its last words to the viewer's old address.
-fn has_just_moved<S: Subject>(sight: &Sight<'_, S>, dead: Instant) -> bool {
+/// Whether a member that left at `dead` may not have known yet that the viewer is back, or where.
+fn has_just_returned<S: Subject>(sight: &Sight<'_, S>, dead: Instant) -> bool {
     let known_at = |boot: &Boot| boot.at.after(strange_for(&sight.world.history(dead), false));
-    sight.host().moved && sight.host().running().is_some_and(|boot| dead <= known_at(boot))
+    sight.host().running().is_some_and(|boot| boot.boot > 0 && dead <= known_at(boot))
 }
 
 /// The last moment from which the viewer may rightly have started to wait again.

@@ -15,7 +15,7 @@ use firedrill_core::issuance::window::Epoch;
 use firedrill_core::time::{Instant, micros};
 
 use super::sight::{Sight, Subject};
-use super::world::{RATE_RIGHT_PPM, World};
+use super::world::{Host, RATE_RIGHT_PPM, World};
 use super::{Broken, Oracle, Rule, When, clock};
 use crate::scenario::model::HostIx;
 
@@ -79,7 +79,10 @@ impl Oracle for FenceExcludes {
 
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let Some(turn) = sight.turn() else { return Ok(()) };
-        if turn.issuance.config().fencing != Fencing::Majority || !clocks_close(sight.world) {
+        if turn.issuance.config().fencing != Fencing::Majority
+            || !clocks_close(sight.world)
+            || length_lost(sight.world)
+        {
             return Ok(());
         }
         let until = turn.issuance.could_seal_until();
@@ -123,6 +126,13 @@ impl Oracle for FenceExcludes {
 fn in_true_time<S: Subject>(sight: &Sight<'_, S>, own: Duration) -> Duration {
     let fastest = u64::from(sight.host().fastest_rate_ppm.max(1));
     Duration::from_micros(micros(own).saturating_mul(u64::from(RATE_RIGHT_PPM)) / fastest)
+}
+
+/// Whether an elector may have lost the length of its promises with its disk, and started with a shorter `fence_z`.
+fn length_lost(world: &World) -> bool {
+    let shortens =
+        |host: &Host| host.facts.issuance.windows(2).any(|boots| boots[1].fence_z < boots[0].fence_z);
+    world.promises_lost() && world.hosts().iter().any(|host| host.boots.len() > 1 && shortens(host))
 }
 
 /// Whether the claim holds: every clock has run within 1 % of true time.

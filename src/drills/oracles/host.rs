@@ -77,6 +77,8 @@ pub struct Host {
     pub(super) turned_back: bool,
     /// Boots that said goodbye, and were killed before their departure was over.
     pub(super) killed_departing: Vec<u32>,
+    /// The incarnations that its boots took by refutations.
+    pub(super) refutations: Vec<(u32, Incarnation)>,
 }
 
 impl Host {
@@ -96,6 +98,7 @@ impl Host {
             moved: false,
             turned_back: false,
             killed_departing: Vec::new(),
+            refutations: Vec::new(),
         }
     }
 
@@ -110,11 +113,15 @@ impl Host {
             boot.ended.map_or(self.departs, |(_, graceful)| graceful)
                 || self.killed_departing.contains(&boot.boot)
         };
-        // A refutation raises a boot above where it began, so each boot since the highest below may have had it.
-        let below = self.boots.iter().enumerate().filter(|(_, boot)| boot.incarnation <= incarnation);
-        let highest = below.clone().rev().max_by_key(|(_, boot)| boot.incarnation);
-        highest
-            .is_some_and(|(first, _)| below.filter(|(place, _)| *place >= first).any(|(_, boot)| said(boot)))
+        self.boots_with(incarnation).any(said)
+    }
+
+    /// The boots that had an incarnation, from their start or since a refutation.
+    pub(super) fn boots_with(&self, incarnation: Incarnation) -> impl Iterator<Item = &Boot> {
+        let had = move |boot: &&Boot| {
+            boot.incarnation == incarnation || self.refutations.contains(&(boot.boot, incarnation))
+        };
+        self.boots.iter().filter(had)
     }
 
     /// The boot that runs ends.

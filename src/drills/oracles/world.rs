@@ -186,6 +186,13 @@ impl World {
         self.history.left |= self.last_goodbye.is_some_and(|goodbye| at <= goodbye.after(late));
     }
 
+    /// A boot refuted a record of itself, and has this incarnation now.
+    pub(crate) fn refuted(&mut self, host: HostIx, boot: u32, to: Incarnation) {
+        // Its random step may lead to an incarnation that an earlier boot had.
+        self.history.same_millisecond |= self.hosts[host.0].boots_with(to).any(|other| other.boot != boot);
+        self.hosts[host.0].refutations.push((boot, to));
+    }
+
     /// A host went down. Reported before the oracles learn of it.
     pub fn went_down(&mut self, at: Instant, host: HostIx, graceful: bool) {
         let down = &mut self.hosts[host.0];
@@ -243,6 +250,7 @@ impl World {
             }
             Fault::Resume(host) => {
                 self.changes += 1;
+                self.healed_at = Some(at);
                 let host = &mut self.hosts[host.0];
                 if let Some(since) = host.paused_since.take() {
                     self.history.pause_longest = self.history.pause_longest.max(at.since(since));
@@ -405,7 +413,7 @@ impl World {
         self.stale_at
     }
 
-    /// When nodes that were kept apart last met again: in a large cluster, they tell each other of members that died meanwhile.
+    /// When nodes that were kept apart, or held, last met again: in a large cluster, they tell each other of members that died meanwhile.
     pub fn healed_at(&self) -> Option<Instant> {
         self.healed_at.filter(|_| self.is_large())
     }

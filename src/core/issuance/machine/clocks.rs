@@ -109,7 +109,7 @@ impl Issuance {
     }
 
     /// Sets rows from the future aside.
-    fn judge_rows(&mut self, now: Now) {
+    pub(super) fn judge_rows(&mut self, now: Now) {
         let horizon = self.horizon(now.instant).and_then(|horizon| self.calendar.window(horizon).ok());
         self.spine.set_horizon(horizon);
         let rows = self.spine.ahead_rows();

@@ -112,6 +112,8 @@ impl Issuance {
         self.read_clock(now, from, asked, (page.wall.into(), page.agreed.map(Into::into)));
         self.compare(from, page.settings.as_ref());
         let rows = if self.has_other_calendar(from) { Vec::new() } else { page.rows };
+        // Rows stay aside for good, and after a pause the horizon is as old as that.
+        self.judge_rows(now);
         let taken = (self.rules.take_rows)(&mut self.spine, rows);
         let rows = taken.rows.iter().map(Stamped::rows).sum();
         self.metrics.rows_replicated = self.metrics.rows_replicated.saturating_add(rows);
