@@ -339,8 +339,8 @@ impl Watch for Observer<'_> {
             self.booted(step);
         }
         for event in step.events {
-            if let Event::Refuted { to, .. } = event {
-                self.world.refuted(step.host, step.boot, *to);
+            if let Event::Refuted { told, to, .. } = event {
+                self.world.refuted(step.host, step.boot, *told, *to);
             }
         }
         let changed = match self.oracles.after(&self.world, step) {

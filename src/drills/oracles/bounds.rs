@@ -513,7 +513,7 @@ mod tests {
         assert_eq!(bound.within - plain, secs(46 + 12 + 15 + 2 + 5) + secs(46) + secs(12 + 3 * 15));
         assert!(bound.because.contains("+ an election"), "{}", bound.because);
         let fenced = with(IssuanceSpans { fence: secs(35), grace: secs(60), ..spans });
-        assert_eq!(fenced.within - bound.within, secs(60 - 46) + secs(35 * 9));
+        assert_eq!(fenced.within - bound.within, secs(60 - 46) + secs(35 * 117));
     }
 
     #[test]

@@ -186,10 +186,11 @@ impl World {
         self.history.left |= self.last_goodbye.is_some_and(|goodbye| at <= goodbye.after(late));
     }
 
-    /// A boot refuted a record of itself, and has this incarnation now.
-    pub(crate) fn refuted(&mut self, host: HostIx, boot: u32, to: Incarnation) {
-        // Its random step may lead to an incarnation that an earlier boot had.
-        self.history.same_millisecond |= self.hosts[host.0].boots_with(to).any(|other| other.boot != boot);
+    /// A boot refuted the incarnation that it was `told`, and has another now.
+    pub(crate) fn refuted(&mut self, host: HostIx, boot: u32, told: Incarnation, to: Incarnation) {
+        // Its random step may lead to an incarnation that an earlier boot had. Without a step, that is no chance.
+        let collides = self.hosts[host.0].boots_with(to).any(|other| other.boot != boot);
+        self.history.same_millisecond |= collides && to != told.next();
         self.hosts[host.0].refutations.push((boot, to));
     }
 

@@ -208,7 +208,8 @@ fn limits_end_the_search_with_the_smallest_so_far() {
     let mut told = 0;
     let least = shrink(&drill, &wants, &failure, &few, &mut |progress| told = progress.runs).unwrap();
     assert_eq!(least.ended, Ended::RunsMax);
-    assert!((12..=13).contains(&told), "{told} runs");
+    // The last candidate may take three runs: as it is, with its guard, and without its steps.
+    assert!((12..=14).contains(&told), "{told} runs");
     assert_eq!(least.outcome.failure(), Some(failure.clone()));
 
     let asked = Cell::new(0);

@@ -262,7 +262,11 @@ fn a_caller_that_hangs_up_loses_nothing() {
         let (before, reserved) = (accepted(), super::balances(&a)["wallet:ann"].1);
         (before == reserved.cast_unsigned() && before == accepted()).then_some(())
     });
-    let taken = accepted();
-    let known = (0..n).filter(|n| a.get(&format!("{MOVEMENTS}/h-{n}")).status == 200).count();
+    // A busy server may read a request long after its caller has gone.
+    let (known, taken) = eventually("nothing more is taken", || {
+        let taken = accepted();
+        let known = (0..n).filter(|n| a.get(&format!("{MOVEMENTS}/h-{n}")).status == 200).count();
+        (taken == accepted()).then_some((known, taken))
+    });
     assert_eq!(known as u64, taken, "no key is lost, none is taken twice");
 }

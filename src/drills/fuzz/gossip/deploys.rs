@@ -35,6 +35,9 @@ pub(super) fn rolling(sketch: &mut Sketch) {
 
 /// The others deploy while a host that does not fold is held or cut off, for about as long as it takes to forget it.
 pub(super) fn while_a_legacy_host_is_away(sketch: &mut Sketch) {
+    if sketch.draw.one_in(2) {
+        return a_legacy_host_outlives_all(sketch);
+    }
     let (host, mut at_ms) = (legacy_host(sketch), begin(sketch));
     let lasts_ms = sketch.suspicions(180, 280);
     let away = sketch.draw.pick(&["pause", "isolate"]);
@@ -55,7 +58,7 @@ pub(super) fn while_a_legacy_host_is_away(sketch: &mut Sketch) {
 
 /// All others restart while a host that does not fold is held, so nobody remembers it. They deploy and fold before it goes on,
 /// and deploy again once it is sent sums.
-pub(super) fn a_legacy_host_outlives_all(sketch: &mut Sketch) {
+fn a_legacy_host_outlives_all(sketch: &mut Sketch) {
     // Sums follow its first push after S and 4.4 s, and the drill has to last that long.
     sketch.pace(sketch.push_ms.max(500), sketch.suspicion_ms.max(1_500));
     let (host, at_ms) = (legacy_host(sketch), begin(sketch));

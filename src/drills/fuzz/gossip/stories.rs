@@ -44,7 +44,6 @@ const STORIES: &[Story] = &[
     leave_to_a_stranger,
     deploys::rolling,
     deploys::while_a_legacy_host_is_away,
-    deploys::a_legacy_host_outlives_all,
     deploys::until_a_legacy_host_is_forgotten,
     deploys::before_a_legacy_host_joins,
     too_many_counters,
