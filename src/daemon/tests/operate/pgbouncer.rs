@@ -171,31 +171,41 @@ async fn a_running_node_says_what_to_set_when_the_mode_changes() {
     uses_both_stores(&running, "after");
 }
 
+/// Records whose session each posting is written in.
+const OWNERS: &str = "
+    CREATE TABLE public.owners (mark TEXT);
+    CREATE FUNCTION public.see() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+        INSERT INTO public.owners VALUES (current_setting('firedrill.session', true));
+        RETURN NULL;
+    END $$;
+    CREATE TRIGGER see AFTER INSERT ON postings FOR EACH ROW EXECUTE FUNCTION public.see();";
+
 #[tokio::test]
 async fn no_statement_runs_in_the_session_of_another_connection_when_the_mode_changes() {
     const NAME: &str = "pgbouncer_crossed";
     // After RECONNECT, PgBouncer may wait for server_login_retry.
-    let settings = "pool_mode = session\nserver_login_retry = 1";
+    let settings =
+        "pool_mode = session\nserver_login_retry = 1\nignore_startup_parameters = extra_float_digits";
     let Some(pooler) = PgBouncer::start(NAME, settings).await else { return };
     let running = Daemon::spawn(node(NAME, &[ISSUANCE, NETTING], &pooler.url));
     uses_both_stores(&running, "before");
+    execute(&pooler.direct, OWNERS).await;
     let pay = |n: i64| {
         let movement = json!(pay(&format!("key-{n}"), "external:bank", "wallet:bob", 1));
         running.post_json("/netting/transfers", &movement).status
     };
-    // Several at once, so that the node has several sessions to mix up.
-    let mut sent = 0;
-    let mut is_refused = || {
-        let keys = sent + 1..=sent + 4;
-        sent += 4;
-        std::thread::scope(|scope| {
-            let callers: Vec<_> = keys.map(|n| scope.spawn(move || pay(n))).collect();
-            callers.into_iter().any(|caller| caller.join().unwrap() == 503)
-        })
-    };
-    assert!(!(0..5).any(|_| is_refused()));
     pooler.switch(NAME, "= session", "= transaction").await;
-    eventually("a transfer is refused", || is_refused().then_some(()));
+    let sent = 10;
+    let mut answers = Vec::new();
+    for n in 1..=sent {
+        answers.push(pay(n));
+        // As a connection of another node does. It gets the session that was given back last.
+        execute(&pooler.url, "SET firedrill.session = 'another'").await;
+    }
+    let mut direct = PgConnection::connect(&pooler.direct).await.unwrap();
+    let crossed = sqlx::query_scalar::<_, i64>("SELECT count(*) FROM owners WHERE mark = 'another'");
+    assert_eq!(crossed.fetch_one(&mut direct).await.unwrap(), 0, "{answers:?}");
+    assert!(answers.contains(&503), "{answers:?}");
     let log = running.log();
     let is_trouble = |line: &&str| line.contains(" why=") && line.contains("ERROR");
     assert!(log.lines().filter(is_trouble).all(|line| line.contains("set pool_mode = session")), "{log}");
