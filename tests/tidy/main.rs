@@ -3,6 +3,7 @@
 //! Each rule is one test. It collects every offence before it fails, and its message says what to do. An exception is
 //! a line in [`EXCEPTIONS`] with its reason.
 
+mod features;
 mod pages;
 
 use std::collections::BTreeSet;
