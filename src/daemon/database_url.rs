@@ -6,7 +6,8 @@
 //! differently would keep two ledgers.
 
 use firedrill_core::config::{Config, StoreUrl};
-use firedrill_runtime::StoreError;
+use firedrill_runtime::{StoreError, refusal};
+use percent_encoding::percent_decode_str;
 use sqlx::postgres::{PgConnectOptions, PgSslMode};
 use tracing::Dispatch;
 
@@ -30,6 +31,10 @@ const USED: [&str; 17] = [
     "statement-cache-capacity",
     "user",
 ];
+
+/// The parameters that name a file.
+const FILES: [&str; 7] =
+    ["ssl-ca", "ssl-cert", "ssl-key", "ssl-root-cert", "sslcert", "sslkey", "sslrootcert"];
 
 /// What holds in place of a parameter that has no effect.
 const INSTEAD: [(&str, &str); 9] = [
@@ -71,6 +76,7 @@ fn notes(url: &str) -> Result<Vec<String>, StoreError> {
         let name = name_of(parameter);
         let may_be_secret = follows_password;
         follows_password |= name.contains("password");
+        notes.extend(unreadable(parameter));
         if USED.contains(&name)
             || ["options[", "options%5B", "options%5b"].iter().any(|it| name.starts_with(it))
         {
@@ -106,6 +112,17 @@ fn notes(url: &str) -> Result<Vec<String>, StoreError> {
         notes.push("[store] url: everything from # on is ignored: in a password, write # as %23".to_owned());
     }
     Ok(notes)
+}
+
+/// A note if the parameter names a file that cannot be read. No error: without TLS, a node never opens it.
+fn unreadable(parameter: &str) -> Option<String> {
+    let (name, value) = parameter.split_once('=').filter(|(name, _)| FILES.contains(name))?;
+    let value = value.replace('+', " ");
+    let why = std::fs::read(&*percent_decode_str(&value).decode_utf8_lossy()).err()?;
+    Some(format!(
+        "[store] url: the file of {name} cannot be used: {}; correct its path",
+        refusal::using(&why)
+    ))
 }
 
 /// What is said of a url for which [`is_ambiguous`] holds.
@@ -188,6 +205,17 @@ mod tests {
         // A node replaces the first one after sqlx has read it.
         for (name, _) in &INSTEAD[1..] {
             assert_eq!(read(&format!("{name}=7")), read(""), "{name}");
+        }
+    }
+
+    #[test]
+    fn a_file_that_cannot_be_read_is_named_by_its_parameter() {
+        for name in FILES {
+            let said = |file: &str| {
+                notes(&format!("postgres://db/ledger?sslmode=verify-full&{name}={file}")).unwrap()
+            };
+            assert_eq!(said("Cargo%2Etoml"), [""; 0]);
+            assert!(said("none.crt")[0].contains(&format!("the file of {name} cannot be used")));
         }
     }
 

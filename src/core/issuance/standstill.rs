@@ -41,7 +41,8 @@ impl Standstill {
                 "give every node the same [issuance] settings; /health lists those that differ"
             }
             Self::Unable(Unfit::LacksRows) => {
-                "start the node that has the rows; only if they are on no disk any more, POST /issuance/accept-loss here"
+                "start the node that has the rows, or run `firedrilld --restore-rows` if they are in a copy; only if they are on no disk \
+                 any more, POST /issuance/accept-loss here"
             }
             Self::NoMajority => "start and connect more than half of the nodes in issuance.eligible",
             Self::IssuerAway => {

@@ -6,7 +6,7 @@ use super::sql::Value;
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Failure {
     /// The database failed.
-    #[error(transparent)]
+    #[error("{}", told(.0))]
     Database(#[from] sqlx::Error),
     /// A row is not what was written.
     #[error("{0}: it was altered")]
@@ -14,6 +14,14 @@ pub(super) enum Failure {
     /// The database is not used as it is.
     #[error("{0}")]
     Refused(String),
+}
+
+/// sqlx speaks of a pool that timed out also when the server is away.
+fn told(why: &sqlx::Error) -> String {
+    if matches!(why, sqlx::Error::PoolTimedOut) {
+        return "no connection in time: the server is away, or overloaded".to_owned();
+    }
+    why.to_string()
 }
 
 pub(super) type Done<T> = Result<T, Failure>;

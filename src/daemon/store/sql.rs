@@ -65,6 +65,8 @@ pub(super) trait Sql: Send {
     const WHOLE: &'static str;
     /// A text that is another in a database that was restored from a dump or copied.
     const IDENTITY: &'static str;
+    /// The names of the tables, in order.
+    const TABLES: &'static str;
 
     /// The rows that a statement returns.
     fn fetch(

@@ -304,6 +304,13 @@ impl Server<'_> {
                 format!("a file cannot be used: {}", refusal::using(why)),
                 "check sslrootcert, sslcert and sslkey, or the folder of the socket and that the server is running".into(),
             ),
+            // rustls reports through the socket.
+            sqlx::Error::Io(why) if why.to_string().starts_with("invalid peer certificate") => (
+                if self.options.is_ambiguous { "TLS fails".to_owned() } else { why.to_string() },
+                "set sslrootcert in the url to the file of the authority that signed the server's certificate, and use a host \
+                 that the certificate names"
+                    .into(),
+            ),
             sqlx::Error::PoolTimedOut => (format!("nobody answered in {}", seconds(PATIENCE)), LOOK.into()),
             sqlx::Error::Io(why) => (refusal::connecting(why).into_owned(), LOOK.into()),
             sqlx::Error::Tls(why) => (

@@ -17,7 +17,7 @@ use firedrill_core::issuance::window::Calendar;
 use firedrill_runtime::{Clock as _, StoreError, SystemClock};
 
 use super::{Database, Rows, SPINE, notes, table};
-use crate::store::columns::{Done, Failure};
+use crate::store::columns::{Columns, Done, Failure};
 use crate::store::sql::Sql;
 use crate::store::table::Db;
 
@@ -80,7 +80,9 @@ async fn reset_spine<S: Sql>(db: &mut Db<'_, S>) -> Done<Vec<String>> {
         let known = notes::heads(db.sql).await?;
         let mut heads = BTreeMap::new();
         for row in &cut {
-            let seq = known.get(&row.origin).map_or(row.last_seq(), |head| head.seq.max(row.last_seq()));
+            // What was given up before is in no copy that a restore would find, and would be missing for good.
+            let head = known.get(&row.origin).filter(|head| !head.given_up);
+            let seq = head.map_or(row.last_seq(), |head| head.seq.max(row.last_seq()));
             heads.insert(row.origin.clone(), Head { seq, given_up: false });
         }
         notes::note_heads(db.sql, &heads).await?;
@@ -115,22 +117,20 @@ fn split(rows: &[Stamped]) -> (Vec<Stamped>, Vec<Stamped>) {
 
 /// Adds the sound rows of a copy that reach beyond their streams, and gives up what is missing before them.
 async fn restore<S: Sql>(db: &mut Db<'_, S>, copy: &str) -> Done<Vec<String>> {
-    let refused = |why: &str| {
-        Failure::Refused(format!(
-            "{copy:?} {why}: give the table that --reset-rows or --remove-future-rows has named"
-        ))
-    };
-    let stamp = copy.strip_prefix("spine_before_");
-    if !stamp.is_some_and(|stamp| stamp.bytes().all(|byte| byte.is_ascii_digit())) {
-        return Err(refused("is not a copy of the rows"));
-    }
+    check_copy(db.sql, copy).await?;
     let here = table::read(db).await?;
-    let found = table::read_sound(db, copy).await;
-    let (mut rows, altered) =
-        found.map_err(|why| refused(&format!("cannot be read, or was restored before ({why})")))?;
+    let (mut rows, altered) = table::read_sound(db, copy).await?;
+    if rows.is_empty() && altered > 0 {
+        return Err(Failure::Refused(format!(
+            "no row of {copy} has the right checksum, so nothing was changed: if [store] secret was replaced after the copy was \
+             made, run `firedrilld --seal` with the secret of then, restore the rows, and seal with the new one again"
+        )));
+    }
     let ends: BTreeMap<&Origin, Seq> = here.iter().map(|row| (&row.origin, row.last_seq())).collect();
     rows.retain(|row| ends.get(&row.origin).is_none_or(|end| row.last_seq() > *end));
     let mut heads = notes::heads(db.sql).await?;
+    heads.retain(|origin, head| !head.given_up && ends.get(origin).is_none_or(|end| *end < head.seq));
+    let missing = heads.len();
     heads.retain(|origin, head| {
         head.given_up = true;
         rows.iter().any(|row| row.origin == *origin && row.last_seq() >= head.seq)
@@ -140,11 +140,38 @@ async fn restore<S: Sql>(db: &mut Db<'_, S>, copy: &str) -> Done<Vec<String>> {
     table::insert(db, &renumbered(rows, &here)).await?;
     // A second time would add them again, under yet another origin.
     db.execute(&format!("ALTER TABLE {copy} RENAME TO {copy}_restored"), Vec::new()).await?;
-    Ok(vec![
+    let mut done = vec![
         format!("sound rows restored: {count}"),
-        format!("left out, as altered or of another [store] secret: {altered}"),
+        format!("left out as altered: {altered}"),
         format!("the copy is now called {copy}_restored"),
-    ])
+        "peers fetch these rows, but miss them under their old origin: restore the copy of each other node that was reset, too"
+            .to_owned(),
+    ];
+    if missing > heads.len() {
+        done.push(
+            "rows beyond the copy are still missing: if no node and no other copy has them, POST /issuance/accept-loss".to_owned(),
+        );
+    }
+    Ok(done)
+}
+
+/// Refuses a table that is no copy of the rows, or one that was restored.
+async fn check_copy<S: Sql>(sql: &mut S, copy: &str) -> Done<()> {
+    let tables = sql.fetch(S::TABLES.to_owned(), Vec::new()).await?;
+    let tables: Vec<String> =
+        tables.iter().map(|row| Columns::of(Some(row)).text("name")).collect::<Done<_>>()?;
+    let is_stamp = |stamp: &str| stamp.bytes().all(|byte| byte.is_ascii_digit());
+    let copies = tables.iter().filter(|name| name.strip_prefix("spine_before_").is_some_and(is_stamp));
+    let copies: Vec<&str> = copies.map(String::as_str).collect();
+    if copies.contains(&copy) {
+        return Ok(());
+    }
+    let was_restored = tables.contains(&format!("{}_restored", copy.trim_end_matches("_restored")));
+    let why = if was_restored { "was restored before" } else { "is not a copy of the rows" };
+    let found = if copies.is_empty() { "none".to_owned() } else { copies.join(", ") };
+    Err(Failure::Refused(format!(
+        "{copy:?} {why}: give the table that --reset-rows or --remove-future-rows has named; copies here: {found}"
+    )))
 }
 
 /// The rest of each stream as a stream of its own, under an origin that none of these and of `others` has.

@@ -10,6 +10,8 @@ impl Sql for PgConnection {
     const NOW_MS: &'static str = "SELECT CAST(floor(extract(epoch FROM clock_timestamp()) * 1000) AS BIGINT)";
     const SNAPSHOT: &'static str = "BEGIN ISOLATION LEVEL REPEATABLE READ, READ ONLY";
     const RANDOM: &'static str = "SELECT CAST(random() * 9007199254740991 AS BIGINT)";
+    const TABLES: &'static str =
+        "SELECT CAST(tablename AS TEXT) FROM pg_tables WHERE schemaname = current_schema() ORDER BY 1";
     const WHOLE: &'static str = "SELECT CAST(CAST(bool_and(to_regclass(name) IS NOT NULL) AS INT) AS BIGINT) FROM unnest(ARRAY[\
         'sessions_pkey', 'sessions_open', 'movements_pkey', 'movements_entry', 'accounts_pkey', 'lines_pkey', 'postings_pkey', \
         'positions_pkey', 'results_pkey', 'results_session_key', 'settled_pkey', 'archived_pkey', 'sealed_pkey', 'swept_pkey', \

@@ -13,6 +13,7 @@ impl Sql for SqliteConnection {
     const RANDOM: &'static str = "SELECT random()";
     /// A file is restored as a whole.
     const WHOLE: &'static str = "SELECT 1";
+    const TABLES: &'static str = "SELECT name FROM sqlite_master WHERE type = 'table' ORDER BY 1";
     const IDENTITY: &'static str = "SELECT ''";
 
     async fn fetch(&mut self, statement: String, parameters: Vec<Value>) -> Result<Rows, sqlx::Error> {

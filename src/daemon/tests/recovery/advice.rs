@@ -86,7 +86,7 @@ fn sound_rows_that_no_peer_has_come_back_from_the_copy() {
         let told = follow_advice(&node);
         let advice: Vec<&str> = told.split('`').nth(1).unwrap().split(' ').skip(1).collect();
         for other in ["spine", "accounts", "spine_before_1", "spine_before_1; DROP TABLE spine"] {
-            says(&node.run(&[advice[0], other]).1, &["give the table that --reset-rows"]);
+            says(&node.run(&[advice[0], other]).1, &["give the table that --reset-rows", advice[1]]);
         }
         says(&node.run(&advice).1, &[&format!("sound rows restored: {}", rows - 2)]);
         says(&node.run(&advice).1, &["was restored before"]);
@@ -95,6 +95,57 @@ fn sound_rows_that_no_peer_has_come_back_from_the_copy() {
         assert_eq!(daemon.metric("firedrill_issuance_missing_rows"), 0);
         assert_eq!(audit(&daemon, window)[0], rows - 1);
         patiently("it issues again", || (tip(&daemon) > window).then_some(()));
+    }
+}
+
+/// A stopped node with so many rows, which takes itself for one of a cluster.
+fn with_rows(node: Node, rows: u64) -> Node {
+    let daemon = node.start();
+    has_rows(&daemon, rows);
+    daemon.stop();
+    sql(&node.url, "INSERT INTO had_peers VALUES (1)");
+    node
+}
+
+/// Alters a row of the first stream, resets the rows, and returns the name of the copy.
+fn alter_and_reset(node: &Node, seq: u64) -> String {
+    let first = "(SELECT origin FROM spine ORDER BY \"window\" LIMIT 1)";
+    sql(
+        &node.url,
+        &format!("UPDATE spine SET amount = '9.000000000000' WHERE seq = {seq} AND origin = {first}"),
+    );
+    follow_advice(node).split('`').nth(1).unwrap().rsplit(' ').next().unwrap().to_owned()
+}
+
+#[test]
+fn a_stream_that_is_restored_twice_lacks_nothing() {
+    for url in stores("advice_twice") {
+        let node = with_rows(Node::issuing("advice-twice", url.as_deref()), 5);
+        for seq in [4, 2] {
+            let (code, told) = node.run(&["--restore-rows", &alter_and_reset(&node, seq)]);
+            assert!(code == 0 && !told.contains("still missing"), "{told}");
+        }
+        assert_eq!(node.start().metric("firedrill_issuance_missing_rows"), 0);
+    }
+}
+
+#[test]
+fn a_copy_of_another_secret_is_kept_and_the_advice_restores_it() {
+    for url in stores("advice_secret") {
+        let old =
+            Node::issuing("advice-secret", url.as_deref()).with("STORE__SECRET", "the secret of the store");
+        let old = with_rows(old, 3);
+        let new = old.clone().with("STORE__SECRET", "another secret of the store");
+        let restore = ["--restore-rows", &alter_and_reset(&old, 2)];
+        assert_eq!(new.run(&["--seal"]).0, 0);
+        let (code, why) = new.run(&restore);
+        assert_eq!(code, 1, "{why}");
+        says(&why, &["nothing was changed", "`firedrilld --seal` with the secret of then"]);
+        for (node, command) in [(&old, &["--seal"][..]), (&old, &restore), (&new, &["--seal"])] {
+            let (code, told) = node.run(command);
+            assert!(code == 0 && !told.contains("restored: 0"), "{told}");
+        }
+        assert_eq!(new.start().metric("firedrill_issuance_missing_rows"), 0);
     }
 }
 
