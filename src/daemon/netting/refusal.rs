@@ -25,7 +25,8 @@ const RETRY_AFTER: HeaderValue = HeaderValue::from_static("1");
 const NAMED_MAX: usize = 20;
 /// What to do about a movement that is not what was written.
 const MOVEMENT_HINT: &str = "do not send it again under another key; copy just that row of the table movements from a backup, with \
-                             its checksum; until then, nothing more of its session is posted";
+                             its checksum, then POST /netting/sessions/ID/recover; until then, nothing more of its session is \
+                             posted";
 
 /// Why a request was refused.
 #[derive(Debug)]

@@ -423,6 +423,7 @@ impl Watch for Observer<'_> {
         if let Some(witness) = self.witness() {
             witness.went_back(loss);
         }
+        self.oracles.had(loss.had);
         self.oracles.went_back(loss.has);
         self.expectations.stored(loss.at, loss.has);
         if self.expectations.has_news() {

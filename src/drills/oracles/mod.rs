@@ -282,6 +282,11 @@ impl Oracles {
         self.audit.iter_mut().for_each(|audit| audit.went_back(store));
     }
 
+    /// What the store had before it went back.
+    pub(crate) fn had(&mut self, store: &LedgerState) {
+        self.audit.iter_mut().for_each(|audit| audit.had(store));
+    }
+
     /// Whether every session that has to be settled is, and what was issued is credited, for the liveness phase.
     ///
     /// # Errors

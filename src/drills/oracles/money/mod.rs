@@ -98,6 +98,10 @@ macro_rules! auditors {
                 Ok(())
             }
 
+            pub(super) fn had(&mut self, store: &LedgerState) {
+                self.tracker.had(store);
+            }
+
             pub(super) fn went_back(&mut self, store: &LedgerState) {
                 self.tracker.went_back(store);
                 $(if let Some(oracle) = &mut self.$module {

@@ -26,7 +26,7 @@ pub(in crate::oracles) struct Held {
     /// Which boot of which host asked for it.
     pub(super) writer: Option<(HostIx, u32)>,
     /// Its writer had given it up by then, and leaves it to a sweep: it was to be closed before it was there, or the store
-    /// lost that it was settled.
+    /// lost that it was settled, or that its journal was altered.
     pub(super) is_late: bool,
     /// How far it has come.
     pub(super) phase: Phase,
@@ -143,6 +143,13 @@ impl MoneyTracker {
                 (self.sessions.get_mut(session), transaction.store.sessions.get(session))
         {
             held.phase = now.phase;
+        }
+    }
+
+    /// The store had this before it went back.
+    pub(super) fn had(&mut self, store: &LedgerState) {
+        for (id, held) in self.sessions.iter_mut().filter(|(_, held)| held.phase != Phase::Settled) {
+            held.is_late |= !is_chained(store.entries_of(id));
         }
     }
 
