@@ -1,7 +1,7 @@
 //! Contests for the promises of electors: combinations that have to occur at the right moment before a fence that
 //! lacks one of its rules fails.
 //!
-//! Each also exists as a hand-written drill (docs/sabotage.md names it); here its times are random.
+//! Each also exists as a hand-written drill (`firedrill list sabotages` names it); here its times are random.
 
 use std::time::Duration;
 

@@ -1,7 +1,7 @@
 //! Stories that need a cluster of a certain kind: each changes the settings that were drawn, and is known to fail if a certain rule is
 //! missing.
 //!
-//! Each also exists as a hand-written drill (docs/sabotage.md names it); here its times and its size are random.
+//! Each also exists as a hand-written drill (`firedrill list sabotages` names it); here its times and its size are random.
 
 use firedrill_core::issuance::decimal::Decimal;
 use firedrill_core::issuance::window::Z;
