@@ -26,7 +26,7 @@ fn partition_heal() -> std::path::PathBuf {
 #[test]
 fn scenarios_pass_with_their_known_digest() {
     let writes = std::env::var("INSTA_UPDATE").is_ok_and(|how| how != "no");
-    let plays_all = writes || std::env::var_os("FIREDRILL_TEST_ALL").is_some();
+    let plays_all = writes || common::plays_all();
     let files = if plays_all { common::scenarios() } else { common::telling() };
     let played = common::in_parallel(&files, |path| {
         let outcomes = [Way::Full, Way::Fast].map(|way| way.load(path).map(|scenario| way.run(&scenario)));

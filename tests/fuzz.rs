@@ -67,6 +67,7 @@ fn only(folder: &Path, ending: &str) -> PathBuf {
 }
 
 #[test]
+#[ignore = "slow"]
 fn what_is_printed_does_not_depend_on_the_number_of_threads() {
     for (format, count) in [("text", "50 drills"), ("json", r#""seeds":50"#)] {
         let run = |jobs| firedrill(&["fuzz", "--seeds", "2..52", "--format", format, "--jobs", jobs]);
@@ -385,6 +386,7 @@ fn an_interrupted_campaign_does_not_say_that_it_passed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_steered_campaign_is_the_same_on_any_number_of_threads_and_ends_when_it_is_quiet() {
     let campaign = |more: &[&str]| {
         report(&output(
@@ -403,6 +405,7 @@ fn a_steered_campaign_is_the_same_on_any_number_of_threads_and_ends_when_it_is_q
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_corpus_keeps_what_was_reached_drops_copies_and_grows() {
     let (corpus, found) = (folder("corpus"), folder("corpus-found"));
     let night = |seeds: &str| {

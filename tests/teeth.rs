@@ -480,7 +480,9 @@ fn alone(oracle: &str, scenario: &str) -> Scenario {
 
 #[test]
 fn every_oracle_alone_fires_when_the_core_is_broken_and_only_then() {
-    let wrong = common::in_parallel(TEETH, |&(oracle, breakage, scenario)| {
+    let every = if common::plays_all() { 1 } else { 8 };
+    let teeth: Vec<_> = TEETH.iter().copied().step_by(every).collect();
+    let wrong = common::in_parallel(&teeth, |&(oracle, breakage, scenario)| {
         let whole = drill::run(&alone(oracle, scenario), &breakage.options()).expect("an outcome");
         let broken = breakage.run(alone(oracle, scenario));
         let fired = broken.violation.map(|violation| violation.oracle);

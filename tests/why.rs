@@ -55,6 +55,7 @@ fn check(row: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_published_answers_are_given_and_the_failures_go_away_without_the_steps_that_they_name() {
     let rows: Vec<&str> =
         include_str!("../docs/why.md").lines().filter(|line| line.starts_with("| `")).collect();

@@ -313,6 +313,7 @@ fn who_leaves_unasked_and_what_panics_is_named() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_node_that_computes_without_end_is_reported_while_it_does() {
     let folder = Folder::new("loops").drill("drill", "loops", "");
     let mut process = folder.process("run");

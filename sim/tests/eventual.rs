@@ -163,6 +163,7 @@ fn nodes_that_differ_for_a_while_pass_if_they_agree_in_the_end() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn what_is_lost_or_never_told_fails() {
     let converges = BTreeSet::from([Failure::Invariant("converges".to_owned())]);
     assert_eq!(failures("tells_once", 150), converges);

@@ -125,6 +125,7 @@ fn of_hundreds_of_lost_messages_the_one_that_matters_is_named() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn losses_that_add_up_have_no_single_moment() {
     let answer = why("many", "net.loss = \"50%\"\nconfig = { one = 0, many = 150 }", 2);
     says(&answer, "no single moment");

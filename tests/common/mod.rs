@@ -89,6 +89,11 @@ pub(crate) fn telling() -> Vec<PathBuf> {
     paths
 }
 
+/// Whether to play everything there is, as `.ci/run` does.
+pub(crate) fn plays_all() -> bool {
+    std::env::var_os("FIREDRILL_TEST_ALL").is_some()
+}
+
 /// Why an outcome is no pass, in a few lines; `None` when it is one.
 pub(crate) fn failure(outcome: &Outcome) -> Option<String> {
     let broken: Vec<_> = outcome

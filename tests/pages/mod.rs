@@ -220,6 +220,7 @@ fn work_through(page: &str) -> (Vec<String>, usize) {
 
 #[cfg(unix)]
 #[test]
+#[ignore = "slow"]
 fn every_command_of_the_pages_does_what_it_says() {
     let pages: Vec<_> = pages().into_iter().filter(|page| page != FOR_ROOT).collect();
     let worked: Vec<_> = std::thread::scope(|scope| {

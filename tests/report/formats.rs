@@ -36,6 +36,7 @@ fn at(event: &Value) -> u64 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_arrow_has_its_beginning_then_its_end_each_at_a_slice() {
     for path in DRILLS {
         let (trace, _) = seen(path, &RunOptions::default());

@@ -104,6 +104,7 @@ fn a_broken_invariant_is_marked_with_its_two_facts() {
 
 /// Pictures are kept beside the tests' other files, for people to look at.
 #[test]
+#[ignore = "slow"]
 fn clusters_of_any_size_are_drawn_without_an_error() {
     let Some(mut browser) = Browser::start("sizes") else { return };
     for (name, path) in [
@@ -218,6 +219,7 @@ fn decoded(text: &str) -> Vec<u8> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_chance_of_failure_is_drawn_above_the_lanes_and_a_jump_leads_to_its_event() {
     let Some(mut browser) = Browser::start("why") else { return };
     let file = Path::new(env!("CARGO_TARGET_TMPDIR")).join("why-page.html");

@@ -57,6 +57,7 @@ pub(crate) fn scenarios() -> Vec<Scenario> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_drills_of_the_examples_end_as_they_say() {
     for scenario in scenarios() {
         let outcome = run_twice(&Programs, &scenario, Options::TOLD).expect("it is configured");

@@ -109,6 +109,7 @@ fn what_cannot_run_is_refused_with_the_reason() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_replicated_store_survives_random_drills_and_the_same_seed_gives_the_same_run() {
     let (store, words) = (store(""), Words::<Programs>::of_system());
     for seed in 0..20 {

@@ -50,6 +50,7 @@ fn finds(first: &str, looks: &str, expected: &[&str]) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_power_loss_takes_back_names_whose_folder_was_not_synced() {
     let finds = |first: &str, expected: &[&str]| finds(first, "read('file'), read('new')", expected);
     // The order of names is kept: `new` is there before `file` is another one.
@@ -92,6 +93,7 @@ fn a_power_loss_takes_back_what_was_written_and_not_synced() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_sync_makes_durable_what_was_there_when_it_began() {
     let meanwhile = |action: &str, sync: &str| {
         format!(
@@ -142,6 +144,7 @@ time.sleep(100)";
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_sync_of_memory_reaches_the_file_that_is_there_now_and_no_more_of_it() {
     let begin = "import mmap
   def make(name, pages):

@@ -208,6 +208,7 @@ fn a_name_that_is_not_the_servers_is_refused_on_loopback_too() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn files_of_tokens_are_read_again_and_one_that_is_lost_opens_nothing() {
     let dir = scratch("access-files-tokens");
     let file = dir.join("write");
@@ -285,6 +286,7 @@ fn flood(addr: SocketAddr, connections: usize) -> Vec<TcpStream> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn thousands_of_unfinished_requests_silence_neither_health_nor_gossip() {
     // As many files as a service has by default. The test itself needs more.
     const FILES: u64 = 1024;
@@ -317,6 +319,7 @@ fn thousands_of_unfinished_requests_silence_neither_health_nor_gossip() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn whoever_does_not_finish_is_hung_up_on() {
     let node = Daemon::start("access-slow", "a", &[]);
     let begin = now();

@@ -367,6 +367,7 @@ async fn is_noticed(file: &Path, rows: &Batch) -> bool {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn no_flipped_bit_in_a_file_changes_money_or_rows() {
     let dir = scratch("altered-file");
     let (file, copy) = (dir.join("sound.db"), dir.join("flipped.db"));

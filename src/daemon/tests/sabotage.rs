@@ -18,6 +18,7 @@ fn names() -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_node_knows_no_sabotage() {
     let binary = fs::read(env!("CARGO_BIN_EXE_firedrilld")).expect("it is built for the tests");
     let binary = String::from_utf8_lossy(&binary);

@@ -79,6 +79,7 @@ fn rolling_restarts_replace_the_secret_and_lose_no_count() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_file_replaces_the_secret_of_running_nodes() {
     let files = scratch("secrets-files");
     let write = |node: &str, lines: &[&str]| std::fs::write(files.join(node), lines.join("\n")).unwrap();

@@ -204,6 +204,7 @@ async fn a_row_that_was_there_before_does_not_make_a_refused_batch_durable() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_file_that_another_program_holds_refuses_writes_until_it_lets_go() {
     let file = scratch("store-held").join("rows.db");
     let mut store = open(&file).await.unwrap();

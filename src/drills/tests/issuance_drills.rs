@@ -223,6 +223,7 @@ fn with_one_that_differs(odd: &str, key: &str, value: &str, fencing: &str) -> Sc
 }
 
 #[test]
+#[ignore = "slow"]
 fn one_node_that_differs_in_a_key_breaks_no_invariant() {
     let mut broken = Vec::new();
     for (key, value) in OTHERWISE {

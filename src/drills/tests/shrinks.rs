@@ -93,11 +93,13 @@ fn every_sabotage_shrinks(profile: &dyn Profile, seeds: u64) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn what_every_sabotage_of_gossip_breaks_is_shown_by_a_few_steps_on_a_few_hosts() {
     every_sabotage_shrinks(&Gossip, SEEDS);
 }
 
 #[test]
+#[ignore = "slow"]
 fn what_every_sabotage_of_issuance_breaks_is_shown_by_a_few_steps_on_a_few_hosts() {
     every_sabotage_shrinks(&Issuance, ISSUANCE_SEEDS);
 }

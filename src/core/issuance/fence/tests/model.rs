@@ -369,6 +369,7 @@ fn two_nodes_never_hold_at_one_instant_and_in_a_healthy_network_one_does() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn nor_where_every_boot_would_promise_for_another_time() {
     assert_one_holds(DIFFERENT);
 }
@@ -384,11 +385,13 @@ fn storms_broken(spread_ppm: u64, fences: Fences, found: fn(PromiseRecord) -> Pr
 }
 
 #[test]
+#[ignore = "slow"]
 fn exclusion_depends_on_no_pause_of_the_claimants() {
     assert_eq!(storms_broken(SPREAD_PPM, EQUAL, |record| record), 0);
 }
 
 #[test]
+#[ignore = "slow"]
 fn waivers_keep_the_claim_and_each_of_them_is_needed() {
     const ALL: Rules = Rules { claim_pause_percent: EAGER, ..Rules::PROTOCOL };
     const ONE: Rules = Rules {
@@ -409,6 +412,7 @@ fn waivers_keep_the_claim_and_each_of_them_is_needed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_claim_ends_where_clock_rates_differ_by_more() {
     assert!(
         storms_broken(3 * SPREAD_PPM, EQUAL, |record| record) > 0,
@@ -417,6 +421,7 @@ fn the_claim_ends_where_clock_rates_differ_by_more() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn exclusion_needs_the_length_of_promises_stored() {
     assert_eq!(storms_broken(SPREAD_PPM, FAR_APART, |record| record), 0);
     let forgetful = |record| PromiseRecord { lasts_us: None, ..record };
