@@ -52,9 +52,12 @@ impl Clock {
 pub struct Clocks {
     hosts: Vec<Clock>,
     outvoted: bool,
-    /// How far a clock may be behind and still agree with a right one, on the node that allows most; zero if all allow the same.
+    /// How far a clock may be off and still agree with a right one, on the node that allows most; zero if all allow the same.
     tolerated_us: u64,
+    /// A clock was behind by so little.
     tolerated: bool,
+    /// The most that a clock was ahead, of those that were by so little.
+    tolerated_ahead_us: u64,
 }
 
 impl Clocks {
@@ -71,12 +74,7 @@ impl Clocks {
             off_max_us: strictest(world, HostIx(host)).and(least).unwrap_or(u64::MAX),
             ..Clock::default()
         };
-        Self {
-            hosts: (0..world.hosts().len()).map(clock).collect(),
-            outvoted: false,
-            tolerated_us,
-            tolerated: false,
-        }
+        Self { hosts: (0..world.hosts().len()).map(clock).collect(), tolerated_us, ..Self::default() }
     }
 
     /// Takes the clocks of a step in.
@@ -115,13 +113,16 @@ impl Clocks {
         let off_us = clock.off_us;
         let Some(config) = strictest(world, host) else { return };
         clock.began_wrong |= now.instant.since(clock.booted_at) <= config.boot_grace_z.duration();
-        self.tolerated |= off_us < 0 && off_us.unsigned_abs() <= self.tolerated_us;
-        let silence_us = micros(config.silence_z.duration());
+        if off_us.unsigned_abs() <= self.tolerated_us {
+            self.tolerated |= off_us < 0;
+            self.tolerated_ahead_us = self.tolerated_ahead_us.max(off_us.try_into().unwrap_or(0));
+        }
+        let alike_us = self.tolerated_us.max(2 * micros(config.silence_z.duration()));
         let alike = |(other, clock): (usize, &Clock)| {
             other != host.0
                 && world.host(HostIx(other)).down_since().is_none_or(|down| at.since(down) <= KNOWN_FOR)
                 && !clock.is_right()
-                && clock.off_us.abs_diff(off_us) <= 2 * silence_us
+                && clock.off_us.abs_diff(off_us) <= alike_us
         };
         self.outvoted |= self.hosts.iter().enumerate().any(alike);
     }
@@ -166,6 +167,11 @@ impl Clocks {
     /// Whether a clock was ever behind by so little that a node with a longer `silence_z` may have passed its time on.
     pub(super) const fn tolerated(&self) -> bool {
         self.tolerated
+    }
+
+    /// [`latest_window`], and later by as much as a node with a longer `silence_z` may have passed on as the present.
+    pub(super) fn latest_window(&self, host: &Host, config: &IssuanceConfig, at: Instant) -> Window {
+        latest_window(host, config, at.after(Duration::from_micros(self.tolerated_ahead_us)))
     }
 
     /// Whether two clocks were ever wrong alike at one time.
