@@ -23,6 +23,7 @@ use alloc::vec::Vec;
 use core::fmt;
 use core::net::SocketAddr;
 
+pub(crate) use issuance::SILENCE_Z;
 pub use issuance::{Fencing, IssuanceConfig};
 pub use keys::{Differing, ENV_PREFIX, ENV_SEPARATOR, KEYS, Key, Kind, SECTIONS, keys_of};
 pub use nearest::nearest;

@@ -1,7 +1,7 @@
 //! The settings that the nodes of one issuance share: how they travel, and how two nodes differ.
 //!
 //! They travel as text by key, with each request for rows. A key that only one of two versions knows is not compared,
-//! so a cluster can be upgraded node by node.
+//! so a cluster can be upgraded node by node. `silence_z` travels with them unless it has its default, and may differ.
 //!
 //! Absent: what a node does about a difference; the machine decides that.
 //!
@@ -17,12 +17,15 @@ use core::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::election::Electorate;
-use crate::config::{Fencing, IssuanceConfig};
+use super::window::Z;
+use crate::config::{Fencing, IssuanceConfig, SILENCE_Z};
 use crate::id::NodeId;
 use crate::wire::message::{Measure, Sink};
 
 /// Most names of a list that travels in full; of a longer one, only the digest does.
 const NAMES_MAX: usize = 64;
+/// The key that travels and is not compared.
+const SILENCE: &str = "silence_z";
 
 /// The shared settings of one node: each key of `[issuance]` with its value, as people write it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -77,7 +80,16 @@ impl Settings {
             eligible,
             String::from(fencing),
         ];
-        Self(Arc::new(Self::KEYS.map(String::from).into_iter().zip(values).collect()))
+        let mut settings: BTreeMap<_, _> = Self::KEYS.map(String::from).into_iter().zip(values).collect();
+        if config.silence_z.0 != SILENCE_Z {
+            settings.insert(String::from(SILENCE), config.silence_z.0.to_string());
+        }
+        Self(Arc::new(settings))
+    }
+
+    /// The `silence_z` of the node.
+    pub(crate) fn silence(&self) -> Z {
+        Z(self.0.get(SILENCE).and_then(|ticks| ticks.parse().ok()).unwrap_or(SILENCE_Z))
     }
 
     /// Where a peer has another value. Keys that only one of the two tells are left out.
@@ -86,7 +98,7 @@ impl Settings {
             return Vec::new();
         }
         let both = self.0.iter().filter_map(|(key, here)| Some((key, here, peer.0.get(key)?)));
-        both.filter(|(_, here, there)| here != there)
+        both.filter(|(key, here, there)| here != there && *key != SILENCE)
             .map(|(key, here, there)| Difference {
                 key: key.clone(),
                 here: here.clone(),
@@ -163,6 +175,14 @@ mod tests {
             here.differences(&there).iter().map(|difference| difference.to_string()).collect();
         assert_eq!(told, [r#"issuance.rate is "2.5" there and "0.999999999999" here"#]);
         assert_eq!(here.differences(&here.clone()), []);
+    }
+
+    #[test]
+    fn a_silence_travels_and_is_no_difference() {
+        let [short, default, long] =
+            [30, 60, 90].map(|ticks| Settings::of(&config(&format!("silence_z = {ticks}"))));
+        assert_eq!([&short, &default, &long].map(Settings::silence), [Z(30), Z(60), Z(90)]);
+        assert_eq!(short.differences(&long), []);
     }
 
     #[test]

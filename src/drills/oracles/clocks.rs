@@ -52,12 +52,8 @@ impl Clock {
 pub struct Clocks {
     hosts: Vec<Clock>,
     outvoted: bool,
-    /// How far a clock may be off and still agree with a right one, on the node that allows most; zero if all allow the same.
+    /// How far two clocks may be apart and still agree, on the node that allows most.
     tolerated_us: u64,
-    /// A clock was behind by so little.
-    tolerated: bool,
-    /// The most that a clock was ahead, of those that were by so little.
-    tolerated_ahead_us: u64,
 }
 
 impl Clocks {
@@ -66,15 +62,14 @@ impl Clocks {
         let off_max_us = |config: &IssuanceConfig| micros(config.silence_z.duration() / RIGHT_WITHIN);
         // A clock that is right by its own node's settings may still mislead a node that allows less.
         let allowed = || world.hosts().iter().flat_map(|host| &host.facts.issuance).map(off_max_us);
-        let (least, most) = (allowed().min(), allowed().max());
-        // Three quarters of a silence, the age of a reading, and what the right clock is off.
-        let tolerated_us =
-            most.filter(|_| most != least).map_or(0, |most| most * u64::from(RIGHT_WITHIN + 1));
+        let least = allowed().min();
+        // Three quarters of a silence, and the age of a reading.
+        let tolerated_us = allowed().max().unwrap_or(0) * u64::from(RIGHT_WITHIN);
         let clock = |host| Clock {
             off_max_us: strictest(world, HostIx(host)).and(least).unwrap_or(u64::MAX),
             ..Clock::default()
         };
-        Self { hosts: (0..world.hosts().len()).map(clock).collect(), tolerated_us, ..Self::default() }
+        Self { hosts: (0..world.hosts().len()).map(clock).collect(), outvoted: false, tolerated_us }
     }
 
     /// Takes the clocks of a step in.
@@ -113,10 +108,6 @@ impl Clocks {
         let off_us = clock.off_us;
         let Some(config) = strictest(world, host) else { return };
         clock.began_wrong |= now.instant.since(clock.booted_at) <= config.boot_grace_z.duration();
-        if off_us.unsigned_abs() <= self.tolerated_us {
-            self.tolerated |= off_us < 0;
-            self.tolerated_ahead_us = self.tolerated_ahead_us.max(off_us.try_into().unwrap_or(0));
-        }
         let alike_us = self.tolerated_us.max(2 * micros(config.silence_z.duration()));
         let alike = |(other, clock): (usize, &Clock)| {
             other != host.0
@@ -162,16 +153,6 @@ impl Clocks {
     /// Whether a boot of this host began with a wrong clock.
     pub fn began_wrong(&self, host: HostIx) -> bool {
         self.hosts[host.0].began_wrong
-    }
-
-    /// Whether a clock was ever behind by so little that a node with a longer `silence_z` may have passed its time on.
-    pub(super) const fn tolerated(&self) -> bool {
-        self.tolerated
-    }
-
-    /// [`latest_window`], and later by as much as a node with a longer `silence_z` may have passed on as the present.
-    pub(super) fn latest_window(&self, host: &Host, config: &IssuanceConfig, at: Instant) -> Window {
-        latest_window(host, config, at.after(Duration::from_micros(self.tolerated_ahead_us)))
     }
 
     /// Whether two clocks were ever wrong alike at one time.

@@ -2,8 +2,7 @@
 //! sealed.
 //!
 //! One wrong clock must never cause this. Two that are wrong in the same way outvote a third, and then nothing is
-//! required; nor of a host whose monotonic clock is slower than the spec allows. And a node with a longer `silence_z` may pass on
-//! a time that is behind by this node's measure.
+//! required; nor of a host whose monotonic clock is slower than the spec allows.
 
 use firedrill_core::time::Instant;
 
@@ -46,8 +45,7 @@ impl Oracle for OnlyFutureAside {
         let rows = turn.issuance.spine().ahead_rows();
         let before = std::mem::replace(&mut self.aside[sight.look.host.0], rows);
         let too_slow = sight.host().slowest_rate_ppm < SLOWEST_RATE_PPM;
-        let clocks = sight.tracker.clocks();
-        if rows <= before || too_slow || clocks.outvoted() || clocks.tolerated() {
+        if rows <= before || too_slow || sight.tracker.clocks().outvoted() {
             return Ok(());
         }
         let at: Instant = sight.look.at;

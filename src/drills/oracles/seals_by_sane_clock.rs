@@ -12,6 +12,7 @@ use firedrill_core::issuance::window::{Window, Z};
 use firedrill_core::time::Instant;
 
 use super::bounds::{SILENCES_WITHOUT_TIME, time_told_within};
+use super::clocks::latest_window;
 use super::sight::{Sight, Subject, Turn};
 use super::world::World;
 use super::{Broken, Oracle, Rule, When};
@@ -112,7 +113,7 @@ impl Oracle for SealsBySaneClock {
         }
         let Some(window) = window else { return Ok(()) };
         let now = true_window(config, sight.look.at);
-        let latest = clocks.latest_window(sight.host(), config, sight.look.at);
+        let latest = latest_window(sight.host(), config, sight.look.at);
         if window <= latest {
             return Ok(());
         }

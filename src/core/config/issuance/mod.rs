@@ -121,7 +121,8 @@ pub(super) struct IssuanceDraft {
 const WIDTH: u64 = 1;
 const RATE: Decimal = Decimal::from_units(999_999_999_999);
 const MAX_ELAPSED_PER_SEAL: u64 = 8;
-const SILENCE_Z: u64 = 60;
+/// Part of the wire, too: it stands for a `silence_z` that a pull does not name.
+pub(crate) const SILENCE_Z: u64 = 60;
 const CHECK_Z: u64 = 16;
 const PULL_Z: u64 = 20;
 const FENCE_Z: u64 = 45;

@@ -8,6 +8,12 @@ use crate::issuance::seal;
 use crate::issuance::window::{Window, Z};
 use crate::time::{Duration, Instant, Now, WallTime, micros};
 
+/// How far two right clocks may seem to be apart: each is off by a quarter of `silence_z` at most, and a reading is as
+/// old as that.
+fn tolerance(silence: Duration) -> Duration {
+    silence / 4 * 3
+}
+
 impl Issuance {
     /// An operator confirms this node's wall clock. This holds until clocks agree on another time.
     pub(crate) fn confirm_clock(&mut self, now: Now) {
@@ -39,8 +45,13 @@ impl Issuance {
     }
 
     /// The time on which this node's clock and those of its peers agree.
-    pub(super) fn agreement(&self, now: Now) -> Option<WallTime> {
+    fn agreement(&self, now: Now) -> Option<WallTime> {
         agreement(now, self.readings(now.instant), self.tolerance())
+    }
+
+    /// The same for a peer with this `silence_z`, which must not be told a time that is wrong by its own measure.
+    pub(super) fn agreement_for(&self, now: Now, silence: Z) -> Option<WallTime> {
+        agreement(now, self.readings(now.instant), tolerance(self.spans.silence.min(silence.duration())))
     }
 
     /// The time according to clocks: those that this node hears agree on it, or else those that a peer hears. A jump
@@ -68,10 +79,8 @@ impl Issuance {
         self.spans.silence / 4
     }
 
-    /// How far two right clocks may seem to be apart: each is off by a quarter of `silence_z` at most, and a reading is as
-    /// old as that.
     fn tolerance(&self) -> Duration {
-        self.reading_error_max() * 3
+        tolerance(self.spans.silence)
     }
 
     /// Updates the present, and judges the rows by it.

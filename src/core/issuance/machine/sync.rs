@@ -74,7 +74,8 @@ impl Issuance {
             }
             (rows, more, heads)
         };
-        let (wall, agreed) = (now.wall.into(), self.agreement(now).map(Into::into));
+        let silence = pull.settings.as_ref().map_or(self.config.silence_z, Settings::silence);
+        let (wall, agreed) = (now.wall.into(), self.agreement_for(now, silence).map(Into::into));
         let page = Page { round: pull.round, more, wall, agreed, rows, heads, settings };
         self.send(from, Message::Page(Arc::new(page)));
     }
