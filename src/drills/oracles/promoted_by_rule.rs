@@ -68,8 +68,9 @@ fn woke_within<S: Subject>(sight: &Sight<'_, S>, config: &IssuanceConfig) -> Opt
     let host = sight.host();
     let booted_at = host.running()?.at;
     let woke = sight.look.at.since(host.resumed_at.filter(|at| *at > booted_at)?);
-    // Its next deadline may have lain a check ahead when it was held.
-    let noticed = host.true_time(config.pull_z.duration().saturating_add(config.check_z.duration()));
+    // When it was held, its next deadline may have lain a check ahead, or at the end of a round of probes.
+    let deadline = config.check_z.duration().max(Duration::from_millis(config.probe_timeout_ms));
+    let noticed = host.true_time(config.pull_z.duration().saturating_add(deadline));
     let grace = host.true_time_min(config.boot_grace_z.duration());
     (host.held_for > noticed && woke < grace).then_some(woke)
 }
