@@ -80,6 +80,7 @@ fn check_names_what_has_no_effect_and_refuses_what_cannot_start() {
         ("db/ledger?sslmdoe=require", 0, "sslmdoe is ignored"),
         ("db/ledger?password=a&hunter2", 0, "parameter number 2 is ignored"),
         ("db/ledger?sslmode=require&sslrootcert=ca.pem", 0, "the server is not verified"),
+        ("db/ledger?sslmode=verify-full&sslrootcert=hunter2", 0, "the file of sslrootcert cannot be used"),
         ("/ledger?host=a&host=b", 0, "only the last one is used"),
         ("ann:hunter2@a,b/ledger", 2, "list of hosts"),
         ("ann:hunter2@a:5432,b:5432/ledger", 2, "list of hosts"),
@@ -96,8 +97,9 @@ fn check_names_what_has_no_effect_and_refuses_what_cannot_start() {
             "{rest}: [{code}] {said}"
         );
     }
+    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/Cargo.toml");
     let (code, said) =
-        check("postgres://ann:a,b@db/ledger?sslmode=verify-full&sslrootcert=ca.pem&options[x]=1");
+        check(&format!("postgres://ann:a,b@db/ledger?sslmode=verify-full&sslrootcert={file}&options[x]=1"));
     assert!(code == 0 && !said.contains("note"), "{said}");
     // A node with counters alone never reads the url.
     let mut command = node("check", &[], "postgres://a,b/ledger");
