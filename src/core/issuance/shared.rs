@@ -180,8 +180,8 @@ mod tests {
     #[test]
     fn a_silence_travels_and_is_no_difference() {
         let [short, default, long] =
-            [40, 60, 90].map(|ticks| Settings::of(&config(&format!("silence_z = {ticks}"))));
-        assert_eq!([&short, &default, &long].map(Settings::silence), [Z(40), Z(60), Z(90)]);
+            [50, 60, 90].map(|ticks| Settings::of(&config(&format!("silence_z = {ticks}"))));
+        assert_eq!([&short, &default, &long].map(Settings::silence), [Z(50), Z(60), Z(90)]);
         assert_eq!(short.differences(&long), []);
     }
 
