@@ -15,6 +15,7 @@ use std::sync::Arc;
 use firedrill_core::config::IssuanceConfig;
 use firedrill_core::id::{Incarnation, NodeId, Seq};
 use firedrill_core::io::{Command, Event};
+use firedrill_core::issuance::event::IssuanceEvent;
 use firedrill_core::issuance::machine::Issuance;
 use firedrill_core::issuance::row::{Lease, Origin, Row};
 use firedrill_core::issuance::spine::Streak;
@@ -283,7 +284,9 @@ impl AllRows {
             holdings.paused = *paused;
         }
         let seen = Some((look.boot, issuance.turn(), issuance.spine().version()));
-        let told = look.events.iter().any(|event| matches!(event, Event::Issuance(_)));
+        // A message that is early is dropped before it reaches the issuance.
+        let is_told = |event: &Event| matches!(event, Event::Issuance(it) if !matches!(it, IssuanceEvent::Early { .. }));
+        let told = look.events.iter().any(is_told);
         if seen == holdings.seen && !told {
             holdings.gained.clear();
             return false;

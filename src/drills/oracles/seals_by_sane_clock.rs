@@ -11,7 +11,7 @@ use firedrill_core::issuance::event::IssuanceEvent;
 use firedrill_core::issuance::window::{Window, Z};
 use firedrill_core::time::Instant;
 
-use super::bounds::{SILENCES_WITHOUT_TIME, time_told_within};
+use super::bounds::{SILENCES_WITHOUT_TIME, strange_for, time_told_within};
 use super::clocks::latest_window;
 use super::sight::{Sight, Subject, Turn};
 use super::world::World;
@@ -23,6 +23,8 @@ use crate::engine::true_window;
 pub(super) struct SealsBySaneClock {
     /// Which hosts have had a peer, as far as their disks can know.
     met: Vec<bool>,
+    /// Since when each host has been in touch with a member.
+    in_touch_since: Vec<Option<Instant>>,
     /// When another node last could tell each host the time. What the host last heard may be a pull older.
     told_at: Vec<Instant>,
     /// The hosts that rely on a wrong clock because nobody could tell them the time.
@@ -36,6 +38,7 @@ impl SealsBySaneClock {
         let hosts = world.hosts().len();
         Self {
             met: vec![false; hosts],
+            in_touch_since: vec![None; hosts],
             told_at: vec![Instant::ZERO; hosts],
             misled: vec![false; hosts],
             highest_wrong: None,
@@ -73,7 +76,14 @@ impl SealsBySaneClock {
             *misled |= began.is_some_and(|began| began.after(world.host(host).true_time_min(grace)) <= at);
         }
         // A node that it hears may not hear it, and then sends it nothing.
-        *met |= !turn.holdings.heard.is_empty() && !world.is_cut_off(host);
+        let is_in_touch = !turn.holdings.heard.is_empty() && !world.is_cut_off(host);
+        let since = &mut self.in_touch_since[host.0];
+        *since = is_in_touch.then_some(since.unwrap_or(at));
+        // A member is a peer once it has sent something about the issuance: it has to know this node, and to answer its pull.
+        let answered_within = || {
+            strange_for(&world.history(at), true).saturating_add(world.frame_delay_max().saturating_mul(2))
+        };
+        *met = *met || since.is_some_and(|since| at.since(since) >= answered_within());
         if !*met && clocks.began_wrong(host) {
             return true;
         }
@@ -130,16 +140,17 @@ mod tests {
     use firedrill_core::facts::Facts;
     use firedrill_core::id::Incarnation;
     use firedrill_core::io::Event;
+    use firedrill_core::issuance::event::IssuanceEvent;
     use firedrill_core::time::Instant;
     use firedrill_core::wire::message::Addr;
 
     use super::super::testing::{Bench, mint, node_id, sealing};
     use super::true_window;
 
-    /// What a row fires that is so many windows ahead of true time, two milliseconds after its node has met a peer.
+    /// What a row fires that is so many windows ahead of true time, three seconds after its node has met a peer.
     fn fires(ahead: u64, starts_ms_ahead: i64, met_at_ms: Option<u64>) -> Option<&'static str> {
         let issuance = mint("a", vec![]);
-        let at_ms = met_at_ms.unwrap_or(3) + 2;
+        let at_ms = met_at_ms.unwrap_or(3) + 3_000;
         let now = true_window(issuance.config(), Instant::from_micros(at_ms * 1_000)).0;
         let mut bench = Bench::new(&["a", "b"]);
         bench.turn_off_all(&["sealed_by_issuer", "seals_caught_up", "seals_above_tip", "late_round"]);
@@ -150,6 +161,7 @@ mod tests {
             bench
                 .events(0, met_at_ms, &[Event::MemberUp { id, addr, incarnation, facts: Facts::default() }])
                 .unwrap();
+            bench.events(0, met_at_ms, &[Event::Issuance(IssuanceEvent::ClockConfirmed {})]).unwrap();
         }
         bench.events(0, at_ms, &[sealing(now + ahead, 0)]).err().map(|told| told.oracle)
     }
