@@ -1,23 +1,17 @@
-//! The hosts of a scenario: their names, their configuration, and what the harness supplies.
-//!
-//! A node's configuration is the production one, read by the production reader, in layers: what the harness supplies,
-//! then
-//! `[config]` of every file from lowest to highest precedence, then `[config_for.X]` likewise, and `[config_restarted.X]` for later boots. The lowest layer has what is the same in every drill: `enabled`
-//! (of the issuance only if a file has that section), the secret, addresses, seeds and the node id. Host number n
-//! listens at 192.168.0.n, port 7946.
+//! The hosts of a scenario: their names, addresses and seeds. Host number n listens at 192.168.0.n, port 7946.
 
-use firedrill::file::{self, Entry, Fields, Files, Problem, Problems, Value, at, suggestion, values};
+use firedrill::file::{self, Entry, Fields, Files, Problem, Problems, Value, suggestion, values};
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Write as _;
 use std::net::SocketAddr;
 
-use firedrill_core::config::{ClusterConfig, Config, Layer, Origin, Place, Secret};
+use firedrill_core::config::{ClusterConfig, Secret};
 use firedrill_core::facts::Facts;
 use firedrill_core::id::{ClusterName, NodeId};
 use firedrill_core::placement::Placement;
-use toml::de::{DeTable, DeValue};
+use toml::de::DeTable;
 
 use super::catalog::{self, Kind};
+use super::layers::{Boots, Layers, RESTARTED};
 use super::model::{Host, HostIx, Span};
 
 /// The secret of a cluster whose scenario names none. Protects nothing: simulated frames stay in the process.
@@ -91,7 +85,7 @@ impl Nodes {
 
     /// The list of nodes that write scopes, as host `ix` has it at its first boot: those that run from the start, and
     /// itself. Later the drill hands it the list as it then is.
-    fn listed(&self, ix: usize) -> String {
+    pub(super) fn listed(&self, ix: usize) -> String {
         let listed = self.names.iter().enumerate().filter(|(place, name)| name.from_start || *place == ix);
         let nodes: Vec<String> =
             listed.map(|(place, name)| format!("\"{}={}\"", name.name, address(place))).collect();
@@ -314,7 +308,7 @@ pub(super) fn hosts(
     problems: &mut Problems,
 ) -> Vec<Host> {
     shapes(nodes, top, problems);
-    let layers = Layers { files, documents, refined: refine(documents) };
+    let layers = Layers::new(files, documents);
     let addresses: Vec<SocketAddr> = (0..nodes.names.len())
         .map(|ix| {
             let own = address(ix);
@@ -420,160 +414,10 @@ fn check_section(section: &Entry, problems: &mut Problems) {
     }
 }
 
-/// Where a file says how single hosts are configured from their first restart on.
-const RESTARTED: &str = "config_restarted";
-
-/// Which boots of a host a configuration is for.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Boots {
-    First,
-    Later,
-}
-
-/// Configuration tables by file, without the sections of later versions, which have been reported.
-struct Refined<'d> {
-    common: Option<DeTable<'d>>,
-    single: BTreeMap<String, DeTable<'d>>,
-    restarted: BTreeMap<String, DeTable<'d>>,
-}
-
-fn refine<'d>(documents: &[DeTable<'d>]) -> Vec<Refined<'d>> {
-    let known = |table: &DeTable<'d>| -> DeTable<'d> {
-        let mut table = table.clone();
-        for section in catalog::LATER_CONFIG {
-            table.remove(*section);
-        }
-        table
-    };
-    let by_host = |document: &DeTable<'d>, key: &str| -> BTreeMap<String, DeTable<'d>> {
-        document
-            .get(key)
-            .and_then(|hosts| hosts.get_ref().as_table())
-            .into_iter()
-            .flat_map(|hosts| hosts.iter())
-            .filter_map(|(host, config)| match config.get_ref() {
-                DeValue::Table(table) => Some((host.get_ref().to_string(), known(table))),
-                DeValue::String(_)
-                | DeValue::Integer(_)
-                | DeValue::Float(_)
-                | DeValue::Boolean(_)
-                | DeValue::Datetime(_)
-                | DeValue::Array(_) => None,
-            })
-            .collect()
-    };
-    let tables = |document: &DeTable<'d>| Refined {
-        common: document.get("config").and_then(|config| config.get_ref().as_table()).map(known),
-        single: by_host(document, "config_for"),
-        restarted: by_host(document, RESTARTED),
-    };
-    documents.iter().map(tables).collect()
-}
-
-struct Layers<'d, 'f> {
-    files: &'f Files,
-    documents: &'f [DeTable<'d>],
-    refined: Vec<Refined<'d>>,
-}
-
-impl Layers<'_, '_> {
-    /// Whether a file says anything in this section on this host.
-    fn says(&self, section: &str, name: &str) -> bool {
-        let says = |table: &DeTable<'_>| table.contains_key(section);
-        let tables = |tables: &Refined<'_>| {
-            tables.common.as_ref().is_some_and(says) || tables.single.get(name).is_some_and(says)
-        };
-        self.refined.iter().any(tables)
-    }
-
-    /// Whether a file changes how this host is configured when it restarts.
-    fn restarts_changed(&self, name: &str) -> bool {
-        self.refined.iter().any(|tables| tables.restarted.contains_key(name))
-    }
-
-    /// The configuration of one host, or what is wrong with it.
-    fn config(
-        &self,
-        nodes: &Nodes,
-        ix: usize,
-        seeds: &[SocketAddr],
-        boots: Boots,
-    ) -> Result<Config, Vec<Problem>> {
-        let name = nodes.names.get(ix).map_or("", |host| host.name.as_str());
-        let mut supplied = supplied(name, address(ix), seeds);
-        if self.says("issuance", name) {
-            supplied.push_str("[issuance]\nenabled = true\n");
-        }
-        if self.says("netting", name) {
-            supplied.push_str("[netting]\nenabled = true\n");
-            supplied.push_str(&nodes.listed(ix));
-        }
-        let base = DeTable::parse(&supplied).map(toml::Spanned::into_inner).unwrap_or_default();
-        let mut layers =
-            vec![Layer { table: &base, origin: Origin { name: "the harness", text: &supplied } }];
-        let mut from = vec![None];
-        let common = |file: usize| self.refined.get(file).and_then(|tables| tables.common.as_ref());
-        let single = |file: usize| self.refined.get(file).and_then(|tables| tables.single.get(name));
-        let restarted = |file: usize| {
-            let tables = self.refined.get(file).filter(|_| boots == Boots::Later);
-            tables.and_then(|tables| tables.restarted.get(name))
-        };
-        let files = || self.files.order.iter().copied();
-        let tables = files()
-            .map(|file| (file, common(file)))
-            .chain(files().map(|file| (file, single(file))))
-            .chain(files().map(|file| (file, restarted(file))))
-            .filter_map(|(file, table)| table.map(|table| (file, table)));
-        for (file, table) in tables {
-            let Some(source) = self.files.files.get(file) else { continue };
-            layers.push(Layer { table, origin: Origin { name: &source.path, text: &source.text } });
-            from.push(Some(file));
-        }
-        debug_assert_eq!(self.documents.len(), self.refined.len());
-        Config::from_layers(&layers, &BTreeMap::new())
-            .map_err(|problems| problems.into_iter().map(|problem| placed(problem, &from, name)).collect())
-    }
-}
-
-/// A problem of the production reader at its place in the scenario's files.
-fn placed(problem: firedrill_core::config::Problem, from: &[Option<usize>], host: &str) -> Problem {
-    let span = match &problem.place {
-        Place::File { layer, span, .. } => {
-            from.get(*layer).copied().flatten().map(|file| at(file, span.clone()))
-        }
-        Place::Env { .. } | Place::Missing => None,
-    };
-    let mut placed = match span {
-        Some(span) => Problem::new(span, problem.message, "in the configuration"),
-        None if problem.key == "issuance.issuer" => {
-            Problem::without_place("[config.issuance] names no issuer".to_owned())
-        }
-        None => Problem::without_place(format!("the configuration of `{host}`: {}", problem.message)),
-    };
-    if let Some(help) = problem.help {
-        placed.help(help);
-    }
-    placed
-}
-
 /// Where host `ix` listens: 192.168.0.1 and on, 250 to a network.
 pub(crate) fn address(ix: usize) -> SocketAddr {
     let part = |n: usize| u8::try_from(n).unwrap_or(u8::MAX);
     SocketAddr::from(([192, 168, part(ix / 250), part(ix % 250 + 1)], PORT))
-}
-
-/// What a scenario need not repeat, as the text of a configuration.
-fn supplied(name: &str, addr: SocketAddr, seeds: &[SocketAddr]) -> String {
-    let mut text = format!(
-        "[cluster]\nenabled = true\nsecret = \"{SECRET}\"\nnode_id = \"{name}\"\nbind_addr = \"{addr}\"\n\
-         seed_peers = ["
-    );
-    for seed in seeds {
-        // Writing to a string does not fail.
-        let _ = write!(text, "\"{seed}\", ");
-    }
-    text.push_str("]\n");
-    text
 }
 
 fn addresses_differ(nodes: &Nodes, hosts: &[Host], problems: &mut Problems) {

@@ -37,6 +37,7 @@ pub mod catalog;
 mod facts;
 pub mod hosts;
 mod issuance;
+mod layers;
 pub mod model;
 mod netting;
 mod read;

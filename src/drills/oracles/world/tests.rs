@@ -3,6 +3,7 @@
 use super::super::bounds::liveness_bound;
 use super::super::testing::{calm_net, facts, ms};
 use super::*;
+use crate::engine::Fault;
 
 #[test]
 fn an_id_is_dead_only_when_no_host_with_it_runs() {
