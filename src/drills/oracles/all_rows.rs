@@ -20,7 +20,7 @@ use firedrill_core::issuance::machine::Issuance;
 use firedrill_core::issuance::row::{Lease, Origin, Row};
 use firedrill_core::issuance::spine::Streak;
 use firedrill_core::issuance::window::{Epoch, Window};
-use firedrill_core::time::Instant;
+use firedrill_core::time::{Duration, Instant, micros};
 
 use super::sight::{Look, Subject};
 use super::world::World;
@@ -322,6 +322,13 @@ impl AllRows {
             }
         }
         true
+    }
+
+    /// The boot whose first step was just taken in began so much earlier: the process was held before that step.
+    pub(super) fn backdate_boot(&mut self, host: HostIx, by: Duration) {
+        let holdings = &mut self.holdings[host.0];
+        holdings.booted_at = Instant::from_micros(holdings.booted_at.as_micros().saturating_sub(micros(by)));
+        holdings.tip_rose_at = holdings.booted_at;
     }
 
     /// Begins a boot.

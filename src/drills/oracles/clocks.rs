@@ -129,6 +129,23 @@ impl Clocks {
         right > 1 && right * 2 > running
     }
 
+    /// Whether a host can learn the time: most of the clocks that it hears are right, or most of those that one of its peers hears.
+    pub(super) fn can_be_told(&self, world: &World, host: HostIx) -> bool {
+        if world.quiet_since().is_some() {
+            return self.most_are_right(world);
+        }
+        let peers = |of: HostIx| {
+            (0..self.hosts.len()).map(HostIx).filter(move |other| world.would_answer(of, *other))
+        };
+        let hears_most_right = |node: HostIx| {
+            let (right, heard) = peers(node)
+                .chain([node])
+                .fold((0, 0), |(right, heard), clock| (right + usize::from(self.is_right(clock)), heard + 1));
+            right > 1 && right * 2 > heard
+        };
+        self.most_are_right(world) && (hears_most_right(host) || peers(host).any(hears_most_right))
+    }
+
     /// Whether half of the clocks that run are right, or more.
     pub fn half_are_right(&self, world: &World) -> bool {
         let (right, running) = self.right(world);

@@ -75,6 +75,8 @@ pub struct Host {
     pub(super) moved: bool,
     /// A boot of it may have a wall clock that an earlier one had.
     pub(super) turned_back: bool,
+    /// When its wall clock was last stepped.
+    pub(super) stepped_at: Option<Instant>,
     /// Boots that said goodbye, and were killed before their departure was over.
     pub(super) killed_departing: Vec<u32>,
     /// The incarnations that its boots took by refutations.
@@ -97,9 +99,16 @@ impl Host {
             clock_wrong: false,
             moved: false,
             turned_back: false,
+            stepped_at: None,
             killed_departing: Vec::new(),
             refutations: Vec::new(),
         }
+    }
+
+    /// How long ago the running boot began, at the most, by the host's own clock.
+    pub(super) fn age(&self, at: Instant) -> Duration {
+        let age = self.running().map_or(Duration::ZERO, |boot| at.since(boot.at));
+        age.saturating_mul(self.fastest_rate_ppm) / RATE_RIGHT_PPM
     }
 
     /// The boot that runs, if one does.

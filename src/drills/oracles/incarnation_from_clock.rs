@@ -35,9 +35,10 @@ impl Oracle for IncarnationFromClock {
             return Ok(());
         }
         let Some(boot) = sight.host().running() else { return Ok(()) };
-        // A process that is held between its birth and its first step read its clock then, unseen.
+        // A process read its clock at its birth, unseen. Before its first step it may have been held, or the clock stepped.
         let slack = Duration::from_millis(SLACK_MS);
-        if sight.host().resumed_at.is_some_and(|resumed| sight.look.at <= resumed.after(slack)) {
+        let was_held = sight.host().resumed_at.is_some_and(|resumed| sight.look.at <= resumed.after(slack));
+        if was_held || sight.host().stepped_at.is_some_and(|stepped| stepped >= boot.at) {
             return Ok(());
         }
         let wall_ms = u64::try_from(sight.look.now.wall.unix_ms()).unwrap_or(0);

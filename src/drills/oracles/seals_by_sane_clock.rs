@@ -17,7 +17,6 @@ use super::sight::{Sight, Subject, Turn};
 use super::world::World;
 use super::{Broken, Oracle, Rule, When};
 use crate::engine::true_window;
-use crate::scenario::model::HostIx;
 
 /// Checks every row that is sealed.
 #[derive(Debug)]
@@ -58,8 +57,7 @@ impl SealsBySaneClock {
     fn is_excused<S: Subject>(&mut self, sight: &Sight<'_, S>, turn: &Turn<'_>) -> bool {
         let (host, world, at) = (sight.look.host, sight.world, sight.look.at);
         let (clocks, config) = (sight.tracker.clocks(), turn.issuance.config());
-        let would_answer = |other: HostIx| world.would_answer(host, other);
-        if clocks.most_are_right(world) && (0..world.hosts().len()).map(HostIx).any(would_answer) {
+        if clocks.can_be_told(world, host) {
             self.told_at[host.0] = at;
         }
         if !self.misled[host.0] && !clocks.is_right(host) {
@@ -79,7 +77,8 @@ impl SealsBySaneClock {
         }
         // A node that it hears may not hear it, and then sends it nothing.
         let members = turn.holdings.heard.iter().filter_map(|id| world.peer(id));
-        let is_in_touch = members.flat_map(|member| world.hosts_of(member)).copied().any(would_answer);
+        let is_in_touch =
+            members.flat_map(|member| world.hosts_of(member)).any(|other| world.would_answer(host, *other));
         let since = &mut self.in_touch_since[host.0];
         *since = is_in_touch.then_some(since.unwrap_or(at));
         // A member is a peer once it has sent something about the issuance: it has to know this node, and to answer its pull.

@@ -200,6 +200,9 @@ impl Tracker {
         }
         self.clocks.note(world, look.host, boot, look.at, look.now);
         let issuance = node.issuance().is_some() && self.all_rows.take_in(look, boot);
+        if boot && issuance {
+            self.all_rows.backdate_boot(look.host, world.host(look.host).age(look.at));
+        }
         Changed { boot, document, view, news, active, issuance, sweep: false }
     }
 

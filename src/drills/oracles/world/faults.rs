@@ -104,6 +104,7 @@ impl World {
                 host.clock_wrong |= *rate_ppm != RATE_RIGHT_PPM;
             }
             Fault::ClockStep { host, by_us } => {
+                self.hosts[host.0].stepped_at = Some(at);
                 self.hosts[host.0].clock_wrong |= by_us.unsigned_abs() > CLOCK_OFF_MAX_US;
             }
             Fault::ClockFreeze { host, .. } => self.hosts[host.0].clock_wrong = true,
