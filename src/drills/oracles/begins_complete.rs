@@ -4,8 +4,8 @@
 //!
 //! The oracles record themselves who was told about what: a node that sends rows reports everything that its disk has
 //! and everything that it was told itself. Rows that were in transit then may be missing: that is the lag of
-//! replication. So may rows that an operator gave up, the last few rows of an issuer that died with them if no running
-//! disk has them, and rows about which a node was told without its disk having time to note it.
+//! replication. So may rows that an operator gave up, the last few rows of an issuer that is gone if no running
+//! member in view has them, and rows about which a node was told without its disk having time to note it.
 
 use std::collections::BTreeMap;
 
@@ -163,10 +163,12 @@ impl BeginsComplete {
 }
 
 /// Whether rows that a node lacks were the last of their stream, no more than are sealed in two pulls, and are on the disk
-/// of nobody that runs.
+/// of no running member in its view: it cannot tell one that is cut off from one that is dead.
 fn is_lost_tail<S: Subject>(sight: &Sight<'_, S>, turn: &Turn<'_>, (stream, rows): (usize, usize)) -> bool {
     let hosts = (0..sight.world.hosts().len()).map(HostIx);
-    let runs = hosts.filter(|host| sight.world.host(*host).running().is_some());
+    let is_in_view =
+        |host: HostIx| host == sight.look.host || sight.told().view.contains(&sight.world.host(host).peer);
+    let runs = hosts.filter(|host| sight.world.host(*host).running().is_some() && is_in_view(*host));
     let most = runs.map(|host| turn.all_rows.holdings(host).of(stream).1).max().unwrap_or_default();
     most < rows && (rows - most) as u64 <= lost_tail_max(turn.issuance.config())
 }

@@ -105,10 +105,12 @@ impl Host {
         }
     }
 
-    /// How long ago the running boot began, at the most, by the host's own clock.
-    pub(super) fn age(&self, at: Instant) -> Duration {
-        let age = self.running().map_or(Duration::ZERO, |boot| at.since(boot.at));
-        age.saturating_mul(self.fastest_rate_ppm) / RATE_RIGHT_PPM
+    /// How long its latest boot was held before its first step, at the most, by the host's own clock.
+    pub(super) fn held_at_birth(&self) -> Duration {
+        let ended_before = self.boots.iter().rev().nth(1).and_then(|boot| boot.ended);
+        let is_of_this_boot = |resumed: Instant| ended_before.is_none_or(|(ended, _)| resumed > ended);
+        let held = if self.resumed_at.is_some_and(is_of_this_boot) { self.held_for } else { Duration::ZERO };
+        held.saturating_mul(self.fastest_rate_ppm) / RATE_RIGHT_PPM
     }
 
     /// The boot that runs, if one does.

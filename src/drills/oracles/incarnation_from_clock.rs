@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use firedrill_core::time::Instant;
+
 use super::sight::{Sight, Subject};
 use super::world::World;
 use super::{Broken, Oracle, Rule, When};
@@ -36,9 +38,8 @@ impl Oracle for IncarnationFromClock {
         }
         let Some(boot) = sight.host().running() else { return Ok(()) };
         // A process read its clock at its birth, unseen. Before its first step it may have been held, or the clock stepped.
-        let slack = Duration::from_millis(SLACK_MS);
-        let was_held = sight.host().resumed_at.is_some_and(|resumed| sight.look.at <= resumed.after(slack));
-        if was_held || sight.host().stepped_at.is_some_and(|stepped| stepped >= boot.at) {
+        let is_recent = |moment: Instant| sight.look.at <= moment.after(Duration::from_millis(SLACK_MS));
+        if sight.host().resumed_at.is_some_and(is_recent) || sight.host().stepped_at.is_some_and(is_recent) {
             return Ok(());
         }
         let wall_ms = u64::try_from(sight.look.now.wall.unix_ms()).unwrap_or(0);

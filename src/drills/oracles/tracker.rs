@@ -201,7 +201,7 @@ impl Tracker {
         self.clocks.note(world, look.host, boot, look.at, look.now);
         let issuance = node.issuance().is_some() && self.all_rows.take_in(look, boot);
         if boot && issuance {
-            self.all_rows.backdate_boot(look.host, world.host(look.host).age(look.at));
+            self.all_rows.backdate_boot(look.host, world.host(look.host).held_at_birth());
         }
         Changed { boot, document, view, news, active, issuance, sweep: false }
     }
