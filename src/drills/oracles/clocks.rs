@@ -3,7 +3,8 @@
 //! Read from the clocks that the engine gives a node with every input, never from the node's conclusions.
 //!
 //! A clock counts as right if it is off by at most a quarter of the shortest `silence_z`. One wrong clock misleads nobody; two
-//! that are wrong in the same way at the same time may confirm each other, and from then on nothing is required of the tip.
+//! that are wrong in the same way, at once or while a reading of the first still counts, may confirm each other, and from then on
+//! nothing is required of the tip.
 //!
 //! Spec: docs/issuance.md, The present.
 
@@ -51,6 +52,8 @@ impl Clock {
 #[derive(Debug, Clone, Default)]
 pub struct Clocks {
     hosts: Vec<Clock>,
+    /// What wrong clocks were off before a step, and when that was: peers go by their last reading for a while.
+    former: Vec<(HostIx, Instant, i64)>,
     outvoted: bool,
     /// How far two clocks may be apart and still agree, on the node that allows most.
     tolerated_us: u64,
@@ -69,7 +72,12 @@ impl Clocks {
             off_max_us: strictest(world, HostIx(host)).and(least).unwrap_or(u64::MAX),
             ..Clock::default()
         };
-        Self { hosts: (0..world.hosts().len()).map(clock).collect(), outvoted: false, tolerated_us }
+        Self {
+            hosts: (0..world.hosts().len()).map(clock).collect(),
+            former: Vec::new(),
+            outvoted: false,
+            tolerated_us,
+        }
     }
 
     /// Takes the clocks of a step in.
@@ -82,6 +90,9 @@ impl Clocks {
         }
         let since_start = i64::try_from(at.as_micros()).unwrap_or(i64::MAX);
         let off_us = now.wall.unix_micros() - WALL_AT_START.offset_micros(since_start).unix_micros();
+        if !clock.is_right() && clock.off_us.abs_diff(off_us) > clock.off_max_us {
+            self.former.push((host, at, clock.off_us));
+        }
         clock.off_us = off_us;
         let before = std::mem::replace(&mut clock.stepped_at, now.instant);
         let was_held_early = || {
@@ -115,7 +126,12 @@ impl Clocks {
                 && !clock.is_right()
                 && clock.off_us.abs_diff(off_us) <= alike_us
         };
-        self.outvoted |= self.hosts.iter().enumerate().any(alike);
+        // A reading counts for a silence, and may be a while in coming.
+        self.former.retain(|(_, stepped, _)| micros(at.since(*stepped)) <= 2 * self.tolerated_us);
+        let was_alike = |(other, _, was_us): &(HostIx, Instant, i64)| {
+            *other != host && was_us.abs_diff(off_us) <= alike_us
+        };
+        self.outvoted |= self.hosts.iter().enumerate().any(alike) || self.former.iter().any(was_alike);
     }
 
     /// Whether a host's wall clock showed the time at its last step.
@@ -127,23 +143,6 @@ impl Clocks {
     pub fn most_are_right(&self, world: &World) -> bool {
         let (right, running) = self.right(world);
         right > 1 && right * 2 > running
-    }
-
-    /// Whether a host can learn the time: most of the clocks that it hears are right, or most of those that one of its peers hears.
-    pub(super) fn can_be_told(&self, world: &World, host: HostIx) -> bool {
-        if world.quiet_since().is_some() {
-            return self.most_are_right(world);
-        }
-        let peers = |of: HostIx| {
-            (0..self.hosts.len()).map(HostIx).filter(move |other| world.would_answer(of, *other))
-        };
-        let hears_most_right = |node: HostIx| {
-            let (right, heard) = peers(node)
-                .chain([node])
-                .fold((0, 0), |(right, heard), clock| (right + usize::from(self.is_right(clock)), heard + 1));
-            right > 1 && right * 2 > heard
-        };
-        self.most_are_right(world) && (hears_most_right(host) || peers(host).any(hears_most_right))
     }
 
     /// Whether half of the clocks that run are right, or more.

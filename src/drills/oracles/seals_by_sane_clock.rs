@@ -17,6 +17,7 @@ use super::sight::{Sight, Subject, Turn};
 use super::world::World;
 use super::{Broken, Oracle, Rule, When};
 use crate::engine::true_window;
+use crate::scenario::model::HostIx;
 
 /// Checks every row that is sealed.
 #[derive(Debug)]
@@ -57,7 +58,7 @@ impl SealsBySaneClock {
     fn is_excused<S: Subject>(&mut self, sight: &Sight<'_, S>, turn: &Turn<'_>) -> bool {
         let (host, world, at) = (sight.look.host, sight.world, sight.look.at);
         let (clocks, config) = (sight.tracker.clocks(), turn.issuance.config());
-        if clocks.can_be_told(world, host) {
+        if can_be_told(sight) {
             self.told_at[host.0] = at;
         }
         if !self.misled[host.0] && !clocks.is_right(host) {
@@ -95,6 +96,23 @@ impl SealsBySaneClock {
         }
         *misled
     }
+}
+
+/// Whether a host can learn the time: most of the clocks that it hears are right, or most of those that one of its peers hears.
+fn can_be_told<S: Subject>(sight: &Sight<'_, S>) -> bool {
+    let (world, clocks) = (sight.world, sight.tracker.clocks());
+    let peers = |node: HostIx| {
+        let in_view = sight.tracker.host(node).view.iter().flat_map(|peer| world.hosts_of(*peer));
+        in_view.copied().filter(move |other| world.would_answer(node, *other))
+    };
+    let hears_most_right = |node: HostIx| {
+        let (right, heard) = peers(node)
+            .chain([node])
+            .fold((0, 0), |(right, heard), clock| (right + usize::from(clocks.is_right(clock)), heard + 1));
+        right > 1 && right * 2 > heard
+    };
+    clocks.most_are_right(world)
+        && (hears_most_right(sight.look.host) || peers(sight.look.host).any(hears_most_right))
 }
 
 impl Oracle for SealsBySaneClock {

@@ -80,6 +80,13 @@ impl Ways {
         })
     }
 
+    /// Whether frames between two hosts are late, lost or spoilt, one way or both.
+    pub(super) fn is_harmed(&self, one: HostIx, other: HostIx) -> bool {
+        let harms =
+            |way| [Harm::Worse, Harm::Spoils].into_iter().any(|harm| self.harmed.contains(&(way, harm)));
+        harms((one, other)) || harms((other, one))
+    }
+
     /// Whether every way is as it should be.
     pub(super) fn are_good(&self) -> bool {
         self.closed.is_empty() && self.harmed.is_empty()

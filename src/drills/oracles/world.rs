@@ -428,7 +428,8 @@ impl World {
         others.peek().is_some() && others.all(|other| self.ways.is_cut(host, other))
     }
 
-    /// Whether another host would answer a message about the issuance: it takes part, runs, is not held, and frames pass both ways.
+    /// Whether another host would answer a message about the issuance: it takes part, runs, is not held, and the link is as it should be
+    /// both ways.
     pub(super) fn would_answer(&self, host: HostIx, other: HostIx) -> bool {
         let asked = self.host(other);
         other != host
@@ -436,6 +437,7 @@ impl World {
             && asked.running().is_some()
             && asked.paused_since.is_none()
             && !self.ways.is_cut(host, other)
+            && !self.ways.is_harmed(host, other)
     }
 
     /// Whether a disk was lost, or may have taken back what it reported: with it goes what an elector promised.
