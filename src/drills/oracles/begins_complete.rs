@@ -4,8 +4,8 @@
 //!
 //! The oracles record themselves who was told about what: a node that sends rows reports everything that its disk has
 //! and everything that it was told itself. Rows that were in transit then may be missing: that is the lag of
-//! replication. So may rows that an operator gave up, the last few rows of an issuer that is gone if no running
-//! member in view has them, and rows about which a node was told without its disk having time to note it.
+//! replication. So may rows that an operator gave up, the last few rows of an issuer that is out of view if no peer
+//! in view had them when it last sent some, and rows about which a node was told without its disk having time to note it.
 
 use std::collections::BTreeMap;
 
@@ -37,28 +37,13 @@ struct Learned {
     rows: usize,
 }
 
-/// Records which nodes were told about which rows.
-#[derive(Debug)]
-pub(super) struct BeginsComplete {
-    hosts: Vec<Told>,
-}
-
-/// What one host can report, and what it was told.
+/// How many rows of each stream a host had come to, in order.
 #[derive(Debug, Clone, Default)]
-struct Told {
-    /// What it came to know of each stream, in order.
-    learned: BTreeMap<usize, Vec<Learned>>,
-    /// What it was told: since the last answer of its disk, since the one before, and earlier. Its note of it may have
-    /// missed the write that was under way.
-    fresh: Rows,
-    ripe: Rows,
-    noted: Rows,
-    given_up: Rows,
-}
+struct Growth(BTreeMap<usize, Vec<Learned>>);
 
-impl Told {
+impl Growth {
     fn learns(&mut self, (at, next): (Instant, Frame), stream: usize, rows: usize) {
-        let learned = self.learned.entry(stream).or_default();
+        let learned = self.0.entry(stream).or_default();
         if learned.last().is_none_or(|last| last.rows < rows) {
             learned.push(Learned { at, next, rows });
         }
@@ -70,12 +55,58 @@ impl Told {
         let told = |(stream, learned): (&usize, &Vec<Learned>)| {
             Some((*stream, learned[..learned.partition_point(is_in)].last()?.rows))
         };
-        self.learned.iter().filter_map(told).collect()
+        self.0.iter().filter_map(told).collect()
     }
+}
 
+/// Records which nodes were told about which rows.
+#[derive(Debug)]
+pub(super) struct BeginsComplete {
+    hosts: Vec<Told>,
+}
+
+/// What one host can report, and what it was told.
+#[derive(Debug, Clone, Default)]
+struct Told {
+    /// What it came to know of, and what of that came to be on its disk.
+    learned: Growth,
+    stored: Growth,
+    /// What the disk of each host had when that host last sent it rows in this boot.
+    offered: BTreeMap<HostIx, Rows>,
+    /// What it was told: since the last answer of its disk, since the one before, and earlier. Its note of it may have
+    /// missed the write that was under way.
+    fresh: Rows,
+    ripe: Rows,
+    noted: Rows,
+    given_up: Rows,
+}
+
+impl Told {
     fn disk_answered(&mut self) {
         let ripe = std::mem::replace(&mut self.ripe, std::mem::take(&mut self.fresh));
         ripe.into_iter().for_each(|(stream, rows)| raise(&mut self.noted, stream, rows));
+    }
+
+    /// Whether rows that it lacks were the last of their stream, no more than are sealed in two pulls, and on the disk of no peer in
+    /// its view when that one last sent it some. It cannot tell a member that is cut off from one that is dead, nor one that has not
+    /// answered yet from one that only counts.
+    fn is_lost_tail<S: Subject>(
+        &self,
+        sight: &Sight<'_, S>,
+        turn: &Turn<'_>,
+        (stream, rows): (usize, usize),
+    ) -> bool {
+        let is_there = |host: HostIx| {
+            let host = sight.world.host(host);
+            host.running().is_some() && sight.told().view.contains(&host.peer)
+        };
+        let has_offered = |(host, offered): (&HostIx, &Rows)| {
+            is_there(*host)
+                && offered.get(&stream) >= Some(&rows)
+                && turn.all_rows.holdings(*host).of(stream).1 >= rows
+        };
+        let lacks = rows.saturating_sub(turn.holdings.of(stream).0);
+        lacks as u64 <= lost_tail_max(turn.issuance.config()) && !self.offered.iter().any(has_offered)
     }
 
     /// Everything that it knows to exist, except for what was given up.
@@ -113,7 +144,8 @@ impl BeginsComplete {
             self.boots(me, turn);
         }
         for gain in &turn.holdings.gained {
-            self.hosts[me.0].learns(moment, gain.stream, gain.durable.1);
+            self.hosts[me.0].learned.learns(moment, gain.stream, gain.durable.1);
+            self.hosts[me.0].stored.learns(moment, gain.stream, gain.durable.1);
         }
         match sight.look.cause {
             Cause::Disk(Written::Durable) => self.hosts[me.0].disk_answered(),
@@ -139,8 +171,9 @@ impl BeginsComplete {
             }
             let Event::Issuance(event) = event else { continue };
             if matches!(event, IssuanceEvent::LossAccepted { .. }) {
+                let told = &self.hosts[me.0];
                 let gone: Vec<_> =
-                    self.hosts[me.0].wanted().filter(|wanted| is_lost_tail(sight, turn, *wanted)).collect();
+                    told.wanted().filter(|wanted| told.is_lost_tail(sight, turn, *wanted)).collect();
                 gone.into_iter()
                     .for_each(|(stream, rows)| raise(&mut self.hosts[me.0].given_up, stream, rows));
             }
@@ -152,25 +185,17 @@ impl BeginsComplete {
                 continue;
             }
             let then = at.as_micros().saturating_sub(micros(sight.world.frame_delay_max()));
-            for (stream, rows) in self.hosts[sender.0].told_at(Instant::from_micros(then), frame) {
+            let then = Instant::from_micros(then);
+            let offered = self.hosts[sender.0].stored.told_at(then, frame);
+            self.hosts[me.0].offered.insert(sender, offered);
+            for (stream, rows) in self.hosts[sender.0].learned.told_at(then, frame) {
                 if rows > turn.holdings.of(stream).0 {
                     raise(&mut self.hosts[me.0].fresh, stream, rows);
-                    self.hosts[me.0].learns(moment, stream, rows);
+                    self.hosts[me.0].learned.learns(moment, stream, rows);
                 }
             }
         }
     }
-}
-
-/// Whether rows that a node lacks were the last of their stream, no more than are sealed in two pulls, and are on the disk
-/// of no running member in its view: it cannot tell one that is cut off from one that is dead.
-fn is_lost_tail<S: Subject>(sight: &Sight<'_, S>, turn: &Turn<'_>, (stream, rows): (usize, usize)) -> bool {
-    let hosts = (0..sight.world.hosts().len()).map(HostIx);
-    let is_in_view =
-        |host: HostIx| host == sight.look.host || sight.told().view.contains(&sight.world.host(host).peer);
-    let runs = hosts.filter(|host| sight.world.host(*host).running().is_some() && is_in_view(*host));
-    let most = runs.map(|host| turn.all_rows.holdings(host).of(stream).1).max().unwrap_or_default();
-    most < rows && (rows - most) as u64 <= lost_tail_max(turn.issuance.config())
 }
 
 /// Whether a frame that arrives now may have been sent longer ago than frames take: kept by a fault, or by a host that
@@ -234,13 +259,19 @@ mod tests {
     }
 
     /// b has one row of the three that a had when it sent it.
-    fn bench() -> Bench {
+    fn sent_one_of_three() -> Bench {
         let mut bench = Bench::new(&["a", "b"]);
         bench.turn_off_all(&["promoted_in_silence", "promoted_by_rule", "late_round", "durable_first"]);
         bench.take(0, 2, mint("a", rows(3))).unwrap();
         bench.nodes[1].issuance = Some(mint("b", rows(1)));
         let sent = IssuanceEvent::Replicated { from: node_id("a"), rows: 1 };
         bench.events(1, 60_000, &[Event::Issuance(sent)]).unwrap();
+        bench
+    }
+
+    /// The same, and a is dead.
+    fn bench() -> Bench {
+        let mut bench = sent_one_of_three();
         bench.kill(0, 60_100);
         bench
     }
@@ -261,6 +292,19 @@ mod tests {
             (0..answers).for_each(|_| bench.disk_with(1, 60_200, Written::Durable, &did).unwrap());
             bench.kill(1, 60_300);
             bench.boot_with(1, 61_000, 70_000, Some(mint("b", rows(1)))).unwrap();
+            assert_eq!(bench.events(1, 99_000, &[promoted(1)]).is_err(), fires);
+        }
+    }
+
+    #[test]
+    fn a_tail_is_given_up_only_when_the_peer_that_has_it_is_gone() {
+        for (is_gone, fires) in [(true, false), (false, true)] {
+            let mut bench = sent_one_of_three();
+            bench.nodes[1].show("a");
+            if is_gone {
+                bench.kill(0, 60_100);
+            }
+            bench.events(1, 61_000, &[Event::Issuance(IssuanceEvent::LossAccepted { rows: 2 })]).unwrap();
             assert_eq!(bench.events(1, 99_000, &[promoted(1)]).is_err(), fires);
         }
     }
