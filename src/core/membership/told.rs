@@ -92,6 +92,14 @@ impl Membership {
         }
     }
 
+    /// A small cluster passes no beats on, so those of its time as a large one differ from node to node. Once it grows again, the later
+    /// of two would be taken for a sign of life of a member that has died since.
+    pub(crate) fn forget_beats(&mut self) {
+        for peer in self.peers.values_mut() {
+            peer.beat = Beat::NONE;
+        }
+    }
+
     /// What this node has of each member, at its own `beat`, with what their counts add up to.
     pub(crate) fn items(&self, beat: Beat, counts: &[u16]) -> Vec<Item> {
         let own = self.peers.search(&self.id).unwrap_or_else(|place| place);

@@ -250,6 +250,7 @@ impl Node {
 
     /// The cluster is small: everybody gets everything.
     pub(super) fn rest_gossip(&mut self) {
+        self.membership.forget_beats();
         if !(self.gossip.past.is_empty() && self.gossip.asked.is_empty()) {
             self.gossip.past.clear();
             self.gossip.asked.clear();

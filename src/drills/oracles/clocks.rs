@@ -54,6 +54,7 @@ pub struct Clocks {
     hosts: Vec<Clock>,
     /// What wrong clocks were off before a step, and when that was: peers go by their last reading for a while.
     former: Vec<(HostIx, Instant, i64)>,
+    was_any_wrong: bool,
     outvoted: bool,
     /// How far two clocks may be apart and still agree, on the node that allows most.
     tolerated_us: u64,
@@ -75,6 +76,7 @@ impl Clocks {
         Self {
             hosts: (0..world.hosts().len()).map(clock).collect(),
             former: Vec::new(),
+            was_any_wrong: false,
             outvoted: false,
             tolerated_us,
         }
@@ -115,6 +117,7 @@ impl Clocks {
 
     #[inline(never)]
     fn note_wrong(&mut self, world: &World, host: HostIx, at: Instant, now: Now) {
+        self.was_any_wrong = true;
         let clock = &mut self.hosts[host.0];
         let off_us = clock.off_us;
         let Some(config) = strictest(world, host) else { return };
@@ -169,6 +172,11 @@ impl Clocks {
     /// Whether a boot of this host began with a wrong clock.
     pub fn began_wrong(&self, host: HostIx) -> bool {
         self.hosts[host.0].began_wrong
+    }
+
+    /// Whether any clock was ever wrong.
+    pub(super) const fn was_any_wrong(&self) -> bool {
+        self.was_any_wrong
     }
 
     /// Whether two clocks were ever wrong alike at one time.

@@ -1,10 +1,11 @@
 //! A row that a node sets aside is from the future, by true time: otherwise the node would seal below what others
 //! sealed.
 //!
-//! One wrong clock must never cause this. Two that are wrong in the same way outvote a third, and then nothing is
+//! One wrong clock may be taken for a right one by the age of two readings, half a silence, and by no more. Two that are wrong in the same way outvote a third, and then nothing is
 //! required; nor of a host whose monotonic clock is slower than the spec allows.
 
-use firedrill_core::time::Instant;
+use firedrill_core::issuance::window::Z;
+use firedrill_core::time::{Duration, Instant};
 
 use super::all_rows::told;
 use super::host::RATE_RIGHT_PPM;
@@ -49,11 +50,17 @@ impl Oracle for OnlyFutureAside {
             return Ok(());
         }
         let at: Instant = sight.look.at;
-        let now = true_window(turn.issuance.config(), at);
+        let config = turn.issuance.config();
+        let now = true_window(config, at);
         // What was set aside earlier may be of the past by now; the newest are the latest that any had to be judged.
         let rows = turn.issuance.spine().ahead();
         let Some(entry) = rows.max_by_key(|entry| entry.row.window) else { return Ok(()) };
-        if entry.row.window > now {
+        let doubt = if sight.tracker.clocks().was_any_wrong() {
+            config.silence_z.duration() / 2
+        } else {
+            Duration::ZERO
+        };
+        if entry.row.window.0 + Z::within(doubt).0.div_ceil(config.width) > now.0 {
             return Ok(());
         }
         Err(Broken::new(

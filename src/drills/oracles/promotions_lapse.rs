@@ -25,7 +25,8 @@ impl Oracle for PromotionsLapse {
     const WHEN: When = When::Turn;
 
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
-        let Some(turn) = sight.turn() else { return Ok(()) };
+        // A disk becomes too slow without any input. The node notices in its next turn, before it seals or asks for anything.
+        let Some(turn) = sight.turn().filter(|_| !sight.changed.sweep) else { return Ok(()) };
         let Some(epoch) = turn.issuance.promoted() else { return Ok(()) };
         let Err(unfit) = turn.issuance.able() else { return Ok(()) };
         Err(Broken::new(
