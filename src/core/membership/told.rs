@@ -25,6 +25,13 @@ pub(crate) struct Partners {
     pub(crate) foreign: Vec<SocketAddr>,
 }
 
+impl Partners {
+    /// Where news is most likely to be heard. A node that sees nobody may still be.
+    pub(crate) fn listeners(&self) -> &[SocketAddr] {
+        if self.seen.is_empty() { &self.unseen } else { &self.seen }
+    }
+}
+
 impl Membership {
     /// A push of this member was merged. Returns whether it shows that the member does not fold.
     #[inline(always)]

@@ -135,9 +135,7 @@ impl Node {
             let unseen = partners.unseen.iter().filter(|addr| before.contains(addr));
             up_to_date.extend(partners.seen.iter().chain(unseen).filter(|addr| !answered.contains(addr)));
         } else if !is_round && answered.is_empty() {
-            // A node that sees nobody may still be heard.
-            let somebody = if partners.seen.is_empty() { &partners.unseen } else { &partners.seen };
-            up_to_date.extend(self.gossip.pick(somebody));
+            up_to_date.extend(self.gossip.pick(partners.listeners()));
         }
         self.tell(&up_to_date, news.clone(), &inventory, out);
         for addr in &partners.foreign {
@@ -162,7 +160,7 @@ impl Node {
     /// Last words, to some members: they pass them on.
     pub(super) fn say_goodbye_to_some(&mut self, out: &mut Outbox<NodeOutput>) {
         self.gossip.beat = Beat::GOODBYE;
-        let mut partners = self.membership.partners(self.replica.get()).seen.clone();
+        let mut partners = self.membership.partners(self.replica.get()).listeners().to_vec();
         while partners.len() > FAREWELLS {
             let Some(place) = self.gossip.pick(&partners) else { break };
             partners.retain(|addr| *addr != place);
