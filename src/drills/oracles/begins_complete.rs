@@ -300,12 +300,14 @@ mod tests {
     fn a_tail_is_given_up_only_when_the_peer_that_has_it_is_gone() {
         for (is_gone, fires) in [(true, false), (false, true)] {
             let mut bench = sent_one_of_three();
+            bench.turn_off_all(&["view_no_down", "dead_leaves_view", "silent_buried"]);
             bench.nodes[1].show("a");
             if is_gone {
                 bench.kill(0, 60_100);
             }
             bench.events(1, 61_000, &[Event::Issuance(IssuanceEvent::LossAccepted { rows: 2 })]).unwrap();
-            assert_eq!(bench.events(1, 99_000, &[promoted(1)]).is_err(), fires);
+            let fired = bench.events(1, 99_000, &[promoted(1)]).err().map(|told| told.oracle);
+            assert_eq!(fired, fires.then_some("begins_complete"));
         }
     }
 

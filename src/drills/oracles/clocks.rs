@@ -54,7 +54,7 @@ pub struct Clocks {
     hosts: Vec<Clock>,
     /// What wrong clocks were off before a step, and when that was: peers go by their last reading for a while.
     former: Vec<(HostIx, Instant, i64)>,
-    was_any_wrong: bool,
+    was_just_behind: bool,
     outvoted: bool,
     /// How far two clocks may be apart and still agree, on the node that allows most.
     tolerated_us: u64,
@@ -76,7 +76,7 @@ impl Clocks {
         Self {
             hosts: (0..world.hosts().len()).map(clock).collect(),
             former: Vec::new(),
-            was_any_wrong: false,
+            was_just_behind: false,
             outvoted: false,
             tolerated_us,
         }
@@ -117,9 +117,9 @@ impl Clocks {
 
     #[inline(never)]
     fn note_wrong(&mut self, world: &World, host: HostIx, at: Instant, now: Now) {
-        self.was_any_wrong = true;
         let clock = &mut self.hosts[host.0];
         let off_us = clock.off_us;
+        self.was_just_behind |= off_us < 0 && off_us.unsigned_abs() <= self.tolerated_us / 2 * 3;
         let Some(config) = strictest(world, host) else { return };
         clock.began_wrong |= now.instant.since(clock.booted_at) <= config.boot_grace_z.duration();
         let alike_us = self.tolerated_us.max(2 * micros(config.silence_z.duration()));
@@ -174,9 +174,9 @@ impl Clocks {
         self.hosts[host.0].began_wrong
     }
 
-    /// Whether any clock was ever wrong.
-    pub(super) const fn was_any_wrong(&self) -> bool {
-        self.was_any_wrong
+    /// Whether a wrong clock was ever behind by so little that a late reading of a right one agrees with it.
+    pub(super) const fn was_just_behind(&self) -> bool {
+        self.was_just_behind
     }
 
     /// Whether two clocks were ever wrong alike at one time.

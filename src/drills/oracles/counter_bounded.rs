@@ -17,12 +17,31 @@ pub(super) struct CounterBounded {
     sound: Vec<Counters>,
     /// How far its node had folded then.
     folds: Vec<Folds>,
+    /// Whether its node did not fold then.
+    is_foreign: Vec<bool>,
+    /// Of two nodes that do not fold, one had a sum and the other a cell in it. They push to each other, and nobody can prevent it.
+    are_mixed: bool,
 }
 
 impl CounterBounded {
     pub(super) fn new(world: &World) -> Self {
         let hosts = world.hosts().len();
-        Self { sound: vec![Counters::new(); hosts], folds: vec![Folds::new(); hosts] }
+        Self {
+            sound: vec![Counters::new(); hosts],
+            folds: vec![Folds::new(); hosts],
+            is_foreign: vec![false; hosts],
+            are_mixed: false,
+        }
+    }
+
+    /// Whether another node that does not fold has a cell that is in one of these sums, or a sum that one of these cells is in.
+    fn mixes(&self, host: usize, counters: &Counters, folds: &Folds) -> bool {
+        let overlap = |counters: &Counters, folds: &Folds| {
+            let mut cells = counters.values().flat_map(|cells| cells.keys());
+            cells.any(|cell| folds.get(&cell.node).is_some_and(|up_to| cell.incarnation < *up_to))
+        };
+        let mut others = (0..self.sound.len()).filter(|other| *other != host && self.is_foreign[*other]);
+        others.any(|other| overlap(&self.sound[other], folds) || overlap(counters, &self.folds[other]))
     }
 }
 
@@ -45,7 +64,10 @@ impl Oracle for CounterBounded {
             sight.world.stale_at().is_some()
                 || sight.world.frame_delay_max() > sight.host().facts.timing.suspicion
         };
-        if node.document().folds.is_none() && !folds.is_empty() && is_late() {
+        let (host, is_foreign) = (sight.look.host.0, node.document().folds.is_none());
+        self.is_foreign[host] = is_foreign;
+        self.are_mixed |= is_foreign && self.mixes(host, &node.document().counters, folds);
+        if is_foreign && !folds.is_empty() && (self.are_mixed || is_late()) {
             return Ok(());
         }
         let sound = &mut self.sound[sight.look.host.0];

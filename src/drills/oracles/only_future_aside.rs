@@ -1,8 +1,9 @@
 //! A row that a node sets aside is from the future, by true time: otherwise the node would seal below what others
 //! sealed.
 //!
-//! One wrong clock may be taken for a right one by the age of two readings, half a silence, and by no more. Two that are wrong in the same way outvote a third, and then nothing is
-//! required; nor of a host whose monotonic clock is slower than the spec allows.
+//! One wrong clock must never cause this, except that one which is about a silence behind may pass for right by the age of two
+//! readings, half a silence. Two that are wrong in the same way outvote a third, and then nothing is required; nor of a host
+//! whose monotonic clock is slower than the spec allows.
 
 use firedrill_core::issuance::window::Z;
 use firedrill_core::time::{Duration, Instant};
@@ -55,7 +56,7 @@ impl Oracle for OnlyFutureAside {
         // What was set aside earlier may be of the past by now; the newest are the latest that any had to be judged.
         let rows = turn.issuance.spine().ahead();
         let Some(entry) = rows.max_by_key(|entry| entry.row.window) else { return Ok(()) };
-        let doubt = if sight.tracker.clocks().was_any_wrong() {
+        let doubt = if sight.tracker.clocks().was_just_behind() {
             config.silence_z.duration() / 2
         } else {
             Duration::ZERO
