@@ -27,6 +27,13 @@ impl World {
             self.history.backward_clock = true;
             self.hosts[host.0].turned_back = true;
         }
+        if let Fault::ClockStep { host, .. }
+        | Fault::ClockRate { host, .. }
+        | Fault::Start { host, wall_step_us: Some(_), .. } = fault
+        {
+            // Of two hosts with one id, the clock that is behind will show what the other did at its boot.
+            self.reuse_allowed |= self.hosts_of(self.hosts[host.0].peer).len() > 1;
+        }
         match fault {
             Fault::Kill(_) | Fault::Own(OwnFault::Store(_)) => {}
             Fault::Disk { disk, .. } => self.promises_lost |= matches!(disk, DiskHealth::Unsynced(_)),
