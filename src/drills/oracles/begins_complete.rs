@@ -4,7 +4,7 @@
 //!
 //! The oracles record themselves who was told about what: a node that sends rows reports everything that its disk has
 //! and everything that it was told itself. Rows that were in transit then may be missing: that is the lag of
-//! replication. So may rows that an operator gave up, the last few rows of an issuer that is out of view if no peer
+//! replication. So may rows that an operator gave up, the last few rows of a stream if no peer
 //! in view had them when it last sent some, and rows about which a node was told without its disk having time to note it.
 
 use std::collections::BTreeMap;
