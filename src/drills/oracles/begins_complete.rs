@@ -87,9 +87,9 @@ impl Told {
         ripe.into_iter().for_each(|(stream, rows)| raise(&mut self.noted, stream, rows));
     }
 
-    /// Whether rows that it lacks were the last of their stream, no more than are sealed in two pulls, and on the disk of no peer in
-    /// its view when that one last sent it some. It cannot tell a member that is cut off from one that is dead, nor one that has not
-    /// answered yet from one that only counts.
+    /// Whether rows that it lacks were the last of their stream, no more than are sealed in two pulls, of an issuer that is out of
+    /// view, and on the disk of no peer in view when that one last sent it some. It cannot tell a member that is cut off from one that
+    /// is dead, nor one that has not answered yet from one that only counts.
     fn is_lost_tail<S: Subject>(
         &self,
         sight: &Sight<'_, S>,
@@ -106,7 +106,12 @@ impl Told {
                 && turn.all_rows.holdings(*host).of(stream).1 >= rows
         };
         let lacks = rows.saturating_sub(turn.holdings.of(stream).0);
-        lacks as u64 <= lost_tail_max(turn.issuance.config()) && !self.offered.iter().any(has_offered)
+        // A view that changed in this step may have done so after the rows were given up.
+        let issuer = sight.world.peer(&turn.all_rows.streams()[stream].origin.node);
+        let sees_issuer = !sight.changed.view && issuer.is_some_and(|peer| sight.told().view.contains(&peer));
+        lacks as u64 <= lost_tail_max(turn.issuance.config())
+            && !sees_issuer
+            && !self.offered.iter().any(has_offered)
     }
 
     /// Everything that it knows to exist, except for what was given up.
@@ -309,6 +314,17 @@ mod tests {
             let fired = bench.events(1, 99_000, &[promoted(1)]).err().map(|told| told.oracle);
             assert_eq!(fired, fires.then_some("begins_complete"));
         }
+    }
+
+    #[test]
+    fn a_tail_is_not_given_up_while_its_issuer_is_in_view() {
+        let mut bench = sent_one_of_three();
+        bench.turn_off_all(&["view_no_down", "dead_leaves_view", "silent_buried"]);
+        bench.nodes[1].show("a");
+        bench.events(1, 60_050, &[]).unwrap();
+        bench.kill(0, 60_100);
+        bench.events(1, 61_000, &[Event::Issuance(IssuanceEvent::LossAccepted { rows: 2 })]).unwrap();
+        assert_eq!(bench.events(1, 99_000, &[promoted(1)]).unwrap_err().oracle, "begins_complete");
     }
 
     #[test]

@@ -150,7 +150,7 @@ fn seals(world: &World, all_rows: &AllRows, clocks: &Clocks, members: &[Member<'
         let pace = Z(config.width.saturating_mul(WINDOWS_BETWEEN_ROWS)).duration();
         holdings.sealed.is_some_and(|(sealed, window)| {
             sealed.after(pace.saturating_add(PULL_SLACK)) >= at
-                && (!present || is_present(config, window, sealed))
+                && (!present || is_present(world, config, window, sealed))
         })
     };
     if members.iter().any(issues) {
@@ -165,7 +165,7 @@ fn seals(world: &World, all_rows: &AllRows, clocks: &Clocks, members: &[Member<'
     Err(Broken::new(
         members.iter().map(|(host, ..)| world.name(*host).to_owned()).collect(),
         match last {
-            Some(((last, window), config)) if !is_present(config, window, last) => {
+            Some(((last, window), config)) if !is_present(world, config, window, last) => {
                 let present = true_window(config, last);
                 format!("the last row was sealed at {} for window {window}, in window {present}", clock(last))
             }
@@ -179,9 +179,12 @@ fn seals(world: &World, all_rows: &AllRows, clocks: &Clocks, members: &[Member<'
     ))
 }
 
-/// Whether a row was sealed for about the window that was current then: an issuer's clock may be off by `silence_z`.
-fn is_present(config: &IssuanceConfig, window: Window, sealed: Instant) -> bool {
-    let off = config.silence_z.0 / config.width.max(1) + WINDOWS_BETWEEN_ROWS;
+/// Whether a row was sealed for about the window that was current then. An issuer's clock may be `silence_z` from the present, and
+/// that may come from a clock that is a quarter of it off, by a reading that was under way twice.
+fn is_present(world: &World, config: &IssuanceConfig, window: Window, sealed: Instant) -> bool {
+    let silence = config.silence_z.duration();
+    let off = silence + silence / 4 + world.frame_delay_max().min(silence / 4) * 2;
+    let off = Z::within(off).0 / config.width.max(1) + WINDOWS_BETWEEN_ROWS;
     window.0.abs_diff(true_window(config, sealed).0) <= off
 }
 
