@@ -481,10 +481,18 @@ impl Issuance {
         self.watch_clocks(now);
         if let Some((token, mut batch)) = self.writer.start(now.instant) {
             batch.present = self.present.at(now.instant);
-            let ahead = self.spine.ahead().map(|entry| entry.row.window);
-            batch.ahead = ahead.filter(|window| Some(*window) > self.spine.fold().tip).min();
+            batch.ahead = self.first_ahead();
             self.wishes.push(Wish::Persist { token, batch });
         }
+    }
+
+    /// From which window the rows on disk are from the future, once the write under way is durable. The row that it
+    /// seals is not in the spine yet, and must not be set aside after a restart: its window would be sealed again.
+    fn first_ahead(&self) -> Option<Window> {
+        let is_present = |window: &Window| self.spine.horizon().is_none_or(|horizon| *window <= horizon);
+        let sealed = self.writer.sealing().map(|sealed| sealed.row.window).filter(is_present);
+        let tip = self.spine.fold().tip.max(sealed);
+        self.spine.ahead().map(|entry| entry.row.window).filter(|window| Some(*window) > tip).min()
     }
 
     /// When [`Issuance::run_due`] has something to do at the latest.
