@@ -1,7 +1,7 @@
 //! What a newcomer reads when something is wrong: whole messages of the real binary, each with its exit code.
 //!
 //! A changed message appears here as a diff. Read it as the user would: it says what is wrong, where, why, and what to
-//! do. Messages about the inside of a scenario are the testbed's, in `src/drills/tests/scenario_reports.rs`.
+//! do. Messages about the inside of a scenario are the testbed's, in `sim/cluster/tests/scenario_reports.rs`.
 
 use std::fs;
 use std::path::PathBuf;

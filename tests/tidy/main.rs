@@ -246,7 +246,7 @@ fn packages_depend_only_downwards() {
         ("sim/world", &[]),
         ("sim", &["firedrill-world"]),
         ("sim/host", &["firedrill", "firedrill-world"]),
-        ("src/drills", &["firedrill", "firedrill-core", "firedrill-runtime", "firedrill-world"]),
+        ("sim/cluster", &["firedrill", "firedrill-core", "firedrill-runtime", "firedrill-world"]),
         ("compat/sim", &["firedrill-core", "firedrill-drills", "firedrill-world"]),
         (".", &["firedrill", "firedrill-core", "firedrill-drills"]),
     ];

@@ -57,7 +57,7 @@ fn every_scenario_tells_its_story_under_a_name_of_its_own() {
 #[test]
 fn every_oracle_has_a_file_and_a_source() {
     let oracles: Vec<_> =
-        files(&["rs"]).into_iter().filter(|file| file.path.starts_with("src/drills/oracles/")).collect();
+        files(&["rs"]).into_iter().filter(|file| file.path.starts_with("sim/cluster/oracles/")).collect();
     let mut offences = Vec::new();
     for file in &oracles {
         let oracles_inside = file.code().filter(|(_, line)| line.contains("impl Oracle for")).count();

@@ -5,7 +5,7 @@ use std::path::Path;
 
 /// The names of all sabotages, as their tables say them.
 fn names() -> Vec<String> {
-    let tables = Path::new(env!("CARGO_MANIFEST_DIR")).join("../drills/sabotage");
+    let tables = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../sim/cluster/sabotage");
     let files = fs::read_dir(tables).expect("the testbed is beside the node");
     let texts = files.map(|file| fs::read_to_string(file.expect("an entry").path()).expect("a text"));
     let names = texts.flat_map(|text| {
