@@ -6,6 +6,7 @@
 //!
 //! `examples/starter` is a small system to begin with. The other examples drill crates that know nothing of this one.
 
+pub mod basis;
 pub mod clients;
 pub mod command;
 pub mod drill;
@@ -13,6 +14,8 @@ pub mod exit;
 pub mod file;
 pub mod fuzz;
 mod harness;
+pub mod identity;
+mod inert;
 pub mod outcome;
 pub mod page;
 pub mod results;
@@ -23,6 +26,7 @@ pub mod seeds;
 pub mod shrink;
 pub mod starter;
 pub mod steer;
+pub mod stop;
 pub mod system;
 pub mod terminal;
 pub mod why;
@@ -35,4 +39,4 @@ pub use firedrill_world::{
 pub use clients::{Answer, Clients};
 pub use harness::drills;
 pub use scenario::{Belief, Severe, Sort};
-pub use system::{About, Apart, Boot, Cluster, Invariants, System, Words};
+pub use system::{About, Apart, Boot, Cluster, Invariants, Note, Role, System, Words};

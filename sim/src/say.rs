@@ -40,6 +40,21 @@ pub fn without_numbers(text: &str) -> String {
     words.join(" ")
 }
 
+/// The words of a text, without numbers, dates and the names of these hosts.
+pub(crate) fn general<'t>(text: &'t str, hosts: &[&str]) -> Vec<&'t str> {
+    const DATES: &str = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec Mon Tue Wed Thu Fri Sat Sun";
+    let is_general = |word: &&str| {
+        !word.is_empty()
+            && !word.contains(char::is_numeric)
+            && !DATES.split(' ').any(|date| date == *word)
+            && !hosts.contains(word)
+    };
+    let words = text.split(|char: char| !char.is_alphanumeric() && !['_', '-'].contains(&char));
+    let mut words: Vec<&str> = words.filter(is_general).collect();
+    words.dedup();
+    words
+}
+
 /// `1 drill`, `2 drills`.
 pub fn counted(number: usize, thing: &str) -> String {
     format!("{number} {thing}{}", if number == 1 { "" } else { "s" })

@@ -11,7 +11,7 @@ use serde::de::DeserializeOwned;
 use crate::clients::Clients;
 use crate::file::Table;
 use crate::scenario::{
-    ANSWERS, ANSWERS_CLIENTS, Args, BOOTS, Belief, CONVERGES, EXITS, EventRow, FactRow, InvariantRow,
+    ANSWERS, ANSWERS_CLIENTS, Args, BOOTS, Belief, CHECKED, CONVERGES, EXITS, EventRow, FactRow, InvariantRow,
     LINEARIZABLE, MessageRow, STAYS_UP, Scenario, SettingRow, Severe, Sort, SymbolRow, Verb, Vocabulary,
 };
 
@@ -48,6 +48,22 @@ pub trait System: Clone + Send + Sync + 'static {
         None
     }
 
+    /// Whether the node itself refused the last request, and not its operating system. A node that served clients before has to
+    /// take their requests again once faults are over.
+    fn took_request(_node: &Self::Node) -> bool {
+        true
+    }
+
+    /// What nodes of this configuration are for, where they are not all alike.
+    fn role(_config: &Self::Config) -> Role {
+        Role::default()
+    }
+
+    /// What an event means for the verdict, if anything.
+    fn note(_event: &<Self::Node as Machine>::Event) -> Option<Note> {
+        None
+    }
+
     /// Which severe faults it claims to survive: random drills leave the others out.
     fn survives() -> &'static [Severe] {
         &[]
@@ -59,7 +75,7 @@ pub trait System: Clone + Send + Sync + 'static {
         nodes / 2 + 1
     }
 
-    /// Held while a drill is played: it comes when no other one is played in this process that this one would notice.
+    /// Blocks until no other simulation runs in this process that would disturb this one. Held while a drill is played.
     fn alone() -> Box<dyn Any> {
         Box::new(())
     }
@@ -73,6 +89,28 @@ pub trait System: Clone + Send + Sync + 'static {
     fn settles_within() -> Duration {
         Duration::from_secs(60)
     }
+}
+
+/// See [`System::role`].
+#[derive(Debug, Clone, Default)]
+#[non_exhaustive]
+pub struct Role {
+    /// The kind of node, such as the name of its program: a part of a failure's identity.
+    pub kind: String,
+    /// Whether it has to [finish](Note::Finished), as a test does. Random drills spare it, and the cluster does not need it.
+    pub ends: bool,
+    /// Why clients cannot use it although its configuration asks for them, in words that follow its name.
+    pub lacks: Option<String>,
+}
+
+/// See [`System::note`].
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub enum Note {
+    /// The node has done its work, with success.
+    Finished,
+    /// The simulation refused the node this call.
+    Refused(String),
 }
 
 /// See [`System::apart`].
@@ -151,6 +189,7 @@ impl<S: System> Words<S> {
         let own = Invariants::<S>::of_system();
         words.vocabulary.invariants.extend(own.iter().map(|invariant| invariant.row));
         words.vocabulary.invariants.extend((!judges(&own, STAYS_UP)).then_some(STAYS_UP));
+        words.vocabulary.invariants.push(CHECKED);
         words.vocabulary.survives = S::survives();
         words.vocabulary.quorum = S::quorum;
         words
@@ -256,6 +295,10 @@ pub(crate) struct Invariant<S: System> {
     /// When it is looked at.
     pub(crate) when: When,
     pub(crate) check: Check<S>,
+    /// Whether it says anything about nodes of this configuration.
+    pub(crate) applies: fn(&S::Config) -> bool,
+    /// Whether it need not hold while a node is down.
+    pub(crate) needs_all: bool,
 }
 
 /// Whether a system has an invariant of this name itself.
@@ -307,8 +350,20 @@ impl<S: System> Invariants<S> {
         self.add(When::Supported, name, demands, Box::new(check))
     }
 
+    /// The invariant that was added last is about nodes of such a configuration. Without one, no verdict claims to rest on it.
+    pub fn only_for(&mut self, applies: fn(&S::Config) -> bool) -> &mut Self {
+        self.0.last_mut().into_iter().for_each(|invariant| invariant.applies = applies);
+        self
+    }
+
+    /// The invariant that was added last need not hold while a node is down. If it does not, the run is incomplete.
+    pub fn needs_every_node(&mut self) -> &mut Self {
+        self.0.last_mut().into_iter().for_each(|invariant| invariant.needs_all = true);
+        self
+    }
+
     fn add(&mut self, when: When, name: &'static str, demands: &'static str, check: Check<S>) -> &mut Self {
-        self.0.push(Invariant { row: InvariantRow { name, demands }, when, check });
+        self.0.push(Invariant { row: InvariantRow { name, demands }, when, check, applies: |_| true, needs_all: false });
         self
     }
 }

@@ -1,7 +1,7 @@
 //! From the merged document to a checked [`Scenario`]: the order of reading, and what spans several parts.
 
 use firedrill::file::{self, Fields, Files, Problems, Report, Table, suggestion, values::words};
-use firedrill::scenario::{Names, expects, ids, net, steps, within_limit};
+use firedrill::scenario::{Demands, Names, expects, ids, net, steps, within_limit};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -79,6 +79,8 @@ fn read(
         }
     }
     let oracles_off = oracles_off(&top, options, problems);
+    // The command judges by them.
+    Demands::read(&top, options.oracles, problems);
     let settle_within = top
         .table("liveness", problems)
         .map(|(entry, table)| Fields::open(table, catalog::LIVENESS, "[liveness]", entry.key_span, problems))

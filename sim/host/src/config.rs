@@ -36,6 +36,9 @@ pub struct Config {
     pub(crate) read: Option<Exchange>,
     /// Where the value is in an answer; its last number when nothing is said.
     pub(crate) value: Option<Around>,
+    /// An answer with one of these in it says that the request was not carried out, and never will be.
+    #[serde(default)]
+    pub(crate) refused: Vec<String>,
 }
 
 /// What stands before and behind a value.
@@ -75,6 +78,8 @@ impl Around {
 pub(crate) struct CommandLine {
     pub(crate) program: Arc<Program>,
     pub(crate) args: Vec<String>,
+    /// The name of the file that the line names: of a script, not of its interpreter.
+    pub(crate) name: String,
 }
 
 impl TryFrom<String> for CommandLine {
@@ -85,6 +90,7 @@ impl TryFrom<String> for CommandLine {
         let name = args.first().ok_or("it names no program")?;
         args.iter().try_for_each(|arg| check_words(arg, &["node", "ip", "index", "nodes", "peers"]))?;
         let mut path = find(name)?;
+        let file = path.file_name().unwrap_or_default().display().to_string();
         if !name.contains('/') {
             // Some programs look for their files beside themselves, and have no `PATH` here.
             args[0] = path.display().to_string();
@@ -94,7 +100,7 @@ impl TryFrom<String> for CommandLine {
             args.splice(..1, interpreter.into_iter().chain([path.display().to_string()]));
             path = find(&args[0])?;
         }
-        Ok(Self { program: Arc::new(Program::open(&path)?), args })
+        Ok(Self { program: Arc::new(Program::open(&path)?), args, name: file })
     }
 }
 

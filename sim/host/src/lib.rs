@@ -14,6 +14,7 @@ mod config;
 mod contents;
 mod cpu;
 mod disk;
+mod last_words;
 mod machine;
 mod names;
 mod net;

@@ -17,6 +17,10 @@ const CLIENTS: Ipv4Addr = Ipv4Addr::new(10, 255, 0, 1);
 const PROBE_EVERY: Duration = Duration::from_millis(200);
 const PROBE_READY_EVERY: Duration = Duration::from_secs(1);
 
+const NO_PORT: &str = "it listens at no port";
+/// What `refused` says of a program that closes its port on purpose, as some standbys do.
+const NOT_LISTENING: &str = "not listening";
+
 /// What clients ask.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Ask {
@@ -121,6 +125,13 @@ impl Host {
         }
     }
 
+    /// Whether the program had the last request that was refused, or need not have.
+    pub(crate) fn took_request(&self) -> bool {
+        self.unserved.as_ref().is_none_or(|(_, is_heard)| *is_heard)
+            || self.config.write.is_none()
+            || self.config.refused.iter().any(|refusal| refusal == NOT_LISTENING)
+    }
+
     /// Lets the program run until it waits, and its clients with it.
     fn run(&mut self, now: Now, effects: &mut Effects<Self>) {
         if let Err(why) = &self.process {
@@ -181,7 +192,7 @@ impl Host {
         let Body::Segment(segment) = &packet.body else { return };
         let Some(place) = self.visits.iter().position(|visit| visit.client == packet.to) else { return };
         let visit = &mut self.visits[place];
-        let (told, packets) = visit.take(segment, self.config.value.as_ref(), now.instant);
+        let (told, packets) = visit.take(segment, &self.config, now.instant);
         match (visit.purpose, told) {
             (Purpose::Write(id) | Purpose::Read(id), Some(told)) => {
                 let is_served = !matches!(told, Told::Refused | Told::Unknown);
@@ -210,6 +221,7 @@ impl Host {
         };
         let asked = exchange.as_ref().ok_or(Told::Refused).map(|exchange| with(exchange, key, value));
         if let Err(told) = asked.and_then(|exchange| self.visit(now, purpose, &exchange)) {
+            self.unserved = Some((format!("was asked by a client, and {NO_PORT}"), false));
             effects.respond(id, told);
         }
     }
@@ -228,7 +240,7 @@ impl Host {
         if let Some(exchange) = self.config.ready.clone()
             && self.visit(now, Purpose::Probe, &exchange).is_err()
         {
-            (self.is_ready, self.probed) = (false, "it listens at no port".to_owned());
+            (self.is_ready, self.probed) = (false, NO_PORT.to_owned());
         }
         for (place, exchange) in self.config.state.clone().values().enumerate() {
             // Nobody listens yet.

@@ -4,14 +4,15 @@ use std::any::Any;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::{Arc, Mutex};
 
-use firedrill::{About, Answer, Apart, Belief, Boot, Clients, Invariants, Sort, System, Words};
+use firedrill::{About, Answer, Apart, Belief, Boot, Clients, Invariants, Note, Role, Sort, System, Words};
 
 use crate::alone::{Alone, apart};
 use crate::config::{Config, Place, folder};
 use crate::disk::Disk;
 use crate::machine::{Ask, Host, Seen, SharedDisk};
 use crate::net::Hosts;
-use crate::process::Launch;
+use crate::last_words::LastWords;
+use crate::process::{End, Launch, REFUSED};
 use crate::visit::Told;
 
 /// Runs a program on every node: `[config]` says which.
@@ -75,13 +76,18 @@ impl System for Programs {
             }
             Ok(())
         });
+        let mut last_words = LastWords::default();
         invariants.always(
             "stays_up",
             "a program ends only when it is asked to, or with success where it `ends`",
-            |cluster| {
+            move |cluster| {
                 for (host, seen) in cluster.events() {
-                    if let Seen::End(end, false) = seen {
-                        return Err(format!("{} {end}", cluster.name(*host)));
+                    if let Seen::Line(line) = seen {
+                        last_words.note(*host, cluster.now(), line);
+                    } else if let Seen::End(end, false) = seen {
+                        let cause = last_words.cause(*host, cluster.now());
+                        let cause = cause.map_or_else(String::new, |cause| format!(": {cause}"));
+                        return Err(format!("{} {end}{cause}", cluster.name(*host)));
                     }
                 }
                 Ok(())
@@ -93,10 +99,9 @@ impl System for Programs {
                 None => Ok(()),
             }
         });
+        invariants.only_for(|config| config.ends);
         invariants.settled("ready", "every program can serve again", |cluster| {
             match cluster.running().find(|(_, program)| !program.is_ready()) {
-                // Nobody knows whether it can serve without the others.
-                Some(_) if cluster.running().count() < cluster.size() => Ok(()),
                 Some((host, program)) => Err(format!(
                     "{} does not answer `ready` with success, {}",
                     cluster.name(host),
@@ -105,6 +110,31 @@ impl System for Programs {
                 None => Ok(()),
             }
         });
+        // Nobody knows whether a program can serve without the others.
+        invariants.only_for(|config| config.ready.is_some()).needs_every_node();
+    }
+
+    fn role(config: &Config) -> Role {
+        let mut role = Role::default();
+        (role.kind, role.ends) = (config.program.name.clone(), config.ends);
+        role.lacks = match (&config.write, &config.read) {
+            (Some(_), None) => Some("has `write` and no `read`; add it".to_owned()),
+            (None, Some(_)) => Some("has `read` and no `write`; add it".to_owned()),
+            _ => None,
+        };
+        role
+    }
+
+    fn note(seen: &Seen) -> Option<Note> {
+        match seen {
+            Seen::End(End::Exit(0), _) => Some(Note::Finished),
+            Seen::Line(line) => Some(Note::Refused(line.strip_prefix(REFUSED)?.to_owned())),
+            Seen::End(..) | Seen::Forgets(_) | Seen::Unsupported(_) => None,
+        }
+    }
+
+    fn took_request(host: &Host) -> bool {
+        host.took_request()
     }
 
     fn clients() -> Option<Clients<Host>> {

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 
 use firedrill_world::{Duration, Instant, RequestId};
 
-use crate::config::{Around, Exchange, Speaks};
+use crate::config::{Config, Exchange, Speaks};
 use crate::net::{Body, Packet};
 use crate::tcp::{Segment, Stream};
 
@@ -93,7 +93,7 @@ impl Visit {
     pub(crate) fn take(
         &mut self,
         segment: &Segment,
-        value: Option<&Around>,
+        config: &Config,
         now: Instant,
     ) -> (Option<Told>, Vec<Packet>) {
         let mut out = Vec::new();
@@ -107,7 +107,7 @@ impl Visit {
             self.answer.extend(&room[..count]);
         }
         self.stream.tick(now.after(SOON), &mut out);
-        let told = if self.is_answered { None } else { self.told(value) };
+        let told = if self.is_answered { None } else { self.told(config) };
         if told.is_some() {
             self.is_answered = true;
             self.stream.shut_down(now, &mut out);
@@ -157,7 +157,7 @@ impl Visit {
     }
 
     /// What the answer says, once it is complete.
-    fn told(&self, value: Option<&Around>) -> Option<Told> {
+    fn told(&self, config: &Config) -> Option<Told> {
         let ended = self.stream.has_ended();
         if ended && self.answer.is_empty() && !self.unsent.is_empty() {
             // It never had the request.
@@ -171,9 +171,20 @@ impl Visit {
             // No more of the answer will come, and what was asked may have been done.
             return ended.then_some(Told::Unknown);
         };
+        // The status line of HTTP counts, and its headers do not: a date may have any number in it.
+        let first = String::from_utf8_lossy(self.answer.split(|byte| *byte == b'\n').next().unwrap_or_default());
+        let is_read = matches!(self.purpose, Purpose::Read(_));
+        let is_error = status >= 300 || !self.is_http && !is_read && is_complaint(&first);
+        // A value may have the digits of a status in it.
+        let is_named = |refusal: &String| {
+            (is_error || refusal.contains(char::is_alphabetic)) && (first.contains(refusal) || body.contains(refusal))
+        };
+        let value = config.value.as_ref();
         match (self.purpose, status) {
             (Purpose::State(_), 200..300) => Some(Told::Says(body.trim().to_owned())),
+            _ if config.refused.iter().any(is_named) => Some(Told::Refused),
             (_, 500..) => Some(Told::Unknown),
+            (_, 200..300) if is_error => Some(Told::Unknown),
             (Purpose::Read(_), 404) => Some(Told::Value(None)),
             // A redirect names somebody else to ask.
             (_, 300..) => Some(Told::Refused),
@@ -230,6 +241,16 @@ fn unchunked(mut body: &[u8]) -> Option<Vec<u8>> {
     }
 }
 
+/// The errors by which Redis and memcached say that they have not run a command.
+const REFUSALS: &str = "-MOVED -ASK -TRYAGAIN -CLUSTERDOWN -CROSSSLOT -READONLY -MASTERDOWN -NOREPLICAS -LOADING -BUSY -MISCONF \
+    -OOM -NOAUTH -NOPERM -DENIED -WRONGTYPE -NOSCRIPT -EXECABORT CLIENT_ERROR NOT_STORED";
+
+/// Whether a line of no known protocol reports an error. To a read it may be the way to say that nothing is there.
+fn is_complaint(line: &str) -> bool {
+    let line = line.trim_start().to_ascii_lowercase();
+    ["err", "fail"].iter().any(|word| line.starts_with(word))
+}
+
 /// An answer that is a line, as Redis and memcached give them. A value may follow a line of its own.
 fn line(answer: &[u8]) -> Option<(u16, String)> {
     let text = std::str::from_utf8(answer).ok()?;
@@ -237,13 +258,14 @@ fn line(answer: &[u8]) -> Option<(u16, String)> {
     let next = || rest.split_once('\n').map(|(value, _)| (200, value.to_owned()));
     match first.split_whitespace().collect::<Vec<_>>()[..] {
         ["$-1"] => Some((404, String::new())),
-        // Nobody knows whether it was done.
-        ["SERVER_ERROR", ..] => Some((500, String::new())),
-        ["CLIENT_ERROR" | "NOT_STORED", ..] => Some((400, String::new())),
+        [word, ..] if REFUSALS.split(' ').any(|refusal| refusal == word) => Some((400, String::new())),
         // Key, flags and length. Other servers may have the value there.
         ["VALUE", _, _, _, ..] => next(),
         [word, ..] if word.starts_with('$') => next(),
-        [word, ..] if word.starts_with('-') || word.starts_with("ERR") => Some((400, String::new())),
+        // Nobody knows whether it was done.
+        [word, ..] if word.starts_with('-') || word.starts_with("ERR") || word == "SERVER_ERROR" => {
+            Some((500, String::new()))
+        }
         _ => Some((200, first.trim_end().to_owned())),
     }
 }
@@ -278,7 +300,7 @@ mod tests {
         assert_eq!(line(b"VALUE 3 0 2\r\n17\r\nEND\r\n"), Some((200, "17\r".to_owned())));
         assert_eq!(line(b"VALUE 17\n"), Some((200, "VALUE 17".to_owned())));
         let errors = ["ERROR\r\n", "CLIENT_ERROR bad data chunk\r\n", "SERVER_ERROR out of memory\r\n"];
-        assert_eq!(errors.map(status), [Some(400), Some(400), Some(500)]);
+        assert_eq!(errors.map(status), [Some(500), Some(400), Some(500)]);
     }
 
     #[test]
@@ -287,7 +309,8 @@ mod tests {
         assert_eq!(line(b"$2\r\n17\r\n"), Some((200, "17\r".to_owned())));
         assert_eq!((line(b"$2\r\n"), line(b"$-1\r\n")), (None, Some((404, String::new()))));
         assert_eq!(line(b"-READONLY You can't write\r\n"), Some((400, String::new())));
-        let around = Around::try_from("\"value\":\"{value}\"".to_owned()).unwrap();
+        assert_eq!(line(b"-ERR timeout\r\n"), Some((500, String::new())), "it may have been done");
+        let around = crate::config::Around::try_from("\"value\":\"{value}\"".to_owned()).unwrap();
         let answer = "{\"node\":{\"value\":\"x\",\"value\":\"17\",\"createdIndex\":9}}";
         assert_eq!((around.find(answer), around.find("{\"value\":17}")), (Some(17), None));
         assert_eq!(

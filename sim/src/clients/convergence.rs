@@ -1,10 +1,10 @@
 //! Whether nodes that may differ for a while agree in the end.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use firedrill_world::HostIx;
 
-use super::history::{Answer, Call, Contradiction, Operation};
+use super::history::{Answer, Call, Contradiction, Operation, by_key};
 use super::register::{moment, said};
 
 /// Holds what every node answered once writes had stopped against what the others answered, and against what was acknowledged.
@@ -13,11 +13,13 @@ pub fn converged(
     last: &[Operation],
     name: &dyn Fn(HostIx) -> String,
 ) -> Result<(), Box<Contradiction>> {
+    let by_key = by_key(history);
     let mut first: BTreeMap<u64, &Operation> = BTreeMap::new();
     for read in last {
         let Some((_, answer)) = read.answer.as_ref().filter(|_| !read.was_refused()) else { continue };
         let key = read.call.key();
-        if let Some(write) = history.iter().find(|write| is_lost(write, key, answer)) {
+        let history = by_key.get(&key).map_or(&[][..], Vec::as_slice);
+        if let Some(write) = history.iter().copied().find(|write| is_lost(write, key, answer)) {
             let Call::Write(_, value) = write.call else { continue };
             return Err(found(
                 &[read, write],
@@ -25,7 +27,7 @@ pub fn converged(
                 format!("{} had acknowledged it by {}", name(write.host), moment(write.ended())),
             ));
         }
-        if let Some(value) = invented(history, key, answer) {
+        if let Some(value) = invented(history, answer) {
             let fact = format!("clients read {value} from key {key} on {}", name(read.host));
             return Err(found(&[read], fact, "nobody wrote it, or whoever did was refused".to_owned()));
         }
@@ -36,6 +38,42 @@ pub fn converged(
                 format!("clients read {} from key {key} on {}", told(before), name(other.host)),
                 format!("they read {} on {}", told(answer), name(read.host)),
             ));
+        }
+    }
+    Ok(())
+}
+
+/// Whether no register is back at a value that was overwritten.
+///
+/// Nodes may order two writes either way if neither knew of the other. But a node that had acknowledged or shown a value knew it,
+/// so a write that it acknowledges later has to win.
+pub(crate) fn kept_order(
+    history: &[Operation],
+    last: &[Operation],
+    name: &dyn Fn(HostIx) -> String,
+) -> Result<(), Box<Contradiction>> {
+    let mut by_key = by_key(history);
+    for read in last {
+        let Some((_, Answer::Value(Some(value)))) = read.answer else { continue };
+        let key = read.call.key();
+        let mut known: BTreeMap<HostIx, &Operation> = BTreeMap::new();
+        // All nodes give the same answer, so one of them stands for its key.
+        for call in by_key.remove(&key).unwrap_or_default() {
+            let (shown, is_write) = match (call.call, &call.answer) {
+                (Call::Write(_, written), Some(_)) if !call.was_refused() => (written, true),
+                (Call::Read(_), Some((_, Answer::Value(Some(read))))) => (*read, false),
+                _ => continue,
+            };
+            if shown == value {
+                known.entry(call.host).or_insert(call);
+            } else if let Some(before) = known.get(&call.host).filter(|it| is_write && it.ended() < call.asked) {
+                let (host, had, acknowledged) = (name(call.host), moment(before.ended()), moment(call.ended()));
+                return Err(found(
+                    &[read, call],
+                    format!("key {key} is back at {value} on {}", name(read.host)),
+                    format!("{host} had that value by {had}, and acknowledged {shown} in its place by {acknowledged}"),
+                ));
+            }
         }
     }
     Ok(())
@@ -55,10 +93,13 @@ fn is_lost(write: &Operation, key: u64, answer: &Answer) -> bool {
 }
 
 /// A value that nobody can have written.
-fn invented(history: &[Operation], key: u64, answer: &Answer) -> Option<u64> {
-    let wrote = |value: u64| {
-        history.iter().any(|write| write.call == Call::Write(key, value) && !write.was_refused())
+fn invented(history: &[&Operation], answer: &Answer) -> Option<u64> {
+    let written = |write: &&Operation| match write.call {
+        Call::Write(_, value) if !write.was_refused() => Some(value),
+        Call::Write(..) | Call::Read(_) => None,
     };
+    let written: BTreeSet<u64> = history.iter().filter_map(written).collect();
+    let wrote = |value: u64| written.contains(&value);
     match answer {
         Answer::Value(value) => value.filter(|value| !wrote(*value)),
         Answer::Values(values) => values.iter().copied().find(|value| !wrote(*value)),

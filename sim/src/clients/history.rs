@@ -4,8 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use firedrill_world::{HostIx, Instant};
 
-use super::{register, set};
-
 /// What a client asks. A set has one key, 0.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Call {
@@ -44,11 +42,11 @@ pub enum Answer {
 pub struct Operation {
     /// Who asked. One that gives up waiting is another client from then on, as its request may still be carried out.
     pub client: usize,
-    /// Whom.
+    /// The node that received the request.
     pub host: HostIx,
-    /// What.
+    /// The request.
     pub call: Call,
-    /// When.
+    /// When the request was sent.
     pub asked: Instant,
     /// What came back, and when. With none, nobody knows whether it was carried out.
     pub answer: Option<(Instant, Answer)>,
@@ -81,22 +79,11 @@ pub struct Contradiction {
     pub key: u64,
 }
 
-/// Whether all calls could have been carried out one after the other, each at some moment between question and answer. `name`
-/// gives the names of hosts.
-///
-/// # Errors
-/// Two answers that rule it out.
-pub fn check(history: &[Operation], name: &dyn Fn(HostIx) -> String) -> Result<(), Box<Contradiction>> {
+/// The operations on each key, in the order of the history.
+pub(super) fn by_key(history: &[Operation]) -> BTreeMap<u64, Vec<&Operation>> {
     let mut by_key: BTreeMap<u64, Vec<&Operation>> = BTreeMap::new();
     for operation in history {
         by_key.entry(operation.call.key()).or_default().push(operation);
     }
-    by_key.values().try_for_each(|operations| {
-        let is_set = |operation: &&Operation| matches!(operation.answer, Some((_, Answer::Values(_))));
-        if operations.iter().any(is_set) {
-            set::check(operations, name)
-        } else {
-            register::check(operations, name)
-        }
-    })
+    by_key
 }

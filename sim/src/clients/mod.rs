@@ -6,14 +6,17 @@
 mod convergence;
 mod export;
 mod history;
+mod linearizable;
 mod register;
 mod set;
 
 use firedrill_world::Machine;
 
 pub use convergence::converged;
+pub(crate) use convergence::kept_order;
 pub use export::{elle, porcupine};
-pub use history::{Answer, Call, Contradiction, Operation, check};
+pub use history::{Answer, Call, Contradiction, Operation};
+pub use linearizable::check;
 
 #[cfg(test)]
 mod tests;

@@ -30,14 +30,18 @@ pub(super) fn check(operations: &[&Operation], name: Names<'_>) -> Result<(), Bo
 
 /// The first read that lacks what somebody had been told before it was asked.
 fn first_loss(operations: &[&Operation], name: Names<'_>) -> Option<Box<Contradiction>> {
+    // The call that first told anybody of each value. A read that lacks none costs no more than its own size.
+    let mut told: Vec<&Operation> = operations.iter().copied().filter(|call| !call.was_refused()).collect();
+    told.sort_by_key(|call| call.ended());
+    let (mut seen, mut known) = (BTreeSet::new(), Vec::new());
+    for call in told {
+        let all = added(call).into_iter().chain(values(call).into_iter().flatten().copied());
+        known.extend(all.filter(|value| seen.insert(*value)).map(|value| (call.ended(), value, call)));
+    }
     let lost = |read: &Operation| {
         let there = values(read)?;
-        let told = operations.iter().filter(|call| call.ended() < read.asked && !call.was_refused());
-        told.filter_map(|call| {
-            let mut known = added(call).into_iter().chain(values(call).into_iter().flatten().copied());
-            Some((call.ended(), known.find(|value| !there.contains(value))?, *call))
-        })
-        .min_by_key(|(ended, value, _)| (*ended, *value))
+        let mut before = known.iter().take_while(|(ended, ..)| *ended < read.asked);
+        before.find(|(_, value, _)| !there.contains(value)).copied()
     };
     let mut reads: Vec<&Operation> =
         operations.iter().copied().filter(|read| values(read).is_some()).collect();

@@ -61,7 +61,7 @@ impl<S: System> Witnesses<Fact> for Nodes<'_, S> {
         let Fact::Claim(claim) = fact else { return Vec::new() };
         let name = |host| self.scenario.name_of(host);
         let say = |(host, belief): (_, Belief)| {
-            format!("{} has {} {}", name(host), claim.subject, belief.say(name))
+            format!("{} has {} {}", name(host), claim.subject, crate::inert::line(&belief.say(name)))
         };
         self.answers(claim).map(say).collect()
     }

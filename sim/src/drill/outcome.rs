@@ -3,12 +3,15 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use firedrill_world::{Instant, Passage, Stats};
+use firedrill_world::{HostIx, Instant, Passage, Stats};
 
 use super::branch::{Branch, Change};
 use super::conductor::Firing;
 use super::trail::Mark;
+use crate::basis::Basis;
 use crate::clients::Operation;
+use crate::file::Report;
+use crate::identity;
 use crate::outcome::{Entry, EntryKind, ExpectationResult, Failure, Verdict, Violation};
 use crate::scenario::{Scenario, StepIx};
 
@@ -81,6 +84,27 @@ pub struct Outcome {
     pub beliefs: Vec<Beliefs>,
 }
 
+/// An outcome, and what a verdict needs beside it.
+#[derive(Debug)]
+pub(crate) struct Judged {
+    pub(crate) outcome: Outcome,
+    pub(crate) basis: Basis,
+    /// See [`identity`]; `None` if it passed.
+    pub(crate) identity: Option<String>,
+    /// The node whose last lines may explain the failure.
+    pub(crate) culprit: Option<HostIx>,
+    /// Why the failure says nothing of the system: the simulation could not do something.
+    pub(crate) void: Option<Report>,
+}
+
+impl Judged {
+    /// An outcome of which nothing else is known.
+    pub(crate) fn of(scenario: &Scenario, outcome: Outcome) -> Self {
+        let identity = outcome.identity(scenario);
+        Self { outcome, basis: Basis::default(), identity, culprit: None, void: None }
+    }
+}
+
 /// How far a run has come.
 #[derive(Debug, Default)]
 pub(super) struct Phases {
@@ -88,6 +112,8 @@ pub(super) struct Phases {
     pub(super) drill_end: Option<Instant>,
     /// How long the cluster may take to recover after the last fault.
     pub(super) within: Duration,
+    /// Whether the invariants of a recovered cluster held.
+    pub(super) has_settled: bool,
     /// How long it took.
     pub(super) recovered: Option<Duration>,
 }
@@ -135,9 +161,19 @@ impl Outcome {
     /// Whether it ended as its file says: it passed, or failed by the defect that is known.
     pub fn is_as_told(&self, scenario: &Scenario) -> bool {
         match &scenario.fails {
-            Some(known) => self.failure() == Some(Failure::Invariant(known.clone())),
+            Some(known) => {
+                // An outcome does not know the kinds of its nodes.
+                let (rule, _, message) = identity::parts(known);
+                let known = format!("{rule}: {message}");
+                self.identity(scenario).is_some_and(|it| identity::is_named(&it, &known, &scenario.host_names()))
+            }
             None => self.verdict() == Verdict::Pass,
         }
+    }
+
+    fn identity(&self, scenario: &Scenario) -> Option<String> {
+        let hosts = scenario.host_names();
+        Some(identity::of(&self.failure()?, self.violation.as_ref(), &self.expectations, "", &hosts))
     }
 
     /// Why the run failed, or `None` when it passed.

@@ -10,13 +10,14 @@ use firedrill_world::Instant;
 use super::branch::Branch;
 use super::conductor::Conductor;
 use super::levers::{Levers, Run};
-use super::outcome::{Options, Outcome, Phases};
+use super::outcome::{Judged, Options, Outcome, Phases};
 use super::settings::Settings;
-use super::simulated::{Simulated, outcome, script};
+use super::simulated::{Simulated, judged, script};
 use crate::file::{Problems, Report};
 use crate::outcome::{EntryKind, Violation};
 use crate::say::time;
 use crate::scenario::{NO_PANIC, Scenario};
+use crate::stop::Stop;
 use crate::system::{System, When, Words};
 
 thread_local! {
@@ -40,21 +41,49 @@ const STAYS_FOR: Duration = Duration::from_secs(1);
 /// How often a cluster that recovers is looked at.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 
+/// How long clients try to read from a cluster that owes them no answer.
+const WITHOUT_QUORUM: Duration = Duration::from_secs(10);
+
 /// Plays a scenario.
 ///
 /// # Errors
 /// A [`Report`] when the system cannot read its configuration, or when the run fails after the simulation could not do something.
 pub fn run<S: System>(system: &S, scenario: &Scenario, options: Options) -> Result<Outcome, Report> {
-    let settings = Settings::new(scenario)?;
+    match judge(system, scenario, options, &Stop::default()) {
+        Ok(Judged { void: Some(report), .. }) | Err(Unplayed::Invalid(report)) => Err(report),
+        Ok(judged) => Ok(judged.outcome),
+        Err(Unplayed::Stopped(_)) => unreachable!("nothing stops this run"),
+    }
+}
+
+/// Why a run has no outcome.
+#[derive(Debug)]
+pub(crate) enum Unplayed {
+    /// The system cannot read its configuration.
+    Invalid(Report),
+    /// It was stopped at this moment.
+    Stopped(Instant),
+}
+
+/// Plays a scenario to its end, unless `stop` is due before.
+pub(crate) fn judge<S: System>(
+    system: &S,
+    scenario: &Scenario,
+    options: Options,
+    stop: &Stop,
+) -> Result<Judged, Unplayed> {
+    let settings = Settings::new(scenario).map_err(Unplayed::Invalid)?;
     let _alone = S::alone();
     let options = Options { inputs_max: options.inputs_max.or(Some(inputs_max::<S>(scenario))), ..options };
     let words = Words::of_system();
     let seed = Branch::seed(options.branch, options.seed.unwrap_or(scenario.seed));
-    let began = caught(|| Simulated::new(system, scenario, settings, &words, &seed, options));
+    let began = caught(|| Simulated::new(system, scenario, settings, &words, &seed, options, stop));
     let cluster = match began {
         Ok(cluster) => cluster,
         // Nodes boot when a run begins.
-        Err(panic) => return Ok(Outcome::of_no_run(options.seed.unwrap_or(scenario.seed), *panic)),
+        Err(panic) => {
+ return Ok(Judged::of(scenario, Outcome::of_no_run(options.seed.unwrap_or(scenario.seed), *panic)));
+}
     };
     let mut conductor =
         Conductor::new(script(scenario), &seed.fork("drill"), cluster).branching(options.branch);
@@ -63,20 +92,22 @@ pub fn run<S: System>(system: &S, scenario: &Scenario, options: Options) -> Resu
         conductor.levers.panicked(*panic);
     }
     // Settings that steps brought in another order than the file's may not go together.
-    std::mem::take(&mut conductor.levers.settings.problems).finish(&scenario.files, Some(()))?;
-    let unsupported = conductor.levers.unsupported.take();
-    let outcome = outcome(conductor, &phases);
-    match unsupported {
-        Some(lack) if outcome.failure().is_some() && !outcome.is_as_told(scenario) => {
-            Err(no_outcome(scenario, outcome.seed, &lack))
-        }
-        _ => Ok(outcome),
+    let problems = std::mem::take(&mut conductor.levers.settings.problems);
+    problems.finish(&scenario.files, Some(())).map_err(Unplayed::Invalid)?;
+    if conductor.levers.is_stopped {
+        return Err(Unplayed::Stopped(conductor.levers.now()));
     }
+    let unsupported = conductor.levers.unsupported.clone();
+    let mut judged = judged(conductor, &phases);
+    let fails = judged.outcome.failure().is_some() && !judged.outcome.is_as_told(scenario);
+    judged.void = unsupported.filter(|_| fails).map(|lack| no_outcome(scenario, judged.outcome.seed, &lack));
+    Ok(judged)
 }
 
 /// Why a run that failed says nothing of the system.
 fn no_outcome(scenario: &Scenario, seed: u64, lack: &Violation) -> Report {
-    let (what, to_do) = lack.fact.split_once('\n').unwrap_or((&lack.fact, ""));
+    let fact = crate::inert::lines(&lack.fact);
+    let (what, to_do) = fact.split_once('\n').unwrap_or((&fact, ""));
     let at = time(Duration::from_micros(lack.at_us));
     let off = format!(
         "Does it do without? Then say why in the file, and the drill counts:\n  [oracles.off]\n  {} = \"it works without that\"",
@@ -102,7 +133,7 @@ fn caught<T>(action: impl FnOnce() -> T) -> Result<T, Box<Violation>> {
             source: "",
             at_us: 0,
             nodes: Vec::new(),
-            fact: format!("a panic{}: {}", PANICKED_AT.take(), said(&*panic)),
+            fact: format!("a panic{}: {}", PANICKED_AT.take(), crate::inert::lines(&said(&*panic))),
             contradiction: "a node has to handle whatever peers, clients and disks do".to_owned(),
             liveness: false,
         })
@@ -149,6 +180,7 @@ fn play<'s, S: System>(
 
 /// What was acknowledged has to be there: clients read it once more.
 fn read_back<'s, S: System>(conductor: &mut Conductor<'s, Simulated<'s, S>>, within: Duration) -> Run {
+    let within = if conductor.levers.has_quorum() { within } else { within.min(WITHOUT_QUORUM) };
     let until = conductor.levers.now().after(within);
     let mut differs = None;
     while conductor.levers.read_back() {
@@ -188,10 +220,12 @@ fn recover<'s, S: System>(conductor: &mut Conductor<'s, Simulated<'s, S>>, phase
                 let since = *since.get_or_insert(now);
                 if now.since(since) >= STAYS_FOR {
                     phases.recovered = cluster.has_quorum().then(|| since.since(cluster.last_fault));
+                    phases.has_settled = true;
                     cluster.tell_recovery();
                     return Run::Continue(());
                 }
             }
+            Err(violation) if now >= until && cluster.excuse(&violation) => since = None,
             Err(violation) if now >= until => {
                 cluster.break_off(*violation);
                 return Run::Break(());

@@ -2,6 +2,7 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
+use firedrill_world::HostIx;
 use serde::de::DeserializeOwned;
 
 use crate::file::{Problems, Report, Table, configured};
@@ -12,11 +13,13 @@ pub(super) struct Settings<C> {
     tables: Vec<Table>,
     /// What nodes are given when they boot.
     pub(super) configs: Arc<Mutex<Vec<C>>>,
+    /// Every configuration that a host has from the start, or that a step may give it.
+    pub(super) all: Vec<(HostIx, C)>,
     /// What could not be read on the way.
     pub(super) problems: Problems,
 }
 
-impl<C: DeserializeOwned> Settings<C> {
+impl<C: DeserializeOwned + Clone> Settings<C> {
     /// As nodes begin. Whatever a step lays over that is checked too, as if every step before it had fired.
     ///
     /// # Errors
@@ -31,7 +34,8 @@ impl<C: DeserializeOwned> Settings<C> {
             }
             tables.push(table);
         }
-        let configs = tables.iter().filter_map(|table| configured(table, &mut problems)).collect();
+        let configs: Vec<C> = tables.iter().filter_map(|table| configured(table, &mut problems)).collect();
+        let mut all: Vec<_> = (0..).map(HostIx).zip(configs.iter().cloned()).collect();
         if problems.is_empty() {
             let mut laid = tables.clone();
             for step in &scenario.steps {
@@ -42,14 +46,14 @@ impl<C: DeserializeOwned> Settings<C> {
                     .iter_mut()
                     .enumerate()
                     .filter(|(host, _)| named.is_empty() || named.iter().any(|named| named.0 == *host));
-                for (_, table) in hosts {
+                for (host, table) in hosts {
                     table.merge(over.clone());
-                    configured::<C>(table, &mut problems);
+                    all.extend(configured(table, &mut problems).map(|config| (HostIx(host), config)));
                 }
             }
         }
         let configs = problems.finish(&scenario.files, Some(configs))?;
-        Ok(Self { tables, configs: Arc::new(Mutex::new(configs)), problems: Problems::default() })
+        Ok(Self { tables, all, configs: Arc::new(Mutex::new(configs)), problems: Problems::default() })
     }
 
     /// What a step brings its hosts, from their next boot on.

@@ -5,15 +5,15 @@ use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use firedrill_world::{
-    DiskHealth, Fault, FaultId, HostIx, HostSpec, Instant, Machine, Rng, Seed, Sim, WallTime, micros,
+    DiskHealth, Fault, FaultId, HostIx, HostSpec, Instant, Machine, Rng, Seed, Sim, WallTime,
 };
 
 use super::agenda::{Agenda, Place, Task};
-use super::conductor::{Conductor, Script};
+use super::conductor::Script;
 use super::expect::{Decision, Demand as _, Expectations, Witnesses as _};
 use super::levers::{Levers, Run, Trace};
 use super::nodes::Nodes;
-use super::outcome::{BOOTS, Beliefs, HAS_LEFT, IS_DOWN, Options, Outcome, Phases, entry};
+use super::outcome::{BOOTS, Beliefs, HAS_LEFT, IS_DOWN, Options, entry};
 use super::settings::Settings;
 use super::standing::Token;
 use super::targets::Hosts;
@@ -22,6 +22,9 @@ use super::trail::happens;
 use super::watch::Watch;
 use super::watchdog::Pulse;
 use super::words;
+use crate::basis::Basis;
+use crate::stop::Stop;
+use crate::inert;
 use crate::clients::{Answer, Clients};
 use crate::outcome::{Entry, EntryKind, Violation};
 use crate::say::untimed;
@@ -31,7 +34,11 @@ use crate::scenario::{
 };
 use crate::system::{About, Boot, Cluster, Invariant, Invariants, System, When, Words, judges};
 
+mod basis;
 mod clients;
+mod judged;
+
+pub(super) use self::judged::judged;
 
 /// A good disk. A write takes longer than a message, as on most machines, so a process can die after one and before the other.
 const DISK: DiskHealth = DiskHealth::Answers(Duration::from_millis(10));
@@ -79,6 +86,12 @@ pub(super) struct Simulated<'s, S: System> {
     story: Vec<Entry>,
     beliefs: Vec<Beliefs>,
     pub(super) settings: Settings<S::Config>,
+    basis: Basis,
+    /// Who has done its work.
+    finished: BTreeSet<HostIx>,
+    stop: &'s Stop,
+    /// Whether that has ended the run.
+    pub(super) is_stopped: bool,
 }
 
 impl<'s, S: System> Simulated<'s, S> {
@@ -89,6 +102,7 @@ impl<'s, S: System> Simulated<'s, S> {
         words: &'s Words<S>,
         seed: &Seed,
         options: Options,
+        stop: &'s Stop,
     ) -> Self {
         let mut hosts = HostSpec::cluster(u16::try_from(scenario.hosts.len()).unwrap_or(u16::MAX));
         for (spec, host) in hosts.iter_mut().zip(&scenario.hosts) {
@@ -114,15 +128,16 @@ impl<'s, S: System> Simulated<'s, S> {
                 written_ago: boot.written_ago,
             })
         };
-        let serves = settings.configs.lock().is_ok_and(|configs| configs.iter().all(S::serves_clients));
-        let clients = S::clients().filter(|_| serves && scenario.clients.count > 0);
+        let servers = settings.all.iter().filter(|(_, config)| S::serves_clients(config));
+        let servers: BTreeSet<usize> = servers.map(|(host, _)| host.0).collect();
+        let clients = S::clients().filter(|_| !servers.is_empty() && scenario.clients.count > 0);
         let clients =
             clients.map(|clients| if scenario.clients.is_eventual { clients.eventual() } else { clients });
         let clients = clients.map(|clients| {
             let traffic = Traffic::new(
                 scenario.clients,
                 clients.is_keyed(),
-                scenario.hosts.len(),
+                servers.into_iter().collect(),
                 &seed.fork("clients"),
             );
             (clients, traffic)
@@ -166,6 +181,10 @@ impl<'s, S: System> Simulated<'s, S> {
             story: Vec::new(),
             beliefs: vec![Beliefs::new(); scenario.hosts.len()],
             settings,
+            basis: Basis::default(),
+            finished: BTreeSet::new(),
+            stop,
+            is_stopped: false,
         }
     }
 
@@ -192,8 +211,10 @@ impl<'s, S: System> Simulated<'s, S> {
                 self.happened(scenario::ANSWERS.name, host, &About::Itself);
             }
             let now = self.now();
-            self.clients.iter_mut().for_each(|(_, traffic)| traffic.answered(id, now, answer.clone()));
+            let taken = answer != Answer::Refused || self.sim.machine(host).is_none_or(S::took_request);
+            self.clients.iter_mut().for_each(|(_, traffic)| traffic.answered(id, now, answer.clone(), taken));
         }
+        self.note_basis();
         self.tell_events();
         for (host, _) in left {
             self.ended(host, HAS_LEFT);
@@ -237,7 +258,7 @@ impl<'s, S: System> Simulated<'s, S> {
                 About::Itself => name.to_owned(),
                 About::Host(host) => format!("{name} {}", self.scenario.name_of(*host)),
                 // The story has a time of its own.
-                About::Line(line) => untimed(line).to_owned(),
+                About::Line(line) => untimed(&inert::line(line)).to_owned(),
             });
             self.happened(name, on, &about);
         }
@@ -288,8 +309,9 @@ impl<'s, S: System> Simulated<'s, S> {
     }
 
     /// Something broke: the run is over.
-    pub(super) fn break_off(&mut self, violation: Violation) {
+    pub(super) fn break_off(&mut self, mut violation: Violation) {
         if self.violation.is_none() {
+            violation.fact = inert::lines(&violation.fact);
             self.tell(None, EntryKind::Violation, || format!("{}: {}", violation.oracle, violation.fact));
             self.violation = Some(violation);
         }
@@ -319,7 +341,7 @@ impl<'s, S: System> Simulated<'s, S> {
         let Some(node) = self.sim.machine(host) else { return };
         let at_us = self.sim.now().as_micros();
         for (row, read) in self.words.vocabulary().facts.iter().zip(&self.words.facts) {
-            let belief = read(node).say(|host| self.scenario.name_of(host));
+            let belief = inert::line(&read(node).say(|host| self.scenario.name_of(host)));
             let changes = self.beliefs[host.0].entry(row.name).or_default();
             if changes.last().is_none_or(|(_, last)| *last != belief) {
                 changes.push((at_us, belief));
@@ -395,7 +417,8 @@ impl<S: System> Levers for Simulated<'_, S> {
 
     fn look(&mut self, _agenda: &mut Agenda<Turn>) -> Run {
         self.take_note();
-        let is_over = self.violation.is_some() || !self.settings.problems.is_empty();
+        self.is_stopped = self.stop.is_due();
+        let is_over = self.is_stopped || self.violation.is_some() || !self.settings.problems.is_empty();
         if is_over { Run::Break(()) } else { Run::Continue(()) }
     }
 
@@ -497,36 +520,6 @@ pub(super) fn script(scenario: &Scenario) -> Script<'_, Pattern, Fact> {
         net: scenario.net,
         disk: DISK,
         time_limit: scenario.time_limit,
-    }
-}
-
-/// What came of a run.
-pub(super) fn outcome<S: System>(conductor: Conductor<'_, Simulated<'_, S>>, phases: &Phases) -> Outcome {
-    let unfired: Vec<usize> = conductor.unfired().map(|step| step.0).collect();
-    let (firings, changes): (Vec<_>, _) = (conductor.firings().collect(), conductor.changes());
-    let acted: Vec<StepIx> = firings.iter().filter(|firing| firing.acted).map(|firing| firing.step).collect();
-    let mut cluster = conductor.levers;
-    let is_idle = |ix: &usize| !unfired.contains(ix) && !acted.contains(&StepIx(*ix));
-    let scenario = cluster.scenario;
-    Outcome {
-        seed: cluster.options.seed.unwrap_or(scenario.seed),
-        idle: (0..scenario.steps.len()).filter(is_idle).collect(),
-        unfired,
-        firings,
-        changes,
-        recovered_us: phases.recovered.map(micros),
-        recovers_within_us: micros(phases.within),
-        end: cluster.sim.now(),
-        drill_end: phases.drill_end,
-        stats: cluster.sim.stats(),
-        digest: cluster.watch.digest(),
-        passages: cluster.sim.take_traffic(Instant::FAR_FUTURE),
-        history: cluster.clients.as_mut().map_or_else(Vec::new, |(_, traffic)| traffic.take_history()),
-        expectations: cluster.expectations.results(|expect| words::expect(scenario, expect)),
-        marks: cluster.watch.trail.into_marks(),
-        violation: cluster.violation,
-        story: cluster.story,
-        beliefs: cluster.beliefs,
     }
 }
 

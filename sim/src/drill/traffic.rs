@@ -24,7 +24,8 @@ pub(super) struct Traffic {
     load: ClientLoad,
     /// Whether there are keys.
     keyed: bool,
-    hosts: usize,
+    /// The hosts that serve clients, in order.
+    servers: Vec<usize>,
     clients: Vec<Client>,
     history: Vec<Operation>,
     /// Questions under way: whose, and their place in the history.
@@ -43,7 +44,7 @@ pub(super) struct Traffic {
     owes_a_write: Option<Instant>,
     /// Nodes that have told a client what it wanted.
     serving: BTreeSet<usize>,
-    /// Those of them that have said nothing since faults were over.
+    /// Those of them that have neither served nor refused a client since faults were over.
     silent: BTreeSet<usize>,
     /// When that was.
     calm_since: Instant,
@@ -67,10 +68,10 @@ struct Client {
 }
 
 impl Traffic {
-    pub(super) fn new(load: ClientLoad, keyed: bool, hosts: usize, seed: &Seed) -> Self {
+    pub(super) fn new(load: ClientLoad, keyed: bool, servers: Vec<usize>, seed: &Seed) -> Self {
         let client = |number| Client {
             number,
-            host: number % hosts.max(1),
+            host: servers[number % servers.len()],
             elsewhere: 0,
             rng: seed.fork_index("client", number as u64).rng(),
             waits: None,
@@ -81,7 +82,7 @@ impl Traffic {
             clients: (0..load.count).map(client).collect(),
             load: ClientLoad { keys: if keyed { load.keys } else { 1 }, ..load },
             keyed,
-            hosts,
+            servers,
             history: Vec::new(),
             asked: BTreeMap::new(),
             written: 0,
@@ -100,6 +101,10 @@ impl Traffic {
         self.clients.len()
     }
 
+    pub(super) fn serves(&self, host: usize) -> bool {
+        self.servers.contains(&host)
+    }
+
     pub(super) const fn round(&self) -> u32 {
         self.round
     }
@@ -114,7 +119,7 @@ impl Traffic {
 
     /// What a client asks at its turn, and whom. Nothing while it waits.
     pub(super) fn turn(&mut self, client: usize, now: Instant) -> Option<(HostIx, Call)> {
-        let (count, hosts) = (self.clients.len(), self.hosts);
+        let count = self.clients.len();
         let place = client;
         let client = &mut self.clients[client];
         if let Some(waits) = client.waits {
@@ -123,7 +128,7 @@ impl Traffic {
             }
             client.waits = None;
             client.number += count;
-            client.host = (client.host + 1) % hosts;
+            client.host = next(&self.servers, client.host);
         }
         if self.is_resting {
             return None;
@@ -171,7 +176,7 @@ impl Traffic {
     ) {
         let asks = &mut self.clients[client];
         let Some(id) = id else {
-            asks.host = (asks.host + 1) % self.hosts;
+            asks.host = next(&self.servers, asks.host);
             // It does not run.
             self.silent.remove(&host.0);
             return;
@@ -181,11 +186,11 @@ impl Traffic {
         self.history.push(Operation { client: asks.number, host, call, asked: now, answer: None });
     }
 
-    /// A node answered. Who has given up waiting does not hear it.
-    pub(super) fn answered(&mut self, id: RequestId, at: Instant, answer: Answer) {
+    /// A node answered, or its operating system if it has not `taken` the request. Who has given up waiting does not hear it.
+    pub(super) fn answered(&mut self, id: RequestId, at: Instant, answer: Answer, taken: bool) {
         let Some((index, place)) = self.asked.remove(&id) else { return };
         let Operation { host: HostIx(host), asked, .. } = self.history[place];
-        if asked >= self.calm_since {
+        if asked >= self.calm_since && taken && answer != Answer::Unknown {
             self.silent.remove(&host);
         }
         if !matches!(answer, Answer::Refused | Answer::Unknown) {
@@ -203,13 +208,13 @@ impl Traffic {
             // It may still be carried out: another client goes on, as after a wait in vain.
             client.was_refused = true;
             client.number += count;
-            client.host = (client.host + 1) % self.hosts;
+            client.host = next(&self.servers, client.host);
             return;
         }
         let operation = &mut self.history[place];
         client.was_refused = answer == Answer::Refused;
         if client.was_refused {
-            client.host = (client.host + 1) % self.hosts;
+            client.host = next(&self.servers, client.host);
         } else {
             client.answered = Some(operation.asked);
             // An earlier write may have been done before the fault, and only its answer is late.
@@ -217,7 +222,7 @@ impl Traffic {
             self.owes_a_write = self.owes_a_write.filter(|since| !is_written || operation.asked < *since);
             client.elsewhere += 1;
             if client.elsewhere >= COMES_BACK_AFTER && self.unread.is_none() {
-                (client.host, client.elsewhere) = (index % self.hosts, 0);
+                (client.host, client.elsewhere) = (self.servers[index % self.servers.len()], 0);
             }
             // A late answer to an earlier question says nothing of how things are now.
             let is_of_now = place >= self.reads_from;
@@ -241,14 +246,14 @@ impl Traffic {
     }
 
     /// Faults are over: clients have to be able to write again, and do so until that is shown. Nodes that are `up` and once served
-    /// clients have to say something to one again, be it a refusal.
+    /// clients have to serve or refuse one again: an error is neither.
     pub(super) fn end_faults(&mut self, now: Instant, up: &[usize]) {
         self.owes_a_write = (self.load.reads_ppm < 1_000_000).then_some(now);
         self.silent = up.iter().copied().filter(|host| self.serving.contains(host)).collect();
         self.calm_since = now;
     }
 
-    /// A node that has said nothing to clients since faults were over, while others have; and when that was.
+    /// A node that has neither served nor refused a client since faults were over, while others have; and when that was.
     pub(super) fn silent(&self) -> Option<(HostIx, Instant)> {
         let others_answer = self.silent.len() < self.serving.len();
         self.silent.first().filter(|_| others_answer).map(|host| (HostIx(*host), self.calm_since))
@@ -299,6 +304,11 @@ impl Traffic {
     }
 }
 
+/// The server after this one.
+fn next(servers: &[usize], host: usize) -> usize {
+    servers.iter().copied().find(|server| *server > host).unwrap_or(servers[0])
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -306,24 +316,24 @@ mod tests {
     #[test]
     fn a_late_answer_to_an_earlier_question_reads_nothing_back() {
         let load = ClientLoad { count: 1, reads_ppm: 1_000_000, ..ClientLoad::USUAL };
-        let mut traffic = Traffic::new(load, false, 1, &Seed::from_u64(1));
+        let mut traffic = Traffic::new(load, false, vec![0], &Seed::from_u64(1));
         let ask = |traffic: &mut Traffic, id| {
             let (host, call) = traffic.turn(0, Instant::ZERO).expect("it waits for nothing");
             traffic.asked(0, host, call, Instant::ZERO, Some(RequestId(id)));
         };
         ask(&mut traffic, 1);
         traffic.read_back(&[0], false);
-        traffic.answered(RequestId(1), Instant::ZERO, Answer::Value(None));
+        traffic.answered(RequestId(1), Instant::ZERO, Answer::Value(None), true);
         assert!(!traffic.is_read_back());
         ask(&mut traffic, 2);
-        traffic.answered(RequestId(2), Instant::ZERO, Answer::Value(None));
+        traffic.answered(RequestId(2), Instant::ZERO, Answer::Value(None), true);
         assert!(traffic.is_read_back());
     }
 
     #[test]
     fn a_client_comes_back_to_a_node_that_was_down() {
         let load = ClientLoad { count: 1, ..ClientLoad::USUAL };
-        let mut traffic = Traffic::new(load, true, 2, &Seed::from_u64(1));
+        let mut traffic = Traffic::new(load, true, vec![0, 1], &Seed::from_u64(1));
         let mut asked = Vec::new();
         for id in 0..30 {
             let (host, call) = traffic.turn(0, Instant::ZERO).expect("it waits for nothing");
@@ -332,7 +342,7 @@ mod tests {
             let is_down = host.0 == 0 && id < 3;
             traffic.asked(0, host, call, Instant::ZERO, (!is_down).then_some(RequestId(id)));
             let answer = if matches!(call, Call::Read(_)) { Answer::Value(None) } else { Answer::Written };
-            traffic.answered(RequestId(id), Instant::ZERO, answer);
+            traffic.answered(RequestId(id), Instant::ZERO, answer, true);
         }
         assert_eq!((asked[0], asked[1]), (0, 1));
         assert!(asked[15..].iter().all(|host| *host == 0), "{asked:?}");
@@ -341,7 +351,7 @@ mod tests {
     #[test]
     fn everything_is_read_once_more_on_every_node_that_is_up() {
         let load = ClientLoad { count: 4, ..ClientLoad::USUAL };
-        let mut traffic = Traffic::new(load, true, 3, &Seed::from_u64(1));
+        let mut traffic = Traffic::new(load, true, vec![0, 1, 2], &Seed::from_u64(1));
         traffic.read_back(&[0, 2], false);
         assert_eq!(traffic.clients.iter().map(|client| client.host).collect::<Vec<_>>(), [0, 2, 0, 2]);
     }
@@ -349,16 +359,16 @@ mod tests {
     #[test]
     fn only_a_write_that_was_asked_for_after_the_faults_shows_that_clients_can_write() {
         let load = ClientLoad { count: 2, reads_ppm: 500_000, ..ClientLoad::USUAL };
-        let mut traffic = Traffic::new(load, true, 1, &Seed::from_u64(1));
+        let mut traffic = Traffic::new(load, true, vec![0], &Seed::from_u64(1));
         let (before, after) = (Instant::ZERO, Instant::from_micros(9));
         traffic.asked(0, HostIx(0), Call::Write(1, 1), before, Some(RequestId(1)));
         traffic.end_faults(after, &[0]);
-        traffic.answered(RequestId(1), after, Answer::Written);
+        traffic.answered(RequestId(1), after, Answer::Written, true);
         assert!(traffic.owes_a_write(), "it was asked for before");
         let (host, call) = traffic.turn(1, after).expect("it waits for nothing");
         assert!(matches!(call, Call::Write(..)), "{call:?}");
         traffic.asked(1, host, call, after, Some(RequestId(2)));
-        traffic.answered(RequestId(2), after, Answer::Written);
+        traffic.answered(RequestId(2), after, Answer::Written, true);
         assert!(!traffic.owes_a_write());
     }
 }

@@ -32,7 +32,14 @@ pub const EXPECT: &[Key] = &[
     key("never", Kind::FACT, "Holds at no moment."),
     key("at_end", Kind::FACT, "Holds once the cluster has recovered."),
     key("sometimes", Kind::FACT, "Holds at some moment of the run."),
+    key(
+        IN_FUZZ,
+        Kind::choice(&["every", "some"]),
+        "`fuzz FILE` keeps this expectation: it has to hold in every random drill, or in some drill as a goal of the campaign.",
+    ),
 ];
+
+pub(super) const IN_FUZZ: &str = "in_fuzz";
 
 /// Keys that say when; exactly one stands in an expectation.
 pub(crate) const WINDOWS: [&str; 6] = ["by", "within", "always", "never", "at_end", "sometimes"];
@@ -68,6 +75,12 @@ fn expect<S: Scene>(
     let typo = problems.len() > before;
     let from = fields.entry("from").and_then(|entry| moment(entry, scene, problems));
     let until = fields.entry("until").and_then(|entry| moment(entry, scene, problems));
+    let names_step = [&from, &until].iter().any(|moment| matches!(moment, Some(Moment::Step(_))));
+    if let Some(entry) = fields.choice(IN_FUZZ, problems).and(fields.entry(IN_FUZZ)).filter(|_| names_step) {
+        problems
+            .add(entry.key_span, "this expectation names a step, and random drills have other steps", "cannot be kept")
+            .help("write a time or an event for `from` and `until`, or leave `in_fuzz` out");
+    }
     let every = fields.period("every", problems);
     let beside: Vec<&Entry> =
         table.entries.iter().filter(|entry| facts.contains(&entry.key.as_str())).collect();

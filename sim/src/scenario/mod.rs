@@ -8,6 +8,7 @@ mod args;
 mod belief;
 mod claim;
 mod clients;
+mod demands;
 mod expects;
 mod hosts;
 mod model;
@@ -29,6 +30,8 @@ pub use args::{Args, Target, Value};
 pub use belief::{Belief, Sort};
 pub use claim::{CLAIM, Claim, Wanted, claim};
 pub use clients::{CLIENTS, ClientLoad};
+pub(crate) use demands::InFuzz;
+pub use demands::{Demands, FAILS, FUZZ};
 pub(crate) use expects::WINDOWS;
 pub use expects::{EXPECT, expects};
 pub(crate) use hosts::made_up;
@@ -43,6 +46,7 @@ pub use steps::{STEP, Steps, earliest, ids, steps};
 pub use values::{Names, action};
 pub use verb::{Act, Cast, LinkChange, Need, Objection, Setting, Verb, ways};
 pub use verbs::{FROM, TO, VERBS, WHO};
+pub(crate) use words::CHECKED;
 pub use words::{
     ANSWERS, ANSWERS_CLIENTS, BOOTS, CONVERGES, DOWN, EXITS, EventRow, FactRow, InvariantRow, LINEARIZABLE,
     MessageRow, NEXT, NO_PANIC, STAYS_UP, SYMBOLS, SettingRow, Severe, SymbolRow, THERE, TIME_GOES_ON,

@@ -208,6 +208,11 @@ impl Scenario {
         self.hosts.get(host.0).map_or("?", |host| host.name.as_str())
     }
 
+    /// The names of all hosts.
+    pub(crate) fn host_names(&self) -> Vec<&str> {
+        self.hosts.iter().map(|host| host.name.as_str()).collect()
+    }
+
     /// The names of hosts, for people.
     pub fn names_of(&self, hosts: &[HostIx]) -> String {
         if hosts.is_empty() {

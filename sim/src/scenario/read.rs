@@ -4,15 +4,16 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::clients::{CLIENTS, clients};
+use super::demands::{Demands, FAILS, FUZZ, check_invariant};
 use super::expects::{EXPECT, expects};
 use super::hosts::{NODES, hosts};
-use super::model::{Campaign, Host, Scenario};
+use super::model::{Host, Scenario};
 use super::net::{NET, net};
 use super::scope::Scope;
 use super::steps::{STEP, Steps, ids, steps};
 use super::words::{NO_PANIC, TIME_GOES_ON, Vocabulary};
 use crate::file::{
-    Fields, Files, Form, Key, Kind, Problems, Span, Table, entry_table, key, need, suggestion, text,
+    Fields, Files, Form, Key, Kind, Problems, Table, entry_table, key, need, suggestion, text,
 };
 
 /// The top of a scenario file.
@@ -35,22 +36,8 @@ pub const TOP: &[Key] = &[
     key("expect", Kind::tables(EXPECT), "What must hold, and when."),
     key("oracles", Kind::table(ORACLES), "Invariants this scenario has to break."),
     key("liveness", Kind::table(LIVENESS), "How the run ends."),
-    key(
-        "fails",
-        Kind::TEXT,
-        "The invariant that a known defect breaks. The drill passes as long as it fails so; remove this once it is fixed.",
-    ),
-    key("fuzz", Kind::table(FUZZ), "Random drills like this one, as a test of their own."),
-];
-
-/// `[fuzz]`.
-const FUZZ: &[Key] = &[
-    need("seeds", Kind::count(1, 1_000_000), "How many random drills to play."),
-    key(
-        "finds",
-        Kind::TEXT,
-        "The invariant that one of them has to break: shows that your tests notice a defect. All have to pass when absent.",
-    ),
+    FAILS,
+    FUZZ,
 ];
 
 /// `[oracles]`.
@@ -85,6 +72,7 @@ pub(super) fn scenario(files: &Files, words: &Vocabulary, problems: &mut Problem
     let Steps { steps, earliest, .. } = steps(&tables, &scope, problems);
     let expects = expects(&top, &scope, &earliest, problems);
     let config = top.table("config", problems).map(|(_, table)| table.clone()).unwrap_or_default();
+    let Demands { fails, campaign, .. } = Demands::read(&top, &invariants(words), problems);
     Some(Scenario {
         net: net(&top, problems),
         clients: clients(&top, words.clients, problems),
@@ -92,8 +80,8 @@ pub(super) fn scenario(files: &Files, words: &Vocabulary, problems: &mut Problem
         config_for: config_for(&top, &hosts, problems),
         off: off(&top, words, problems),
         settle_within: settle_within(&top, problems),
-        fails: invariant(&top, "fails", words, problems),
-        campaign: campaign(&top, words, problems),
+        fails,
+        campaign,
         name: name?.to_owned(),
         about: about?.to_owned(),
         seed,
@@ -135,35 +123,15 @@ fn off(top: &Fields<'_>, words: &Vocabulary, problems: &mut Problems) -> BTreeMa
                 .add(entry.key_span, format!("`{name}` cannot be turned off"), "this ends the run")
                 .help(format!("for a defect that you know, write fails = \"{name}\" at the top of the file"));
         } else {
-            check_invariant(name, entry.key_span, words, problems);
+            check_invariant(name, entry.key_span, &invariants(words), problems);
         }
         off.extend(text(entry, Kind::TEXT, problems).map(|reason| (entry.key.clone(), reason.to_owned())));
     }
     off
 }
 
-/// The invariant that a key names.
-fn invariant(fields: &Fields<'_>, key: &str, words: &Vocabulary, problems: &mut Problems) -> Option<String> {
-    let name = fields.text(key, problems)?;
-    fields.entry(key).into_iter().for_each(|entry| check_invariant(name, entry.node.span, words, problems));
-    Some(name.to_owned())
-}
-
-/// Reports an invariant that does not exist: nothing would ever break it.
-fn check_invariant(name: &str, span: Span, words: &Vocabulary, problems: &mut Problems) {
-    let known = || words.all_invariants().map(|invariant| invariant.name);
-    if !known().any(|known| known == name) {
-        problems
-            .add(span, format!("unknown invariant `{name}`"), "no invariant of this name")
-            .help(suggestion(name, known, "the invariants"));
-    }
-}
-
-fn campaign(top: &Fields<'_>, words: &Vocabulary, problems: &mut Problems) -> Option<Campaign> {
-    let (entry, table) = top.table("fuzz", problems)?;
-    let fields = Fields::open(table, FUZZ, "[fuzz]", entry.key_span, problems);
-    let finds = invariant(&fields, "finds", words, problems);
-    fields.count("seeds", problems).map(|seeds| Campaign { seeds, finds })
+fn invariants(words: &Vocabulary) -> Vec<&'static str> {
+    words.all_invariants().map(|invariant| invariant.name).collect()
 }
 
 fn settle_within(top: &Fields<'_>, problems: &mut Problems) -> Option<Duration> {

@@ -117,10 +117,11 @@ pub const STAYS_UP: InvariantRow = InvariantRow {
 pub const ANSWERS_CLIENTS: InvariantRow =
     InvariantRow { name: "answers_clients", demands: "clients are answered again once faults are over" };
 /// What clients see fits together. Holds for systems that say how clients use them.
-pub const LINEARIZABLE: InvariantRow = InvariantRow {
-    name: "linearizable",
-    demands: "what clients are told fits one order, in which each call takes place before its answer",
-};
+pub const LINEARIZABLE: InvariantRow =
+    InvariantRow { name: "linearizable", demands: "the history of the clients is linearizable" };
+/// A run that missed a check has not passed, though nothing is known against the system. Holds for every system.
+pub(crate) const CHECKED: InvariantRow =
+    InvariantRow { name: "checked", demands: "every check that the file asks for runs" };
 
 /// In place of [`LINEARIZABLE`], for systems whose nodes may differ for a while.
 pub const CONVERGES: InvariantRow = InvariantRow {

@@ -30,16 +30,7 @@ pub(crate) fn reached(scenario: &Scenario, outcome: &Outcome) -> Reached {
 
 /// A text without numbers, names of hosts and dates. With them nearly every run would be new, and no campaign ever quiet.
 fn general(text: &str, scenario: &Scenario) -> String {
-    const DATES: &str = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec Mon Tue Wed Thu Fri Sat Sun";
-    let is_general = |word: &&str| {
-        !word.is_empty()
-            && !word.contains(char::is_numeric)
-            && !DATES.split(' ').any(|date| date == *word)
-            && !scenario.hosts.iter().any(|host| host.name == *word)
-    };
-    let words = text.split(|char: char| !char.is_alphanumeric() && !['_', '-'].contains(&char));
-    let mut words: Vec<&str> = words.filter(is_general).collect();
-    words.dedup();
+    let mut words = crate::say::general(text, &scenario.host_names());
     words.truncate(WORDS_MAX);
     words.join(" ")
 }

@@ -59,6 +59,8 @@ pub const TOP: &[Key] = &[
     key("expect", Kind::tables(EXPECT), "What must hold, and when."),
     key("oracles", Kind::table(ORACLES), "Invariants this scenario has to break."),
     key("liveness", Kind::table(LIVENESS), "How the run ends."),
+    firedrill::scenario::FAILS,
+    firedrill::scenario::FUZZ,
 ];
 
 /// `[nodes]`.

@@ -27,6 +27,8 @@ mod time;
 mod transfers;
 mod unsupported;
 
+pub(crate) use self::unsupported::REFUSED;
+
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt;
 use std::path::{Path, PathBuf};

@@ -9,6 +9,9 @@ use rustix::io::Errno;
 use super::threads::{NewThread, Tid};
 use super::{Answer, End, Process, Refusal};
 
+/// Begins the line that the story gets for a call that was refused.
+pub(crate) const REFUSED: &str = "firedrill: the program ";
+
 /// A program that gives up because it was refused something does so at once.
 const AT_ONCE: Duration = Duration::from_millis(100);
 
@@ -38,7 +41,7 @@ impl Process {
                 ),
             ),
         };
-        self.outbox.lines.push(format!("firedrill: the program {what}"));
+        self.outbox.lines.push(format!("{REFUSED}{what}"));
         self.outbox.unsupported.push(format!("{what}\n{to_do}"));
         Err(Errno::AGAIN.into())
     }
@@ -57,7 +60,7 @@ impl Process {
     pub(super) fn refuse_call(&mut self, number: i64) -> Answer {
         let what = format!("calls {}, which is not simulated", name(number));
         if self.unknown.insert(number) {
-            self.outbox.lines.push(format!("firedrill: the program {what}"));
+            self.outbox.lines.push(format!("{REFUSED}{what}"));
         }
         self.note_refusal(what);
         Err(Errno::NOSYS.into())
@@ -77,7 +80,8 @@ impl Process {
         let said = self.outbox.lines.iter().rev().find(|line| !line.starts_with("firedrill: "));
         let said = said.map_or_else(String::new, |line| format!(". Its last words: {line}"));
         self.outbox.unsupported.push(format!(
-            "{what}, and then {end}{said}\nTurn off what needs that, or ask for it: https://github.com/firedrill/firedrill/issues"
+            "{what}, and then {end}{said}\nTurn off what needs that, or ask for it: {}/issues",
+ env!("CARGO_PKG_REPOSITORY")
         ));
     }
 

@@ -2,13 +2,14 @@
 
 use firedrill_world::{HostIx, HostState, Instant};
 
+use super::basis::READ_BACK;
 use super::{Simulated, Turn, violation};
 use crate::clients::{self, Answer, Clients, Operation};
 use crate::drill::agenda::Agenda;
 use crate::drill::traffic::Traffic;
 use crate::outcome::{EntryKind, Violation};
 use crate::say::time;
-use crate::scenario::{ANSWERS_CLIENTS, CONVERGES, LINEARIZABLE};
+use crate::scenario::{ANSWERS_CLIENTS, CONVERGES, LINEARIZABLE, Step};
 use crate::system::System;
 
 impl<S: System> Simulated<'_, S> {
@@ -25,9 +26,11 @@ impl<S: System> Simulated<'_, S> {
         up >= S::quorum(booted)
     }
 
-    /// How many nodes run, and how many ever did.
+    /// How many nodes run, and how many ever did. Those that end by themselves are no part of the cluster.
     fn how_many(&self) -> (usize, usize) {
-        (self.up().len(), self.booted.iter().filter(|booted| **booted).count())
+        let hosts = (0..self.booted.len()).filter(|host| self.booted[*host] && !self.role(HostIx(*host)).ends);
+        let (up, hosts): (_, Vec<usize>) = (self.up(), hosts.collect());
+        (hosts.iter().filter(|host| up.contains(host)).count(), hosts.len())
     }
 
     /// The nodes that run.
@@ -40,11 +43,9 @@ impl<S: System> Simulated<'_, S> {
     pub(in crate::drill) fn tell_recovery(&mut self) {
         let (recovered, (up, booted)) = (self.has_quorum(), self.how_many());
         self.tell(None, EntryKind::Phase, || match up {
-            0 => "no node is up: nothing was left that could recover".to_owned(),
+            0 if booted > 0 => "no node is up: nothing was left that could recover".to_owned(),
             _ if recovered => "the cluster has recovered".to_owned(),
-            _ => format!(
-                "{up} of {booted} nodes are up, too few to serve clients: whether they do was not checked"
-            ),
+            _ => format!("{up} of {booted} nodes are up: the cluster owes its clients no answer"),
         });
     }
 
@@ -58,10 +59,12 @@ impl<S: System> Simulated<'_, S> {
         let at = |moment: Instant| time(moment.since(Instant::ZERO));
         let since = at(self.last_fault);
         let seen = if let Some((host, since)) = traffic.silent() {
-            let (host, since) = (self.scenario.name_of(host), at(since));
-            format!(
-                "{host} has answered clients before, and nothing that they asked it since {since}, as if it hung"
-            )
+            let (name, since) = (self.scenario.name_of(host), at(since));
+            let last = self.sim.machine(host).and_then(S::unserved);
+            let last = last.map_or_else(String::new, |last| {
+                format!("; it {last}; if that is a refusal, name it in `refused`")
+            });
+            format!("{name} has served clients before, and has neither served nor refused one since {since}{last}")
         } else if let Some((client, host)) = traffic.unanswered(self.last_fault) {
             format!(
                 "client {client} has had no answer to anything that it asked since {since}; its next request goes to {}{}",
@@ -102,25 +105,45 @@ impl<S: System> Simulated<'_, S> {
     /// Lets clients pause, so that a cluster can come to rest.
     pub(in crate::drill) fn rest_clients(&mut self) {
         self.clients.iter_mut().for_each(|(_, traffic)| traffic.rest());
+        if self.has_quorum() && self.is_on(ANSWERS_CLIENTS) {
+            self.basis.checked.push(ANSWERS_CLIENTS.name.into());
+        }
     }
 
     /// Has clients read every key once more; whether there is anything to wait for.
     pub(in crate::drill) fn read_back(&mut self) -> bool {
-        let has_quorum = self.has_quorum();
-        let up = self.up();
-        let Some((clients, traffic)) = self.clients.as_mut().filter(|_| has_quorum) else { return false };
+        let (has_quorum, mut up) = (self.has_quorum(), self.up());
+        let Some((clients, traffic)) = &mut self.clients else { return false };
+        up.retain(|host| traffic.serves(*host));
+        // Where nodes may differ for a while, one that is down may be the only one with a write.
+        if up.is_empty() || clients.is_eventual && !has_quorum {
+            self.miss_read_back();
+            return false;
+        }
         traffic.read_back(&up, clients.is_eventual);
         true
+    }
+
+    fn miss_read_back(&mut self) {
+        let why = if self.has_quorum() { "no node answers".to_owned() } else { self.who_is_down() };
+        if self.is_on(ANSWERS_CLIENTS) { self.basis.miss(READ_BACK, why) } else { self.basis.skip(READ_BACK, why) }
     }
 
     /// Whether clients were told what is there, of everything that they ever asked for.
     ///
     /// # Errors
     /// What nobody tells them.
-    pub(in crate::drill) fn check_read_back(&self) -> Result<(), Box<Violation>> {
-        let traffic =
-            self.clients.as_ref().filter(|_| self.is_on(ANSWERS_CLIENTS)).map(|(_, traffic)| traffic);
-        let Some((key, host)) = traffic.and_then(Traffic::unread) else { return Ok(()) };
+    pub(in crate::drill) fn check_read_back(&mut self) -> Result<(), Box<Violation>> {
+        let Some((key, host)) = self.clients.as_ref().and_then(|(_, traffic)| traffic.unread()) else {
+            if !self.basis.checked.contains(&READ_BACK.into()) {
+                self.basis.checked.push(READ_BACK.into());
+            }
+            return Ok(());
+        };
+        if !self.has_quorum() || !self.is_on(ANSWERS_CLIENTS) {
+            self.miss_read_back();
+            return Ok(());
+        }
         let who = host.map_or_else(
             || "nobody answers".to_owned(),
             |host| format!("{} does not answer", self.scenario.name_of(HostIx(host))),
@@ -133,7 +156,7 @@ impl<S: System> Simulated<'_, S> {
     ///
     /// # Errors
     /// Who still differs.
-    pub(in crate::drill) fn check_convergence(&self) -> Result<(), Box<Violation>> {
+    pub(in crate::drill) fn check_convergence(&mut self) -> Result<(), Box<Violation>> {
         let demands = |clients: &Clients<S::Node>| clients.is_eventual && self.is_on(CONVERGES);
         let Some((_, traffic)) = self.clients.as_ref().filter(|(clients, _)| demands(clients)) else {
             return Ok(());
@@ -141,11 +164,29 @@ impl<S: System> Simulated<'_, S> {
         let name = |host| self.scenario.name_of(host).to_owned();
         let mut broken = violation(self.sim.now(), CONVERGES, String::new());
         broken.liveness = true;
-        clients::converged(traffic.history(), traffic.reads_back(), &name).map_err(|found| {
+        let (history, last) = (traffic.history(), traffic.reads_back());
+        // The last writer wins by the wall clocks of many such stores.
+        let has_right_clocks = self.has_right_clocks();
+        let judged = clients::converged(history, last, &name)
+            .and_then(|()| if has_right_clocks { clients::kept_order(history, last, &name) } else { Ok(()) });
+        judged.map_err(|found| {
             (broken.fact, broken.contradiction) = (found.fact, found.but);
             broken.nodes = found.hosts.into_iter().map(name).collect();
             Box::new(broken)
-        })
+        })?;
+        self.basis.checked.push(CONVERGES.name.into());
+        if !has_right_clocks {
+            self.basis.skip("rollback", "a clock is wrong, so an older write may win");
+        }
+        Ok(())
+    }
+
+    fn has_right_clocks(&self) -> bool {
+        let sets_a_clock = |step: &Step| {
+            step.action.verb.name.starts_with("clock_") || step.action.args.offset_us("wall").is_some()
+        };
+        self.scenario.hosts.iter().all(|host| host.wall_offset_us == 0)
+            && !self.scenario.steps.iter().any(sets_a_clock)
     }
 
     /// Whether they have.
@@ -160,6 +201,7 @@ impl<S: System> Simulated<'_, S> {
             return;
         };
         let name = |host| self.scenario.name_of(host).to_owned();
+        self.basis.checked.push(LINEARIZABLE.name.into());
         if let Err(found) = clients::check(traffic.history(), &name) {
             self.break_off(Violation {
                 nodes: found.hosts.into_iter().map(name).collect(),

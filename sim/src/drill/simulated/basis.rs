@@ -1,0 +1,169 @@
+//! What the verdict of a run rests on. A check that the file asks for and that did not run is no pass.
+
+use std::sync::PoisonError;
+
+use firedrill_world::{HostIx, HostState};
+
+use super::{Simulated, violation};
+use crate::clients::Operation;
+use crate::outcome::Violation;
+use crate::scenario::{
+    ANSWERS_CLIENTS, CHECKED, CONVERGES, ClientLoad, LINEARIZABLE, NO_PANIC, STAYS_UP, TIME_GOES_ON,
+};
+use crate::system::{Note, Role, System, When};
+
+/// The name of the check that clients read every key once more.
+pub(super) const READ_BACK: &str = "read_back";
+
+impl<S: System> Simulated<'_, S> {
+    /// What a host is for, by its configuration of now.
+    pub(super) fn role(&self, host: HostIx) -> Role {
+        S::role(&self.settings.configs.lock().unwrap_or_else(PoisonError::into_inner)[host.0])
+    }
+
+    /// Takes note of the events that bear on the verdict.
+    pub(super) fn note_basis(&mut self) {
+        for (host, event) in &self.watch.events {
+            match S::note(event) {
+                // Many programs exit with 0 when they are asked to stop.
+                Some(Note::Finished) if !self.stopping.contains(host) => drop(self.finished.insert(*host)),
+                Some(Note::Refused(call)) => {
+                    let call = crate::inert::line(&call);
+                    if !self.basis.refused_calls.contains(&call) {
+                        self.basis.refused_calls.push(call);
+                    }
+                }
+                Some(Note::Finished) | None => {}
+            }
+        }
+    }
+
+    /// The nodes that ran and are down now, except for those that end by themselves.
+    fn missing(&self) -> Vec<HostIx> {
+        let is_missing = |host: &HostIx| {
+            self.booted[host.0] && self.sim.state(*host) == HostState::Down && !self.role(*host).ends
+        };
+        (0..self.booted.len()).map(HostIx).filter(is_missing).collect()
+    }
+
+    /// Why a check could not run, and what to do.
+    pub(super) fn who_is_down(&self) -> String {
+        let missing = self.missing();
+        let are = if missing.len() > 1 { "are" } else { "is" };
+        format!(
+            "{} {are} down when the drill ends; add a step restart = \"down\"",
+            self.scenario.names_of(&missing)
+        )
+    }
+
+    /// Gives up an invariant that may not hold for want of a node. Whether it is one.
+    pub(in crate::drill) fn excuse(&mut self, broken: &Violation) -> bool {
+        let place = self.invariants.iter().position(|rule| rule.needs_all && rule.row.name == broken.oracle);
+        let Some(place) = place.filter(|_| !self.missing().is_empty()) else { return false };
+        self.invariants.remove(place);
+        self.basis.miss(broken.oracle, format!("it does not hold, but {}", self.who_is_down()));
+        true
+    }
+
+    /// The run is over: notes what was checked, and ends a run that missed a check.
+    pub(in crate::drill) fn close_basis(&mut self, has_recovered: bool) {
+        let history = self.clients.as_ref().map_or(&[][..], |(_, traffic)| traffic.history());
+        let is_acknowledged = |call: &&Operation| call.answer.is_some() && !call.was_refused();
+        self.basis.acknowledged = history.iter().filter(is_acknowledged).count() as u64;
+        let own = self.invariants.iter().filter(|rule| match rule.when {
+            When::Always => true,
+            When::Settled => has_recovered,
+            When::Supported => false,
+        });
+        let own = own.filter(|rule| self.settings.all.iter().any(|(_, config)| (rule.applies)(config)));
+        let rows = [NO_PANIC, TIME_GOES_ON].into_iter().chain(self.judges_exits.then_some(STAYS_UP));
+        let rows = rows.chain(own.map(|rule| rule.row));
+        self.basis.checked.splice(..0, rows.map(|row| row.name.into()));
+        for (name, reason) in &self.scenario.off {
+            self.basis.skip(name, format!("the file turns it off: {reason}"));
+        }
+        if self.violation.is_some() {
+            return;
+        }
+        self.miss_unfinished();
+        self.miss_unasked();
+        self.miss_clients();
+        if !self.is_on(CHECKED) {
+            self.basis.skipped.iter_mut().for_each(|skipped| skipped.required = false);
+        }
+    }
+
+    /// The violation of a run in which nothing failed, if it missed a check.
+    pub(super) fn incomplete(&self) -> Option<Violation> {
+        let missed = self.basis.missed()?;
+        let fact = format!("`{}` did not run: {}", missed.check, missed.why);
+        Some(Violation { liveness: true, ..violation(self.sim.now(), CHECKED, fact) })
+    }
+
+    /// A program that checks something says so by its exit code.
+    fn miss_unfinished(&mut self) {
+        let is_unfinished = |host: &HostIx| self.role(*host).ends && !self.finished.contains(host);
+        let unfinished: Vec<HostIx> = (0..self.booted.len()).map(HostIx).filter(is_unfinished).collect();
+        if !unfinished.is_empty() && !self.scenario.off.contains_key("ends") {
+            let who = self.scenario.names_of(&unfinished);
+            self.basis.miss("ends", format!("{who} never ran to its end; restart it, or spare it the fault"));
+        }
+    }
+
+    /// An invariant about single nodes says nothing of those that are down.
+    fn miss_unasked(&mut self) {
+        let missing = self.missing();
+        let mut unasked = Vec::new();
+        for rule in self.invariants.iter().filter(|rule| rule.needs_all) {
+            let about = || self.settings.all.iter().filter(|(_, config)| (rule.applies)(config));
+            if about().any(|(host, _)| missing.contains(host)) {
+                unasked.push((rule.row.name, about().all(|(host, _)| missing.contains(host))));
+            }
+        }
+        for (name, is_all) in unasked {
+            let why = self.who_is_down();
+            if is_all { self.basis.miss(name, why) } else { self.basis.skip(name, why) }
+        }
+    }
+
+    fn miss_clients(&mut self) {
+        let load = self.scenario.clients;
+        if S::clients().is_none() {
+            return;
+        }
+        if load.count == 0 {
+            return self.basis.skip("clients", "the file has none");
+        }
+        let lacks = self.settings.all.iter().find_map(|(host, config)| Some((*host, S::role(config).lacks?)));
+        if let Some((host, lacks)) = lacks {
+            return self.basis.miss("clients", format!("{} {lacks}", self.scenario.name_of(host)));
+        }
+        let Some((clients, _)) = &self.clients else {
+            let why = "no node says how clients write and read".to_owned();
+            return if load == ClientLoad::USUAL {
+                self.basis.skip("clients", why)
+            } else {
+                self.basis.miss("clients", format!("the file has [clients], but {why}"))
+            };
+        };
+        let history = if clients.is_eventual { CONVERGES } else { LINEARIZABLE };
+        if self.basis.acknowledged == 0 && self.is_on(history) {
+            self.basis.miss(history.name, "no operation was acknowledged".to_owned());
+        }
+        if !self.has_quorum() && self.is_on(ANSWERS_CLIENTS) {
+            self.basis.skip(ANSWERS_CLIENTS.name, self.who_is_down());
+        }
+    }
+
+    /// The node that a violation is about, and its kind.
+    pub(super) fn culprit(&self, broken: &Violation) -> (Option<HostIx>, String) {
+        let first = broken.fact.split(' ').next().map(str::to_owned);
+        let names = if broken.nodes.is_empty() { first.as_slice() } else { &broken.nodes };
+        let hosts = (0..self.booted.len()).map(HostIx);
+        let hosts: Vec<_> = hosts.filter(|host| names.contains(&self.scenario.hosts[host.0].name)).collect();
+        let mut kinds: Vec<String> = hosts.iter().map(|host| self.role(*host).kind).collect();
+        kinds.sort();
+        kinds.dedup();
+        (hosts.first().copied().filter(|_| broken.nodes.is_empty()), kinds.join("+"))
+    }
+}

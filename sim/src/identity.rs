@@ -1,0 +1,102 @@
+//! The identity of a failure: its rule, the kind of node, and its message without what differs from run to run.
+//!
+//! It is one line, `stays_up on redis-server: exits with code Bad file format`, so that reports, artifacts and `fails` can hold it.
+
+use crate::outcome::{ExpectationResult, Failure, Violation};
+use crate::say::general;
+
+/// The end of a long message is detail.
+const WORDS_MAX: usize = 24;
+
+/// The identity of a run's failure. `kind` is empty where all nodes are alike, and `hosts` are their names.
+pub fn of(
+    failure: &Failure,
+    violation: Option<&Violation>,
+    expectations: &[ExpectationResult],
+    kind: &str,
+    hosts: &[&str],
+) -> String {
+    let message = match failure {
+        Failure::Invariant(_) => violation.map(|broken| &broken.fact),
+        Failure::Expectation => expectations.iter().find(|result| !result.held).map(|result| &result.text),
+        Failure::StepNeverFired => None,
+    };
+    let on = if kind.is_empty() { String::new() } else { format!(" on {kind}") };
+    match message.map(|message| words(message, hosts)).filter(|words| !words.is_empty()) {
+        Some(words) => format!("{}{on}: {words}", rule(failure)),
+        None => format!("{}{on}", rule(failure)),
+    }
+}
+
+/// The name of the rule that a failure breaks.
+pub(crate) fn rule(failure: &Failure) -> &str {
+    match failure {
+        Failure::Invariant(name) => name,
+        Failure::Expectation => "expectation",
+        Failure::StepNeverFired => "step_never_fired",
+    }
+}
+
+/// The first clause of a message: what follows a semicolon is circumstance.
+fn words(message: &str, hosts: &[&str]) -> String {
+    let clause = message.split("; ").next().unwrap_or(message);
+    // A single letter is an article or, once a drill is shrunk, the name of a host.
+    let is_stable = |word: &&str| word.chars().count() > 1 && !["ms", "µs"].contains(word);
+    general(clause, hosts).into_iter().filter(is_stable).take(WORDS_MAX).collect::<Vec<_>>().join(" ")
+}
+
+/// The rule, the kind of node and the message of an identity, or of what `fails` says.
+pub(crate) fn parts(identity: &str) -> (&str, &str, &str) {
+    let (head, message) = identity.split_once(':').unwrap_or((identity, ""));
+    let (rule, kind) = head.split_once(" on ").unwrap_or((head, ""));
+    (rule.trim(), kind.trim(), message.trim())
+}
+
+/// Whether `fails` names a failure: by its rule, and by its kind of node and a part of its message if it has those.
+pub(crate) fn is_named(identity: &str, fails: &str, hosts: &[&str]) -> bool {
+    let ((rule, kind, message), named) = (parts(identity), parts(fails));
+    rule == named.0 && (named.1.is_empty() || kind == named.1) && message.contains(&words(named.2, hosts))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn identity(fact: &str, kind: &str, hosts: &[&str]) -> String {
+        let violation = Violation {
+            oracle: "stays_up",
+            invariant: "",
+            source: "",
+            at_us: 0,
+            nodes: Vec::new(),
+            fact: fact.to_owned(),
+            contradiction: String::new(),
+            liveness: false,
+        };
+        of(&Failure::Invariant("stays_up".to_owned()), Some(&violation), &[], kind, hosts)
+    }
+
+    #[test]
+    fn numbers_times_and_hosts_are_no_part_of_an_identity() {
+        let one = identity("db exits with code 1: a torn record at 0x7f3a, after 40 ms", "kv", &["db", "app"]);
+        assert_eq!(one, "stays_up on kv: exits with code torn record at after");
+        assert_eq!(identity("b exits with code 2: a torn record at 17, after 2.5 s", "kv", &["a", "b"]), one);
+        assert_ne!(identity("b exits with code 1: address in use", "kv", &["a", "b"]), one);
+    }
+
+    #[test]
+    fn fails_names_a_rule_and_may_name_a_kind_and_a_part_of_the_message() {
+        let identity = identity("b exits with code 1: a torn record at 17", "kv", &["b"]);
+        for (fails, is) in [
+            ("stays_up", true),
+            ("stays_up on kv", true),
+            ("stays_up: a torn record at 99", true),
+            (&identity, true),
+            ("stays_up on redis-server", false),
+            ("stays_up: address in use", false),
+            ("no_panic: torn record", false),
+        ] {
+            assert_eq!(is_named(&identity, fails, &["b"]), is, "{fails}");
+        }
+    }
+}

@@ -1,0 +1,88 @@
+//! What a file demands of the command rather than of one run: `fails`, `[fuzz]`, and the expectations that random drills keep.
+//!
+//! These keys mean the same for every back end.
+
+use super::expects::{EXPECT, IN_FUZZ};
+use super::model::Campaign;
+use crate::file::{Fields, Key, Kind, Problems, Span, Table, key, need, suggestion};
+use crate::identity;
+
+/// The key `fails`.
+pub const FAILS: Key = key(
+    "fails",
+    Kind::TEXT,
+    "A known defect: the invariant that it breaks, or as much of its identity as you like, as in \"stays_up on kv: torn record\". The \
+     drill passes as long as it fails so; remove this once it is fixed.",
+);
+
+/// The key `fuzz`.
+pub const FUZZ: Key = key("fuzz", Kind::table(FUZZ_KEYS), "Random drills like this one, which `fuzz FILE` plays.");
+
+const FUZZ_KEYS: &[Key] = &[
+    need("seeds", Kind::count(1, 1_000_000), "How many random drills to play."),
+    key(
+        "finds",
+        Kind::TEXT,
+        "The invariant that one of them has to break: shows that your tests notice a defect. All have to pass when absent.",
+    ),
+];
+
+/// What random drills do with an expectation of their file.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum InFuzz {
+    /// They leave it out: it is about the steps of the file.
+    LeftOut,
+    /// It has to hold in each of them.
+    Every,
+    /// It is a goal: it has to hold in one of them.
+    Some,
+}
+
+/// What a file demands of the command.
+#[derive(Debug, Clone, Default)]
+pub struct Demands {
+    pub(crate) fails: Option<String>,
+    pub(crate) campaign: Option<Campaign>,
+    /// For each expectation, in the order of the file.
+    pub(crate) in_fuzz: Vec<InFuzz>,
+}
+
+impl Demands {
+    /// Reads them from the top of a file. The names of invariants go unchecked if none are given.
+    pub fn read(top: &Fields<'_>, invariants: &[&str], problems: &mut Problems) -> Self {
+        let invariant = |fields: &Fields<'_>, key: &str, problems: &mut Problems| {
+            let (text, entry) = (fields.text(key, problems)?, fields.entry(key)?);
+            let rule = if key == FAILS.name { identity::parts(text).0 } else { text };
+            check_invariant(rule, entry.node.span, invariants, problems);
+            Some(text.to_owned())
+        };
+        let campaign = top.table(FUZZ.name, problems).and_then(|(entry, table)| {
+            let fields = Fields::open(table, FUZZ_KEYS, "[fuzz]", entry.key_span, problems);
+            let finds = invariant(&fields, "finds", problems);
+            fields.count("seeds", problems).map(|seeds| Campaign { seeds, finds })
+        });
+        // The reader of expectations says what is wrong with them.
+        let told = &mut Problems::default();
+        let in_fuzz = top.tables("expect", told).into_iter().map(|(span, table)| {
+            let choice = Fields::open(table, EXPECT, "", span, told).choice(IN_FUZZ, told);
+            choice.map_or(InFuzz::LeftOut, |choice| [InFuzz::Every, InFuzz::Some][choice])
+        });
+        Self { in_fuzz: in_fuzz.collect(), fails: invariant(top, FAILS.name, problems), campaign }
+    }
+
+    /// Those of a file that its back end has accepted.
+    pub(crate) fn of(file: &Table) -> Self {
+        const KEYS: &[Key] = &[FAILS, FUZZ, key("expect", Kind::tables(EXPECT), "")];
+        let told = &mut Problems::default();
+        Self::read(&Fields::open(file, KEYS, "", file.span, told), &[], told)
+    }
+}
+
+/// Reports an invariant that does not exist: nothing would ever break it.
+pub(super) fn check_invariant(name: &str, span: Span, invariants: &[&str], problems: &mut Problems) {
+    if !invariants.is_empty() && !invariants.contains(&name) {
+        problems
+            .add(span, format!("unknown invariant `{name}`"), "no invariant of this name")
+            .help(suggestion(name, || invariants.iter().copied(), "the invariants"));
+    }
+}

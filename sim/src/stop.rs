@@ -1,0 +1,81 @@
+//! Ends work early: on Ctrl-C, or when its budget of real time is spent.
+//!
+//! This is the only clock of the testbed. Nothing that is simulated reads it.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, LazyLock};
+use std::time::{Duration, Instant};
+
+use crate::exit::Exit;
+
+/// How soon a flag follows its deadline, or the flag of its parent.
+const POLL_EVERY: Duration = Duration::from_millis(20);
+
+/// A second Ctrl-C ends the process at once.
+static INTERRUPTED: LazyLock<Arc<AtomicBool>> = LazyLock::new(|| {
+    let flag = Arc::new(AtomicBool::new(false));
+    let set = Arc::clone(&flag);
+    // If the process has a handler already, Ctrl-C ends it in that way.
+    let _unhandled = ctrlc::set_handler(move || {
+        if set.swap(true, Ordering::Relaxed) {
+            std::process::exit(i32::from(Exit::Interrupted.code()));
+        }
+    });
+    flag
+});
+
+/// Says when to stop. The default never does.
+#[derive(Debug, Clone, Default)]
+pub struct Stop {
+    flag: Arc<AtomicBool>,
+    /// A forked process has no thread that sets the flag, so it reads the clock.
+    deadline: Option<Instant>,
+}
+
+impl Stop {
+    /// Due once Ctrl-C was pressed.
+    pub fn on_interrupt() -> Self {
+        Self::of(Arc::clone(&INTERRUPTED))
+    }
+
+    /// Due once this flag is set.
+    pub const fn of(flag: Arc<AtomicBool>) -> Self {
+        Self { flag, deadline: None }
+    }
+
+    /// Due when this one is, after a budget that begins now, or when [told](Self::now).
+    #[must_use]
+    pub fn within(&self, budget: Option<Duration>) -> Self {
+        let deadline = budget.and_then(|budget| now().checked_add(budget)).into_iter().chain(self.deadline).min();
+        let child = Self { flag: Arc::new(AtomicBool::new(self.is_due())), deadline };
+        let (parent, flag) = (Self { deadline, ..self.clone() }, Arc::downgrade(&child.flag));
+        std::thread::spawn(move || {
+            while flag.strong_count() > 0 && !parent.is_due() {
+                std::thread::sleep(POLL_EVERY);
+            }
+            flag.upgrade().inspect(|flag| flag.store(true, Ordering::Relaxed));
+        });
+        child
+    }
+
+    /// Makes it due.
+    pub(crate) fn now(&self) {
+        self.flag.store(true, Ordering::Relaxed);
+    }
+
+    /// Whether it is time to stop.
+    pub fn is_due(&self) -> bool {
+        self.flag.load(Ordering::Relaxed) || self.deadline.is_some_and(|deadline| now() >= deadline)
+    }
+
+    /// A flag that is set soon after that.
+    pub fn flag(&self) -> Arc<AtomicBool> {
+        Arc::clone(&self.flag)
+    }
+}
+
+/// Real time.
+#[expect(clippy::disallowed_methods, reason = "budgets and progress are real time; no drill reads it")]
+pub(crate) fn now() -> Instant {
+    Instant::now()
+}
