@@ -1,16 +1,11 @@
-//! The command `firedrill`: parse, call, exit code. Only this file prints.
-//!
-//! Absent: any decision; all of them are in [`command`].
-
-mod command;
+//! The command `firedrill`: the testbed's command with two back ends, programs and our cluster.
 
 use std::process::ExitCode;
 
-use anstream::AutoStream;
-
 fn main() -> ExitCode {
-    let mut out = AutoStream::auto(std::io::stdout().lock());
-    // Not locked, so that a panic on a drill's thread can be printed.
-    let mut err = AutoStream::auto(std::io::stderr());
-    command::main(std::env::args_os(), &mut out, &mut err).into()
+    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    let programs = firedrill::systems::programs(firedrill_host::Programs);
+    #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+    let programs = firedrill::systems::NoPrograms;
+    firedrill::command::of_backends(&[&programs, &firedrill_drills::backend::Cluster]).into()
 }

@@ -4,6 +4,7 @@
 //! Each file is a topic: `cargo test --test suite replay`. Two have their own binary, so that they can be run alone
 //! and often: `determinism` and `tidy`.
 
+mod backends;
 mod ci;
 mod cli;
 mod common;

@@ -13,6 +13,7 @@
 
 mod answer;
 
+pub use firedrill::artifact::{Mark, first_difference};
 use firedrill_core::id::NodeId;
 use firedrill_core::io::{Command, Event};
 use firedrill_core::issuance::event::IssuanceEvent;
@@ -26,49 +27,8 @@ use xxhash_rust::xxh3::xxh3_128;
 use crate::engine::{Cause, Loss, Step, Transaction};
 use crate::memo::Memo;
 use crate::scenario::catalog::HOSTS_MAX_EVENT;
-use crate::scenario::model::HostIx;
 
-/// Bits of a mark that hold the host.
-const HOST_BITS: u32 = 9;
-/// The part of a mark that holds the host.
-const HOST_MASK: u64 = (1 << HOST_BITS) - 1;
-const _: () = assert!(HOSTS_MAX_EVENT <= 1 << HOST_BITS, "every host fits its bits");
-
-/// What a trail keeps of one event, in 8 bytes: 55 bits of the digest after it, and the host that handled it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Mark(u64);
-
-impl Mark {
-    fn new(state: u128, host: HostIx) -> Self {
-        #[expect(clippy::cast_possible_truncation, reason = "the trail keeps the lower half")]
-        let state = state as u64;
-        Self(state & !HOST_MASK | host.0 as u64 & HOST_MASK)
-    }
-
-    /// The host that handled the event.
-    pub const fn host(self) -> HostIx {
-        let host = (self.0 & HOST_MASK) as usize;
-        HostIx(host)
-    }
-
-    /// The mark as a number.
-    pub const fn bits(self) -> u64 {
-        self.0
-    }
-
-    /// The mark of this number.
-    pub const fn from_bits(bits: u64) -> Self {
-        Self(bits)
-    }
-}
-
-/// The first event at which two runs differ, counted from 0: the first mark that differs, or the end of the
-/// shorter trail. `None` when the trails are one and the same.
-pub fn first_difference(one: &[Mark], other: &[Mark]) -> Option<usize> {
-    let shorter = one.len().min(other.len());
-    let ends_early = (one.len() != other.len()).then_some(shorter);
-    one.iter().zip(other).position(|(one, other)| one != other).or(ends_early)
-}
+const _: () = assert!(HOSTS_MAX_EVENT <= Mark::HOSTS_MAX, "every host fits into a mark");
 
 /// A rolling digest over the steps of a run.
 #[derive(Debug, Default)]

@@ -5,6 +5,8 @@
 //! repeats it.
 
 pub mod artifact;
+#[doc(hidden)]
+pub mod backend;
 pub mod digest;
 pub mod drill;
 pub mod engine;
@@ -21,3 +23,8 @@ pub mod shrink;
 pub mod why;
 
 pub use firedrill_runtime::refusal;
+
+/// The same data as another type with the same keys: released types have typed fields where the testbed's are plain.
+fn convert<T: serde::de::DeserializeOwned>(from: &impl serde::Serialize) -> T {
+    serde_json::to_value(from).and_then(serde_json::from_value).expect("both types have these keys")
+}

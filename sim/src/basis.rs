@@ -5,6 +5,12 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::results::Fact;
+use crate::terminal::style::count as grouped;
+
+/// More checks are counted.
+const NAMED_MAX: usize = 12;
+
 /// What the verdict of one run rests on.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -43,6 +49,15 @@ impl Basis {
         self.skipped.push(Skipped { check: check.to_owned(), why, required: true });
     }
 
+    /// All of it for people, each line with its label.
+    pub(crate) fn facts(&self) -> Vec<Fact> {
+        let checked = checked(self.acknowledged, self.checked.iter().map(|check| &**check).collect());
+        let skipped =
+            self.skipped.iter().map(|Skipped { check, why, .. }| ("skipped", format!("{check}: {why}")));
+        let refused = self.refused_calls.iter().map(|call| ("refused", call.clone()));
+        checked.into_iter().chain(skipped).chain(refused).collect()
+    }
+
     /// The first such check.
     pub(crate) fn missed(&self) -> Option<&Skipped> {
         self.skipped.iter().find(|skipped| skipped.required)
@@ -71,6 +86,20 @@ impl Tally {
         basis.refused_calls.iter().for_each(|call| count(&mut self.refused_calls, call, 1));
     }
 
+    /// All of it for people, of so many runs.
+    pub(crate) fn facts(&self, runs: u64) -> Vec<Fact> {
+        let line = |label| {
+            move |(what, some): (&String, &u64)| match *some < runs {
+                true => (label, format!("{what} (in {} of {} drills)", grouped(*some), grouped(runs))),
+                false => (label, what.clone()),
+            }
+        };
+        let checked = checked(self.acknowledged, self.checked.keys().map(String::as_str).collect());
+        let rest =
+            self.skipped.iter().map(line("skipped")).chain(self.refused_calls.iter().map(line("refused")));
+        checked.into_iter().chain(rest).collect()
+    }
+
     pub(crate) fn merge(&mut self, other: &Self) {
         self.acknowledged += other.acknowledged;
         self.incomplete += other.incomplete;
@@ -78,6 +107,17 @@ impl Tally {
         merge(&mut self.skipped, &other.skipped);
         merge(&mut self.refused_calls, &other.refused_calls);
     }
+}
+
+/// The checks by name if they are few, and the operations that they were made on.
+fn checked(acknowledged: u64, names: Vec<&str>) -> Option<Fact> {
+    let checks = match names.len() {
+        0 => return None,
+        1..=NAMED_MAX => names.join(", "),
+        many => format!("{many} invariants"),
+    };
+    let s = if acknowledged == 1 { "" } else { "s" };
+    Some(("checked", format!("{checks}; {} operation{s} acknowledged", grouped(acknowledged))))
 }
 
 /// Counts a name without copying one that is known: a campaign does this a hundred times a drill.

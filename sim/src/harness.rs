@@ -1,37 +1,25 @@
 //! Drills as the tests of a `harness = false` target, and the same binary as the system's command.
 
-use std::fmt::{Display, Write as _};
+use std::fmt::Display;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use anstream::AutoStream;
 use libtest_mimic::{Arguments, Failed, Trial};
 
-use crate::command::{self, COMMAND, progress};
-use crate::drill::{Options, run_twice};
+use crate::command::{self, COMMAND};
 use crate::exit::Exit;
 use crate::file::find;
 use crate::fuzz::{self, Limits};
 use crate::outcome::Failure;
 use crate::scenario::{Campaign, Scenario};
-use crate::seeds::{SEEDS_VAR, Seeds, Shard};
-use crate::steer::Corpus;
-use crate::system::System;
+use crate::seeds::{SEEDS_VAR, Seeds};
+use crate::system::{System, Words};
 
-/// Where the drills of failures are kept.
-const FINDINGS: &str = "findings";
 /// How many seeds the test `fuzz` plays.
 const SEEDS: Seeds = Seeds { from: 0, to: 200 };
 /// How many seeds are played before a look at what they found.
 const SEEDS_AT_ONCE: usize = 50;
-/// A campaign that takes its time says so, as a test that prints nothing looks as if it hung.
-const NO_LIMITS: Limits = Limits {
-    shard: Shard::WHOLE,
-    jobs: None,
-    budget: None,
-    fail_fast: false,
-    stop: None,
-    progress: Some(progress),
-};
 /// One seed for every test, in place of what files say.
 const SEED_VAR: &str = "FIREDRILL_SEED";
 
@@ -81,7 +69,7 @@ fn tests<S: System>(system: &Arc<S>, folder: &Path) -> Result<Vec<Trial>, String
         let name = file.path.strip_prefix(folder).unwrap_or(&file.path).with_extension("");
         let name = name.display().to_string();
         // What is wrong with a file is for its own test to say.
-        if let Ok(scenario) = command::load::<S>(&file.path)
+        if let Ok(scenario) = Scenario::load(&file.path, Words::<S>::of_system().vocabulary())
             && let Some(campaign) = scenario.campaign.clone()
         {
             let system = Arc::clone(system);
@@ -92,7 +80,7 @@ fn tests<S: System>(system: &Arc<S>, folder: &Path) -> Result<Vec<Trial>, String
         tests.push(Trial::test(name, move || play(&*system, &file.path, seed)));
     }
     let system = Arc::clone(system);
-    tests.push(Trial::test("fuzz", move || fuzz(&*system, seeds, None)));
+    tests.push(Trial::test("fuzz", move || call(&*system, &["fuzz", "--seeds", &seeds.to_string()])));
     Ok(tests)
 }
 
@@ -106,48 +94,47 @@ fn var<T, E: Display>(name: &str, read: fn(&str) -> Result<T, E>) -> Result<Opti
 
 /// Plays one file, and fails with its story.
 fn play<S: System>(system: &S, path: &Path, seed: Option<u64>) -> Result<(), Failed> {
-    let scenario = command::load::<S>(path).map_err(|report| command::render(&report))?;
-    let options = Options { seed, story: true, ..Options::default() };
-    let outcome = match run_twice(system, &scenario, options).map_err(|report| command::render(&report))? {
-        Ok(outcome) => outcome,
-        Err(parting) => return Err(parting.to_string().into()),
-    };
-    if outcome.is_as_told(&scenario) {
-        return Ok(());
-    }
-    let mut text = command::told(&scenario, &outcome, false);
-    let seed =
-        if outcome.seed == scenario.seed { String::new() } else { format!(" --seed {}", outcome.seed) };
-    // Writing to a string never fails.
-    let _ = writeln!(text, "  Again:  {} run {}{seed}", command::name(), path.display());
-    let _ = writeln!(text, "  As a page:  {} report {}{seed}", command::name(), path.display());
-    Err(text.into())
+    let (path, seed) = (path.to_string_lossy(), seed.map(|seed| format!("--seed={seed}")));
+    call(system, &["run", &path].into_iter().chain(seed.as_deref()).collect::<Vec<_>>())
 }
 
-/// Plays drills drawn from seeds, and fails with the smallest that fails.
-fn fuzz<S: System>(system: &S, seeds: Seeds, like: Option<&Scenario>) -> Result<(), Failed> {
-    let found = command::campaign(system, seeds, like, NO_LIMITS, &Corpus::default(), Path::new(FINDINGS));
-    let found = found.map_err(|refused| refused.to_string())?;
-    let mut text = String::new();
-    for finding in &found.findings {
-        let _ = writeln!(text, "{}\n{}", finding.told(found.played), finding.text);
-        let _ = writeln!(text, "  Story:  {} explain {}", command::name(), finding.file.display());
+/// Calls the command, and fails with what it prints unless it passes. Progress is shown at once: a test that prints nothing looks as if it
+/// hung.
+fn call<S: System>(system: &S, arguments: &[&str]) -> Result<(), Failed> {
+    let (mut out, mut err) = (AutoStream::never(Vec::new()), AutoStream::auto(std::io::stderr()));
+    match command::run(
+        system,
+        Path::new("."),
+        arguments.iter().map(|it| (*it).to_owned()),
+        &mut out,
+        &mut err,
+    ) {
+        Exit::Pass => Ok(()),
+        exit @ (Exit::NothingRan
+        | Exit::Invalid
+        | Exit::Liveness
+        | Exit::Violated
+        | Exit::NotDeterministic
+        | Exit::Internal
+        | Exit::Interrupted) => {
+            Err(format!("{}exit code {}", String::from_utf8_lossy(&out.into_inner()), exit.code()).into())
+        }
     }
-    text.extend(found.refused.as_ref().map(command::render));
-    if text.is_empty() { Ok(()) } else { Err(text.into()) }
 }
 
 /// Plays the random drills that a file asks for.
 fn fuzz_like<S: System>(system: &S, scenario: &Scenario, campaign: &Campaign) -> Result<(), Failed> {
     let Some(finds) = &campaign.finds else {
-        return fuzz(system, Seeds { from: 0, to: campaign.seeds }, Some(scenario));
+        return call(
+            system,
+            &["fuzz", &scenario.files[0].path, "--seeds", &format!("0..{}", campaign.seeds)],
+        );
     };
-    let wanted = Failure::Invariant(finds.clone());
     // What fails here is what the file wants.
-    let limits = Limits { progress: None, ..NO_LIMITS };
+    let wanted = Failure::Invariant(finds.clone());
     for from in (0..campaign.seeds).step_by(SEEDS_AT_ONCE) {
         let seeds = Seeds { from, to: campaign.seeds.min(from + SEEDS_AT_ONCE as u64) };
-        let played = fuzz::campaign(system, seeds, Some(scenario), limits);
+        let played = fuzz::campaign(system, seeds, Some(scenario), Limits::default());
         if played.found.iter().any(|found| found.failure == wanted) {
             return Ok(());
         }

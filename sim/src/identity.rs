@@ -78,7 +78,8 @@ mod tests {
 
     #[test]
     fn numbers_times_and_hosts_are_no_part_of_an_identity() {
-        let one = identity("db exits with code 1: a torn record at 0x7f3a, after 40 ms", "kv", &["db", "app"]);
+        let one =
+            identity("db exits with code 1: a torn record at 0x7f3a, after 40 ms", "kv", &["db", "app"]);
         assert_eq!(one, "stays_up on kv: exits with code torn record at after");
         assert_eq!(identity("b exits with code 2: a torn record at 17, after 2.5 s", "kv", &["a", "b"]), one);
         assert_ne!(identity("b exits with code 1: address in use", "kv", &["a", "b"]), one);

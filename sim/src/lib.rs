@@ -6,7 +6,14 @@
 //!
 //! `examples/starter` is a small system to begin with. The other examples drill crates that know nothing of this one.
 
+#[doc(hidden)]
+pub mod artifact;
+#[doc(hidden)]
+pub mod backend;
+#[doc(hidden)]
 pub mod basis;
+#[doc(hidden)]
+pub mod campaign;
 pub mod clients;
 pub mod command;
 pub mod drill;
@@ -14,20 +21,31 @@ pub mod exit;
 pub mod file;
 pub mod fuzz;
 mod harness;
+#[doc(hidden)]
 pub mod identity;
 mod inert;
 pub mod outcome;
 pub mod page;
+#[doc(hidden)]
+pub mod replay;
+#[doc(hidden)]
 pub mod results;
+#[doc(hidden)]
 pub mod say;
 pub mod scenario;
 pub mod schema;
 pub mod seeds;
 pub mod shrink;
+#[doc(hidden)]
 pub mod starter;
+#[doc(hidden)]
 pub mod steer;
+#[doc(hidden)]
 pub mod stop;
 pub mod system;
+#[doc(hidden)]
+pub mod systems;
+#[doc(hidden)]
 pub mod terminal;
 pub mod why;
 

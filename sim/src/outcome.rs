@@ -107,3 +107,64 @@ pub enum EntryKind {
     /// An oracle fired.
     Violation,
 }
+
+/// One fault, applied to the cluster at one moment.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Applied {
+    /// When, in microseconds of the run.
+    pub at_us: u64,
+    /// Who applied it: a step of the file, or the drill by itself.
+    pub by: String,
+    /// The fault with its hosts, in words.
+    pub fault: String,
+}
+
+/// One handled event, in words.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Happening {
+    /// Which event of the run, counted from 0.
+    pub event: usize,
+    /// When, in microseconds of the run.
+    pub at_us: u64,
+    /// The host that handled it.
+    pub node: String,
+    /// The movements that arrived, and their results.
+    pub text: String,
+}
+
+/// Bytes of frame bodies that cost a run about as much as one input more: every byte is written, merged and judged.
+const BYTES_AN_INPUT: u64 = 512;
+
+/// What a run costs, whatever the machine: an input is one, and so are some hundred bytes sent. What limits runs counts
+/// in this, since a cluster whose documents grow is dear long before its inputs are many.
+pub const fn effort(inputs: u64, bytes_sent: u64) -> u64 {
+    inputs.saturating_add(bytes_sent / BYTES_AN_INPUT)
+}
+
+/// The numbers of a run.
+#[derive(Debug, Clone, Default, Serialize)]
+pub struct Numbers {
+    /// From the end of the last fault (or the start) until views and counters agreed for good, in microseconds.
+    pub convergence_us: Option<u64>,
+    /// The bound that convergence was held to, in microseconds.
+    pub convergence_bound_us: u64,
+    /// Virtual time simulated, in microseconds.
+    pub simulated_us: u64,
+    /// Events handled.
+    pub events: u64,
+    /// Frames delivered.
+    pub frames_delivered: u64,
+    /// Frames lost to faults and links.
+    pub frames_lost: u64,
+    /// Bytes of frame bodies sent.
+    pub bytes_sent: u64,
+    /// Increments the workload made.
+    pub increments: u64,
+}
+
+impl Numbers {
+    /// What the run cost; see [`effort`].
+    pub const fn effort(&self) -> u64 {
+        effort(self.events, self.bytes_sent)
+    }
+}

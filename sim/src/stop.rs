@@ -46,7 +46,8 @@ impl Stop {
     /// Due when this one is, after a budget that begins now, or when [told](Self::now).
     #[must_use]
     pub fn within(&self, budget: Option<Duration>) -> Self {
-        let deadline = budget.and_then(|budget| now().checked_add(budget)).into_iter().chain(self.deadline).min();
+        let deadline =
+            budget.and_then(|budget| now().checked_add(budget)).into_iter().chain(self.deadline).min();
         let child = Self { flag: Arc::new(AtomicBool::new(self.is_due())), deadline };
         let (parent, flag) = (Self { deadline, ..self.clone() }, Arc::downgrade(&child.flag));
         std::thread::spawn(move || {

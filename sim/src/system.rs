@@ -11,8 +11,9 @@ use serde::de::DeserializeOwned;
 use crate::clients::Clients;
 use crate::file::Table;
 use crate::scenario::{
-    ANSWERS, ANSWERS_CLIENTS, Args, BOOTS, Belief, CHECKED, CONVERGES, EXITS, EventRow, FactRow, InvariantRow,
-    LINEARIZABLE, MessageRow, STAYS_UP, Scenario, SettingRow, Severe, Sort, SymbolRow, Verb, Vocabulary,
+    ANSWERS, ANSWERS_CLIENTS, Args, BOOTS, Belief, CHECKED, CONVERGES, EXITS, EventRow, FactRow,
+    InvariantRow, LINEARIZABLE, MessageRow, STAYS_UP, Scenario, SettingRow, Severe, Sort, SymbolRow, Verb,
+    Vocabulary,
 };
 
 /// A cluster of state machines that scenario files can drill.
@@ -27,6 +28,11 @@ pub trait System: Clone + Send + Sync + 'static {
 
     /// What files can say of this system beside what they can say of every one.
     fn words(_words: &mut Words<Self>) {}
+
+    /// The keys of its configuration and what they mean, for `list`.
+    fn config_keys() -> &'static [(&'static str, &'static str)] {
+        &[]
+    }
 
     /// What must hold. Called for each run, so an invariant may remember what it saw.
     fn invariants(_invariants: &mut Invariants<Self>) {}
@@ -363,7 +369,13 @@ impl<S: System> Invariants<S> {
     }
 
     fn add(&mut self, when: When, name: &'static str, demands: &'static str, check: Check<S>) -> &mut Self {
-        self.0.push(Invariant { row: InvariantRow { name, demands }, when, check, applies: |_| true, needs_all: false });
+        self.0.push(Invariant {
+            row: InvariantRow { name, demands },
+            when,
+            check,
+            applies: |_| true,
+            needs_all: false,
+        });
         self
     }
 }

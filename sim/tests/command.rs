@@ -41,7 +41,10 @@ impl Folder {
         let arguments = line.split(' ').map(|word| word.replace("FOLDER", &folder));
         let (mut out, mut err) = (Vec::new(), Vec::new());
         let exit = firedrill::command::run(&Store, &self.0, arguments, &mut out, &mut err);
-        let text = |bytes: Vec<u8>| String::from_utf8(bytes).expect("it is text").replace(&folder, "FOLDER");
+        let text = |bytes: Vec<u8>| {
+            let text = String::from_utf8(bytes).expect("it is text");
+            anstream::adapter::strip_str(&text).to_string().replace(&folder, "FOLDER")
+        };
         (exit, text(out), text(err))
     }
 
@@ -338,11 +341,11 @@ const LINE: &str = "FIREDRILL_TEST_LINE";
 
 #[test]
 #[ignore = "another test starts it in a process of its own"]
-#[expect(clippy::print_stdout, reason = "that test reads it")]
 fn in_a_process() {
     let (Ok(folder), Ok(line)) = (std::env::var(FOLDER), std::env::var(LINE)) else { return };
-    let (exit, out, _) = Folder(folder.into()).call(&line);
-    println!("{out}");
+    let arguments = line.split(' ').map(|word| word.replace("FOLDER", &folder));
+    let (mut out, mut err) = (anstream::AutoStream::never(std::io::stdout()), std::io::stderr());
+    let exit = firedrill::command::run(&Store, folder.as_ref(), arguments, &mut out, &mut err);
     std::process::exit(exit.code().into());
 }
 

@@ -32,10 +32,12 @@ fn find() -> Option<PathBuf> {
     if found.is_none() {
         let required = std::env::var_os("FIREDRILL_TEST_CHROMIUM_REQUIRED").is_some();
         assert!(!required, "there is no Chromium on this machine, and it is required here: see .ci/chromium");
-        #[expect(clippy::print_stderr, reason = "whoever runs the tests has to know what did not run")]
-        {
-            eprintln!("skipped: there is no Chromium on this machine (.ci/chromium installs one)");
-        }
+        // The harness hides what `eprintln!` prints in a test that passes.
+        let test = std::thread::current().name().unwrap_or("a test").to_owned();
+        let skipped =
+            format!("skipped {test}: there is no Chromium on this machine; .ci/chromium installs one\n");
+        std::io::Write::write_all(&mut std::io::stderr(), skipped.as_bytes())
+            .expect("standard error is there");
     }
     found
 }

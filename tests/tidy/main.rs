@@ -3,6 +3,7 @@
 //! Each rule is one test. It collects every offence before it fails, and its message says what to do. An exception is
 //! a line in [`EXCEPTIONS`] with its reason.
 
+mod cycles;
 mod features;
 mod pages;
 
@@ -20,16 +21,6 @@ const EXCEPTIONS: &[(&str, &str, &str)] = &[
     ("hash maps", "clippy.toml", "forbids them"),
     ("leftovers", "tests/tidy/main.rs", "names what it forbids"),
     ("citations", "tests/tidy/pages.rs", "names what it looks for"),
-    (
-        "citations",
-        "src/command/ci/snapshots/firedrill__command__ci__tests__github_safety.snap",
-        "ends its lines in an escape",
-    ),
-    (
-        "citations",
-        "src/command/ci/snapshots/firedrill__command__ci__tests__sarif_safety.snap",
-        "ends its lines in an escape",
-    ),
 ];
 
 /// A text file of the repository.
@@ -224,17 +215,24 @@ fn the_command_pulls_in_neither_a_web_server_nor_a_database() {
     report(&found, "A newcomer would wait minutes longer for the first drill: keep these in the daemon.");
 }
 
+/// Whether a file has `unsafe` code. A child module needs no attribute of its own for that, so this looks for the keyword.
+fn has_unsafe(file: &File) -> bool {
+    let is_keyword = |line: &str| {
+        ["{", "fn", "impl", "extern", "trait"].iter().any(|next| line.contains(&format!("unsafe {next}")))
+    };
+    file.text.lines().any(|line| !line.trim_start().starts_with("//") && is_keyword(line))
+}
+
 #[test]
-fn unsafe_code_has_three_files_to_itself() {
-    const HOMES: [&str; 3] = ["sim/host/src/alone.rs", "sim/host/src/cpu.rs", "sim/host/src/space.rs"];
-    let lifts =
-        |text: &str| ["expect(", "allow("].iter().any(|word| text.contains(&format!("{word}unsafe_code")));
-    let offences: Vec<String> = files(&["rs"])
-        .into_iter()
-        .filter(|file| lifts(&file.text) && !HOMES.contains(&file.path.as_str()))
-        .map(|file| file.path)
-        .collect();
-    report(&offences, "The machine of simulated programs needs `unsafe`, and nothing else does.");
+fn unsafe_code_has_four_files_to_itself() {
+    const HOMES: [&str; 4] = [
+        "sim/host/src/alone.rs",
+        "sim/host/src/cpu.rs",
+        "sim/host/src/space.rs",
+        "sim/host/src/space/fixed.rs",
+    ];
+    let found: Vec<String> = files(&["rs"]).into_iter().filter(has_unsafe).map(|file| file.path).collect();
+    assert_eq!(found, HOMES, "the machine of simulated programs needs `unsafe`, and nothing else does");
 }
 
 #[test]
@@ -248,7 +246,7 @@ fn packages_depend_only_downwards() {
         ("sim/host", &["firedrill", "firedrill-world"]),
         ("sim/cluster", &["firedrill", "firedrill-core", "firedrill-runtime", "firedrill-world"]),
         ("compat/sim", &["firedrill-core", "firedrill-drills", "firedrill-world"]),
-        (".", &["firedrill", "firedrill-core", "firedrill-drills"]),
+        (".", &["firedrill", "firedrill-drills"]),
     ];
     let mut offences = Vec::new();
     for (folder, allowed) in allowed {
@@ -266,67 +264,6 @@ fn packages_depend_only_downwards() {
         &offences,
         "Arrows between packages: command → drills → sim → sim/world, command → sim, sim/host → sim, drills → runtime → core, daemon → runtime, no others.",
     );
-}
-
-/// The file that a path of `use` leads to, from a file of the same package, both as modules: `scenario::read`.
-fn used(from: &str, path: &str, modules: &BTreeSet<String>) -> Option<String> {
-    let parent =
-        |module: &str| module.rsplit_once("::").map_or(String::new(), |(parent, _)| parent.to_owned());
-    let (mut at, mut rest) = match path.split_once("::")? {
-        ("crate", rest) => (String::new(), rest),
-        ("super", rest) => (parent(from), rest),
-        ("self", rest) => (from.to_owned(), rest),
-        _ => return None,
-    };
-    while let Some(above) = rest.strip_prefix("super::") {
-        (at, rest) = (parent(&at), above);
-    }
-    // As deep as there are files; what is left names an item.
-    for part in rest.split("::") {
-        let deeper = if at.is_empty() { part.to_owned() } else { format!("{at}::{part}") };
-        if !modules.contains(&deeper) {
-            break;
-        }
-        at = deeper;
-    }
-    Some(at).filter(|at| at != from)
-}
-
-#[test]
-fn files_of_the_testbed_use_each_other_one_way() {
-    let mut uses: Vec<(String, String)> = Vec::new();
-    for package in ["sim/src/", "sim/world/src/"] {
-        let module = |path: &str| {
-            path.strip_suffix("/mod.rs").or(path.strip_suffix(".rs")).map(|path| path.replace('/', "::"))
-        };
-        let all = files(&["rs"]);
-        let own: Vec<(String, &File)> = all
-            .iter()
-            .filter_map(|file| Some((module(file.path.strip_prefix(package)?)?, file)))
-            .filter(|(name, _)| name != "lib")
-            .collect();
-        let names: BTreeSet<String> = own.iter().map(|(name, _)| name.clone()).collect();
-        for (from, file) in &own {
-            // Who passes on what a child has does not use it.
-            for (_, line) in file.code().filter(|(_, line)| line.starts_with("use ")) {
-                let path = line.trim_start_matches("use ").trim_end_matches(';');
-                let to = used(from, &path.replace('{', ""), &names);
-                uses.extend(to.map(|to| (format!("{package}{from}"), format!("{package}{to}"))));
-            }
-        }
-    }
-    assert!(uses.len() > 50, "only {} uses: does the search still work?", uses.len());
-    // A module that no remaining module uses is in no circle.
-    loop {
-        let before = uses.len();
-        let ends: BTreeSet<String> = uses.iter().map(|(from, _)| from.clone()).collect();
-        uses.retain(|(_, to)| ends.contains(to));
-        if uses.len() == before {
-            break;
-        }
-    }
-    let circles: Vec<String> = uses.iter().map(|(from, to)| format!("{from} uses {to}")).collect();
-    report(&circles, "Move what both need into a file of its own, below them.");
 }
 
 #[test]

@@ -116,7 +116,7 @@ pub(super) fn store(spec: StoreSpec) -> String {
 }
 
 /// An expectation as a sentence.
-pub(super) fn expect(scenario: &Scenario, expect: &Expect) -> String {
+pub(crate) fn expect(scenario: &Scenario, expect: &Expect) -> String {
     let window = match expect.window {
         Window::By(by) => format!("by {}", time(by)),
         Window::Within(within) => format!("within {}", time(within)),

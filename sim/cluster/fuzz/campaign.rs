@@ -1,31 +1,19 @@
-//! A campaign: many seeds on several threads, one report.
-//!
-//! Seeds are handed out in order and added to the report in order, so the report does not depend on the number of
-//! threads. A campaign that is stopped finishes what it has handed out, so the played seeds are always a prefix. The
-//! one exception: if a seed never returns, finished seeds after it are reported too.
-//!
-//! Absent: a clock. The caller is called about ten times per second, and says when to stop, or that a seed has been
-//! running for too long.
+//! A [campaign](firedrill::campaign) of one of our profiles, for callers that want our own types.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
-use std::thread::JoinHandle;
-use std::time::Duration;
 
+pub use firedrill::campaign::Wish;
+use firedrill::campaign::{self as shared, Generator, Steered};
 use firedrill::seeds::{Seeds, Shard};
+use firedrill::stop::Stop;
 
+use super::draws::{RandomDrills, terms};
 use super::report::Report;
 use super::steer::{Corpus, Drill};
-use super::{Mix, Profile, Tested, try_drill};
+use super::{Mix, Profile, try_drill};
+use crate::convert;
 use crate::drill::RunError;
 use crate::sabotage::Sabotage;
-
-/// How often the caller is asked whether to continue, at least.
-const ASK_EVERY: Duration = Duration::from_millis(100);
-/// No seed: a thread that plays none.
-const IDLE: u64 = u64::MAX;
 
 /// What to play.
 #[derive(Clone, Copy)]
@@ -64,22 +52,7 @@ pub struct Progress<'a> {
     pub running: &'a [Option<u64>],
 }
 
-/// What the caller wants.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Wish {
-    /// Continue.
-    GoOn,
-    /// Hand out no more seeds.
-    Finish,
-    /// This seed's thread never comes back: report it and all that is done, and wait for nobody. A seed that has come
-    /// back in the meantime is not abandoned.
-    Abandon {
-        /// A seed that hangs.
-        seed: u64,
-    },
-}
-
-/// Plays a campaign.
+/// Plays a campaign. `watch` is called about ten times a second.
 ///
 /// # Errors
 /// [`RunError`] when the profile drew a drill that its venue cannot run: an error of the profile.
@@ -99,149 +72,43 @@ pub fn play_with(
     corpus: &Arc<Corpus>,
     watch: &mut dyn FnMut(&Progress<'_>) -> Wish,
 ) -> Result<Report, RunError> {
-    let mut report = gather(plan, corpus, watch)?;
-    report.corpora.extend(corpus.summary(report.totals.seeds));
-    let file = |seed: &u64| {
-        let (path, _) = corpus.file(plan.shard.place(plan.seeds, *seed))?;
-        Some((*seed, path.display().to_string()))
+    let generator: Arc<dyn Generator> = Arc::new(Steered(RandomDrills::new(*plan, None), Arc::clone(corpus)));
+    let Plan { seeds, shard, jobs, fail_fast, .. } = *plan;
+    let whole = shared::Plan { seeds, shard, jobs, fail_fast, budget: None, stop: Stop::default() };
+    let mut watch = |shared::Progress { report, running }: &shared::Progress<'_>| {
+        watch(&Progress { report: &typed(report), seeds: shard.count(seeds), running })
     };
-    for failed in &mut report.failures {
-        failed.files = failed.seeds.iter().filter_map(file).collect();
-    }
-    Ok(report)
+    let Ok(mut report) =
+        shared::play(&generator, &whole, &mut |job| drop(std::thread::spawn(job)), &mut watch)
+    else {
+        // The shared campaign has the error as a text only.
+        let mut own = (0..).map_while(|place| shard.nth(seeds, place));
+        let error = own.find_map(|seed| try_drill(seed, &plan.drill(corpus, seed), plan.sabotage).err());
+        return Err(error.unwrap_or(RunError::Cancelled { at_ms: 0 }));
+    };
+    report.judge(&terms(&report));
+    Ok(typed(&report))
 }
 
-fn gather(
-    plan: &Plan,
-    corpus: &Arc<Corpus>,
-    watch: &mut dyn FnMut(&Progress<'_>) -> Wish,
-) -> Result<Report, RunError> {
-    let crew = Crew::hire(plan, corpus);
-    let mut report = Report::new(plan);
-    let seeds = plan.shard.count(plan.seeds);
-    let mut early = Early::new();
-    let mut next = 0;
-    loop {
-        let heard = crew.results.recv_timeout(ASK_EVERY);
-        let all_gone = matches!(heard, Err(RecvTimeoutError::Disconnected));
-        early.extend(heard);
-        while let Some(tested) = early.remove(&next) {
-            next += 1;
-            let tested = tested?;
-            let failed = tested.failure.is_some();
-            report.add(&tested);
-            if failed && plan.fail_fast || corpus.is_quiet_after(next) {
-                crew.stop();
-                report.finish(next == seeds);
-                return Ok(report);
-            }
+/// A typed report has one group for each failure, whatever its identities.
+fn typed(report: &shared::Report) -> Report {
+    let mut report: Report = convert(report);
+    report.failures.dedup_by(|next, first| {
+        let is_same = next.failure == first.failure;
+        if is_same {
+            first.seeds.append(&mut next.seeds);
+            first.seeds.sort_unstable();
+            first.files.append(&mut next.files);
         }
-        if all_gone {
-            break;
-        }
-        match watch(&Progress { report: &report, seeds, running: &crew.running() }) {
-            Wish::GoOn => {}
-            Wish::Finish => crew.stop(),
-            Wish::Abandon { seed } => {
-                early.extend(crew.results.try_iter());
-                let place = plan.shard.place(plan.seeds, seed);
-                if place < next || early.contains_key(&place) {
-                    continue;
-                }
-                crew.stop();
-                for tested in early.into_values() {
-                    report.add(&tested?);
-                }
-                report.add_hung(seed, plan.mix.venue(seed));
-                report.finish(false);
-                return Ok(report);
-            }
-        }
-    }
-    crew.dismiss();
-    report.finish(next == seeds);
-    Ok(report)
-}
-
-/// What is done and waits for a seed before it, by its place among the seeds.
-type Early = BTreeMap<u64, Result<Tested, RunError>>;
-
-/// The threads that play.
-struct Crew {
-    threads: Vec<JoinHandle<()>>,
-    results: Receiver<(u64, Result<Tested, RunError>)>,
-    playing: Arc<Vec<AtomicU64>>,
-    stop: Arc<AtomicBool>,
-}
-
-impl Crew {
-    fn hire(plan: &Plan, corpus: &Arc<Corpus>) -> Self {
-        let (sender, results) = channel();
-        let jobs = plan.jobs.max(1);
-        let playing: Arc<Vec<AtomicU64>> = Arc::new((0..jobs).map(|_| AtomicU64::new(IDLE)).collect());
-        let (stop, next) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicU64::new(0)));
-        let hire = |job| {
-            let (plan, corpus, sender) = (*plan, Arc::clone(corpus), sender.clone());
-            let (playing, stop, next) = (Arc::clone(&playing), Arc::clone(&stop), Arc::clone(&next));
-            std::thread::spawn(move || work(&plan, &corpus, &next, &stop, &playing[job], &sender))
-        };
-        let threads = (0..jobs).map(hire).collect();
-        Self { threads, results, playing, stop }
-    }
-
-    fn stop(&self) {
-        self.stop.store(true, Ordering::Relaxed);
-    }
-
-    /// What each thread is at.
-    fn running(&self) -> Vec<Option<u64>> {
-        let seed = |playing: &AtomicU64| Some(playing.load(Ordering::Acquire)).filter(|&seed| seed != IDLE);
-        self.playing.iter().map(seed).collect()
-    }
-
-    /// Waits for everybody.
-    fn dismiss(self) {
-        for thread in self.threads {
-            if let Err(panic) = thread.join() {
-                std::panic::resume_unwind(panic);
-            }
-        }
-    }
-}
-
-/// One thread: seed after seed, until there are no more.
-fn work(
-    plan: &Plan,
-    corpus: &Corpus,
-    next: &AtomicU64,
-    stop: &AtomicBool,
-    playing: &AtomicU64,
-    results: &Sender<(u64, Result<Tested, RunError>)>,
-) {
-    while !stop.load(Ordering::Relaxed) {
-        let nth = next.fetch_add(1, Ordering::Relaxed);
-        let Some(seed) = plan.shard.nth(plan.seeds, nth) else { break };
-        let turn = corpus.turn(nth);
-        playing.store(seed, Ordering::Relaxed);
-        let drill = plan.drill(corpus, seed);
-        let tested = try_drill(seed, &drill, plan.sabotage);
-        // The corpus hears of it first: the report asks it when to end.
-        match tested.as_ref().ok().filter(|_| corpus.is_on()).and_then(Tested::reached) {
-            Some(reached) => turn.passed(drill, reached),
-            None => drop(turn),
-        }
-        if results.send((nth, tested)).is_err() {
-            break; // nobody wants to know any more
-        }
-        // Only now: when a thread is at nothing, all its results can be had.
-        playing.store(IDLE, Ordering::Release);
-    }
+        is_same
+    });
+    report
 }
 
 #[cfg(test)]
 mod tests {
     use std::path::Path;
-    use std::sync::atomic::AtomicUsize;
+    use std::sync::atomic::{AtomicUsize, Ordering};
     use std::sync::{Condvar, Mutex, PoisonError};
 
     use super::*;

@@ -5,6 +5,8 @@
 
 use std::collections::BTreeMap;
 
+use firedrill::campaign as shared;
+pub use firedrill::campaign::GOALS_FROM_SEEDS;
 use serde::{Deserialize, Serialize};
 
 use super::{Mix, Venue};
@@ -45,33 +47,18 @@ impl Coverage {
 
     /// Adds what one drill reached.
     pub fn add(&mut self, reach: &Reach) {
-        let count = |into: &mut BTreeMap<String, u64>, name: &str| match into.get_mut(name) {
-            Some(drills) => *drills += 1,
-            None => {
-                into.insert(name.to_owned(), 1);
-            }
-        };
-        reach.events.iter().for_each(|name| count(&mut self.events, name));
-        reach.fired.iter().for_each(|name| count(&mut self.verbs, name));
-        reach.effective.iter().for_each(|name| count(&mut self.effective, name));
-        reach.traces.iter().for_each(|name| count(&mut self.traces, name));
-        for (first, second) in &reach.pairs {
-            count(&mut self.pairs, &format!("{first}, {second}"));
-        }
+        self.change(|coverage| coverage.add(&reach.shared()));
     }
 
     /// Adds what other drills reached.
     pub fn merge(&mut self, other: &Self) {
-        let add = |into: &mut BTreeMap<String, u64>, from: &BTreeMap<String, u64>| {
-            for (name, drills) in from {
-                *into.entry(name.clone()).or_default() += drills;
-            }
-        };
-        add(&mut self.events, &other.events);
-        add(&mut self.verbs, &other.verbs);
-        add(&mut self.effective, &other.effective);
-        add(&mut self.traces, &other.traces);
-        add(&mut self.pairs, &other.pairs);
+        self.change(|coverage| coverage.merge(&crate::convert(other)));
+    }
+
+    fn change(&mut self, change: impl FnOnce(&mut shared::Coverage)) {
+        let mut coverage = crate::convert(self);
+        change(&mut coverage);
+        *self = crate::convert(&coverage);
     }
 
     /// In how many drills this happened.
@@ -130,9 +117,6 @@ pub enum What {
     /// The second verb close upon the first.
     Pair(&'static str, &'static str),
 }
-
-/// A campaign of fewer seeds than this cannot be expected to reach every goal, and is not asked to.
-pub const GOALS_FROM_SEEDS: u64 = 5_000;
 
 const ANYWHERE: &[Venue] = &[Venue::Fast, Venue::Full, Venue::Turmoil];
 const WITH_BYTES: &[Venue] = &[Venue::Full];

@@ -13,6 +13,7 @@
 pub mod campaign;
 pub mod coverage;
 mod draw;
+pub(crate) mod draws;
 pub mod finding;
 mod gossip;
 mod issuance;
@@ -23,7 +24,7 @@ pub mod sabotage;
 pub mod steer;
 mod venue;
 
-use serde::Serialize;
+pub use firedrill::campaign::Totals;
 
 pub use self::gossip::Gossip;
 pub use self::issuance::{Fencing, Issuance};
@@ -141,17 +142,6 @@ fn expected_inputs(scenario: &Scenario) -> u64 {
     };
     let rounds: u64 = scenario.hosts.iter().map(rounds).sum();
     (rounds * hosts).max(100)
-}
-
-/// A sum of what many seeds did, for people and for comparing one campaign with another.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, serde::Deserialize)]
-pub struct Totals {
-    /// Seeds played.
-    pub seeds: u64,
-    /// Inputs handled.
-    pub events: u64,
-    /// Virtual time, in microseconds.
-    pub simulated_us: u64,
 }
 
 #[cfg(test)]

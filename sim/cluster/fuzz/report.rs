@@ -1,27 +1,19 @@
-//! The report of a campaign: what was played, what was reached, what failed.
-//!
-//! Plain data, the same for the same seeds on any machine: nothing in it depends on time, threads or folders, except
-//! for the paths of corpus files that failed. Reports of shards merge into the report that a single machine would have written.
+//! The [report](firedrill::campaign::Report) of a campaign of our cluster, with its venues as typed fields.
 
-use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use firedrill::campaign as shared;
+pub use firedrill::campaign::{FORMAT, MergeError};
 use firedrill::seeds::{Seeds, Shard};
 use firedrill::steer::Summary;
 use serde::{Deserialize, Serialize};
 
 use super::campaign::Plan;
-use super::coverage::{Coverage, GOALS_FROM_SEEDS};
-use super::{Mix, PROFILES, Tested, Totals, Venue};
+use super::coverage::Coverage;
+use super::draws::{blank_report, terms};
+use super::{Mix, Tested, Totals, Venue};
+use crate::convert;
 use crate::outcome::Failure;
-
-/// The format of a report file.
-pub const FORMAT: u32 = 1;
-/// A seed whose drill handles this many times the inputs of the median one, relative to its size, is reported as a
-/// failure.
-const INPUTS_TIMES_MEDIAN: u64 = 100;
-/// How many of the busiest seeds are kept.
-const BUSIEST: usize = 10;
 
 /// The result of a campaign, or of a shard.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -133,97 +125,41 @@ pub struct Busy {
     pub tenths: u64,
 }
 
-/// Why reports do not merge.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum MergeError {
-    /// There was none.
-    #[error("there is no report to merge")]
-    Nothing,
-    /// Two reports are of different campaigns.
-    #[error("{what} differs: {one} and {other}; only shards of one campaign merge")]
-    Differs {
-        /// Which part.
-        what: &'static str,
-        /// In the first report.
-        one: String,
-        /// In the other.
-        other: String,
-    },
-    /// A shard came twice.
-    #[error("shard {shard} is there twice")]
-    Twice {
-        /// Which.
-        shard: Shard,
-    },
-}
-
 impl Report {
     /// The report of a campaign that has not begun.
     pub fn new(plan: &Plan) -> Self {
-        Self {
-            format: FORMAT,
-            version: env!("CARGO_PKG_VERSION").to_owned(),
-            profile: plan.profile.name().to_owned(),
-            mix: plan.mix,
-            sabotage: plan.sabotage.map(|sabotage| sabotage.guard.to_owned()),
-            seeds: plan.seeds,
-            shards: vec![plan.shard],
-            complete: false,
-            totals: Totals::default(),
-            venues: BTreeMap::new(),
-            coverage: Coverage::new(),
-            corpora: Vec::new(),
-            missed: Vec::new(),
-            failures: Vec::new(),
-            pace: BTreeMap::new(),
-            busiest: Vec::new(),
-        }
+        Self { seeds: plan.seeds, shards: vec![plan.shard], ..convert(&blank_report(plan)) }
     }
 
     /// Adds the result of one seed.
     pub fn add(&mut self, tested: &Tested) {
-        self.totals.seeds += 1;
-        self.totals.events += tested.events;
-        self.totals.simulated_us += tested.simulated_us;
-        *self.venues.entry(tested.venue).or_default() += 1;
-        self.coverage.add(&tested.reach);
-        if let Some(failure) = &tested.failure {
-            self.failed(failure).take_in(&[tested.seed], None);
-        }
-        let tenths = tested.events.saturating_mul(10) / tested.expected.max(1);
-        *self.pace.entry(tenths).or_default() += 1;
-        self.busiest.push(Busy { seed: tested.seed, venue: tested.venue, events: tested.events, tenths });
-        self.keep_busiest();
+        self.change(|report| report.add(&tested.shared()));
     }
 
     /// Takes in a seed whose drill never came back.
     pub fn add_hung(&mut self, seed: u64, venue: Venue) {
-        self.totals.seeds += 1;
-        *self.venues.entry(venue).or_default() += 1;
-        let failed = self.failed(&hang());
-        failed.take_in(&[seed], None);
-        include(&mut failed.hung, &[seed]);
+        self.change(|report| report.add_hung(seed, venue.key()));
     }
 
     /// No more seeds will come: judges what can only be judged of all of them.
     pub fn finish(&mut self, complete: bool) {
         self.complete = complete;
-        self.judge();
+        self.change(|report| report.judge(&terms(report)));
     }
 
     /// Whether the campaign had enough seeds, and every shard, to demand its goals.
     pub fn demands_goals(&self) -> bool {
-        self.totals.seeds >= GOALS_FROM_SEEDS && self.is_whole()
+        self.shared().demands_goals()
     }
 
     /// Whether every seed stood for its own random drill, so that it can be played alone.
     pub fn follows_seeds(&self) -> bool {
-        self.corpora.iter().all(Summary::follows_seeds)
+        self.shared().follows_seeds()
     }
 
     /// Whether this is the report of all shards.
     pub fn is_whole(&self) -> bool {
-        self.shards.first().is_some_and(|shard| self.shards.len() as u64 == shard.of)
+        self.shared().is_whole()
     }
 
     /// Merges the reports of shards of one campaign.
@@ -231,160 +167,20 @@ impl Report {
     /// # Errors
     /// [`MergeError`] when they are not of one campaign, or one is there twice.
     pub fn merge(reports: impl IntoIterator<Item = Self>) -> Result<Self, MergeError> {
-        let mut reports = reports.into_iter();
-        let mut merged = reports.next().ok_or(MergeError::Nothing)?;
-        for report in reports {
-            merged.take_in(report)?;
-        }
-        merged.shards.sort_unstable();
-        merged.judge();
-        Ok(merged)
+        let mut merged = shared::Report::merge(reports.into_iter().map(|report| report.shared()))?;
+        merged.judge(&terms(&merged));
+        Ok(convert(&merged))
     }
 
-    fn take_in(&mut self, other: Self) -> Result<(), MergeError> {
-        self.same_campaign(&other)?;
-        if let Some(&shard) = other.shards.iter().find(|shard| self.shards.contains(shard)) {
-            return Err(MergeError::Twice { shard });
-        }
-        self.shards.extend(other.shards);
-        self.complete &= other.complete;
-        self.totals.seeds += other.totals.seeds;
-        self.totals.events += other.totals.events;
-        self.totals.simulated_us += other.totals.simulated_us;
-        for (venue, seeds) in other.venues {
-            *self.venues.entry(venue).or_default() += seeds;
-        }
-        self.corpora.extend(other.corpora);
-        self.corpora.sort_unstable();
-        self.coverage.merge(&other.coverage);
-        for failed in other.failures {
-            let own = self.failed(&failed.failure);
-            own.take_in(&failed.seeds, failed.found);
-            include(&mut own.hung, &failed.hung);
-            include(&mut own.too_busy, &failed.too_busy);
-            own.files.extend(failed.files);
-        }
-        for (tenths, seeds) in other.pace {
-            *self.pace.entry(tenths).or_default() += seeds;
-        }
-        self.busiest.extend(other.busiest);
-        self.keep_busiest();
-        Ok(())
+    pub(crate) fn shared(&self) -> shared::Report {
+        convert(self)
     }
 
-    fn same_campaign(&self, other: &Self) -> Result<(), MergeError> {
-        let none = || "no sabotage".to_owned();
-        let of = |report: &Self| report.shards.first().map_or(0, |shard| shard.of).to_string();
-        let facts = |report: &Self| {
-            [
-                ("the format", report.format.to_string()),
-                ("the version", report.version.clone()),
-                ("the profile", report.profile.clone()),
-                ("the mix of engines and wires", format!("{:?}", report.mix)),
-                ("the sabotage", report.sabotage.clone().unwrap_or_else(none)),
-                ("the range of seeds", report.seeds.to_string()),
-                ("the number of shards", of(report)),
-            ]
-        };
-        let differs = facts(self).into_iter().zip(facts(other)).find(|(one, other)| one != other);
-        match differs {
-            None => Ok(()),
-            Some(((what, one), (_, other))) => Err(MergeError::Differs { what, one, other }),
-        }
+    fn change(&mut self, change: impl FnOnce(&mut shared::Report)) {
+        let mut report = self.shared();
+        change(&mut report);
+        *self = convert(&report);
     }
-
-    /// The group of a failure, made where there is none. Groups are in the order of failures, however they came.
-    fn failed(&mut self, failure: &Failure) -> &mut Failed {
-        let place = match self.failures.binary_search_by(|group| group.failure.cmp(failure)) {
-            Ok(place) => place,
-            Err(place) => {
-                self.failures.insert(place, Failed::new(failure.clone()));
-                place
-            }
-        };
-        &mut self.failures[place]
-    }
-
-    /// Judges what depends on all seeds: which were a hundred times as busy as the median, and which goals were
-    /// missed.
-    fn judge(&mut self) {
-        self.judge_pace();
-        let profile = PROFILES.iter().find(|profile| profile.name() == self.profile);
-        let goals = profile.map(|profile| profile.sometimes()).unwrap_or_default();
-        self.missed = if self.demands_goals() {
-            self.coverage.missed(goals, self.mix).iter().map(|goal| goal.name.to_owned()).collect()
-        } else {
-            Vec::new()
-        };
-    }
-
-    /// A seed that was too busy for its shard may be normal for the whole campaign, or the other way round: earlier
-    /// judgements are dropped.
-    fn judge_pace(&mut self) {
-        let most = self.median_tenths().max(1).saturating_mul(INPUTS_TIMES_MEDIAN);
-        let judged = self.busiest.iter().filter(|busy| busy.tenths > most).map(|busy| busy.seed);
-        let mut judged: Vec<u64> = judged.collect();
-        let group = self.failed(&hang());
-        let acquitted = std::mem::take(&mut group.too_busy);
-        group.seeds.retain(|seed| !acquitted.contains(seed));
-        judged.retain(|seed| !group.seeds.contains(seed));
-        include(&mut group.too_busy, &judged);
-        include(&mut group.seeds, &judged);
-        let seeds = &group.seeds;
-        group.files.retain(|seed, _| seeds.contains(seed));
-        group.found = group.found.take().filter(|found| seeds.contains(&found.seed));
-        self.failures.retain(|failed| !failed.seeds.is_empty());
-    }
-
-    fn median_tenths(&self) -> u64 {
-        let half = self.pace.values().sum::<u64>().div_ceil(2);
-        let mut below = 0;
-        let median = self.pace.iter().find(|(_, seeds)| {
-            below += **seeds;
-            below >= half
-        });
-        median.map_or(0, |(tenths, _)| *tenths)
-    }
-
-    /// The busiest first. No two have one seed, so their order is that of no merge.
-    fn keep_busiest(&mut self) {
-        self.busiest.sort_unstable_by_key(|busy| (Reverse(busy.tenths), busy.seed));
-        self.busiest.truncate(BUSIEST);
-    }
-}
-
-impl Failed {
-    const fn new(failure: Failure) -> Self {
-        Self {
-            failure,
-            seeds: Vec::new(),
-            hung: Vec::new(),
-            too_busy: Vec::new(),
-            files: BTreeMap::new(),
-            found: None,
-        }
-    }
-
-    /// More seeds that failed in this way, and the analysis of one of them: the one of the first seed is kept.
-    fn take_in(&mut self, seeds: &[u64], found: Option<Found>) {
-        include(&mut self.seeds, seeds);
-        self.found = match (self.found.take(), found) {
-            (Some(one), Some(other)) => Some(if other.seed < one.seed { other } else { one }),
-            (one, other) => one.or(other),
-        };
-    }
-}
-
-/// Adds seeds to an ordered list of them, each once.
-fn include(list: &mut Vec<u64>, seeds: &[u64]) {
-    list.extend(seeds);
-    list.sort_unstable();
-    list.dedup();
-}
-
-/// What a seed that never ends fails with.
-fn hang() -> Failure {
-    Failure::Invariant(crate::oracles::progress::NAME.to_owned())
 }
 
 #[cfg(test)]
@@ -431,7 +227,7 @@ mod tests {
     }
 
     fn progress_of(report: &Report) -> Option<&Failed> {
-        report.failures.iter().find(|failed| failed.failure == hang())
+        report.failures.iter().find(|failed| failed.failure.to_string() == "progress")
     }
 
     /// Checks that three shards in any order give exactly the bytes of the whole.
@@ -491,7 +287,7 @@ mod tests {
             tested.events = 100_000;
         }
         assert_eq!(report(Shard { index: 1, of: 3 }, &all).failures, []);
-        assert_eq!(progress_of(&report(Shard::WHOLE, &all)).unwrap().seeds.len(), BUSIEST);
+        assert_eq!(progress_of(&report(Shard::WHOLE, &all)).unwrap().seeds.len(), 10);
         merges_whole(&all);
     }
 

@@ -41,11 +41,21 @@ pub fn profile_of(scenario: &Scenario) -> Option<&str> {
 /// # Errors
 /// A [`Report`] with everything that is wrong.
 pub fn load(path: &Path, mix: Mix, options: LoadOptions) -> Result<Option<Drill>, Report> {
-    let scenario = Scenario::load(path, options)?;
+    Ok(placed(Scenario::load(path, options)?, mix))
+}
+
+/// A drill of a corpus, and where it runs; `None` if this campaign does not run there.
+pub(crate) fn placed(scenario: Scenario, mix: Mix) -> Option<Drill> {
     let named =
         [Venue::Full, Venue::Turmoil].into_iter().find(|venue| scenario.about.ends_with(remark(*venue)));
     let venue = named.unwrap_or(if scenario.needs_full() { Venue::Full } else { Venue::Fast });
-    Ok(mix.reaches(venue).then_some((scenario, venue)))
+    mix.reaches(venue).then_some((scenario, venue))
+}
+
+/// The file of a drill that a campaign of this profile keeps.
+pub(super) fn write((scenario, venue): &Drill, name: &str, about: &str, profile: &str) -> String {
+    let about = format!("{about}{PROFILE_IS}{profile}.{}", remark(*venue));
+    Scenario { name: name.to_owned(), about, ..scenario.clone() }.to_toml()
 }
 
 /// Whether two steps move hosts to one address. Only one of them can be reached there, so the cluster could never agree.
@@ -99,8 +109,7 @@ impl Drills for Plan {
         try_drill(drill.0.seed, drill, self.sabotage).ok()?.reached()
     }
 
-    fn write(&self, (scenario, venue): &Drill, name: &str, about: &str) -> String {
-        let about = format!("{about}{PROFILE_IS}{}.{}", self.profile.name(), remark(*venue));
-        Scenario { name: name.to_owned(), about, ..scenario.clone() }.to_toml()
+    fn write(&self, drill: &Drill, name: &str, about: &str) -> String {
+        write(drill, name, about, self.profile.name())
     }
 }

@@ -49,6 +49,15 @@ impl Venue {
         TICK_MS
     }
 
+    /// What reports call it.
+    pub(crate) const fn key(self) -> &'static str {
+        match self {
+            Self::Fast => "fast",
+            Self::Full => "full",
+            Self::Turmoil => "turmoil",
+        }
+    }
+
     /// What the command line calls it: `event, full wire`.
     pub const fn name(self) -> &'static str {
         match self {

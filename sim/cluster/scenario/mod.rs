@@ -48,6 +48,7 @@ mod write;
 
 use std::path::Path;
 
+use firedrill::backend::Source;
 use firedrill::file::{Files, Problems};
 pub use firedrill::file::{Found, Problem, Report, Resolver, Unreadable, find};
 pub(crate) use hosts::{SECRET, Seeds, address, made_up};
@@ -56,7 +57,6 @@ pub(crate) use sense::{before_genesis, impossible, strangers};
 pub(crate) use write::reread_issuance;
 
 use crate::engine::{EngineKind, Wire};
-use crate::refusal;
 
 /// What a scenario is read for.
 #[derive(Debug, Clone, Copy)]
@@ -82,18 +82,7 @@ impl Scenario {
     /// # Errors
     /// A [`Report`] with everything that is wrong.
     pub fn load(path: &Path, options: LoadOptions) -> Result<Self, Report> {
-        match read_file(path) {
-            Ok(text) => Self::parse(&text, path, &read_file, options),
-            Err(error) => {
-                let mut problems = Problems::default();
-                let mut problem = Problem::without_place(refusal::reading(path, &error));
-                problem
-                    .help("a scenario is a TOML file; `firedrill list scenarios` lists those that are here");
-                problems.push(problem);
-                problems
-                    .finish(&[model::SourceFile { path: path.display().to_string(), text: "".into() }], None)
-            }
-        }
+        Self::parse(&Source::read(path)?.text, path, &firedrill::file::read, options)
     }
 
     /// Reads a scenario from text. `path` is what messages call it; included paths are relative to it and are
@@ -120,24 +109,4 @@ impl Scenario {
     pub const fn needs_full(&self) -> bool {
         self.needs_full
     }
-}
-/// Largest file that is read as a scenario or an include, in bytes: a device never ends.
-const FILE_BYTES_MAX: u64 = 4 << 20;
-
-/// The text of a regular file of a sensible size.
-fn read_file(path: &Path) -> std::io::Result<String> {
-    let file = std::fs::metadata(path)?;
-    if file.is_dir() {
-        return Err(std::io::ErrorKind::IsADirectory.into());
-    }
-    if !file.is_file() {
-        return Err(std::io::Error::other("it is not a file"));
-    }
-    if file.len() > FILE_BYTES_MAX {
-        return Err(std::io::Error::other(format!(
-            "it has {} bytes; a scenario has at most 4 MiB",
-            file.len()
-        )));
-    }
-    std::fs::read_to_string(path)
 }

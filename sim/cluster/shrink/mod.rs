@@ -31,6 +31,7 @@ use self::missed::Missed;
 use self::remap::keep_steps;
 pub use self::tree::tree;
 pub(crate) use self::valid::settled;
+use crate::backend::identity;
 use crate::drill::{RunError, RunOptions, run};
 use crate::engine::{EngineKind, Wire};
 use crate::oracles::progress;
@@ -171,10 +172,22 @@ pub fn shrink(
     limits: &ShrinkLimits<'_>,
     progress: &mut dyn FnMut(&Progress),
 ) -> Result<Shrunk, ShrinkError> {
+    search(scenario, options, (failure, false), limits, progress)
+}
+
+/// The same; a smaller drill also has to keep the identity of a broken invariant, if that is asked for.
+pub(crate) fn search(
+    scenario: &Scenario,
+    options: &RunOptions,
+    (failure, keeps_identity): (&Failure, bool),
+    limits: &ShrinkLimits<'_>,
+    progress: &mut dyn FnMut(&Progress),
+) -> Result<Shrunk, ShrinkError> {
     let before = Size::of(scenario);
     let mut whole = scenario.clone();
     whole.seed = options.seed.unwrap_or(scenario.seed);
     let mut judge = Judge::new(&whole, options, failure)?;
+    judge.identity.take_if(|_| !keeps_identity);
     if limits.allow_fast {
         judge.prefer_fast(&whole)?;
     }
@@ -248,6 +261,8 @@ enum Stepless {
 struct Judge<'f> {
     options: RunOptions,
     failure: &'f Failure,
+    /// The identity of the failure at first.
+    identity: Option<String>,
     /// How expectations were missed at first, where that is the failure.
     missed: BTreeSet<Missed>,
     /// What the drill that came in does without its steps; candidates may depend on theirs no less.
@@ -276,6 +291,7 @@ impl<'f> Judge<'f> {
         let mut judge = Self {
             options: quiet,
             failure,
+            identity: None,
             missed: BTreeSet::new(),
             stepless: Stepless::FailsAlike,
             control: false,
@@ -291,7 +307,7 @@ impl<'f> Judge<'f> {
                 Some(judge.options.inputs_max.map_or(inputs, |given| given.min(inputs)));
         }
         match outcome.failure() {
-            Some(found) if found == *failure => {}
+            Some(found) if found == *failure => judge.identity = Some(identity(whole, &outcome, failure)),
             Some(found) => {
                 return Err(ShrinkError::Otherwise { scenario, seed, wanted: failure.clone(), found });
             }
@@ -343,7 +359,12 @@ impl<'f> Judge<'f> {
                 !missed.is_empty() && missed.is_subset(&self.missed)
             }
             Failure::Invariant(_) | Failure::StepNeverFired => {
-                self.run(scenario)?.failure().as_ref() == Some(self.failure)
+                let outcome = self.run(scenario)?;
+                outcome.failure().as_ref() == Some(self.failure)
+                    && self
+                        .identity
+                        .as_ref()
+                        .is_none_or(|kept| *kept == identity(scenario, &outcome, self.failure))
             }
         })
     }

@@ -9,6 +9,7 @@ mod event_digest;
 mod event_full;
 mod fuzz;
 mod issuance_drills;
+mod lanes;
 mod netting_guards;
 mod oracles;
 mod replay;

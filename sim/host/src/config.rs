@@ -10,6 +10,30 @@ use serde::Deserialize;
 
 use crate::program::Program;
 
+/// The keys of [`Config`], for people.
+pub(crate) const KEYS: &[(&str, &str)] = &[
+    ("program", "The command line, in which {node}, {index}, {ip}, {nodes} and {peers:PORT} are filled in."),
+    ("env", "Variables of its environment; it sees no others."),
+    ("files", "Files that it finds in its folder, by their names."),
+    (
+        "ends",
+        "Whether it ends by itself, as a test does: then it has to, and with exit code 0. Random drills spare it.",
+    ),
+    (
+        "ready",
+        "A request that succeeds once it can serve: \"GET /health\", \"REDIS PING\" or \"TCP :11211 version\".",
+    ),
+    ("state", "Requests whose answers say what it is up to, by names for people."),
+    ("write", "How clients write {value} under {key}: \"PUT /keys/{key} {value}\"."),
+    ("read", "How clients read what is under {key}: \"GET /keys/{key}\"."),
+    ("value", "What stands around {value} in the answer to a read; its last number when absent."),
+    (
+        "refused",
+        "Texts by which an answer says that the request was not carried out and never will be, such as \"503\" or \"not leader\". \
+         \"not listening\" stands for a closed port.",
+    ),
+];
+
 /// How a node is set up.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]

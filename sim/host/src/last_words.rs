@@ -57,7 +57,10 @@ mod tests {
     #[test]
     fn the_cause_is_found_in_what_runtimes_print() {
         for (printed, found) in [
-            ("Traceback (most recent call last):\n  File \"s.py\"\n    assert x\nKeyError: 'k'", "KeyError: 'k'"),
+            (
+                "Traceback (most recent call last):\n  File \"s.py\"\n    assert x\nKeyError: 'k'",
+                "KeyError: 'k'",
+            ),
             (
                 "thread 'main' panicked at src/kv.rs:9:5:\ntorn record\nnote: run with `RUST_BACKTRACE=1`",
                 "thread 'main' panicked at src/kv.rs:9:5: torn record",

@@ -9,9 +9,9 @@ use firedrill::{About, Answer, Apart, Belief, Boot, Clients, Invariants, Note, R
 use crate::alone::{Alone, apart};
 use crate::config::{Config, Place, folder};
 use crate::disk::Disk;
+use crate::last_words::LastWords;
 use crate::machine::{Ask, Host, Seen, SharedDisk};
 use crate::net::Hosts;
-use crate::last_words::LastWords;
 use crate::process::{End, Launch, REFUSED};
 use crate::visit::Told;
 
@@ -112,6 +112,10 @@ impl System for Programs {
         });
         // Nobody knows whether a program can serve without the others.
         invariants.only_for(|config| config.ready.is_some()).needs_every_node();
+    }
+
+    fn config_keys() -> &'static [(&'static str, &'static str)] {
+        crate::config::KEYS
     }
 
     fn role(config: &Config) -> Role {

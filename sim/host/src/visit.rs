@@ -172,12 +172,14 @@ impl Visit {
             return ended.then_some(Told::Unknown);
         };
         // The status line of HTTP counts, and its headers do not: a date may have any number in it.
-        let first = String::from_utf8_lossy(self.answer.split(|byte| *byte == b'\n').next().unwrap_or_default());
+        let first =
+            String::from_utf8_lossy(self.answer.split(|byte| *byte == b'\n').next().unwrap_or_default());
         let is_read = matches!(self.purpose, Purpose::Read(_));
         let is_error = status >= 300 || !self.is_http && !is_read && is_complaint(&first);
         // A value may have the digits of a status in it.
         let is_named = |refusal: &String| {
-            (is_error || refusal.contains(char::is_alphabetic)) && (first.contains(refusal) || body.contains(refusal))
+            (is_error || refusal.contains(char::is_alphabetic))
+                && (first.contains(refusal) || body.contains(refusal))
         };
         let value = config.value.as_ref();
         match (self.purpose, status) {

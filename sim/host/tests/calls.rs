@@ -14,6 +14,9 @@ const ENDS: &str = "[oracles.off]\nstays_up = \"it ends when it has asked\"\n";
 pub(crate) fn has_python() -> bool {
     let exists = Path::new(PYTHON).exists();
     assert!(exists || std::env::var_os("FIREDRILL_TEST_ALL").is_none(), "{PYTHON} is missing: install it");
+    if !exists {
+        crate::skipped(&format!("there is no {PYTHON}"));
+    }
     exists
 }
 

@@ -11,6 +11,7 @@ mod power;
 mod repeat;
 mod requests;
 mod sockets;
+mod verdicts;
 mod why;
 
 use std::path::{Path, PathBuf};
@@ -162,14 +163,18 @@ while True:
         let files = format!("files = {{ \"serve.py\" = '''{code}''' }}\n{speaks}{more}");
         play(&drill(3, &format!("{} serve.py", calls::PYTHON), &files), 1).violation.map(|broken| broken.fact)
     };
-    let hangs = "c has answered clients before, and nothing that they asked it since 10 s, as if it hung";
-    assert_eq!(serves_until(7, "time.sleep(9999)").as_deref(), Some(hangs));
+    let is_missed = |fact: Option<String>| {
+        fact.is_some_and(|fact| {
+            fact.starts_with("c has served clients before, and has neither served nor refused one since 10 s")
+        })
+    };
+    assert!(is_missed(serves_until(7, "time.sleep(9999)")));
     assert_eq!(serves_until(99, "time.sleep(9999)"), None);
     // Who never served clients need not begin to, and who refuses does not hang.
     assert_eq!(serves_until(0, "time.sleep(9999)"), None);
-    assert_eq!(serves_until(7, "client.sendall(b'ERROR\\n')"), None);
-    // Neither does who closes the connection: nobody knows whether a write was done.
-    assert_eq!(serves_until(7, "pass"), None);
+    assert_eq!(serves_until(7, "client.sendall(b'CLIENT_ERROR\\n')"), None);
+    // Closing the connection is no refusal: nobody knows whether a write was done.
+    assert!(is_missed(serves_until(7, "pass")));
 }
 
 /// A server that others wrote, by the variable that names it: `.ci/servers` installs them.
@@ -177,7 +182,17 @@ fn server(variable: &str) -> Option<String> {
     let server = std::env::var(variable).ok();
     let is_required = std::env::var_os("FIREDRILL_TEST_SERVERS_REQUIRED").is_some();
     assert!(server.is_some() || !is_required, "{variable} names no server: run the tests by .ci/servers");
+    if server.is_none() {
+        skipped(&format!("{variable} names no server; .ci/servers provides it"));
+    }
     server
+}
+
+/// Says that this test checks nothing. The harness hides what `eprintln!` prints in a test that passes.
+fn skipped(why: &str) {
+    use std::io::Write as _;
+    let test = std::thread::current().name().unwrap_or("a test").to_owned();
+    writeln!(std::io::stderr(), "skipped {test}: {why}").expect("standard error is there");
 }
 
 /// A Redis server that syncs its log this often, where there is one.

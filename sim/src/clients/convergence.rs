@@ -66,12 +66,17 @@ pub(crate) fn kept_order(
             };
             if shown == value {
                 known.entry(call.host).or_insert(call);
-            } else if let Some(before) = known.get(&call.host).filter(|it| is_write && it.ended() < call.asked) {
-                let (host, had, acknowledged) = (name(call.host), moment(before.ended()), moment(call.ended()));
+            } else if let Some(before) =
+                known.get(&call.host).filter(|it| is_write && it.ended() < call.asked)
+            {
+                let (host, had, acknowledged) =
+                    (name(call.host), moment(before.ended()), moment(call.ended()));
                 return Err(found(
                     &[read, call],
                     format!("key {key} is back at {value} on {}", name(read.host)),
-                    format!("{host} had that value by {had}, and acknowledged {shown} in its place by {acknowledged}"),
+                    format!(
+                        "{host} had that value by {had}, and acknowledged {shown} in its place by {acknowledged}"
+                    ),
                 ));
             }
         }

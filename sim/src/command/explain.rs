@@ -1,322 +1,82 @@
-//! `explain`: what broke, how it came to that, who believed what, and which steps it takes.
+//! `explain` and `report`: one drill once more, as a story or as a page. Both end as `run` would.
 
-use std::collections::BTreeSet;
-use std::fmt::Write as _;
-use std::io::Write;
-use std::time::Duration;
+use std::path::PathBuf;
 
-use firedrill_world::HostIx;
-use serde::Serialize;
-use serde_json::json;
+use serde_json::Value;
 
+use super::cli::{ExplainArgs, ReportArgs};
+use super::context::Context;
 use super::options::StoryFormat;
-use super::refused::Refused;
-use super::run::{exit, object};
-use super::text::{STORY_MAX, judged, now, story, verdict};
-use crate::clients::{self, Answer, Call, Operation};
-use crate::drill::{BOOTS, Beliefs, HAS_LEFT, IS_DOWN, Options, Outcome, run, run_twice, words};
+use super::text::{self, Detail, Page};
+use super::{files, json};
+use crate::backend::{Halt, Play};
 use crate::exit::Exit;
-use crate::outcome::{Entry, EntryKind, Failure};
-use crate::page::{Believed, Explanation};
-use crate::say::{counted, seconds};
-use crate::scenario::{Action, Host, Scenario, Start, Target, VERBS};
-use crate::shrink::{fails_alike, missed, without_steps};
-use crate::system::System;
-use crate::why::Why;
+use crate::terminal::style::{BAD, FAINT, GOOD, STRONG, paint};
+use crate::terminal::{self, wrap::hanging};
 
-/// Calls of clients that are shown.
-const CALLS_MAX: usize = 12;
-/// Steps, and events, that the page of `why` lists. Its lanes have the others.
-const LINKS_MAX: usize = 8;
-/// Seeds that show whether a failure hangs on luck.
-const OTHER_SEEDS: usize = 50;
-/// How long they are played: people wait for this.
-const OTHER_SEEDS_FOR: Duration = Duration::from_secs(10);
-
-/// Who held what for true.
-#[derive(Debug, Serialize)]
-struct Held<'a> {
-    node: &'a str,
-    subject: &'static str,
-    belief: &'a str,
-    since_us: u64,
+/// Runs the drill that the arguments name and tells its story.
+pub(super) fn explain(context: &mut Context<'_>, args: &ExplainArgs) -> Result<Exit, Halt> {
+    tell(context, args).or_else(|halt| context.halted(&args.case.file, halt, args.format))
 }
 
-/// What a client asked, and what it was told.
-#[derive(Debug, Serialize)]
-struct Asked {
-    client: usize,
-    asked_us: u64,
-    asks: String,
-    told: Option<String>,
-    told_us: Option<u64>,
-}
-
-impl Asked {
-    fn sentence(&self) -> String {
-        let told = self.told.as_ref().zip(self.told_us).map_or_else(
-            || "never answered".to_owned(),
-            |(told, at_us)| format!("{told}, at {} s", seconds(at_us)),
-        );
-        format!("client {} {}: {told}", self.client, self.asks)
+fn tell(context: &mut Context<'_>, args: &ExplainArgs) -> Result<Exit, Halt> {
+    let case = context.case(&args.case.file)?;
+    let how = context.how(&case, args.case.seed);
+    if case.backend.is_foreign() {
+        context.play_steady(&case, "explain", &Play { story: false, ..how.clone() })?;
     }
-}
-
-/// A step, and what becomes of the failure without it.
-#[derive(Debug, Serialize)]
-struct Needed {
-    step: String,
-    without: Without,
-}
-
-/// What becomes of a failure without a step.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "snake_case")]
-enum Without {
-    Passes,
-    Fails,
-    /// It fails if the next step still waits for this one's moment.
-    FailsLater,
-}
-
-/// What a failure takes.
-#[derive(Debug, Serialize)]
-struct Takes {
-    steps: Vec<Needed>,
-    other_seeds: usize,
-    /// How many of them fail so.
-    other_seeds_that_fail: usize,
-}
-
-pub(super) fn explain<S: System>(
-    system: &S,
-    scenario: &Scenario,
-    seed: Option<u64>,
-    format: StoryFormat,
-    out: &mut dyn Write,
-) -> Result<Exit, Refused> {
-    let options = Options { seed, ..Options::TOLD };
-    let outcome = run_twice(system, scenario, options)??;
-    let at_us = outcome.violation.as_ref().map_or(outcome.end.as_micros(), |broken| broken.at_us);
-    let (beliefs, (key, calls)) = (beliefs(scenario, &outcome, at_us), calls(scenario, &outcome));
-    let takes = || {
-        let failure = outcome.failure()?;
-        Some(what_it_takes(system, scenario, (&failure, &missed(scenario, &outcome)), options))
+    let began = crate::stop::now();
+    let (outcome, story) = context.guarded(&case, "explain", &how, || case.drill.explain(&how))?;
+    let played = context.played(&case, "explain", outcome, None, began.elapsed())?;
+    let Context { out, err, stop, .. } = context;
+    if args.format == StoryFormat::Json {
+        let mut document = json::run(&played);
+        // A story is the same every time.
+        document.as_object_mut().map(|fields| fields.remove("real_us"));
+        json::extend(&mut document, Value::Object(story.fields));
+        story.more.into_iter().for_each(|more| json::extend(&mut document, Value::Object(more(stop).1)));
+        writeln!(out, "{document}")?;
+        return Ok(played.exit());
+    }
+    let cells = terminal::cells();
+    write!(out, "{}", text::header(&played, cells))?;
+    if !story.has_verdict {
+        write!(out, "{}", Page { played: &played, detail: Detail::Reasons, cells })?;
+    }
+    // What comes next takes many runs, and there is something to read meanwhile.
+    write!(out, "{}", story.text)?;
+    out.flush()?;
+    story.more.into_iter().try_for_each(|more| write!(out, "{}", more(stop).0))?;
+    let next = if played.exit() != Exit::Pass && case.recorded.is_none() {
+        "See it again. With --verbose it shows every line; `firedrill report` with the same options draws it:"
+    } else {
+        "See it again:"
     };
-    match format {
-        StoryFormat::Text => {
-            let mut text = format!("{}\n  {}\n", scenario.name, scenario.about);
-            text.push_str(&verdict(scenario, &outcome));
-            text.push_str(&judged(scenario, &outcome));
-            text.push_str("\n  How it came to this\n");
-            story(&happened(&outcome, at_us), STORY_MAX, &mut text);
-            tell_beliefs(&beliefs, at_us, &mut text);
-            tell_calls(key, &calls, &mut text);
-            // What comes next takes many runs, and there is something to read meanwhile.
-            out.write_all(text.as_bytes())?;
-            out.flush()?;
-            if let Some(takes) = takes() {
-                out.write_all(takes.told().as_bytes())?;
-            }
-        }
-        StoryFormat::Json => {
-            let mut object = object(scenario, &outcome);
-            object["beliefs"] = json!(beliefs);
-            object["calls"] = json!(calls);
-            object["takes"] = json!(takes());
-            writeln!(out, "{object}")?;
-        }
-    }
-    Ok(exit(scenario, &outcome))
+    writeln!(
+        out,
+        "\n  {}\n  {}\n{}",
+        paint(STRONG, "Where to look next"),
+        hanging(next, 2, cells),
+        played.reproduce
+    )?;
+    text::void(&played).map_or(Ok(()), |void| write!(err, "{void}"))?;
+    Ok(played.exit())
 }
 
-/// An answer of `why`, with the end of the story for its page.
-pub(super) fn explanation(scenario: &Scenario, outcome: &Outcome, why: Why) -> Explanation {
-    let at_us = why.failed_us;
-    let (story, (_, calls)) = (happened(outcome, at_us), calls(scenario, outcome));
-    let last = |kind| story.iter().rev().filter(move |entry| entry.kind == kind).take(LINKS_MAX).cloned();
-    let calls = calls.iter().rev().take(CALLS_MAX);
-    let calls = calls.map(|call| Entry {
-        at_us: call.asked_us,
-        node: None,
-        kind: EntryKind::Event,
-        text: call.sentence(),
-    });
-    let mut chain: Vec<Entry> = calls.chain(last(EntryKind::Event)).chain(last(EntryKind::Fault)).collect();
-    // What was done at a moment comes before what was seen of it.
-    chain.reverse();
-    chain.sort_by_key(|link| link.at_us);
-    let mut held = beliefs(scenario, outcome, at_us);
-    held.sort_by_key(|held| held.subject);
-    let row = |held: &Held<'_>| Believed {
-        subject: held.subject.to_owned(),
-        nodes: vec![held.node.to_owned()],
-        text: format!("{}, since {} s", held.belief, seconds(held.since_us)),
-    };
-    Explanation { why, chain, beliefs: held.iter().map(row).collect(), believed_us: at_us }
-}
-
-/// What led to the end. Of a long story, what the nodes concerned saw matters most.
-fn happened(outcome: &Outcome, at_us: u64) -> Vec<Entry> {
-    let all = matters(&outcome.story, &[], at_us);
-    let nodes = outcome.violation.as_ref().map_or(&[][..], |broken| &broken.nodes);
-    if all.len() > STORY_MAX { matters(&outcome.story, nodes, at_us) } else { all }
-}
-
-/// What the drill did, and what happened on the nodes concerned; on all, where none are named.
-fn matters(entries: &[Entry], nodes: &[String], until_us: u64) -> Vec<Entry> {
-    let matters = |entry: &&Entry| {
-        let of_node = |node: &String| nodes.is_empty() || nodes.contains(node);
-        entry.at_us <= until_us && (entry.kind != EntryKind::Event || entry.node.as_ref().is_none_or(of_node))
-    };
-    entries.iter().filter(matters).cloned().collect()
-}
-
-/// The key on which answers contradict each other, and what clients asked and were told of it.
-fn calls(scenario: &Scenario, outcome: &Outcome) -> (u64, Vec<Asked>) {
-    let Err(found) = clients::check(&outcome.history, &|_| String::new()) else { return (0, Vec::new()) };
-    let about = |operation: &&Operation| operation.call.key() == found.key && !operation.was_refused();
-    let calls = outcome.history.iter().filter(about).take_while(|operation| operation.asked <= found.at);
-    let call = |Operation { client, host, call, asked, answer }: &Operation| {
-        let host = scenario.name_of(*host);
-        let told = |answer: &Answer| match answer {
-            Answer::Value(None) => "nothing is there".to_owned(),
-            Answer::Value(Some(value)) => value.to_string(),
-            Answer::Values(values) => format!("{} values", values.len()),
-            Answer::Written | Answer::Refused | Answer::Unknown => "done".to_owned(),
-        };
-        Asked {
-            client: *client,
-            asked_us: asked.as_micros(),
-            asks: match call {
-                Call::Write(_, value) => format!("writes {value} on {host}"),
-                Call::Read(_) => format!("reads on {host}"),
-            },
-            told: answer.as_ref().map(|(_, answer)| told(answer)),
-            told_us: answer.as_ref().map(|(at, _)| at.as_micros()),
-        }
-    };
-    (found.key, calls.map(call).collect())
-}
-
-fn tell_calls(key: u64, calls: &[Asked], text: &mut String) {
-    if calls.is_empty() {
-        return;
-    }
-    // Writing to a string never fails.
-    let _ = writeln!(text, "\n  What clients asked and were told of key {key}");
-    let left_out = calls.len().saturating_sub(CALLS_MAX);
-    if left_out > 0 {
-        let _ = writeln!(text, "             … {left_out} earlier calls");
-    }
-    for call in &calls[left_out..] {
-        let _ = writeln!(text, "{:>9} s  {}", seconds(call.asked_us), call.sentence());
-    }
-}
-
-/// What each node held for true at that moment.
-fn beliefs<'a>(scenario: &'a Scenario, outcome: &'a Outcome, at_us: u64) -> Vec<Held<'a>> {
-    let of_host = |(host, beliefs): (&'a Host, &'a Beliefs)| {
-        beliefs.iter().filter_map(move |(subject, changes)| {
-            let (since_us, belief) = changes.iter().rev().find(|(since_us, _)| *since_us <= at_us)?;
-            // Some have nothing to say.
-            (!belief.is_empty()).then_some(Held { node: &host.name, subject, belief, since_us: *since_us })
-        })
-    };
-    let of_host = |(host, beliefs): (&'a Host, &'a Beliefs)| match down_since(host, outcome, at_us) {
-        // Whoever is down believes nothing.
-        Some(since_us) => vec![Held { node: &host.name, subject: "process", belief: "down", since_us }],
-        None => of_host((host, beliefs)).collect(),
-    };
-    scenario.hosts.iter().zip(&outcome.beliefs).flat_map(of_host).collect()
-}
-
-/// Since when a host's process has been down, if it is at that moment.
-fn down_since(host: &Host, outcome: &Outcome, at_us: u64) -> Option<u64> {
-    let of_process = |entry: &&Entry| {
-        entry.at_us <= at_us
-            && entry.node.as_ref() == Some(&host.name)
-            && [BOOTS, IS_DOWN, HAS_LEFT].contains(&entry.text.as_str())
-    };
-    let last = outcome.story.iter().rev().find(of_process)?;
-    (last.text != BOOTS).then_some(last.at_us)
-}
-
-fn tell_beliefs(beliefs: &[Held<'_>], at_us: u64, text: &mut String) {
-    if beliefs.is_empty() {
-        return;
-    }
-    // Writing to a string never fails.
-    let _ = writeln!(text, "\n  What nodes believed at {} s", seconds(at_us));
-    for of_node in beliefs.chunk_by(|one, next| one.node == next.node) {
-        for (ix, Held { node, subject, belief, since_us }) in of_node.iter().enumerate() {
-            let name = if ix == 0 { node } else { "" };
-            let _ = writeln!(text, "    {name:<6} {subject} {belief}, since {} s", seconds(*since_us));
-        }
-    }
-}
-
-/// The drill with a step that does nothing at its moment, if the next one waits from then on.
-fn in_vain(scenario: &Scenario, ix: usize) -> Option<Scenario> {
-    scenario.steps.get(ix + 1).filter(|next| !matches!(next.start, Start::At(_)))?;
-    let nobody_is_paused = !scenario.steps.iter().any(|step| step.action.is("pause"));
-    let resume = VERBS.iter().find(|verb| verb.name == "resume").filter(|_| nobody_is_paused)?;
-    let mut idle = scenario.clone();
-    idle.steps[ix].action = Action::new(resume).with("target", Target::Hosts(vec![HostIx(0)]));
-    idle.steps[ix].lasts = None;
-    Some(idle)
-}
-
-/// Plays the drill without each of its steps, and with other seeds.
-fn what_it_takes<S: System>(
-    system: &S,
-    scenario: &Scenario,
-    (failure, before): (&Failure, &BTreeSet<String>),
-    options: Options,
-) -> Takes {
-    let options = Options { story: false, trace: false, ..options };
-    // What cannot be played does not fail.
-    let fails = |scenario: &Scenario, options| {
-        run(system, scenario, options).is_ok_and(|outcome| fails_alike(scenario, &outcome, failure, before))
-    };
-    let mut steps = Vec::new();
-    for (ix, step) in scenario.steps.iter().enumerate() {
-        let without = if fails(&without_steps(scenario, |kept| kept != ix), options) {
-            Without::Fails
-        } else if let Some(idle) = in_vain(scenario, ix)
-            && fails(&idle, options)
-        {
-            Without::FailsLater
-        } else {
-            Without::Passes
-        };
-        steps.push(Needed { step: words::step(scenario, step), without });
-    }
-    let (mut takes, began) = (Takes { steps, other_seeds: 0, other_seeds_that_fail: 0 }, now());
-    for seed in (0..).filter(|seed| *seed != options.seed.unwrap_or(scenario.seed)).take(OTHER_SEEDS) {
-        takes.other_seeds += 1;
-        takes.other_seeds_that_fail += usize::from(fails(scenario, Options { seed: Some(seed), ..options }));
-        if began.elapsed() > OTHER_SEEDS_FOR {
-            break;
-        }
-    }
-    takes
-}
-
-impl Takes {
-    fn told(&self) -> String {
-        let mut text = "\n  What it takes\n".to_owned();
-        // Writing to a string never fails.
-        for Needed { step, without } in &self.steps {
-            let comes = match without {
-                Without::Fails => "it fails all the same",
-                Without::FailsLater => "it fails all the same, if the next step still waits for this moment",
-                Without::Passes => "it does not fail",
-            };
-            let _ = writeln!(text, "    without {step}: {comes}");
-        }
-        let (seeds, same) = (counted(self.other_seeds, "other seed"), self.other_seeds_that_fail);
-        let _ = writeln!(text, "    with {seeds}: {same} fail so\n");
-        text
-    }
+/// Runs the drill that the arguments name and writes its page.
+pub(super) fn report(context: &mut Context<'_>, args: &ReportArgs) -> Result<Exit, Halt> {
+    let case = context.case(&args.case.file)?;
+    let to = args.out.clone().unwrap_or_else(|| PathBuf::from(format!("{}.html", case.drill.head().name)));
+    files::writable(&to)?;
+    let how = Play { trace: true, ..context.how(&case, args.case.seed) };
+    let played = context.play(&case, "report", &how, false)?;
+    played
+        .outcome
+        .traced
+        .iter()
+        .try_for_each(|traced| files::put(&to, &traced.page(&played.elsewhere, None)))?;
+    let verdict = paint(if played.exit() == Exit::Pass { GOOD } else { BAD }, text::mark(&played));
+    writeln!(context.out, "{verdict}  {}  {}", played.head.name, paint(FAINT, to.display()))?;
+    text::void(&played).map_or(Ok(()), |void| write!(context.err, "{void}"))?;
+    Ok(played.exit())
 }

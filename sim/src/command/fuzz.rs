@@ -1,145 +1,216 @@
-//! `fuzz`: plays random drills, and tells what failed as people, scripts or CI read it.
+//! `fuzz`: plays drills drawn from seeds, until one fails or there are enough.
+//!
+//! Findings go to standard output and are the same for the same seeds, whatever the threads. Progress and speed go to standard error. A
+//! failure is shrunk and kept as two files: a scenario to read and run, and an artifact to replay.
 
-use std::io::Write;
-use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, Ordering};
-
-use clap::Args;
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
 
 use super::called::name;
-use super::campaign::{campaign, progress};
-use super::cases;
-use super::files::load_one;
-use super::options::CampaignArgs;
-use super::refused::{Refused, render};
-use super::text::now;
+use super::cases::{self, Demand, Judged};
+use super::cli::FuzzArgs;
+use super::context::Context;
+use super::pace::{Hangs, Meter};
+use super::{files, text};
+use crate::backend::{Backend, Halt, Play, Request, Source};
+use crate::campaign::{self, Failed, Generator, Plan, Progress, Report, Wish};
 use crate::exit::Exit;
-use crate::fuzz::{Generator, Limits};
-use crate::results::Format;
-use crate::scenario::Scenario;
-use crate::seeds::{SEEDS_VAR, Seeds};
-use crate::steer::{self, Corpus};
-use crate::system::System;
-use crate::terminal::{self, wrap::hanging};
+use crate::file::refusal;
+use crate::replay::{self, Finding};
+use crate::seeds::Seeds;
+use crate::stop::{Stop, now};
+use crate::terminal::style::{BAD, FAINT, paint};
 
-/// Ctrl-C ends a campaign with the report so far, and at once when it comes again.
-static IS_INTERRUPTED: AtomicBool = AtomicBool::new(false);
+/// How long a failure of a foreign system is shrunk in a campaign without a budget: most are as small as they get within a second.
+const SHRINKS_FOR: Duration = Duration::from_secs(60);
 
-/// Seeds of a campaign that sets neither a range nor a budget.
-const SEEDS_DEFAULT: Seeds = Seeds { from: 0, to: 1_000 };
-
-#[derive(Debug, Args)]
-pub(super) struct FuzzArgs {
-    /// A scenario whose hosts, configuration, clients and net the random drills have
-    #[arg(value_name = "FILE", conflicts_with = "like")]
-    file: Option<PathBuf>,
-    /// Seeds to play: FROM..TO (without TO), or one [default: as many as the file's `[fuzz]` says, or 0..1000, or as many as the
-    /// budget allows]
-    #[arg(long, value_name = "RANGE", env = SEEDS_VAR, hide_env_values = true)]
-    seeds: Option<Seeds>,
-    /// The same as FILE
-    #[arg(long, value_name = "FILE")]
-    like: Option<PathBuf>,
-    /// Output format
-    #[arg(long, value_enum, default_value_t = Format::Text)]
-    format: Format,
-    #[command(flatten)]
-    campaign: CampaignArgs,
-}
-
-pub(super) fn fuzz<S: System>(
-    system: &S,
-    args: &FuzzArgs,
-    out: &mut dyn Write,
-    err: &mut dyn Write,
-) -> Result<Exit, Refused> {
-    args.campaign.check(args.file.as_deref()).map_err(Refused::Usage)?;
-    let like = args.like.as_deref().or(args.file.as_deref()).map(load_one::<S>).transpose()?;
-    let of_file = like.as_ref().and_then(|like| like.campaign.as_ref());
-    let usual = of_file.map_or(SEEDS_DEFAULT, |campaign| Seeds { from: 0, to: campaign.seeds });
-    let seeds = args.campaign.seeds(args.seeds, usual).map_err(Refused::Usage)?;
-    let limits = Limits {
-        shard: args.campaign.shard().map_err(Refused::Usage)?,
-        jobs: Some(args.campaign.jobs()),
-        budget: args.campaign.budget,
-        fail_fast: args.campaign.fail_fast,
-        stop: Some(&IS_INTERRUPTED),
-        progress: (!args.campaign.quiet).then_some(progress),
-    };
-    let corpus = corpus::<S>(&args.campaign, like.as_ref())?;
-    corpus.leaves_room(limits.shard.count(seeds)).map_err(Refused::Usage)?;
-    // Whoever has a handler already ends this process in another way.
-    let _ = ctrlc::set_handler(|| {
-        if IS_INTERRUPTED.swap(true, Ordering::Relaxed) {
-            std::process::exit(Exit::Interrupted.code().into());
-        }
-    });
+/// Plays the campaign that the arguments describe.
+pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, Halt> {
+    let options = &args.campaign;
+    options.check(args.file.as_deref())?;
+    args.report.iter().try_for_each(|to| files::writable(to))?;
+    let like = args.like.as_deref().or(args.file.as_deref());
+    let like = like.map(|path| files::exists(path).and_then(|()| Ok(Source::read(path)?))).transpose()?;
+    let (backend, demands) =
+        like.as_ref().map_or((context.default_backend(), Default::default()), |like| context.choose(like));
+    let corpus: Vec<Source> =
+        options.corpus_files()?.iter().map(|file| Source::read(file)).collect::<Result<_, _>>()?;
+    let like = like.as_ref().map(|like| (like, &demands));
+    let request =
+        Request { like, settings: &context.settings, steering: options.steering(), corpus: &corpus };
+    let generator = backend.generator(request, context.err)?;
+    let usual = demands
+        .campaign
+        .as_ref()
+        .map_or(if backend.is_foreign() { 1_000 } else { 2_000 }, |asked| asked.seeds);
+    let (seeds, shard) = (options.seeds(args.seeds, Seeds { from: 0, to: usual })?, options.shard()?);
+    usable(&options.keep)?;
+    generator.leaves_room(shard.count(seeds))?;
     let began = now();
-    let campaign =
-        campaign(system, seeds, like.as_ref(), limits, &corpus, &args.campaign.keep).or_else(|refused| {
-            if refused.exit() == Exit::NotDeterministic {
-                cases::publish(args.format, &cases::campaign_parted::<S>(&refused.to_string()), out, err)?;
-            }
-            Err(refused)
-        })?;
-    match args.format {
-        Format::Text => {
-            let (played, took) = (campaign.played, began.elapsed().as_secs_f64());
-            writeln!(
-                out,
-                "  {played} random {} in {took:.1} s",
-                if played == 1 { "drill" } else { "drills" }
-            )?;
-            if let Some(summary) = &campaign.corpus {
-                for (label, text) in [("corpus", summary.corpus()), ("quiet", summary.quiet())] {
-                    writeln!(out, "  {label:<8}{}", hanging(&text, 10, terminal::cells()))?;
-                }
-            }
-            for finding in &campaign.findings {
-                write!(out, "{}", finding.told(campaign.played))?;
-                writeln!(out, "    Again:  {} explain {}", name(), finding.file.display())?;
-            }
-            let verdict = match campaign.findings.len() {
-                0 if IS_INTERRUPTED.load(Ordering::Relaxed) => {
-                    "interrupted, and nothing had failed until then"
-                }
-                0 if campaign.refused.is_some() => "no failure, but not every run says something",
-                0 if campaign.played == 0 => "nothing ran: this part of the campaign has no seed",
-                0 => "PASS",
-                _ => "FAIL",
-            };
-            writeln!(out, "\n  {verdict}")?;
+    let mut plan = Plan {
+        seeds,
+        shard,
+        // A thread without a seed would be useless.
+        jobs: options.jobs().min(usize::try_from(shard.count(seeds)).unwrap_or(usize::MAX)),
+        // A sabotage only has to be noticed once.
+        fail_fast: options.fail_fast || generator.report().sabotage.is_some(),
+        budget: options.budget,
+        stop: context.stop.clone(),
+    };
+    let played = repeats(backend, &*generator, &plan).and_then(|()| {
+        plan.budget = plan.budget.map(|budget| budget.saturating_sub(began.elapsed()));
+        let mut report = play(context, backend, &generator, &plan, args)?;
+        let demand =
+            if context.stop.is_due() && !report.complete { Demand::Interrupted } else { Demand::ItsShards };
+        let lost = keep(context, backend, &*generator, &mut report, args)?;
+        Ok((report, demand, lost))
+    });
+    if let Err(Halt::NotDeterministic(why)) = &played {
+        text::publish(args.format, &cases::parted(backend, why), context.out, context.err)?;
+    }
+    let (report, demand, lost) = played?;
+    let folder = options.keep.to_string_lossy();
+    let judged = Judged::new(backend, &report, demand, &folder, Some(&lost));
+    text::campaign::tell(&judged, args.format, context.out, context.err)?;
+    args.report
+        .iter()
+        .try_for_each(|to| files::put(to, &campaign::page(&report, &judged.terms, &folder, &name())))?;
+    let hurry = context
+        .stop
+        .within(options.budget.map(|budget| budget.saturating_mul(2).saturating_sub(began.elapsed())));
+    match generator.save(report.totals.seeds, &hurry) {
+        Ok(()) => Ok(judged.exit()),
+        Err(why) => {
+            Ok(write!(context.err, "{}", text::error(why)).map(|()| judged.exit().max(Exit::Invalid))?)
         }
-        Format::Json => writeln!(out, "{}", campaign.object())?,
-        Format::Junit | Format::Sarif | Format::Github => {}
     }
-    if let Some(report) = &campaign.refused {
-        write!(err, "{}", render(report))?;
-    }
-    let results = cases::campaign::<S>(&campaign, like.as_ref());
-    cases::publish(args.format, &results, out, err)?;
-    let is_interrupted = campaign.findings.is_empty() && IS_INTERRUPTED.load(Ordering::Relaxed);
-    let hurry = || IS_INTERRUPTED.load(Ordering::Relaxed) || args.campaign.is_overdue(began.elapsed());
-    steer::save(&corpus, &Generator::new(system, like.as_ref()), campaign.played, &hurry)
-        .map_err(Refused::Usage)?;
-    Ok(if is_interrupted { Exit::Interrupted } else { campaign.exit() })
 }
 
-/// The corpus that a campaign begins with.
-fn corpus<S: System>(args: &CampaignArgs, like: Option<&Scenario>) -> Result<Corpus<Scenario>, Refused> {
-    let mut drills = Vec::new();
-    for file in args.corpus_files().map_err(Refused::Usage)? {
-        let mut drill = load_one::<S>(&file)?;
-        // The campaign is about today's program and settings, not about those of the night that kept the file.
-        if let Some(like) = like.filter(|_| steer::is_generated(&file)) {
-            drill = Scenario {
-                config: like.config.clone(),
-                off: like.off.clone(),
-                files: like.files.clone(),
-                ..drill
-            };
-        }
-        drills.push((file, drill));
+/// A campaign proves nothing unless its drills repeat.
+fn repeats(backend: &dyn Backend, generator: &dyn Generator, plan: &Plan) -> Result<(), Halt> {
+    let Some(seed) = plan.shard.nth(plan.seeds, 0).filter(|_| backend.is_foreign()) else { return Ok(()) };
+    // Most of a budget is for the campaign itself.
+    let play = Play { stop: plan.stop.within(plan.budget.map(|budget| budget / 4)), ..Play::default() };
+    match replay::replay(&*generator.drill(0, seed).0, None, &play) {
+        Ok((_, Finding::NotDeterministic(difference))) => Err(text::parted(seed, &difference)),
+        Ok(_) | Err(Halt::Stopped(_)) => Ok(()),
+        Err(halt) => Err(halt),
     }
-    Ok(Corpus::new(args.steering(), drills))
+}
+
+/// Plays the seeds, and shows how it goes.
+fn play(
+    context: &mut Context<'_>,
+    backend: &dyn Backend,
+    generator: &Arc<dyn Generator>,
+    plan: &Plan,
+    args: &FuzzArgs,
+) -> Result<Report, Halt> {
+    let (quiet, ends) = (args.campaign.quiet, args.seeds.is_some() || !args.campaign.is_open_ended());
+    let mut meter = Meter::new("seeds", plan.shard.count(plan.seeds), quiet, ends);
+    let (mut hangs, mut announced) = (Hangs::default(), BTreeSet::new());
+    let mut watch = |Progress { report, running }: &Progress<'_>| {
+        for Failed { seeds, identity, .. } in report.failures.iter().filter(|_| !quiet) {
+            if announced.insert(identity.clone()) {
+                meter.say(&format!("  {} seed {} fails: {identity}", paint(BAD, "✗"), seeds[0]), context.err);
+            }
+        }
+        meter.tell(
+            report.totals.seeds,
+            report.failures.iter().map(|failed| failed.seeds.len()).sum(),
+            context.err,
+        );
+        let hung = hangs.look(meter.elapsed(), running).filter(|_| !backend.is_foreign());
+        hung.map_or(Wish::GoOn, |seed| Wish::Abandon { seed })
+    };
+    let played = campaign::play(generator, plan, &mut |job| drop(std::thread::spawn(job)), &mut watch);
+    meter.clear();
+    let mut report = played?;
+    report.judge(&backend.terms(&report));
+    if !quiet {
+        writeln!(context.err, "{}", paint(FAINT, meter.summary(report.totals.seeds)))?;
+    }
+    Ok(report)
+}
+
+/// Whether the folder for findings can be used: if a file is in its way, it is better to fail now than after an hour
+/// of playing. Anything else that prevents writing shows when there is something to write.
+fn usable(folder: &Path) -> Result<(), String> {
+    let there = folder.ancestors().find(|path| path.exists());
+    there.filter(|path| !path.is_dir()).map_or(Ok(()), |file| {
+        let (folder, file) = (folder.display(), file.display());
+        Err(format!("findings cannot be kept in {folder}: {file} is a file; choose a folder with --keep"))
+    })
+}
+
+/// Shrinks the first seed of every kind of failure and keeps the result. Returns the names of the drills that could not be written;
+/// their failures are still reported.
+fn keep(
+    context: &mut Context<'_>,
+    backend: &dyn Backend,
+    generator: &dyn Generator,
+    report: &mut Report,
+    args: &FuzzArgs,
+) -> Result<BTreeSet<String>, Halt> {
+    let (folder, began, mut lost) = (&args.campaign.keep, now(), BTreeSet::new());
+    let drill = |seed| generator.drill(report.shards[0].place(report.seeds, seed), seed).0;
+    // Its seed alone would not bring such a drill back.
+    for seed in report.failures.iter().flat_map(|failed| &failed.hung).filter(|_| !report.follows_seeds()) {
+        writeln!(context.err, "the drill of seed {seed}:\n{}", drill(*seed).text())?;
+    }
+    let mut all = Vec::new();
+    for (done, failed) in report.failures.iter().enumerate() {
+        let Some(seed) = failed.first_that_ends() else { continue };
+        if !args.campaign.quiet {
+            writeln!(context.err, "{}", paint(FAINT, format!("shrinking seed {seed}: {}", failed.failure)))?;
+        }
+        let origin = campaign::origin(generator, report, seed);
+        let name = free_name(folder, &campaign::name(generator, report, seed, &failed.failure), &origin);
+        let write = |ending: &str, text: &str| {
+            fs::create_dir_all(folder).and_then(|()| fs::write(folder.join(format!("{name}.{ending}")), text))
+        };
+        // Shrinking may take minutes, and whoever kills it has the drill. If this fails, so will the write below.
+        let is_new = !folder.join(format!("{name}.toml")).exists();
+        if is_new {
+            let _told_below = write("toml", &format!("# Drawn from {origin}.\n{}", drill(seed).text()));
+        }
+        // All of them together take as long as the campaign at most.
+        let left = u32::try_from(report.failures.len() - done).unwrap_or(u32::MAX);
+        let share = args.campaign.budget.map(|budget| budget.saturating_sub(began.elapsed()) / left);
+        let stop: Stop = context.stop.within(share.or(backend.is_foreign().then_some(SHRINKS_FOR)));
+        let named = (&*super::called::name(), Some(name.clone()));
+        let finding = campaign::look(generator, report, (seed, &failed.failure), named, &stop)?;
+        if backend.is_foreign() && finding.artifact.failure.as_ref() != Some(&failed.failure) {
+            let _gone = is_new.then(|| fs::remove_file(folder.join(format!("{name}.toml"))));
+            return Err(text::failed_once(seed, &failed.failure));
+        }
+        let written =
+            write("toml", &finding.found.scenario).and_then(|()| write("json", &finding.artifact.to_json()));
+        if let Err(error) = written {
+            if lost.is_empty() {
+                let (folder, why) = (folder.display(), refusal::using(&error));
+                let text =
+                    format!("findings cannot be kept in {folder}: {why}; choose another folder with --keep");
+                write!(context.err, "{}", text::error(text))?;
+            }
+            lost.insert(name);
+        }
+        all.push((done, finding.found));
+    }
+    all.into_iter().for_each(|(place, found)| report.failures[place].found = Some(found));
+    Ok(lost)
+}
+
+/// A finding replaces what an earlier campaign found in the same way, and nothing else: the folder may have findings of other programs.
+fn free_name(folder: &Path, name: &str, origin: &str) -> String {
+    let is_free = |name: &String| {
+        let file = folder.join(format!("{name}.toml"));
+        fs::read_to_string(&file)
+            .map_or(true, |text| text.replace("\n# ", " ").contains(&format!(" from {origin}.")))
+    };
+    let numbered = (2..).map(|number| format!("{name}-{number}"));
+    std::iter::once(name.to_owned()).chain(numbered).find(is_free).unwrap_or_default()
 }

@@ -1,55 +1,110 @@
-//! Everything that the scenario files of a system can say.
+//! `list`, `validate` and `schema`: what there is, and whether it is valid.
 
-use std::io::{self, Write};
+use std::collections::BTreeMap;
+use std::path::PathBuf;
 
-use crate::file::{Form, Key};
-use crate::scenario::TOP;
-use crate::system::{System, Words};
+use clap::ArgMatches;
 
-/// A title, and rows of a word and what it means.
-type Section = (String, Vec<(&'static str, &'static str)>);
+use super::cli::SCENARIOS;
+use super::context::Context;
+use super::{files, text};
+use crate::backend::Halt;
+use crate::exit::Exit;
+use crate::file::Found;
+use crate::terminal::style::{BAD, FAINT, GOOD, STRONG, paint, plural};
+use crate::terminal::{self, wrap::hanging};
 
-pub(super) fn list<S: System>(out: &mut dyn Write) -> io::Result<()> {
-    let words = Words::<S>::of_system();
-    let words = words.vocabulary();
-    for (title, rows) in tables() {
-        section(&title, &rows, out)?;
+/// Checks each file without running it.
+pub(super) fn validate(context: &mut Context<'_>, paths: &[PathBuf]) -> Result<Exit, Halt> {
+    let paths = files::or(paths, context.folder);
+    let found = files::find(&paths)?;
+    if found.is_empty() {
+        writeln!(context.err, "nothing to check: {}", files::nothing_in(&paths))?;
+        return Ok(Exit::NothingRan);
     }
-    writeln!(out, "\nWhat a step does:\n")?;
-    for verb in &words.verbs {
-        writeln!(out, "  {}\n      {}", verb.example, verb.doc)?;
+    let (mut valid, mut beyond, mut names) = (0, 0, BTreeMap::new());
+    for Found { path, from_folder } in &found {
+        match context.scenario(path).map(|case| case.drill.head().name) {
+            Ok(name) => match names.insert((path.parent(), name.clone()), path) {
+                None => valid += 1,
+                // Results are listed by name.
+                Some(other) => writeln!(
+                    context.err,
+                    "  × {} has the name `{name}`, and so has {}\n  help: names are unique in a folder",
+                    path.display(),
+                    other.display()
+                )?,
+            },
+            Err(halt @ Halt::Beyond(_)) if *from_folder => {
+                beyond += 1;
+                writeln!(
+                    context.out,
+                    "{}",
+                    paint(FAINT, format!("  - {}: {}", path.display(), halt.reasons()[0]))
+                )?;
+            }
+            Err(halt) => write!(context.err, "{}", text::halted(&halt))?,
+        }
     }
-    section("Whom it acts on, beside hosts by name", &rows(&words.symbols, |row| (row.name, row.doc)), out)?;
-    section("Kinds of message, for `only`", &rows(&words.messages, |row| (row.name, row.doc)), out)?;
-    section("Events, to wait for or to expect", &rows(&words.events, |row| (row.name, row.doc)), out)?;
-    section("Facts, to expect", &rows(&words.facts, |row| (row.name, row.doc)), out)?;
-    let invariants: Vec<_> = words.all_invariants().collect();
-    section("Invariants", &rows(&invariants, |row| (row.name, row.demands)), out)
+    let invalid = found.len() - valid - beyond;
+    let (mark, style, exit) =
+        if invalid == 0 { ("✓", GOOD, Exit::Pass) } else { ("✗", BAD, Exit::Invalid) };
+    let mut text = format!("{} valid", plural(valid, "scenario"));
+    for (number, what) in [(invalid, "invalid"), (beyond, "this engine cannot express it")] {
+        if number > 0 {
+            text.push_str(&format!(", {number} {what}"));
+        }
+    }
+    writeln!(context.out, "  {} {text}", paint(style, mark))?;
+    Ok(exit)
 }
 
-/// The keys of a file and of each of its tables.
-fn tables() -> Vec<Section> {
-    let keys = |keys: &'static [Key]| rows(keys, |key| (key.name, key.doc));
-    let table = |key: &'static Key| {
-        let name = if let Form::Tables(_) = key.kind.form {
-            format!("[[{}]]", key.name)
-        } else {
-            format!("[{}]", key.name)
-        };
-        (name, keys(key.kind.keys()))
-    };
-    std::iter::once(("A file".to_owned(), keys(TOP))).chain(TOP.iter().map(table)).collect()
-}
-
-fn rows<T>(of: &[T], row: impl Fn(&T) -> (&'static str, &'static str)) -> Vec<(&'static str, &'static str)> {
-    of.iter().map(row).collect()
-}
-
-fn section(title: &str, rows: &[(&str, &str)], out: &mut dyn Write) -> io::Result<()> {
-    if rows.is_empty() {
-        return Ok(());
+/// Lists scenarios, or a part of a back end's vocabulary. The command of one system lists its words unless it is told otherwise.
+pub(super) fn list(context: &mut Context<'_>, matches: &ArgMatches) -> Result<Exit, Halt> {
+    let asked = matches.subcommand();
+    let mut listings = context.backends.iter().flat_map(|backend| backend.listings());
+    if let Some(listing) =
+        listings.find(|it| asked.map_or(context.folder.is_some(), |(name, _)| it.name == name))
+    {
+        (listing.write)(context.out)?;
+        return Ok(Exit::Pass);
     }
-    let width = rows.iter().map(|(name, _)| name.len()).max().unwrap_or(0);
-    writeln!(out, "\n{title}:\n")?;
-    rows.iter().try_for_each(|(name, doc)| writeln!(out, "  {name:<width$}  {doc}"))
+    let named = asked.and_then(|(_, matches)| matches.get_many::<PathBuf>("paths"));
+    let paths: Vec<PathBuf> = named.into_iter().flatten().cloned().collect();
+    scenarios(context, &files::or(&paths, Some(context.folder.unwrap_or(SCENARIOS.as_ref()))))
+}
+
+fn scenarios(context: &mut Context<'_>, paths: &[PathBuf]) -> Result<Exit, Halt> {
+    let found = files::find(paths)?;
+    if found.is_empty() {
+        writeln!(context.err, "{}", files::nothing_in(paths))?;
+        return Ok(Exit::NothingRan);
+    }
+    let (mut exit, mut folder) = (Exit::Pass, None);
+    for Found { path, .. } in &found {
+        if folder.replace(path.parent()).is_some_and(|folder| folder != path.parent()) {
+            writeln!(context.out)?;
+        }
+        let about =
+            context.scenario(path).map(|case| hanging(&case.drill.head().about, 2, terminal::cells()));
+        let about = about.unwrap_or_else(|_| {
+            exit = Exit::Invalid;
+            paint(BAD, "invalid: `firedrill validate` shows why").to_string()
+        });
+        writeln!(context.out, "{}\n  {about}", paint(STRONG, path.display()))?;
+    }
+    let count = plural(found.len(), "scenario");
+    writeln!(
+        context.out,
+        "\n{count}; `{} run FILE` plays one and reports what happened",
+        super::called::name()
+    )?;
+    Ok(exit)
+}
+
+/// Prints the JSON schema of a back end's files.
+pub(super) fn schema(context: &mut Context<'_>, name: Option<&str>) -> Result<Exit, Halt> {
+    let named = context.backends.iter().copied().find(|backend| Some(backend.name()) == name);
+    writeln!(context.out, "{:#}", named.unwrap_or(context.default_backend()).schema())?;
+    Ok(Exit::Pass)
 }

@@ -1,293 +1,239 @@
-//! `run`: plays scenario files, and tells what came of them as people, scripts or CI read it.
+//! `run`: find, load, play, report.
+//!
+//! One scenario is reported in full. Several take a line each, with the failures in full and a summary; the most severe result decides
+//! the exit code. A scenario that cannot be played with the given flags is skipped when a folder was named, and refused when the file
+//! itself was.
 
-use std::io::Write;
-use std::path::{Path, PathBuf};
-use std::sync::atomic::AtomicBool;
+use std::collections::BTreeMap;
+use std::path::Path;
 
-use clap::Args;
-use serde_json::{Value, json};
-
-use super::called::name;
-use super::cases;
-use super::files::{load_all, or};
-use super::options::{RunFormat, seed};
-use super::refused::Refused;
-use super::text::{self, told};
+use super::cli::RunArgs;
+use super::context::{Case, Context};
+use super::options::{RunFormat, StoryFormat};
+use super::played::Played;
+use super::text::{self, Detail, Line, Page, Summary};
+use super::{files, json};
+use crate::backend::{Backend, Halt, Play};
 use crate::clients;
-use crate::drill::{self, Options, Outcome, Parting, run_twice, words};
 use crate::exit::Exit;
-use crate::outcome::Verdict;
-use crate::page::{self, Drawing};
-use crate::results::{self, Case, Format, invalid, of_run};
-use crate::scenario::Scenario;
-use crate::seeds::Seeds;
-use crate::system::System;
+use crate::file::{Found, has_extension};
+use crate::results::{self, Format, RULES};
+use crate::terminal::style::{FAINT, count, paint};
 use crate::terminal::timeline::Fold;
-use crate::terminal::{self, Speed};
+use crate::terminal::{self, wrap::width};
 
-#[derive(Debug, Args)]
-pub(super) struct RunArgs {
-    /// Scenario files, or folders of them (names that begin with `_` are for includes and are skipped)
-    #[arg(value_name = "FILE|FOLDER")]
-    paths: Vec<PathBuf>,
-    /// Seed of every random choice [default: the scenario's own]
-    #[arg(long, value_name = "N", value_parser = seed, allow_negative_numbers = true)]
-    seed: Option<u64>,
-    /// Play the seeds FROM..TO (without TO) one after the other, and tell the first that fails
-    #[arg(long, value_name = "RANGE", conflicts_with = "seed")]
-    seeds: Option<Seeds>,
-    /// Run every drill twice and compare every input; without this, only the first
-    #[arg(long)]
-    twice: bool,
-    /// Show the run at a pace you can follow: a column for each node, with the faults across them; for one scenario
-    #[arg(long, conflicts_with_all = ["twice", "format", "quiet"])]
-    watch: bool,
-    /// How fast to show it: 1x is real time [default: quiet stretches shortened, half a minute at most]
-    #[arg(long, value_name = "N", requires = "watch")]
-    speed: Option<Speed>,
-    /// Also draw the run as a page; for one scenario
-    #[arg(long, value_name = "FILE")]
-    report: Option<PathBuf>,
-    /// Write what clients asked and were told: *.edn for Elle, *.json for Porcupine; for one scenario
-    #[arg(long, value_name = "FILE", value_parser = history)]
-    history: Option<PathBuf>,
-    /// Output format
-    #[arg(long, value_enum, default_value_t = RunFormat::Told(Format::Text))]
-    format: RunFormat,
-    /// Print only failures and a last line
-    #[arg(long, short, conflicts_with = "verbose")]
-    quiet: bool,
-    /// Tell every drill of several in full
-    #[arg(long, short)]
-    verbose: bool,
-}
-
-pub(super) fn run<S: System>(
-    system: &S,
-    folder: &Path,
-    args: &RunArgs,
-    out: &mut dyn Write,
-    err: &mut dyn Write,
-) -> Result<Exit, Refused> {
-    let format = match args.format {
-        RunFormat::Told(format) => format,
-        // A drawing has no place for what is wrong with a file; the messages have.
-        RunFormat::Drawn(_) => Format::Text,
+/// Runs everything that the arguments name.
+pub(super) fn run(context: &mut Context<'_>, args: &RunArgs) -> Result<Exit, Halt> {
+    let paths = files::or(&args.paths, context.folder);
+    let found = files::find(&paths)?;
+    if found.is_empty() {
+        writeln!(context.err, "nothing ran: {}", files::nothing_in(&paths))?;
+        return Ok(Exit::NothingRan);
+    }
+    let of_one_run =
+        [(args.watch, "--watch"), (args.report.is_some(), "--report"), (args.history.is_some(), "--history")];
+    let of_one_run =
+        args.format.drawn().or(of_one_run.iter().find(|(given, _)| *given).map(|(_, option)| *option));
+    if let Some(option) = of_one_run.filter(|_| found.len() > 1) {
+        return Err(format!(
+            "{option} shows one run: name one scenario, not the {} of these paths",
+            found.len()
+        )
+        .into());
+    }
+    if args.twice && args.format.drawn().is_some() {
+        return Err("--twice compares runs and draws none: leave out --twice or --format".to_owned().into());
+    }
+    args.report.iter().chain(&args.history).try_for_each(|file| files::writable(file))?;
+    let stems = found.iter().filter_map(|file| file.path.file_stem());
+    let mut teller = Teller {
+        args,
+        format: if let RunFormat::Told(format) = args.format { format } else { Format::Text },
+        alone: found.len() == 1 && (!found[0].from_folder || args.paths.is_empty()) || of_one_run.is_some(),
+        name_cells: stems.map(|stem| width(&stem.to_string_lossy())).max().unwrap_or(0),
+        summary: Summary::default(),
+        cases: Vec::new(),
+        played: BTreeMap::new(),
     };
-    let loaded = load_all::<S>(&or(args.paths.clone(), folder));
-    if let Err(Refused::Invalid(files)) = &loaded {
-        let cases = files.iter().map(|(path, problems)| invalid(path, problems)).collect();
-        cases::publish(format, &of_run(Exit::Invalid, cases::rules::<S>(), cases), out, err)?;
-    }
-    let scenarios = loaded?;
-    let one_only = [
-        args.report.as_ref().map(|_| "--report"),
-        args.history.as_ref().map(|_| "--history"),
-        args.format.drawn(),
-        args.watch.then_some("--watch"),
-    ];
-    if let Some(option) = one_only.into_iter().flatten().next().filter(|_| scenarios.len() > 1) {
-        return Err(Refused::Several(option));
-    }
-    let began = text::now();
-    let mut teller =
-        Teller { args, is_alone: scenarios.len() == 1, cases: Vec::new(), exit: Exit::Pass, out, err };
-    for (ix, scenario) in scenarios.iter().enumerate() {
-        let options = options(system, scenario, args);
-        // One run of a seed is worth nothing if the next one differs. That is a property of the system, not of the file.
-        let played = if ix == 0 || args.twice {
-            run_twice(system, scenario, options)?
-        } else {
-            Ok(drill::run(system, scenario, options)?)
+    let mut gravest = None;
+    for (done, file) in found.iter().enumerate() {
+        let exit = match teller.drill(context, &file.path) {
+            Ok(exit) => Some(exit),
+            Err(halt) => teller.halted(context, file, halt)?,
         };
-        match played {
-            Ok(outcome) => teller.ran(scenario, &outcome)?,
-            Err(parting) => teller.parted(scenario, &parting)?,
+        context.out.flush()?;
+        gravest = gravest.max(exit);
+        if exit == Some(Exit::Interrupted) {
+            teller.summary.not_judged = found.len() - done;
+            break;
         }
     }
-    let Teller { cases, exit, out, err, .. } = teller;
-    if args.format == RunFormat::Told(Format::Text) && (scenarios.len() > 1 || args.quiet) {
-        let passed = cases.iter().filter(|case| case.verdict == results::Verdict::Passed).count();
-        out.write_all(text::sum(passed, scenarios.len(), began).as_bytes())?;
-    }
-    if args.format == RunFormat::Told(Format::Text) && !args.quiet {
-        out.write_all(text::left_out(&scenarios).as_bytes())?;
-    }
-    cases::publish(format, &of_run(exit, cases::rules::<S>(), cases), out, err)?;
-    Ok(exit)
+    teller.finish(context, gravest.unwrap_or(Exit::NothingRan))
 }
 
-/// How to play a scenario: of several seeds, the first that fails is told, or the last one where none does.
-fn options<S: System>(system: &S, scenario: &Scenario, args: &RunArgs) -> Options {
-    let fails = |seed: &u64| {
-        let options = Options { seed: Some(*seed), ..Options::default() };
-        drill::run(system, scenario, options).map_or(true, |outcome| !outcome.is_as_told(scenario))
-    };
-    let of_many = |seeds: Seeds| (seeds.from..seeds.to).find(fails).unwrap_or(seeds.to - 1);
-    let seed = args.seeds.map(of_many).or(args.seed);
-    Options {
-        seed,
-        trace: args.report.is_some() || args.watch || args.format.drawn().is_some(),
-        ..Options::TOLD
-    }
-}
-
-/// Tells one drill after the other.
-struct Teller<'a> {
+/// Runs one drill after another and reports each as it ends.
+struct Teller<'a, 'b> {
     args: &'a RunArgs,
-    is_alone: bool,
+    format: Format,
+    /// Whether there is a single drill: it is reported in full.
+    alone: bool,
+    name_cells: usize,
+    summary: Summary,
     /// For formats that need all results at once.
-    cases: Vec<Case>,
-    /// The most severe result.
-    exit: Exit,
-    out: &'a mut dyn Write,
-    err: &'a mut dyn Write,
+    cases: Vec<results::Case>,
+    /// The back ends that have played a drill.
+    played: BTreeMap<&'static str, &'b dyn Backend>,
 }
 
-impl Teller<'_> {
-    fn ran(&mut self, scenario: &Scenario, outcome: &Outcome) -> Result<(), Refused> {
-        let (args, exit) = (self.args, exit(scenario, outcome));
-        let fails = exit != Exit::Pass;
-        self.exit = self.exit.max(exit);
-        self.cases.push(cases::ran(scenario, outcome, &again(scenario, outcome.seed)));
-        let format = match args.format {
-            RunFormat::Told(format) => format,
-            RunFormat::Drawn(drawing) => return self.draw(drawing, scenario, outcome),
-        };
-        match format {
-            Format::Text if args.watch => self.watch(scenario, outcome)?,
-            Format::Json => writeln!(self.out, "{}", object(scenario, outcome))?,
-            Format::Text if fails || args.verbose || self.is_alone && !args.quiet => {
-                self.out.write_all(told(scenario, outcome, args.verbose).as_bytes())?;
-            }
-            Format::Text if !args.quiet => self.out.write_all(text::line(scenario, outcome).as_bytes())?,
-            Format::Text | Format::Junit | Format::Sarif | Format::Github => {}
+impl<'b> Teller<'_, 'b> {
+    fn drill(&mut self, context: &mut Context<'b>, path: &Path) -> Result<Exit, Halt> {
+        let (args, case) = (self.args, context.scenario(path)?);
+        // One run of a seed is worth nothing if the next one differs. That is a property of the system, not of the file.
+        let is_first = self.played.insert(case.backend.name(), case.backend).is_none();
+        let twice = args.twice || is_first && case.backend.is_foreign();
+        let trace = args.report.is_some() || args.watch || args.format.drawn().is_some();
+        let seed = self.seed(context, &case)?;
+        let how = Play { trace, ..context.how(&case, seed) };
+        let mut played = context.play(&case, "run", &how, twice)?;
+        if args.twice {
+            played.reproduce.push_str(" --twice");
         }
-        if let (Some(seeds), Format::Text, false) = (args.seeds, format, args.quiet) {
-            let seed = outcome.seed;
-            match fails {
-                true => writeln!(self.out, "    {seed} is the first of the seeds {seeds} that fails")?,
-                false => writeln!(self.out, "    all {} seeds of {seeds} passed", seeds.to - seeds.from)?,
+        if let (Some(to), Some(traced)) = (&args.report, &played.outcome.traced) {
+            files::put(to, &traced.page(&played.elsewhere, None))?;
+        }
+        if let Some(to) = &args.history {
+            if played.outcome.history.is_empty() {
+                return Err(format!(
+                    "{} has no clients that write and read: leave out --history",
+                    path.display()
+                )
+                .into());
+            }
+            let text = if has_extension(to, "edn") { clients::elle } else { clients::porcupine };
+            files::put(to, &text(&played.outcome.history))?;
+        }
+        self.tell(context, &played)?;
+        self.summary.add(&played);
+        self.cases.push(played.case());
+        Ok(played.exit())
+    }
+
+    /// Of several seeds the first that fails is told, or the last one if none does.
+    fn seed(&self, context: &mut Context<'_>, case: &Case<'_>) -> Result<Option<u64>, Halt> {
+        let Some(seeds) = self.args.seeds else { return Ok(self.args.seed) };
+        for seed in seeds.from..seeds.to - 1 {
+            let how = Play { story: false, ..context.how(case, Some(seed)) };
+            if context.play(case, "run", &how, false)?.exit() != Exit::Pass {
+                return Ok(Some(seed));
             }
         }
-        self.keep(scenario, outcome)
+        Ok(Some(seeds.to - 1))
     }
 
-    /// Shows the run at a pace to follow, and then how it ended.
-    fn watch(&mut self, scenario: &Scenario, outcome: &Outcome) -> Result<(), Refused> {
-        let fold = if self.args.verbose { Fold::Never } else { Fold::But(&[]) };
-        let (trace, legend) = (page::trace_of(scenario, outcome), page::legend());
-        let run = terminal::Run {
-            trace: &trace,
-            legend: &legend,
-            timeline: &outcome.story,
-            fold,
-            cells: terminal::cells(),
+    fn tell(&self, context: &mut Context<'_>, played: &Played) -> Result<(), Halt> {
+        let (args, cells, passed) = (self.args, terminal::cells(), played.exit() == Exit::Pass);
+        let Context { out, err, stop, .. } = context;
+        let page = |detail| Page { played, detail, cells };
+        match (args.format, &played.outcome.traced) {
+            (RunFormat::Drawn(drawing), Some(traced)) => {
+                out.write_all(traced.draw(drawing).as_bytes())?;
+                let said = format!("{}: {}; {}", played.head.name, played.verdict(), drawing.advice());
+                writeln!(err, "{}", paint(FAINT, said))?;
+            }
+            (RunFormat::Told(_), Some(traced)) if args.watch => {
+                writeln!(out, "{}", text::header(played, cells))?;
+                let ((trace, legend), timeline) = (traced.lanes(), &played.outcome.timeline);
+                let fold = if args.verbose { Fold::Never } else { Fold::But(played.outcome.landmarks) };
+                let run = terminal::Run { trace, legend, timeline, fold, cells };
+                if let Some(at_us) = terminal::play(&run, args.speed, &stop.flag(), *out, *err)? {
+                    return Err(Halt::Stopped(at_us));
+                }
+                write!(out, "{}", page(Detail::Seen))?;
+            }
+            (RunFormat::Told(Format::Json), _) => writeln!(out, "{}", json::run(played))?,
+            (RunFormat::Told(Format::Text), _) => {
+                // When all of many seeds pass, there is nothing else to say.
+                let all_pass = args.seeds.filter(|_| passed);
+                let in_full = (self.alone || args.verbose) && !args.quiet && all_pass.is_none();
+                if let Some(seeds) = args.seeds.filter(|_| !passed) {
+                    writeln!(out, "  {} is the first of the seeds {seeds} that fails", played.outcome.seed)?;
+                }
+                if in_full {
+                    write!(out, "{}", page(if args.verbose { Detail::Whole } else { Detail::Folded }))?;
+                } else if !(passed && args.quiet && !self.alone) {
+                    write!(out, "{}", Line { played, name_cells: self.name_cells })?;
+                    if let Some(seeds) = all_pass {
+                        writeln!(
+                            out,
+                            "    {} seeds played, from {} on: all pass",
+                            count(seeds.count()),
+                            seeds.from
+                        )?;
+                    }
+                    if !passed || self.alone {
+                        write!(out, "{}", page(if passed { Detail::Basis } else { Detail::Verdict }))?;
+                    }
+                }
+                if !self.alone && (in_full || !passed) {
+                    writeln!(out)?;
+                }
+            }
+            (RunFormat::Told(Format::Junit | Format::Sarif | Format::Github) | RunFormat::Drawn(_), _) => {}
+        }
+        Ok(text::void(played).map_or(Ok(()), |void| write!(err, "{void}"))?)
+    }
+
+    /// Reports a file that has no result. It has no exit code if it was skipped.
+    fn halted(&mut self, context: &mut Context<'_>, file: &Found, halt: Halt) -> Result<Option<Exit>, Halt> {
+        let (path, reasons) = (&file.path, halt.reasons());
+        let (counted, case) = match &halt {
+            Halt::Beyond(problems) if file.from_folder => {
+                self.summary.skipped += 1;
+                self.cases.push(results::skipped(path, problems));
+                if self.format == Format::Json {
+                    context.not_run(path, "skipped", Exit::Pass, &reasons)?;
+                } else if self.format == Format::Text && !self.args.quiet {
+                    let text = format!("  - {}  skipped: {}", path.display(), reasons[0]);
+                    writeln!(context.out, "{}", paint(FAINT, text))?;
+                }
+                return Ok(None);
+            }
+            Halt::Beyond(problems) | Halt::Invalid(problems) => {
+                (&mut self.summary.invalid, results::invalid(path, problems))
+            }
+            Halt::Stopped(_) => {
+                (&mut self.summary.not_judged, results::broke(path, "interrupted", reasons.join("; "), None))
+            }
+            Halt::Usage(_) | Halt::Artifact(_) => (
+                &mut self.summary.invalid,
+                results::broke(path, "invalid_scenario", reasons.join("; "), None),
+            ),
+            Halt::NotDeterministic(_) | Halt::Internal(_) | Halt::Output(_) => {
+                (&mut self.summary.failed, results::broke(path, "internal", reasons.join("; "), None))
+            }
         };
-        writeln!(self.out, "{}\n  {}\n", scenario.name, scenario.about)?;
-        // Ctrl-C ends the process, as nothing has to be put back.
-        terminal::play(&run, self.args.speed, &AtomicBool::new(false), self.out, self.err)?;
-        Ok(self.out.write_all(text::ending(scenario, outcome).as_bytes())?)
-    }
-
-    /// Writes the drawing, and says what to do with it.
-    fn draw(&mut self, drawing: Drawing, scenario: &Scenario, outcome: &Outcome) -> Result<(), Refused> {
-        self.out.write_all(page::draw(drawing, scenario, outcome).as_bytes())?;
-        let verdict = if exit(scenario, outcome) == Exit::Pass { "PASS" } else { "FAIL" };
-        writeln!(self.err, "{}: {verdict}; {}", scenario.name, drawing.advice())?;
-        self.keep(scenario, outcome)
-    }
-
-    /// Writes the files that were asked for beside the output.
-    fn keep(&self, scenario: &Scenario, outcome: &Outcome) -> Result<(), Refused> {
-        let args = self.args;
-        args.report.iter().try_for_each(|file| write_page(scenario, outcome, file))?;
-        args.history.iter().try_for_each(|file| write_history(outcome, file))
-    }
-
-    fn parted(&mut self, scenario: &Scenario, parting: &Parting) -> Result<(), Refused> {
-        self.exit = self.exit.max(Exit::NotDeterministic);
-        self.cases.push(cases::parted(scenario, parting, &again(scenario, parting.seed)));
+        *counted += 1;
+        self.cases.push(case);
         match self.args.format {
-            RunFormat::Told(Format::Json) => {
-                let object = json!({
-                    "scenario": scenario.name,
-                    "path": text::path(scenario),
-                    "seed": parting.seed,
-                    "verdict": "not_deterministic",
-                    "exit_code": Exit::NotDeterministic.code(),
-                    "parted_us": parting.at.as_micros(),
-                    "runs": parting.happened,
-                });
-                writeln!(self.out, "{object}")?;
+            RunFormat::Told(Format::Json) => context.halted(path, halt, StoryFormat::Json).map(Some),
+            RunFormat::Told(Format::Text) => context.halted(path, halt, StoryFormat::Text).map(Some),
+            // Standard output is for the format alone.
+            RunFormat::Told(Format::Junit | Format::Sarif | Format::Github) | RunFormat::Drawn(_) => {
+                write!(context.err, "{}", text::halted(&halt))?;
+                Ok(Some(halt.exit()))
             }
-            RunFormat::Told(Format::Text) => {
-                writeln!(self.out, "{}\n\n  FAIL  {parting}\n", scenario.name)?;
-            }
-            RunFormat::Drawn(_) => writeln!(self.err, "{}: {parting}", scenario.name)?,
-            RunFormat::Told(Format::Junit | Format::Sarif | Format::Github) => {}
         }
-        Ok(())
     }
-}
 
-/// How the command ends if this is the only drill.
-pub(super) fn exit(scenario: &Scenario, outcome: &Outcome) -> Exit {
-    match outcome.verdict() {
-        _ if outcome.is_as_told(scenario) => Exit::Pass,
-        // The defect that the file names is gone.
-        Verdict::Pass => Exit::Violated,
-        verdict @ (Verdict::Liveness | Verdict::Expectation | Verdict::Safety) => verdict.into(),
+    fn finish(mut self, context: &mut Context<'b>, exit: Exit) -> Result<Exit, Halt> {
+        if !self.alone && self.format == Format::Text {
+            write!(context.out, "{}{}", if self.args.quiet { "" } else { "\n" }, self.summary)?;
+        }
+        if self.played.is_empty() {
+            self.played.insert("", context.default_backend());
+        }
+        let rules = results::distinct(self.played.values().flat_map(|backend| backend.rules()).chain(RULES));
+        text::publish(self.format, &results::of_run(exit, rules, self.cases), context.out, context.err)?;
+        Ok(exit)
     }
-}
-
-/// The command that shows a run again.
-pub(super) fn again(scenario: &Scenario, seed: u64) -> String {
-    format!("{} run {} --seed {seed}", name(), text::path(scenario))
-}
-
-pub(super) fn write_page(scenario: &Scenario, outcome: &Outcome, file: &Path) -> Result<(), Refused> {
-    let page = page::of_run(scenario, outcome, &again(scenario, outcome.seed));
-    std::fs::write(file, page).map_err(|why| Refused::File(file.to_owned(), why))
-}
-
-/// Reads `--history`.
-fn history(text: &str) -> Result<PathBuf, String> {
-    let file = PathBuf::from(text);
-    let is_known = file.extension().is_some_and(|extension| extension == "edn" || extension == "json");
-    is_known
-        .then_some(file)
-        .ok_or_else(|| "its name ends in .edn for Elle, or in .json for Porcupine".to_owned())
-}
-
-fn write_history(outcome: &Outcome, file: &Path) -> Result<(), Refused> {
-    let is_edn = file.extension().is_some_and(|extension| extension == "edn");
-    let text = if is_edn { clients::elle } else { clients::porcupine };
-    std::fs::write(file, text(&outcome.history)).map_err(|why| Refused::File(file.to_owned(), why))
-}
-
-/// A run for programs.
-pub(super) fn object(scenario: &Scenario, outcome: &Outcome) -> Value {
-    let steps = |steps: &[usize]| -> Vec<String> {
-        steps.iter().map(|ix| words::step(scenario, &scenario.steps[*ix])).collect()
-    };
-    json!({
-        "scenario": scenario.name,
-        "path": text::path(scenario),
-        "seed": outcome.seed,
-        "verdict": outcome.verdict(),
-        "exit_code": exit(scenario, outcome).code(),
-        "violation": outcome.violation,
-        "expectations": outcome.expectations,
-        "unfired_steps": steps(&outcome.unfired),
-        "ineffective_steps": steps(&outcome.idle),
-        "recovered_us": outcome.recovered_us,
-        "timeline": outcome.story,
-        "inputs": outcome.stats.events,
-        "frames_delivered": outcome.stats.frames_delivered,
-        "frames_lost": outcome.stats.frames_lost,
-        "bytes_sent": outcome.stats.bytes_sent,
-        "digest": format!("{:016x}", outcome.digest),
-        "reproduce": again(scenario, outcome.seed),
-    })
 }

@@ -1,26 +1,24 @@
-//! `why`: when a failure became inevitable. [`SearchArgs`] serves our own cluster's command, too.
+//! `why`: when a failure became inevitable.
 
+use std::cell::RefCell;
 use std::io::{self, Write};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{Args, value_parser};
-use firedrill_world::{Instant, micros};
+use firedrill_world::Instant;
 use serde_json::json;
 
-use super::explain::explanation;
+use super::context::Context;
 use super::options::{StoryFormat, cores, jobs};
-use super::refused::Refused;
-use super::run::{again, exit};
-use super::text::{now, path};
-use crate::clients::{Call, Operation};
-use crate::drill::{self, Branch, Options, Outcome, run_twice, words};
+use super::pace::Meter;
+use super::{files, text};
+use crate::backend::{Halt, Play};
+use crate::drill::Branch;
 use crate::exit::Exit;
-use crate::scenario::Scenario;
-use crate::system::{Apart, System};
-use crate::terminal::style::span;
-use crate::why::{Effort, Event, EventKind, Replay, Run, Why, told};
-use crate::{page, terminal};
+use crate::stop::now;
+use crate::terminal::{self, style::span};
+use crate::why::{Effort, Replay, Run, Why, told};
 
 /// Moments and futures, by default and for drills that are too slow for that.
 const EFFORTS: [(u16, u16); 3] = [(40, 50), (8, 40), (4, 30)];
@@ -65,11 +63,21 @@ impl SearchArgs {
         err: &mut dyn Write,
     ) -> io::Result<Option<Why>> {
         let why = if original.has_failed() {
-            crate::why::why(drill, original, self.effort(drill, err)?)
+            crate::why::why(drill, original, self.effort(drill, PATIENCE, err)?)
         } else {
             None
         };
-        match (self.format, &why) {
+        self.tell(why.as_ref(), (path, seed), out, err).map(|()| why)
+    }
+
+    fn tell(
+        &self,
+        why: Option<&Why>,
+        (path, seed): (&str, u64),
+        out: &mut dyn Write,
+        err: &mut dyn Write,
+    ) -> io::Result<()> {
+        match (self.format, why) {
             (StoryFormat::Json, _) => writeln!(out, "{}", json!({ "path": path, "seed": seed, "why": why }))?,
             (StoryFormat::Text, Some(why)) => {
                 write!(out, "{path}, seed {seed}\n\n{}", told(why, terminal::cells()))?
@@ -80,11 +88,11 @@ impl SearchArgs {
                  look for a failing seed with `run --seeds 0..100`"
             )?,
         }
-        Ok(why)
+        Ok(())
     }
 
     /// What was asked for, or as much as one future says that there is time for.
-    fn effort(&self, drill: &dyn Replay, err: &mut dyn Write) -> io::Result<Effort> {
+    fn effort(&self, drill: &dyn Replay, patience: Duration, err: &mut dyn Write) -> io::Result<Effort> {
         let jobs = self.jobs.map_or_else(cores, usize::from);
         let began = now();
         drill.play(Branch { at: Instant::ZERO, future: 0, varies_steps_until: None }, false);
@@ -96,7 +104,7 @@ impl SearchArgs {
             .map(|(moments, futures)| (self.moments.unwrap_or(moments), self.futures.unwrap_or(futures)));
         let [.., least] = efforts;
         let effort @ (moments, futures) =
-            efforts.into_iter().find(|effort| takes(*effort) <= PATIENCE).unwrap_or(least);
+            efforts.into_iter().find(|effort| takes(*effort) <= patience).unwrap_or(least);
         if takes(effort) >= TAKES_ITS_TIME {
             let takes = span(Duration::from_secs(takes(effort).as_secs()));
             writeln!(
@@ -108,79 +116,55 @@ impl SearchArgs {
     }
 }
 
-pub(super) fn why<S: System>(
-    system: &S,
-    scenario: &Scenario,
+/// Plays futures of a drill that fails, and reports what they show. Ends as `run` would, and with 4 for a drill that passes.
+pub(super) fn why(
+    context: &mut Context<'_>,
+    file: &Path,
     seed: Option<u64>,
     args: &SearchArgs,
-    out: &mut dyn Write,
-    err: &mut dyn Write,
-) -> Result<Exit, Refused> {
-    // Futures mean nothing unless the past repeats.
-    let outcome = run_twice(system, scenario, Options { seed, ..Options::TOLD })??;
-    let drill = Drill { system, scenario, seed };
-    let Some(why) =
-        args.answer(&drill, &drill.run(&outcome, true), (path(scenario), outcome.seed), out, err)?
-    else {
-        return Ok(Exit::NothingRan);
-    };
-    if let Some(file) = &args.report {
-        let why = explanation(scenario, &outcome, why);
-        let page = page::of_failure(scenario, &outcome, &again(scenario, outcome.seed), &why);
-        std::fs::write(file, page).map_err(|error| Refused::File(file.clone(), error))?;
-    }
-    Ok(exit(scenario, &outcome))
-}
-
-struct Drill<'a, S> {
-    system: &'a S,
-    scenario: &'a Scenario,
-    seed: Option<u64>,
-}
-
-impl<S: System> Drill<'_, S> {
-    fn step(&self, ix: usize) -> String {
-        format!("step {} ({})", ix + 1, words::step(self.scenario, &self.scenario.steps[ix]))
-    }
-
-    fn run(&self, outcome: &Outcome, story: bool) -> Run {
-        let unfired: Vec<String> = outcome.unfired.iter().map(|ix| self.step(*ix)).collect();
-        let unfired = (&unfired[..], micros(self.scenario.time_limit));
-        let run = Run::new(outcome.violation.as_ref(), &outcome.expectations, unfired, &outcome.changes);
-        if !story {
-            return run;
+    budget: Option<Duration>,
+) -> Result<Exit, Halt> {
+    let case = context.case(file)?;
+    args.report.iter().try_for_each(|to| files::writable(to))?;
+    // Whoever names an effort wants the same answer on every machine.
+    let budget = budget.or((args.moments.is_none() && args.futures.is_none()).then_some(PATIENCE * 2));
+    let stop = context.stop.within(budget);
+    let how = Play { trace: true, stop: stop.clone(), ..context.how(&case, seed) };
+    let played = match context.play_steady(&case, "why", &how) {
+        Err(Halt::Stopped(_)) if !context.stop.is_due() => {
+            writeln!(
+                context.err,
+                "there is no answer: the drill itself takes longer than --budget; raise that"
+            )?;
+            return Ok(Exit::NothingRan);
         }
-        let call = |Operation { client, host, call, asked, .. }: &Operation| {
-            let does = match call {
-                Call::Write(key, value) => format!("writes {value} to key {key}"),
-                Call::Read(key) => format!("reads key {key}"),
+        played => played?,
+    };
+    if let Some(void) = text::void(&played) {
+        write!(context.err, "{void}")?;
+        return Ok(played.exit());
+    }
+    let Some(traced) = &played.outcome.traced else { return Ok(Exit::NothingRan) };
+    let (drill, original) = traced.futures(&stop);
+    let patience = budget.map_or(PATIENCE, |budget| budget / 2);
+    let why = match original.has_failed() {
+        true => {
+            let effort = args.effort(&*drill, patience, context.err)?;
+            let meter = RefCell::new((Meter::new("futures", 0, false, false), &mut *context.err));
+            let progress = |futures: usize| {
+                let (meter, err) = &mut *meter.borrow_mut();
+                meter.tell(futures as u64, 0, *err);
             };
-            let text = format!("client {client} {does} on {}", self.scenario.name_of(*host));
-            Event { at_us: asked.as_micros(), kind: EventKind::Client, text }
-        };
-        let inputs = outcome.marks.iter().filter_map(|mark| mark.untold(self.scenario));
-        let inputs = inputs.map(|(at, text)| Event { at_us: at.as_micros(), kind: EventKind::Input, text });
-        run.with_story(
-            &outcome.firings,
-            &outcome.story,
-            &page::trace_of(self.scenario, outcome),
-            outcome.history.iter().map(call).chain(inputs).collect(),
-        )
+            let why = crate::why::until(&*drill, &original, effort, &stop, &progress);
+            meter.borrow().0.clear();
+            why
+        }
+        false => None,
+    };
+    args.tell(why.as_ref(), (&file.to_string_lossy(), played.outcome.seed), context.out, context.err)?;
+    let Some(why) = why else { return Ok(Exit::NothingRan) };
+    if let Some(to) = &args.report {
+        files::put(to, &traced.page(&played.elsewhere, Some(why)))?;
     }
-}
-
-impl<S: System> Replay for Drill<'_, S> {
-    fn steps(&self) -> Vec<String> {
-        (0..self.scenario.steps.len()).map(|ix| self.step(ix)).collect()
-    }
-
-    fn play(&self, branch: Branch, story: bool) -> Option<Run> {
-        let options =
-            Options { seed: self.seed, story, trace: story, branch: Some(branch), ..Options::default() };
-        Some(self.run(&drill::run(self.system, self.scenario, options).ok()?, story))
-    }
-
-    fn apart(&self) -> Option<Apart> {
-        S::apart()
-    }
+    Ok(if context.stop.is_due() { Exit::Interrupted } else { played.exit() })
 }

@@ -307,7 +307,7 @@ impl<'s, F: Demand> Expectations<'s, F> {
     }
 }
 
-const ENDED_EARLY: &str = "the run ended before it was decided";
+pub(crate) const ENDED_EARLY: &str = "the run ended before it was decided";
 /// Why an expectation did not hold that never began to count.
 pub(crate) const NEVER_OPENED: &str = "its `from` never came, so nothing was looked at";
 const NOT_HAPPENED: &str = "it did not happen";

@@ -1,6 +1,6 @@
 //! How a scenario is played, and what comes of it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use firedrill_world::{HostIx, Instant, Passage, Stats};
@@ -93,6 +93,8 @@ pub(crate) struct Judged {
     pub(crate) identity: Option<String>,
     /// The node whose last lines may explain the failure.
     pub(crate) culprit: Option<HostIx>,
+    /// The kinds of event that happened.
+    pub(crate) events: BTreeSet<&'static str>,
     /// Why the failure says nothing of the system: the simulation could not do something.
     pub(crate) void: Option<Report>,
 }
@@ -101,7 +103,14 @@ impl Judged {
     /// An outcome of which nothing else is known.
     pub(crate) fn of(scenario: &Scenario, outcome: Outcome) -> Self {
         let identity = outcome.identity(scenario);
-        Self { outcome, basis: Basis::default(), identity, culprit: None, void: None }
+        Self {
+            outcome,
+            basis: Basis::default(),
+            identity,
+            culprit: None,
+            events: BTreeSet::new(),
+            void: None,
+        }
     }
 }
 
@@ -165,7 +174,8 @@ impl Outcome {
                 // An outcome does not know the kinds of its nodes.
                 let (rule, _, message) = identity::parts(known);
                 let known = format!("{rule}: {message}");
-                self.identity(scenario).is_some_and(|it| identity::is_named(&it, &known, &scenario.host_names()))
+                self.identity(scenario)
+                    .is_some_and(|it| identity::is_named(&it, &known, &scenario.host_names()))
             }
             None => self.verdict() == Verdict::Pass,
         }

@@ -5,7 +5,7 @@ use std::cell::{Cell, RefCell};
 use std::panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind};
 use std::time::Duration;
 
-use firedrill_world::Instant;
+use firedrill_world::{HostIx, Instant};
 
 use super::branch::Branch;
 use super::conductor::Conductor;
@@ -18,7 +18,7 @@ use crate::outcome::{EntryKind, Violation};
 use crate::say::time;
 use crate::scenario::{NO_PANIC, Scenario};
 use crate::stop::Stop;
-use crate::system::{System, When, Words};
+use crate::system::{Role, System, When, Words};
 
 thread_local! {
     static PLAYING: Cell<bool> = const { Cell::new(false) };
@@ -82,8 +82,11 @@ pub(crate) fn judge<S: System>(
         Ok(cluster) => cluster,
         // Nodes boot when a run begins.
         Err(panic) => {
- return Ok(Judged::of(scenario, Outcome::of_no_run(options.seed.unwrap_or(scenario.seed), *panic)));
-}
+            return Ok(Judged::of(
+                scenario,
+                Outcome::of_no_run(options.seed.unwrap_or(scenario.seed), *panic),
+            ));
+        }
     };
     let mut conductor =
         Conductor::new(script(scenario), &seed.fork("drill"), cluster).branching(options.branch);
@@ -242,6 +245,12 @@ fn recover<'s, S: System>(conductor: &mut Conductor<'s, Simulated<'s, S>>, phase
 /// A [`Report`] with everything that is wrong.
 pub fn check<S: System>(scenario: &Scenario) -> Result<(), Report> {
     Settings::<S::Config>::new(scenario).map(drop)
+}
+
+/// What each host is for, by every configuration that the scenario gives it.
+pub(crate) fn roles<S: System>(scenario: &Scenario) -> Vec<(HostIx, Role)> {
+    let all = Settings::<S::Config>::new(scenario).map(|settings| settings.all).unwrap_or_default();
+    all.iter().map(|(host, config)| (*host, S::role(config))).collect()
 }
 
 fn said(panic: &(dyn Any + Send)) -> String {

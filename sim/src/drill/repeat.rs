@@ -6,7 +6,7 @@ use firedrill_world::Instant;
 
 use super::outcome::{Options, Outcome};
 use super::play::run;
-use super::trail::{Mark, happens};
+use super::trail::Mark;
 use crate::file::Report;
 use crate::say::time;
 use crate::scenario::Scenario;
@@ -64,12 +64,6 @@ pub fn run_twice<S: System>(
 }
 
 fn told(mark: &Mark, scenario: &Scenario) -> String {
-    let name = scenario.hosts.get(mark.host).map_or("?", |host| host.name.as_str());
-    let what = happens(mark.trigger, name);
-    let frames = match mark.frames {
-        0 => String::new(),
-        1 => ", which sends 1 message".to_owned(),
-        many => format!(", which sends {many} messages"),
-    };
-    format!("at {}: {what}{frames}", time(mark.at.since(Instant::ZERO)))
+    let hosts: Vec<String> = scenario.hosts.iter().map(|host| host.name.clone()).collect();
+    format!("at {}: {}", time(mark.at.since(Instant::ZERO)), mark.happening(0, &hosts).text)
 }

@@ -23,15 +23,15 @@ use super::watch::Watch;
 use super::watchdog::Pulse;
 use super::words;
 use crate::basis::Basis;
-use crate::stop::Stop;
-use crate::inert;
 use crate::clients::{Answer, Clients};
+use crate::inert;
 use crate::outcome::{Entry, EntryKind, Violation};
 use crate::say::untimed;
 use crate::scenario::{
     self, Action, Fact, InvariantRow, Pattern, STAYS_UP, Scenario, Start, StepIx, Subject, TIME_GOES_ON,
     Window,
 };
+use crate::stop::Stop;
 use crate::system::{About, Boot, Cluster, Invariant, Invariants, System, When, Words, judges};
 
 mod basis;
@@ -89,6 +89,8 @@ pub(super) struct Simulated<'s, S: System> {
     basis: Basis,
     /// Who has done its work.
     finished: BTreeSet<HostIx>,
+    /// The kinds of event that happened.
+    events: BTreeSet<&'static str>,
     stop: &'s Stop,
     /// Whether that has ended the run.
     pub(super) is_stopped: bool,
@@ -183,6 +185,7 @@ impl<'s, S: System> Simulated<'s, S> {
             settings,
             basis: Basis::default(),
             finished: BTreeSet::new(),
+            events: BTreeSet::new(),
             stop,
             is_stopped: false,
         }
@@ -265,7 +268,8 @@ impl<'s, S: System> Simulated<'s, S> {
     }
 
     /// Something happened on a host that steps and expectations can speak of.
-    fn happened(&mut self, name: &str, on: HostIx, subject: &About) {
+    fn happened(&mut self, name: &'static str, on: HostIx, subject: &About) {
+        self.events.insert(name);
         let now = self.now();
         let is_meant = |wanted: &Subject| match (wanted, subject) {
             (Subject::Any, _) => true,

@@ -2,6 +2,8 @@
 
 use firedrill_world::{HostIx, Instant, Trigger};
 
+use crate::outcome::Happening;
+use crate::say::counted;
 use crate::scenario::Scenario;
 
 /// How many inputs of a run are kept to be compared.
@@ -11,14 +13,28 @@ const MARKS_MAX: usize = 1 << 20;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Mark {
     pub(super) at: Instant,
-    pub(super) host: usize,
+    pub(crate) host: usize,
     pub(super) trigger: Trigger,
     pub(super) frames: u64,
     /// The fingerprint of the run so far.
-    pub(super) digest: u64,
+    pub(crate) digest: u64,
 }
 
 impl Mark {
+    /// What it was, as the input with this number.
+    pub(crate) fn happening(&self, event: usize, hosts: &[String]) -> Happening {
+        let node = hosts.get(self.host).map_or("?", String::as_str);
+        let frames = usize::try_from(self.frames).ok().filter(|frames| *frames > 0);
+        let sends =
+            frames.map_or_else(String::new, |frames| format!(", which sends {}", counted(frames, "message")));
+        Happening {
+            event,
+            at_us: self.at.as_micros(),
+            node: node.to_owned(),
+            text: happens(self.trigger, node) + &sends,
+        }
+    }
+
     /// Its moment and what it was, if it is of a kind that no story shows: a timer, or the answer of a disk.
     pub(crate) fn untold(&self, scenario: &Scenario) -> Option<(Instant, String)> {
         let is_untold = matches!(self.trigger, Trigger::Wake | Trigger::Persisted(_));

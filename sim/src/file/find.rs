@@ -76,7 +76,9 @@ impl Search<'_> {
                 .map_or((false, false), |what| (what.is_dir(), !what.is_dir() && !what.is_file()));
             if is_dir {
                 self.walk(&path)?;
-            } else if !is_other && path.extension().is_some_and(|extension| extension == "toml") {
+            } else if !is_other
+                && path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("toml"))
+            {
                 self.take(path, true);
             }
         }

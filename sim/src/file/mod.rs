@@ -13,7 +13,7 @@ mod find;
 mod kind;
 mod nearest;
 mod page;
-mod refusal;
+pub(crate) mod refusal;
 mod report;
 mod span;
 pub mod values;
@@ -37,4 +37,35 @@ pub use span::{SourceFile, Span};
 /// That a file could not be read, and why.
 pub fn unreadable(path: &Path, error: &io::Error) -> String {
     refusal::reading(path, error)
+}
+
+/// Largest file that is read as a scenario or an include, in bytes: a device never ends.
+const FILE_BYTES_MAX: u64 = 4 << 20;
+
+/// The text of a regular file of a sensible size.
+///
+/// # Errors
+/// Why it cannot be read.
+pub fn read(path: &Path) -> io::Result<String> {
+    read_up_to(path, FILE_BYTES_MAX, "a scenario has at most 4 MiB")
+}
+
+pub(crate) fn read_up_to(path: &Path, bytes_max: u64, limit: &str) -> io::Result<String> {
+    let file = std::fs::metadata(path)?;
+    if file.is_dir() {
+        return Err(io::ErrorKind::IsADirectory.into());
+    }
+    if !file.is_file() {
+        return Err(io::Error::other("it is not a file"));
+    }
+    if file.len() > bytes_max {
+        let bytes = file.len();
+        return Err(io::Error::other(format!("it has {bytes} bytes; {limit}")));
+    }
+    std::fs::read_to_string(path)
+}
+
+/// Whether a file's name has this extension, in any case.
+pub(crate) fn has_extension(path: &Path, extension: &str) -> bool {
+    path.extension().is_some_and(|found| found.eq_ignore_ascii_case(extension))
 }

@@ -1,24 +1,48 @@
 //! What the operating system refused, in words that stand in a sentence.
 
+use std::borrow::Cow;
 use std::io::{Error, ErrorKind};
 use std::path::Path;
 
-/// That a file could not be read, and why.
-pub(super) fn reading(path: &Path, error: &Error) -> String {
-    let path = path.display();
+/// Says that a file could not be read, and why.
+pub(crate) fn reading(path: &Path, error: &Error) -> String {
+    let shown = path.display();
+    if error.kind() == ErrorKind::NotFound {
+        return format!("{shown} does not exist");
+    }
+    format!("{shown} cannot be read: {}", using(error))
+}
+
+/// Says that a file could not be written, and why.
+pub(crate) fn writing(path: &Path, error: &Error) -> String {
+    let shown = path.display();
+    // The file itself would be created, so its folder is missing.
+    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty() && !folder.exists());
+    match folder {
+        Some(folder) => format!("{shown} cannot be written: there is no folder {}", folder.display()),
+        None => format!("{shown} cannot be written: {}", using(error)),
+    }
+}
+
+/// Why a file or folder could not be used.
+pub(crate) fn using(error: &Error) -> Cow<'static, str> {
     #[expect(clippy::wildcard_enum_match_arm, reason = "the kinds are std's and open-ended")]
-    match error.kind() {
-        ErrorKind::NotFound => format!("{path} does not exist"),
-        ErrorKind::PermissionDenied => format!("{path} cannot be read: permission denied"),
-        ErrorKind::IsADirectory => format!("{path} cannot be read: it is a folder, not a file"),
-        ErrorKind::InvalidData => format!("{path} cannot be read: it is not text (UTF-8)"),
+    let said = match error.kind() {
+        ErrorKind::NotFound => "it does not exist",
+        ErrorKind::PermissionDenied => "permission denied",
+        ErrorKind::IsADirectory => "it is a folder, not a file",
+        ErrorKind::NotADirectory => "a part of its path is a file, not a folder",
+        ErrorKind::InvalidData => "it is not text (UTF-8)",
+        ErrorKind::StorageFull | ErrorKind::QuotaExceeded => "the disk is full",
+        ErrorKind::ReadOnlyFilesystem => "its file system is read-only",
         _ => {
             let text = error.to_string();
             // The system's number is for programs.
-            let said = text
+            return text
                 .split_once(" (os error ")
-                .map_or_else(|| text.clone(), |(words, _)| words.to_lowercase());
-            format!("{path} cannot be read: {said}")
+                .map_or(text.clone(), |(words, _)| words.to_lowercase())
+                .into();
         }
-    }
+    };
+    Cow::Borrowed(said)
 }

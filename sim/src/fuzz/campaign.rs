@@ -1,20 +1,20 @@
-//! Plays the drills of many seeds, on every core.
+//! A [campaign](crate::campaign) of a system, for tests that judge its seeds themselves.
 
 use std::collections::BTreeSet;
-use std::path::Path;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Mutex, PoisonError};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::draw::{draw, may_end_below_quorum};
-use crate::drill::{Options, Outcome, run};
+use crate::campaign::{self as shared, Generator, Plan, Report, Steered, Wish};
 use crate::outcome::Failure;
-use crate::scenario::{Pattern, Scenario};
+use crate::scenario::{Demands, Scenario};
 use crate::seeds::{Seeds, Shard};
-use crate::steer::{Corpus, Drills, Outline, Reached, reached};
-use crate::system::{Apart, System, Words};
+use crate::steer::Corpus;
+use crate::stop::{Stop, now};
+use crate::system::System;
+use crate::systems::RandomDrills;
 
 /// A seed whose drill failed.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -87,8 +87,6 @@ impl Limits {
 
 /// Nobody waits for a campaign that long: it ends when it is quiet.
 const NO_END: Duration = Duration::from_secs(365 * 24 * 3_600);
-/// How many seeds a process plays.
-const SEEDS_AT_ONCE: u64 = 8;
 /// How often a campaign says how far it is.
 const PROGRESS_EVERY: Duration = Duration::from_secs(10);
 
@@ -101,55 +99,6 @@ pub struct Played {
     pub found: Vec<Found>,
     /// The first seed whose run says nothing of the system: its configuration is wrong, or the simulation lacks something.
     pub refused: Option<u64>,
-}
-
-/// The drills of a system, like those of a file if there is one.
-pub(crate) struct Generator<'a, S: System> {
-    system: &'a S,
-    like: Option<&'a Scenario>,
-    words: Words<S>,
-}
-
-impl<'a, S: System> Generator<'a, S> {
-    pub(crate) fn new(system: &'a S, like: Option<&'a Scenario>) -> Self {
-        Self { system, like, words: Words::of_system() }
-    }
-
-    /// Whether the reader accepts it. A variation may not get past it.
-    fn can_be_a_file(&self, drill: &Scenario) -> bool {
-        let no_includes = |_: &Path| Err(std::io::ErrorKind::NotFound.into());
-        Scenario::parse(&drill.to_toml(""), Path::new("drill.toml"), &no_includes, self.words.vocabulary())
-            .is_ok()
-    }
-}
-
-impl<S: System> Drills for Generator<'_, S> {
-    type Drill = Scenario;
-    type Event = Pattern;
-
-    fn draw(&self, seed: u64) -> Scenario {
-        draw(seed, self.words.vocabulary(), self.like)
-    }
-
-    fn outline(&self, Scenario { seed, steps, hosts, time_limit, .. }: &Scenario) -> Outline<Pattern> {
-        Outline { seed: *seed, steps: steps.clone(), hosts: hosts.len(), time_limit: *time_limit }
-    }
-
-    fn rebuild(&self, drill: &Scenario, Outline { seed, steps, .. }: Outline<Pattern>) -> Option<Scenario> {
-        let words = self.words.vocabulary();
-        let drill =
-            Scenario { seed, steps, expects: Vec::new(), fails: None, campaign: None, ..drill.clone() };
-        (self.can_be_a_file(&drill) && !may_end_below_quorum(&drill, words)).then_some(drill)
-    }
-
-    fn reach(&self, drill: &Scenario) -> Option<Reached> {
-        let outcome = run(self.system, drill, Options::TOLD).ok()?;
-        outcome.failure().is_none().then(|| reached(drill, &outcome))
-    }
-
-    fn write(&self, drill: &Scenario, name: &str, about: &str) -> String {
-        Scenario { name: name.to_owned(), about: about.to_owned(), ..drill.clone() }.to_toml("")
-    }
 }
 
 /// Plays the drills of seeds on every core.
@@ -165,125 +114,47 @@ pub fn campaign_with<S: System>(
     limits: Limits,
     corpus: &Corpus<Scenario>,
 ) -> Played {
-    let options = if corpus.is_on() { Options::TOLD } else { Options::default() };
-    let next = AtomicU64::new(0);
-    let (played, is_over, told) = (AtomicU64::new(0), AtomicBool::new(false), AtomicU64::new(0));
-    let (reasons, refused) = (Mutex::new(BTreeSet::new()), AtomicU64::new(u64::MAX));
-    #[expect(clippy::disallowed_methods, reason = "a budget is real time; no drill reads it")]
-    let began = std::time::Instant::now();
-    let is_stopped = || limits.stop.is_some_and(|stop| stop.load(Ordering::Relaxed));
-    let is_spent = || limits.budget.is_some_and(|budget| began.elapsed() >= budget);
-    // A file that is not played might have failed.
-    let is_late = |nth| is_stopped() || (is_spent() && corpus.file(nth).is_none());
-    // A process of its own is worth its start only for several seeds.
-    let at_once = if S::apart().is_some() { SEEDS_AT_ONCE } else { 1 };
-    let work = || {
-        let generator = Generator::new(system, like);
-        let mut found = Vec::new();
-        loop {
-            let first = next.fetch_add(at_once, Ordering::Relaxed);
-            let batch = (first..first + at_once).map_while(|nth| limits.shard.nth(seeds, nth));
-            let batch: Vec<u64> = batch.collect();
-            let turns: Vec<_> = (first..).take(batch.len()).map(|nth| corpus.turn(nth)).collect();
-            if batch.is_empty()
-                || is_late(first)
-                || is_over.load(Ordering::Relaxed)
-                || corpus.is_quiet_after(first)
-            {
-                return found;
-            }
-            let periods = began.elapsed().as_secs() / PROGRESS_EVERY.as_secs();
-            if let Some(progress) =
-                limits.progress.filter(|_| told.fetch_max(periods, Ordering::Relaxed) < periods)
-            {
-                let (played, took) = (played.load(Ordering::Relaxed), began.elapsed());
-                let drill = took / u32::try_from(played).unwrap_or(u32::MAX).max(1);
-                progress(Progress::Goes(limits.pace(seeds, played, drill, took)));
-            }
-            let drills: Vec<Scenario> =
-                (first..).zip(&batch).map(|(nth, seed)| corpus.drill(&generator, nth, *seed)).collect();
-            let play = || {
-                let mut part = Part::default();
-                for (seed, drill) in batch.iter().zip(&drills) {
-                    if part.played > 0
-                        && (is_late(first + part.played) || limits.fail_fast && !part.found.is_empty())
-                    {
-                        break;
-                    }
-                    part.played += 1;
-                    let ran = run(system, drill, options);
-                    let passed =
-                        ran.as_ref().ok().filter(|outcome| corpus.is_on() && outcome.failure().is_none());
-                    part.reached.push(passed.map(|outcome| reached(drill, outcome)));
-                    match ran {
-                        Ok(outcome) => part.found.extend(found_by(*seed, &outcome)),
-                        Err(_) => part.refused = part.refused.or(Some(*seed)),
-                    }
-                }
-                part
-            };
-            let part = match S::apart() {
-                None => play(),
-                Some(apart) => match in_process(apart, play) {
-                    Ok(part) => part,
-                    // Ctrl-C ended it, too.
-                    Err(_) if is_stopped() => return found,
-                    Err(error) => panic!(
-                        "the process that played {SEEDS_AT_ONCE} random drills from seed {first} on has ended early: {error}\n\
-                         Play them one by one, such as --seeds {first}, to see which of them does that",
-                        first = batch[0]
-                    ),
-                },
-            };
-            for ((turn, drill), reached) in turns.into_iter().zip(drills).zip(part.reached) {
-                if let Some(reached) = reached.filter(|_| generator.can_be_a_file(&drill)) {
-                    turn.passed(drill, reached);
-                }
-            }
-            refused.fetch_min(part.refused.unwrap_or(u64::MAX), Ordering::Relaxed);
-            played.fetch_add(part.played, Ordering::Relaxed);
-            if let Some(progress) = limits.progress {
-                let mut reasons = reasons.lock().unwrap_or_else(PoisonError::into_inner);
-                let is_new = |found: &&Found| reasons.insert(found.failure.clone());
-                part.found.iter().filter(is_new).for_each(|found| progress(Progress::Fails(found)));
-            }
-            found.extend(part.found);
-            is_over.fetch_or(limits.fail_fast && !found.is_empty(), Ordering::Relaxed);
-        }
+    let draws = RandomDrills::new(system.clone(), "", like.cloned(), Demands::default());
+    let generator: Arc<dyn Generator> = Arc::new(Steered(draws, corpus));
+    let Limits { shard, budget, fail_fast, .. } = limits;
+    let plan = Plan { seeds, shard, jobs: limits.jobs(), fail_fast, budget, stop: Stop::default() };
+    let (began, progress) = (now(), limits.progress.unwrap_or(|_| ()));
+    let (mut periods, mut reasons) = (0, BTreeSet::new());
+    let mut announce = |report: &Report| {
+        let new = report.failures.iter().filter(|failed| reasons.insert(failed.failure.clone()));
+        new.for_each(|failed| {
+            progress(Progress::Fails(&Found { seed: failed.seeds[0], failure: failed.failure.clone() }))
+        });
     };
-    let mut found = std::thread::scope(|scope| {
-        let threads: Vec<_> = (0..limits.jobs()).map(|_| scope.spawn(work)).collect();
-        let join = |thread: std::thread::ScopedJoinHandle<'_, Vec<Found>>| {
-            thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
-        };
-        threads.into_iter().flat_map(join).collect::<Vec<_>>()
+    let mut watch = |going: &shared::Progress<'_>| {
+        let (played, took) = (going.report.totals.seeds, began.elapsed());
+        announce(going.report);
+        if took >= PROGRESS_EVERY * (periods + 1) {
+            periods += 1;
+            let drill = took / u32::try_from(played).unwrap_or(u32::MAX).max(1);
+            progress(Progress::Goes(limits.pace(seeds, played, drill, took)));
+        }
+        if limits.stop.is_some_and(|stop| stop.load(Ordering::Relaxed)) { Wish::Finish } else { Wish::GoOn }
+    };
+    if limits.stop.is_some_and(|stop| stop.load(Ordering::Relaxed)) {
+        return Played::default();
+    }
+    let played = std::thread::scope(|scope| {
+        shared::play(&generator, &plan, &mut |job| drop(scope.spawn(job)), &mut watch)
     });
-    found.sort();
-    let refused = Some(refused.into_inner()).filter(|seed| *seed != u64::MAX);
-    Played { seeds: played.into_inner(), found, refused }
-}
-
-/// What came of some seeds.
-#[derive(Debug, Default, Serialize, Deserialize)]
-struct Part {
-    played: u64,
-    found: Vec<Found>,
-    /// Of each drill that passed, if a corpus wants to know.
-    reached: Vec<Option<Reached>>,
-    /// The first seed whose run says nothing.
-    refused: Option<u64>,
-}
-
-/// What a run shows, if it failed. A step that waits for an event in vain is nobody's fault.
-fn found_by(seed: u64, outcome: &Outcome) -> Option<Found> {
-    let failure = outcome.failure().filter(|failure| *failure != Failure::StepNeverFired)?;
-    Some(Found { seed, failure })
-}
-
-/// Plays a part in a process of its own.
-fn in_process(apart: Apart, play: impl Fn() -> Part + Sync) -> serde_json::Result<Part> {
-    let said = apart(&mut || serde_json::to_vec(&play()).unwrap_or_default());
-    serde_json::from_slice(&said)
+    // The system cannot read its configuration.
+    let Ok(report) = played else { return Played { refused: shard.nth(seeds, 0), ..Played::default() } };
+    announce(&report);
+    let failures = report
+        .failures
+        .iter()
+        .flat_map(|failed| failed.seeds.iter().map(|seed| (*seed, failed.failure.clone())));
+    let found: BTreeSet<Found> = failures.map(|(seed, failure)| Found { seed, failure }).collect();
+    Played {
+        seeds: report.totals.seeds,
+        found: found.into_iter().collect(),
+        refused: report.void.first().copied(),
+    }
 }
 
 #[cfg(test)]

@@ -64,51 +64,51 @@ pub fn draw(seed: u64, words: &Vocabulary, like: Option<&Scenario>) -> Scenario 
         None => draw.between(LASTS_MS),
     };
     scenario.time_limit = Duration::from_millis(limit_ms);
-    let calm_ms = CALM_MS.min(limit_ms / 4);
-    let mut verbs: Vec<&'static Verb> =
-        words.verbs.iter().copied().filter(|verb| is_drawn(verb, words)).collect();
-    if scenario.hosts.len() == 1 {
-        // One host cannot be split into groups, and no file may say that it is.
-        verbs.retain(|verb| !verb.keys.iter().any(|key| matches!(key.kind.form, Form::Groups)));
-    }
-    let (kill, restart) = (words.verb("kill"), words.verb("restart"));
-    let mut planned = Vec::new();
-    for _ in 0..draw.between(FAULTS) {
-        // Power losses are what most systems get wrong.
-        let verb = kill.filter(|_| draw.one_in(3).is_some()).unwrap_or_else(|| draw.one_of(&verbs));
-        let at_ms = draw.between((calm_ms, limit_ms - limit_ms / 10));
-        let lasts_ms = draw.between((1, limit_ms - at_ms));
-        let action = draw.action(verb, scenario.hosts.len());
-        let goes_down = ["kill", "stop"].contains(&verb.name);
-        // Three of four nodes that go down come back.
-        if let Some(restart) = restart.filter(|_| goes_down && draw.one_in(4) != Some(())) {
-            let again = draw.action(restart, scenario.hosts.len()).with("target", Target::DOWN);
-            planned.push((at_ms + lasts_ms - 1, None, again));
-        }
-        planned.push((at_ms, verb.lasts().then_some(lasts_ms), action));
-    }
+    let mut planned = draw.faults(scenario.hosts.len(), limit_ms);
     let mut settings = Draw { rng: Seed::from_u64(seed).fork("settings").rng(), words };
     planned.extend(settings.differ(&mut scenario).map(|(at_ms, restart)| (at_ms, None, restart)));
+    scenario.steps = in_order(planned);
+    // The first step has its moment: an event that it waited for would come before the cluster is whole.
+    scenario.steps.iter_mut().skip(1).for_each(|step| draw.aim(step));
+    end_in_time(&mut scenario);
+    if let Some(restart) = words.verb("restart").filter(|_| may_end_below_quorum(&scenario, words)) {
+        let again = Action::new(restart).with("target", Target::DOWN);
+        scenario.steps.push(at(Duration::from_millis(limit_ms - 1), again));
+    }
+    scenario
+}
+
+/// The steps of a seed for a scenario of another back end: faults of these verbs, each at a fixed moment.
+#[doc(hidden)]
+pub fn faults<E>(seed: u64, words: &Vocabulary, hosts: usize, time_limit: Duration) -> Vec<Step<E>> {
+    let mut draw = Draw { rng: Seed::from_u64(seed).fork("fuzz").rng(), words };
+    in_order(draw.faults(hosts, u64::try_from(time_limit.as_millis()).unwrap_or(u64::MAX)))
+}
+
+/// When a fault begins and how long it lasts, in milliseconds, and what it does.
+type Planned = (u64, Option<u64>, Action);
+
+fn in_order<E>(mut planned: Vec<Planned>) -> Vec<Step<E>> {
     planned.sort_by_key(|(at_ms, ..)| *at_ms);
-    let step = |(at_ms, lasts_ms, action): (u64, Option<u64>, Action)| Step {
-        id: None,
-        start: Start::At(Duration::from_millis(at_ms)),
-        action,
+    let step = |(at_ms, lasts_ms, action): Planned| Step {
         lasts: lasts_ms.map(Duration::from_millis),
+        ..at(Duration::from_millis(at_ms), action)
+    };
+    planned.into_iter().map(step).collect()
+}
+
+/// A step that fires once, at this moment.
+pub(super) fn at<E>(moment: Duration, action: Action) -> Step<E> {
+    Step {
+        id: None,
+        start: Start::At(moment),
+        action,
+        lasts: None,
         each_time: false,
         every: None,
         until: None,
         span: Span::default(),
-    };
-    scenario.steps = planned.into_iter().map(step).collect();
-    // The first step has its moment: an event that it waited for would come before the cluster is whole.
-    scenario.steps.iter_mut().skip(1).for_each(|step| draw.aim(step));
-    end_in_time(&mut scenario);
-    if let Some(restart) = restart.filter(|_| may_end_below_quorum(&scenario, words)) {
-        let again = Action::new(restart).with("target", Target::DOWN);
-        scenario.steps.push(step((limit_ms - 1, None, again)));
     }
-    scenario
 }
 
 /// Shortens the waits and faults that cannot be over by the time limit. No file may have those, and a finding has to be a file.
@@ -127,7 +127,7 @@ fn end_in_time(scenario: &mut Scenario) {
 }
 
 /// Whether so many nodes may be down in the end that the cluster owes nobody anything. Such a drill shows little.
-pub(super) fn may_end_below_quorum(scenario: &Scenario, words: &Vocabulary) -> bool {
+pub(crate) fn may_end_below_quorum(scenario: &Scenario, words: &Vocabulary) -> bool {
     let hosts = scenario.hosts.len();
     let is_all = |step: &Step| step.action.is("restart") && step.action.args.hosts("target").is_empty();
     let back = scenario.steps.iter().rposition(|step| is_all(step) && matches!(step.start, Start::At(_)));
@@ -194,6 +194,33 @@ impl Draw<'_> {
     fn span(&mut self, least_ms: u64, orders: u64) -> Duration {
         let scale = least_ms * 10_u64.pow(u32::try_from(self.rng.between(0, orders)).unwrap_or(0));
         Duration::from_millis(self.rng.between(scale, scale * 9))
+    }
+
+    fn faults(&mut self, hosts: usize, limit_ms: u64) -> Vec<Planned> {
+        let calm_ms = CALM_MS.min(limit_ms / 4);
+        let mut verbs: Vec<&'static Verb> =
+            self.words.verbs.iter().copied().filter(|verb| is_drawn(verb, self.words)).collect();
+        if hosts == 1 {
+            // One host cannot be split into groups, and no file may say that it is.
+            verbs.retain(|verb| !verb.keys.iter().any(|key| matches!(key.kind.form, Form::Groups)));
+        }
+        let (kill, restart) = (self.words.verb("kill"), self.words.verb("restart"));
+        let mut planned = Vec::new();
+        for _ in 0..self.between(FAULTS) {
+            // Power losses are what most systems get wrong.
+            let verb = kill.filter(|_| self.one_in(3).is_some()).unwrap_or_else(|| self.one_of(&verbs));
+            let at_ms = self.between((calm_ms, limit_ms - limit_ms / 10));
+            let lasts_ms = self.between((1, limit_ms - at_ms));
+            let action = self.action(verb, hosts);
+            let goes_down = ["kill", "stop"].contains(&verb.name);
+            // Three of four nodes that go down come back.
+            if let Some(restart) = restart.filter(|_| goes_down && self.one_in(4) != Some(())) {
+                let again = self.action(restart, hosts).with("target", Target::DOWN);
+                planned.push((at_ms + lasts_ms - 1, None, again));
+            }
+            planned.push((at_ms, verb.lasts().then_some(lasts_ms), action));
+        }
+        planned
     }
 
     fn action(&mut self, verb: &'static Verb, hosts: usize) -> Action {

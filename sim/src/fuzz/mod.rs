@@ -2,7 +2,9 @@
 
 mod campaign;
 mod draw;
+mod spare;
 
-pub(crate) use self::campaign::Generator;
 pub use self::campaign::{Found, Limits, Pace, Played, Progress, campaign, campaign_with};
-pub use self::draw::draw;
+pub(crate) use self::draw::may_end_below_quorum;
+pub use self::draw::{draw, faults};
+pub(crate) use self::spare::spare;

@@ -264,6 +264,12 @@ fn below(path: &str, here: &Path, root: &Path) -> String {
     path.to_string_lossy().replace('\\', "/")
 }
 
+/// Rules, each name once: several back ends may have it.
+pub(crate) fn distinct(rules: impl Iterator<Item = Rule>) -> Vec<Rule> {
+    let mut names = std::collections::BTreeSet::new();
+    rules.filter(|rule| names.insert(rule.name)).collect()
+}
+
 /// Writes results in a format that needs all of them at once.
 pub fn write(format: Format, results: &Results, out: &mut dyn Write) -> io::Result<()> {
     let text = match format {

@@ -16,7 +16,8 @@ pub const FAILS: Key = key(
 );
 
 /// The key `fuzz`.
-pub const FUZZ: Key = key("fuzz", Kind::table(FUZZ_KEYS), "Random drills like this one, which `fuzz FILE` plays.");
+pub const FUZZ: Key =
+    key("fuzz", Kind::table(FUZZ_KEYS), "Random drills like this one, which `fuzz FILE` plays.");
 
 const FUZZ_KEYS: &[Key] = &[
     need("seeds", Kind::count(1, 1_000_000), "How many random drills to play."),

@@ -78,7 +78,11 @@ fn expect<S: Scene>(
     let names_step = [&from, &until].iter().any(|moment| matches!(moment, Some(Moment::Step(_))));
     if let Some(entry) = fields.choice(IN_FUZZ, problems).and(fields.entry(IN_FUZZ)).filter(|_| names_step) {
         problems
-            .add(entry.key_span, "this expectation names a step, and random drills have other steps", "cannot be kept")
+            .add(
+                entry.key_span,
+                "this expectation names a step, and random drills have other steps",
+                "cannot be kept",
+            )
             .help("write a time or an event for `from` and `until`, or leave `in_fuzz` out");
     }
     let every = fields.period("every", problems);

@@ -55,17 +55,14 @@ pub use words::{
 
 use crate::file::{Files, Problem, Problems, Report, Resolver, SourceFile, unreadable};
 
-/// Largest file that is read as a scenario or an include, in bytes: a device never ends.
-const FILE_BYTES_MAX: u64 = 4 << 20;
-
 impl Scenario {
     /// Reads a scenario and what it includes from disk.
     ///
     /// # Errors
     /// A [`Report`] with everything that is wrong.
     pub fn load(path: &Path, words: &Vocabulary) -> Result<Self, Report> {
-        match read_file(path) {
-            Ok(text) => Self::parse(&text, path, &read_file, words),
+        match crate::file::read(path) {
+            Ok(text) => Self::parse(&text, path, &crate::file::read, words),
             Err(error) => {
                 let mut problems = Problems::default();
                 problems.push(Problem::without_place(unreadable(path, &error)));
@@ -92,20 +89,4 @@ impl Scenario {
         let scenario = read::scenario(&files, words, &mut problems);
         problems.finish(&files.files, scenario)
     }
-}
-
-/// The text of a regular file of a sensible size.
-fn read_file(path: &Path) -> std::io::Result<String> {
-    let file = std::fs::metadata(path)?;
-    if file.is_dir() {
-        return Err(std::io::ErrorKind::IsADirectory.into());
-    }
-    if !file.is_file() {
-        return Err(std::io::Error::other("it is not a file"));
-    }
-    if file.len() > FILE_BYTES_MAX {
-        let bytes = file.len();
-        return Err(std::io::Error::other(format!("it has {bytes} bytes; a scenario has at most 4 MiB")));
-    }
-    std::fs::read_to_string(path)
 }

@@ -13,13 +13,15 @@ pub mod values;
 pub(crate) use self::plainer::without_steps;
 pub use self::search::Search;
 pub use self::tree::{Edit, Part, Shape, Stage, Tree};
+use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::drill::{self, Options, Outcome, run};
+use crate::drill::{self, Judged, Options, Outcome, Unplayed, judge};
 use crate::file::Report;
 use crate::outcome::{ExpectationResult, Failure};
 use crate::scenario::{Expect, Fact, Scenario};
+use crate::stop::Stop;
 use crate::system::{System, Words};
 
 /// How far shrinking goes.
@@ -27,7 +29,7 @@ use crate::system::{System, Words};
 pub struct ShrinkLimits {
     /// No more runs than this.
     pub runs_max: u64,
-    /// No run begins after this much real time.
+    /// The search ends after this much real time.
     pub budget: Option<Duration>,
     /// Every node stays, under its name: an incident of five nodes is told of five.
     pub keep_nodes: bool,
@@ -81,7 +83,7 @@ pub fn fails_alike(
             || !missed(scenario, outcome).is_disjoint(before))
 }
 
-/// Makes a drill that fails with `failure` smaller, within these limits. None when it does not fail so.
+/// Makes a drill that fails with `failure` smaller, within these limits, and keeps the identity of that failure. None when it does not fail so.
 ///
 /// # Errors
 /// A [`Report`] when the system cannot read its configuration.
@@ -92,38 +94,85 @@ pub fn shrink<S: System>(
     options: Options,
     limits: ShrinkLimits,
 ) -> Result<Option<Shrunk>, Report> {
-    #[expect(clippy::disallowed_methods, reason = "a budget is real time; no drill reads it")]
-    let began = std::time::Instant::now();
+    let stop = Stop::default().within(limits.budget);
+    match search(system, scenario, Some(failure), (options, limits), &stop, &mut |_, _| ()) {
+        Ok(shrunk) => Ok(shrunk),
+        Err(Unplayed::Invalid(report)) => Err(report),
+        Err(Unplayed::Stopped(_)) => unreachable!("the first run of a known failure is not stopped"),
+    }
+}
+
+/// The failure that a smaller drill has to show.
+pub(crate) struct Wanted {
+    failure: Failure,
+    identity: Option<String>,
+    missed: BTreeSet<String>,
+}
+
+impl Wanted {
+    /// That of this run, if it failed.
+    pub(crate) fn of(scenario: &Scenario, judged: &Judged) -> Option<Self> {
+        let (identity, missed) = (judged.identity.clone(), missed(scenario, &judged.outcome));
+        Some(Self { failure: judged.outcome.failure()?, identity, missed })
+    }
+
+    /// Whether a run shows it. The words of an expectation change as it shrinks, so that is known by what it is about.
+    pub(crate) fn is(&self, scenario: &Scenario, judged: &Judged) -> bool {
+        judged.void.is_none()
+            && fails_alike(scenario, &judged.outcome, &self.failure, &self.missed)
+            && (self.failure == Failure::Expectation || judged.identity == self.identity)
+    }
+}
+
+/// As [`shrink`], until `stop` is due, for any failure unless one is `known`. `progress` is told the runs and the smallest drill so far.
+pub(crate) fn search<S: System>(
+    system: &S,
+    scenario: &Scenario,
+    known: Option<&Failure>,
+    (options, limits): (Options, ShrinkLimits),
+    stop: &Stop,
+    progress: &mut dyn FnMut(u64, &Scenario),
+) -> Result<Option<Shrunk>, Unplayed> {
     let seed = options.seed.unwrap_or(scenario.seed);
     let mut least = Scenario { seed, campaign: None, ..scenario.clone() };
     let options = Options { seed: None, story: false, trace: false, ..options };
-    let mut outcome = run(system, &least, options)?;
-    if outcome.failure().as_ref() != Some(failure) {
-        return Ok(None);
+    let mut first = judge(system, &least, options, &known.map_or(stop.clone(), |_| Stop::default()))?;
+    if let Some(void) = first.void.take() {
+        return Err(Unplayed::Invalid(void));
     }
-    let mut runs = 1;
-    let before = missed(&least, &outcome);
-    let mut play = |scenario: &Scenario| {
-        runs += 1;
+    let Some(wanted) =
+        Wanted::of(&least, &first).filter(|wanted| known.is_none_or(|known| *known == wanted.failure))
+    else {
+        return Ok(None);
+    };
+    let (mut outcome, runs) = (first.outcome, Cell::new(1));
+    let play = |scenario: &Scenario| {
+        runs.set(runs.get() + 1);
         // What cannot be played shows nothing.
-        let outcome = run(system, scenario, options).ok()?;
-        fails_alike(scenario, &outcome, failure, &before).then_some(outcome)
+        let judged = judge(system, scenario, options, stop).ok()?;
+        wanted.is(scenario, &judged).then_some(judged.outcome)
     };
     let by_itself = play(&plainer::without_steps(&least, |_| false)).is_some();
     let mut tree = plainer::tree(least.clone(), limits.keep_nodes, Words::<S>::of_system().vocabulary());
     let mut goes_on = tree.simplify();
     let mut left = limits.runs_max;
-    let is_late = || limits.budget.is_some_and(|budget| began.elapsed() >= budget);
-    while goes_on && left > 0 && !is_late() {
+    while goes_on && left > 0 {
         left -= 1;
         let candidate = tree.current();
-        goes_on = match play(&candidate) {
-            Some(came) if by_itself || play(&plainer::without_steps(&candidate, |_| false)).is_none() => {
+        let came = play(&candidate)
+            .filter(|_| by_itself || play(&plainer::without_steps(&candidate, |_| false)).is_none());
+        // A run that was stopped says nothing of its candidate.
+        if stop.is_due() {
+            break;
+        }
+        goes_on = match came {
+            Some(came) => {
                 (least, outcome) = (candidate, came);
                 tree.simplify()
             }
-            _ => tree.complicate(),
+            None => tree.complicate(),
         };
+        progress(runs.get(), &least);
     }
-    Ok(Some(Shrunk { scenario: least, outcome, runs, finished: !goes_on }))
+    Ok(Some(Shrunk { scenario: least, outcome, runs: runs.get(), finished: !goes_on }))
 }

@@ -26,7 +26,8 @@ pub fn files(folder: &Path) -> Result<Vec<PathBuf>, String> {
     let entries =
         fs::create_dir_all(folder).and_then(|()| fs::read_dir(folder)?.collect::<io::Result<Vec<_>>>());
     let entries = entries.map_err(|error| unusable(folder, &error))?;
-    let is_scenario = |name: &str| name.ends_with(".toml") && !name.starts_with(['_', '.']);
+    let is_scenario =
+        |name: &str| name.to_ascii_lowercase().ends_with(".toml") && !name.starts_with(['_', '.']);
     let scenarios = entries.iter().filter(|entry| entry.file_name().to_str().is_some_and(is_scenario));
     let mut files: Vec<PathBuf> = scenarios.map(fs::DirEntry::path).collect();
     files.sort();

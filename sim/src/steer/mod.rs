@@ -16,4 +16,4 @@ pub use self::drills::{Drills, Outline, Reached, faults, pairs};
 pub(crate) use self::folder::is_generated;
 pub use self::folder::{files, save};
 pub use self::summary::Summary;
-pub(crate) use self::system::reached;
+pub(crate) use self::system::{NEAR, reached};

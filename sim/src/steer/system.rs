@@ -8,7 +8,7 @@ use crate::outcome::EntryKind;
 use crate::scenario::Scenario;
 
 /// Two faults that are no further apart are a pair.
-const NEAR: Duration = Duration::from_secs(2);
+pub(crate) const NEAR: Duration = Duration::from_secs(2);
 /// Words of an event or a state that count. The end of a long line of a log is detail.
 const WORDS_MAX: usize = 10;
 

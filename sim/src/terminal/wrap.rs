@@ -2,7 +2,11 @@
 //!
 //! Works on plain text, before colours are added. Width counts what a terminal shows, not bytes.
 
+use std::fmt;
+
 use unicode_width::UnicodeWidthStr;
+
+use super::style::{FAINT, paint};
 
 /// Width of `text` on a terminal.
 pub fn width(text: &str) -> usize {
@@ -37,6 +41,15 @@ pub fn wrap(text: &str, cells: usize) -> Vec<String> {
 pub fn hanging(text: &str, indent: usize, cells: usize) -> String {
     let room = cells.saturating_sub(indent).max(24);
     wrap(text, room).join(&format!("\n{}", " ".repeat(indent)))
+}
+
+/// Width before the value of a labelled line.
+pub const INDENT: usize = 14;
+
+/// Writes a labelled line; its value may take several lines.
+pub fn labelled(f: &mut fmt::Formatter<'_>, label: &str, value: &str, cells: usize) -> fmt::Result {
+    let label = paint(FAINT, format!("  {label:<width$}", width = INDENT - 2));
+    writeln!(f, "{label}{}", hanging(value, INDENT, cells))
 }
 
 #[cfg(test)]

@@ -4,12 +4,15 @@
 //! moment on average, so a kept state would at best halve the time.
 
 use std::collections::BTreeMap;
+use std::sync::mpsc::{RecvTimeoutError, channel};
+use std::time::Duration;
 
 use firedrill_world::Instant;
 
 use super::answer::{Point, Varied};
 use super::run::{Broken, Run, Symptom};
 use crate::drill::Branch;
+use crate::stop::Stop;
 use crate::system::Apart;
 
 /// A drill that can be played again and again.
@@ -31,13 +34,26 @@ pub(super) struct Futures<'a> {
     drill: &'a dyn Replay,
     symptom: &'a Symptom,
     jobs: usize,
+    stop: &'a Stop,
+    progress: &'a dyn Fn(usize),
     /// Of each moment, by their numbers. `None` where a run said nothing.
     played: BTreeMap<(Varied, u64), Vec<Option<Run>>>,
 }
 
 impl<'a> Futures<'a> {
-    pub(super) fn new(drill: &'a dyn Replay, symptom: &'a Symptom, jobs: usize) -> Self {
-        Self { drill, symptom, jobs: jobs.max(1), played: BTreeMap::new() }
+    pub(super) fn new(
+        drill: &'a dyn Replay,
+        symptom: &'a Symptom,
+        jobs: usize,
+        stop: &'a Stop,
+        progress: &'a dyn Fn(usize),
+    ) -> Self {
+        Self { drill, symptom, jobs: jobs.max(1), stop, progress, played: BTreeMap::new() }
+    }
+
+    /// Whether futures were left unplayed because time was up.
+    pub(super) fn is_cut_short(&self) -> bool {
+        self.stop.is_due() && self.all().any(|run| run.is_none())
     }
 
     /// Whether each of the first `count` futures of a moment fails. Those that are new are played, and keep their story from
@@ -102,25 +118,42 @@ impl<'a> Futures<'a> {
     }
 
     fn play_all(&self, branches: &[Branch], story: Option<u64>) -> Vec<Option<Run>> {
+        let Self { drill, symptom, stop, .. } = *self;
+        let (done, waits) = channel::<()>();
         std::thread::scope(|scope| {
-            let parts = branches.chunks(branches.len().div_ceil(self.jobs).max(1));
+            let spawn = |part| {
+                let done = done.clone();
+                scope.spawn(move || (play_part(drill, symptom, stop, part, story), drop(done)).0)
+            };
             let threads: Vec<_> =
-                parts.map(|part| scope.spawn(move || self.play_part(part, story))).collect();
+                branches.chunks(branches.len().div_ceil(self.jobs).max(1)).map(spawn).collect();
+            drop(done);
+            let played = self.all().count();
+            (self.progress)(played);
+            while waits.recv_timeout(Duration::from_secs(1)) == Err(RecvTimeoutError::Timeout) {
+                (self.progress)(played);
+            }
             let joined = threads.into_iter().map(std::thread::ScopedJoinHandle::join);
             joined.flat_map(|runs| runs.unwrap_or_else(|panic| std::panic::resume_unwind(panic))).collect()
         })
     }
+}
 
-    fn play_part(&self, branches: &[Branch], story: Option<u64>) -> Vec<Option<Run>> {
-        let play = |branch: &Branch| {
-            let mut run = self.drill.play(*branch, story.is_some())?;
-            run.trim(story.unwrap_or(0), self.symptom.at_us);
-            Some(run)
-        };
-        let play_all = || branches.iter().map(play).collect::<Vec<_>>();
-        let Some(apart) = self.drill.apart() else { return play_all() };
-        let said = apart(&mut || serde_json::to_vec(&play_all()).unwrap_or_default());
-        // A process that ended early has said nothing.
-        serde_json::from_slice(&said).unwrap_or_else(|_| vec![None; branches.len()])
-    }
+fn play_part(
+    drill: &dyn Replay,
+    symptom: &Symptom,
+    stop: &Stop,
+    branches: &[Branch],
+    story: Option<u64>,
+) -> Vec<Option<Run>> {
+    let play = |branch: &Branch| {
+        let mut run = (!stop.is_due()).then(|| drill.play(*branch, story.is_some()))??;
+        run.trim(story.unwrap_or(0), symptom.at_us);
+        Some(run)
+    };
+    let play_all = || branches.iter().map(play).collect::<Vec<_>>();
+    let Some(apart) = drill.apart().filter(|_| !stop.is_due()) else { return play_all() };
+    let said = apart(&mut || serde_json::to_vec(&play_all()).unwrap_or_default());
+    // A process that ended early has said nothing.
+    serde_json::from_slice(&said).unwrap_or_else(|_| vec![None; branches.len()])
 }

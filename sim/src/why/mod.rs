@@ -26,6 +26,7 @@ pub use self::text::told;
 use crate::drill::Change;
 use crate::say::{seconds, without_numbers};
 use crate::scenario::StepIx;
+use crate::stop::Stop;
 
 /// How many events of a jump are reported.
 const EVENTS_MAX: usize = 5;
@@ -48,10 +49,21 @@ pub struct Effort {
 /// Finds out when the failure of a run became inevitable. `original` is that run [with its story](Run::with_story). `None` if it
 /// passed.
 pub fn why(drill: &dyn Replay, original: &Run, effort: Effort) -> Option<Why> {
+    until(drill, original, effort, &Stop::default(), &|_| ())
+}
+
+/// The same with the futures that were played before `stop` was due. `progress` is told how many there are so far.
+pub(crate) fn until(
+    drill: &dyn Replay,
+    original: &Run,
+    effort: Effort,
+    stop: &Stop,
+    progress: &dyn Fn(usize),
+) -> Option<Why> {
     let symptom = original.symptoms.first()?;
     let cuts: BTreeSet<u64> = original.moments().flat_map(|at_us| [at_us, at_us + 1]).collect();
     let mut inquiry = Inquiry {
-        futures: Futures::new(drill, symptom, effort.jobs),
+        futures: Futures::new(drill, symptom, effort.jobs, stop, progress),
         original,
         steps: drill.steps(),
         cuts: cuts.into_iter().collect(),
@@ -76,6 +88,16 @@ pub fn why(drill: &dyn Replay, original: &Run, effort: Effort) -> Option<Why> {
         jumps,
         runs: futures.all().count(),
     };
+    if futures.is_cut_short() {
+        why.runs = futures.all().flatten().count();
+        why.curves.iter_mut().for_each(|curve| curve.points.retain(|point| point.futures > 0));
+        why.curves.retain(|curve| !curve.points.is_empty());
+        why.summary = vec![
+            "The search was cut short, so jumps may be missing. A longer --budget or a shrunk drill helps."
+                .to_owned(),
+        ];
+        return Some(why);
+    }
     why.summary = text::summary(&why);
     why.summary
         .extend(text::caveats(&futures.other_failures(), futures.all().filter(Option::is_none).count()));

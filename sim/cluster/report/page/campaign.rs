@@ -3,23 +3,11 @@
 
 use serde::Serialize;
 
+use crate::fuzz::Report;
 use crate::fuzz::sabotage::{Caught, SEEDS_MAX};
-use crate::fuzz::{PROFILES, Report};
 use firedrill::page::{COMMON, html};
 
-const SCRIPT: &str = include_str!("campaign.js");
 const SABOTAGES: &str = include_str!("sabotages.js");
-
-/// A campaign, and what its profile wants to see reached.
-#[derive(Debug, Serialize)]
-struct Campaign<'a> {
-    report: &'a Report,
-    /// Whether its seeds have no end to show.
-    endless: bool,
-    goals: Vec<(&'static str, u64)>,
-    /// Where the drills of the failures are.
-    folder: &'a str,
-}
 
 #[derive(Debug, Serialize)]
 struct Table<'a> {
@@ -29,11 +17,8 @@ struct Table<'a> {
 
 /// The page of one campaign, or of all its shards merged. `folder` is where its findings are kept.
 pub fn campaign(report: &Report, folder: &str) -> String {
-    let profile = PROFILES.iter().find(|profile| profile.name() == report.profile);
-    let goals = profile.map(|profile| profile.sometimes()).unwrap_or_default();
-    let goals = report.coverage.goals(goals, report.mix);
-    let title = format!("fuzz {}", report.profile);
-    html(&title, &Campaign { report, endless: report.seeds.is_endless(), goals, folder }, &[COMMON, SCRIPT])
+    let report = report.shared();
+    firedrill::campaign::page(&report, &crate::fuzz::draws::terms(&report), folder, "firedrill")
 }
 
 /// The page of a table of guards, each turned off in turn.

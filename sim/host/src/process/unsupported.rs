@@ -81,7 +81,7 @@ impl Process {
         let said = said.map_or_else(String::new, |line| format!(". Its last words: {line}"));
         self.outbox.unsupported.push(format!(
             "{what}, and then {end}{said}\nTurn off what needs that, or ask for it: {}/issues",
- env!("CARGO_PKG_REPOSITORY")
+            env!("CARGO_PKG_REPOSITORY")
         ));
     }
 

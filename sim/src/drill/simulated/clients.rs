@@ -28,7 +28,8 @@ impl<S: System> Simulated<'_, S> {
 
     /// How many nodes run, and how many ever did. Those that end by themselves are no part of the cluster.
     fn how_many(&self) -> (usize, usize) {
-        let hosts = (0..self.booted.len()).filter(|host| self.booted[*host] && !self.role(HostIx(*host)).ends);
+        let hosts =
+            (0..self.booted.len()).filter(|host| self.booted[*host] && !self.role(HostIx(*host)).ends);
         let (up, hosts): (_, Vec<usize>) = (self.up(), hosts.collect());
         (hosts.iter().filter(|host| up.contains(host)).count(), hosts.len())
     }
@@ -64,7 +65,9 @@ impl<S: System> Simulated<'_, S> {
             let last = last.map_or_else(String::new, |last| {
                 format!("; it {last}; if that is a refusal, name it in `refused`")
             });
-            format!("{name} has served clients before, and has neither served nor refused one since {since}{last}")
+            format!(
+                "{name} has served clients before, and has neither served nor refused one since {since}{last}"
+            )
         } else if let Some((client, host)) = traffic.unanswered(self.last_fault) {
             format!(
                 "client {client} has had no answer to anything that it asked since {since}; its next request goes to {}{}",
@@ -126,7 +129,11 @@ impl<S: System> Simulated<'_, S> {
 
     fn miss_read_back(&mut self) {
         let why = if self.has_quorum() { "no node answers".to_owned() } else { self.who_is_down() };
-        if self.is_on(ANSWERS_CLIENTS) { self.basis.miss(READ_BACK, why) } else { self.basis.skip(READ_BACK, why) }
+        if self.is_on(ANSWERS_CLIENTS) {
+            self.basis.miss(READ_BACK, why)
+        } else {
+            self.basis.skip(READ_BACK, why)
+        }
     }
 
     /// Whether clients were told what is there, of everything that they ever asked for.

@@ -11,7 +11,10 @@ use crate::scenario::StepIx;
 use crate::system::System;
 
 /// What came of a run.
-pub(in crate::drill) fn judged<S: System>(conductor: Conductor<'_, Simulated<'_, S>>, phases: &Phases) -> Judged {
+pub(in crate::drill) fn judged<S: System>(
+    conductor: Conductor<'_, Simulated<'_, S>>,
+    phases: &Phases,
+) -> Judged {
     let unfired: Vec<usize> = conductor.unfired().map(|step| step.0).collect();
     let (firings, changes): (Vec<_>, _) = (conductor.firings().collect(), conductor.changes());
     let acted: Vec<StepIx> = firings.iter().filter(|firing| firing.acted).map(|firing| firing.step).collect();
@@ -46,8 +49,13 @@ pub(in crate::drill) fn judged<S: System>(conductor: Conductor<'_, Simulated<'_,
         outcome.violation = incomplete;
     }
     let identity = outcome.failure().map(|failure| {
-        identity::of(&failure, outcome.violation.as_ref(), &outcome.expectations, &kind, &scenario.host_names())
+        identity::of(
+            &failure,
+            outcome.violation.as_ref(),
+            &outcome.expectations,
+            &kind,
+            &scenario.host_names(),
+        )
     });
-    Judged { outcome, basis: cluster.basis, identity, culprit, void: None }
+    Judged { outcome, basis: cluster.basis, identity, culprit, events: cluster.events, void: None }
 }
-

@@ -185,10 +185,13 @@ pub(crate) async fn postgres(name: &str) -> Option<String> {
             std::env::var_os("FIREDRILL_TEST_POSTGRES_REQUIRED").is_none(),
             "FIREDRILL_TEST_POSTGRES names no server, and it is required here"
         );
-        #[expect(clippy::print_stderr, reason = "whoever runs the tests has to know what did not run")]
-        {
-            eprintln!("skipped: FIREDRILL_TEST_POSTGRES names no PostgreSQL server");
-        }
+        // The harness hides what `eprintln!` prints in a test that passes.
+        let test = std::thread::current().name().unwrap_or("a test").to_owned();
+        let skipped = format!(
+            "skipped {test}: FIREDRILL_TEST_POSTGRES names no PostgreSQL server; .ci/postgres provides one\n"
+        );
+        std::io::Write::write_all(&mut std::io::stderr(), skipped.as_bytes())
+            .expect("standard error is there");
         return None;
     };
     let mut connection = sqlx::PgConnection::connect(&server).await.unwrap();

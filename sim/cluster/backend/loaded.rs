@@ -1,0 +1,274 @@
+//! A scenario of our cluster, as the command plays, explains and shrinks it.
+
+use std::fmt;
+use std::sync::Arc;
+
+use firedrill::backend::{self, Drill, Ended, Halt, Head, Play, Shrink, Shrunk, Size, Source, Story, Traced};
+use firedrill::basis::Basis;
+use firedrill::file::Span;
+use firedrill::page::{Drawing, Legend};
+use firedrill::stop::Stop;
+use firedrill::terminal;
+use firedrill::why::{Replay, Run, Why};
+use serde_json::json;
+
+use super::{flags, header, issuance, netting, story};
+use crate::drill::{self, RunError, RunOptions};
+use crate::engine::{EngineKind, Wire};
+use crate::oracles::RULES;
+use crate::outcome::{Failure, Outcome};
+use crate::report::kinds::LEGEND;
+use crate::report::page::{self, About};
+use crate::report::trace::Trace;
+use crate::scenario::{LoadOptions, Scenario};
+use crate::shrink::{self, Origin, ShrinkError, ShrinkLimits};
+use crate::why::Failing;
+use crate::{explain, report};
+
+/// The names that a scenario may turn off.
+const ORACLES: [&str; RULES.len()] = {
+    let (mut names, mut index) = ([""; RULES.len()], 0);
+    while index < RULES.len() {
+        names[index] = RULES[index].name;
+        index += 1;
+    }
+    names
+};
+
+/// Inputs that a campaign's search for the smallest drill may handle in all, with what is sent counted by its size: a few seconds,
+/// or half a minute where documents fill the frame and are written as bytes. Unlike a time, this is the same on any machine.
+const fn inputs_max(engine: EngineKind) -> u64 {
+    match engine {
+        EngineKind::Event => 4_000_000,
+        EngineKind::Turmoil => 400_000,
+    }
+}
+
+/// Reads and checks a scenario for an engine and a wire.
+pub(super) fn read(source: &Source, options: &RunOptions) -> Result<Scenario, Halt> {
+    let read = |engine, wire| {
+        let options = LoadOptions { engine, wire, oracles: &ORACLES };
+        Scenario::parse(&source.text, &source.path, &|path| source.include(path), options)
+    };
+    // The event engine with an unspecified wire can express everything.
+    read(options.engine, options.wire).map_err(|problems| {
+        if read(EngineKind::Event, None).is_ok() { Halt::Beyond(problems) } else { Halt::Invalid(problems) }
+    })
+}
+
+pub(crate) fn halt(error: RunError) -> Halt {
+    match error {
+        RunError::Cancelled { at_ms } => Halt::Stopped(at_ms.saturating_mul(1_000)),
+        RunError::NeedsBytes { .. } | RunError::Oracle { .. } => Halt::Usage(error.to_string()),
+    }
+}
+
+/// A valid scenario, and how it is run.
+#[derive(Clone)]
+pub(crate) struct Loaded {
+    scenario: Arc<Scenario>,
+    options: RunOptions,
+}
+
+impl Loaded {
+    pub(crate) fn new(scenario: Scenario, options: RunOptions) -> Self {
+        Self { scenario: Arc::new(scenario), options }
+    }
+
+    fn options(&self, play: &Play) -> RunOptions {
+        RunOptions {
+            seed: play.seed.or(self.options.seed),
+            timeline: play.story,
+            keep_trail: play.record,
+            keep_schedule: play.record,
+            tell_event: play.tell_event,
+            cancel: Some(play.stop.flag()),
+            ..self.options.clone()
+        }
+    }
+}
+
+impl Drill for Loaded {
+    fn head(&self) -> Head {
+        head(&self.scenario, &self.options)
+    }
+
+    fn text(&self) -> String {
+        self.scenario.to_toml()
+    }
+
+    fn play(&self, play: &Play) -> Result<backend::Outcome, Halt> {
+        let (scenario, options) = (&*self.scenario, self.options(play));
+        if !play.trace {
+            return Ok(outcome(scenario, &options, drill::run(scenario, &options).map_err(halt)?));
+        }
+        let (trace, run) = report::trace(scenario, &options).map_err(halt)?;
+        let mut outcome = outcome(scenario, &options, run.clone());
+        let options = RunOptions { cancel: None, keep_trail: false, keep_schedule: false, ..options };
+        outcome.traced = Some(Box::new(Seen { drill: Self { options, ..self.clone() }, run, trace }));
+        Ok(outcome)
+    }
+
+    fn explain(&self, play: &Play) -> Result<(backend::Outcome, Story), Halt> {
+        let options = self.options(play);
+        let (story, run) = explain::explain(&self.scenario, &options).map_err(halt)?;
+        let text = story::Page { story: &story, outcome: &run, cells: terminal::cells() }.to_string();
+        let story = Story { text, has_verdict: true, fields: crate::convert(&story), more: None };
+        Ok((outcome(&self.scenario, &options, run), story))
+    }
+
+    fn shrink(&self, wish: Shrink<'_>) -> Result<Option<Shrunk>, Halt> {
+        let options = self.options(&Play { seed: wish.seed, stop: wish.stop.clone(), ..Play::default() });
+        let Some(failure) = drill::run(&self.scenario, &options).map_err(halt)?.failure() else {
+            return Ok(None);
+        };
+        let limits = ShrinkLimits {
+            inputs_max: if wish.in_campaign { inputs_max(options.engine) } else { u64::MAX },
+            stop: &|| wish.stop.is_due(),
+            allow_fast: options.wire.is_none(),
+            keep_nodes: wish.keep_nodes,
+            ..ShrinkLimits::default()
+        };
+        let mut progress = |it: &shrink::Progress| {
+            (wish.progress)(it.runs, Size { steps: it.now.steps, hosts: it.now.hosts })
+        };
+        let shrunk = match shrink::search(&self.scenario, &options, (&failure, true), &limits, &mut progress)
+        {
+            Ok(shrunk) => shrunk,
+            Err(ShrinkError::Run(error)) => return Err(halt(error)),
+            Err(ShrinkError::Passes { .. } | ShrinkError::Otherwise { .. }) => return Ok(None),
+        };
+        let needed = options.sabotage.filter(|_| shrunk.needs_sabotage);
+        let flags = flags::line(shrunk.outcome.engine, shrunk.outcome.wire, needed);
+        let command = format!("{}{flags}", wish.command);
+        let origin = Origin {
+            found_in: wish.origin,
+            sabotage: options.sabotage.map(|row| row.guard),
+            command: &command,
+        };
+        let text = shrink::file(&shrunk, wish.name, &origin);
+        let ended = match shrunk.ended {
+            shrink::Ended::Minimal => Ended::Minimal,
+            shrink::Ended::RunsMax => Ended::RunsMax,
+            shrink::Ended::Stopped => Ended::Stopped,
+        };
+        let drill = Arc::new(Self::new(shrunk.scenario, RunOptions { seed: None, ..self.options.clone() }));
+        Ok(Some(Shrunk { drill, text, flags, runs: shrunk.runs, ended }))
+    }
+}
+
+pub(crate) fn head(scenario: &Scenario, options: &RunOptions) -> Head {
+    let engine = if options.engine == EngineKind::Event { "event" } else { "turmoil" };
+    let wire = options.wire.map(|wire| if wire == Wire::Fast { "fast" } else { "full" });
+    Head {
+        name: scenario.name.clone(),
+        about: scenario.about.clone(),
+        seed: options.seed.unwrap_or(scenario.seed),
+        hosts: scenario.hosts.iter().map(|host| host.name.clone()).collect(),
+        steps: scenario.steps.len(),
+        files: scenario.files.clone(),
+        flags: flags::line(engine, wire, options.sabotage),
+    }
+}
+
+/// The [identity](firedrill::identity) of a run's failure. All our nodes are of one kind.
+pub(crate) fn identity(scenario: &Scenario, run: &Outcome, failure: &Failure) -> String {
+    let hosts: Vec<&str> = scenario.hosts.iter().map(|host| host.name.as_str()).collect();
+    firedrill::identity::of(failure, run.violation.as_ref(), &run.expectations, "", &hosts)
+}
+
+/// What the verdict of a run rests on. An oracle whose page is about a part that no host runs has checked nothing.
+pub(crate) fn basis(scenario: &Scenario, run: &Outcome) -> Basis {
+    let mut basis = Basis::default();
+    let issues = scenario.hosts.iter().any(|host| host.issuance.is_some());
+    let nets = scenario.hosts.iter().any(|host| host.netting.is_some());
+    let applies = |source: &str| {
+        (issues || !source.contains("issuance.md")) && (nets || !source.contains("netting.md"))
+    };
+    let is_cut_off = run.violation.as_ref().is_some_and(|broken| !broken.liveness);
+    let asked = RULES.iter().filter(|rule| applies(rule.source) && !(rule.liveness && is_cut_off));
+    basis.checked = asked
+        .filter(|rule| !scenario.oracles_off.contains_key(rule.name))
+        .map(|rule| rule.name.into())
+        .collect();
+    basis.acknowledged = run.numbers.increments + run.netting.as_ref().map_or(0, |netting| netting.accepted);
+    scenario
+        .oracles_off
+        .iter()
+        .for_each(|(name, reason)| basis.skip(name, format!("the file turns it off: {reason}")));
+    basis
+}
+
+/// A run as the command shows it.
+pub(crate) fn outcome(scenario: &Scenario, options: &RunOptions, run: Outcome) -> backend::Outcome {
+    let mut outcome = backend::Outcome::new(run.seed, run.verdict, run.failure());
+    outcome.settings = crate::convert(&json!({
+        "engine": run.engine,
+        "wire": run.wire,
+        "tick_ms": run.tick_ms,
+        "inputs_max": options.inputs_max,
+        "sabotage": options.sabotage.map(|row| row.guard),
+    }));
+    outcome.flags = flags::line(run.engine, run.wire, options.sabotage);
+    outcome.identity = run.failure().map(|failure| identity(scenario, &run, &failure));
+    outcome.basis = basis(scenario, &run);
+    outcome.header = header::lines(scenario, options.sabotage, &run);
+    // A change of the issuer determines what follows.
+    outcome.landmarks = &["promotes itself", "stands down"];
+    let cells = terminal::cells();
+    outcome.sections =
+        fmt::from_fn(|f| issuance::write(f, &run, cells).and(netting::write(f, &run, cells))).to_string();
+    let spans = run.unfired_spans.into_iter().chain(std::iter::repeat(Span::default()));
+    outcome.unfired = run.unfired_steps.into_iter().zip(spans).collect();
+    outcome.ineffective = run.ineffective_faults.into_iter().map(|fault| (fault, Span::default())).collect();
+    let told = run.happening;
+    outcome.happening = Box::new(move |event| told.clone().filter(|told| told.event == event));
+    (outcome.violation, outcome.expectations, outcome.timeline) =
+        (run.violation, run.expectations, run.timeline);
+    (outcome.numbers, outcome.digest, outcome.schedule, outcome.trail) =
+        (run.numbers, run.digest, run.schedule, run.trail);
+    outcome
+}
+
+/// A run that was traced.
+struct Seen {
+    drill: Loaded,
+    run: Outcome,
+    trace: Trace,
+}
+
+impl Seen {
+    fn failing(&self, stop: &Stop) -> Failing<'_> {
+        Failing::new(
+            &self.drill.scenario,
+            RunOptions { cancel: Some(stop.flag()), ..self.drill.options.clone() },
+            &self.run,
+        )
+    }
+}
+
+impl Traced for Seen {
+    fn lanes(&self) -> (&Trace, &Legend) {
+        (&self.trace, &LEGEND)
+    }
+
+    fn page(&self, reproduce: &str, why: Option<Why>) -> String {
+        let why = why.map(|why| self.failing(&Stop::default()).explanation(why));
+        let sabotage = self.drill.options.sabotage.map(|row| row.guard);
+        page::page(
+            self.trace.clone(),
+            &self.run,
+            About { about: &self.drill.scenario.about, sabotage, reproduce, why: why.as_ref() },
+        )
+    }
+
+    fn draw(&self, drawing: Drawing) -> String {
+        page::draw(drawing, &self.trace, &self.run)
+    }
+
+    fn futures(&self, stop: &Stop) -> (Box<dyn Replay + '_>, Run) {
+        let failing = self.failing(stop);
+        let original = failing.story(&self.trace, &self.run);
+        (Box::new(failing), original)
+    }
+}

@@ -1,0 +1,15 @@
+//! Our cluster as a back end of the command.
+
+mod flags;
+mod guards;
+mod header;
+mod interface;
+mod issuance;
+mod list;
+mod loaded;
+mod netting;
+mod sabotages;
+mod story;
+
+pub use self::interface::Cluster;
+pub(crate) use self::loaded::{Loaded, basis, halt, head, identity, outcome};

@@ -1,0 +1,186 @@
+//! The random drills of our cluster for a [campaign](firedrill::campaign): those of a profile, or those like a file.
+
+use std::sync::Arc;
+
+use firedrill::backend::{self, Halt};
+use firedrill::campaign::{self as shared, Draws, Kept, Terms};
+use firedrill::scenario::{Demands, Vocabulary};
+use firedrill::steer::{Drills, Outline, Reached};
+use firedrill::stop::Stop;
+
+use super::campaign::Plan;
+use super::coverage::Coverage;
+use super::steer::{self, Drill};
+use super::{EngineMix, Mix, PROFILES, Tested, Venue, WireMix, options, tested};
+use crate::backend::{Loaded, basis, halt, identity};
+use crate::drill::reach::Reach;
+use crate::drill::{RunOptions, run, words};
+use crate::outcome::Failure;
+use crate::scenario::Scenario;
+use crate::scenario::catalog::verbs;
+use crate::scenario::model::{EventPattern, Fact};
+use crate::shrink::settled;
+use crate::{convert, sabotage};
+
+/// The faults of drills that are like a file. They run on every engine, and the protocol has to survive them in any configuration.
+const LIKE_A_FILE: [&str; 8] = ["kill", "stop", "restart", "pause", "partition", "isolate", "cut", "hold"];
+
+pub(crate) struct RandomDrills {
+    plan: Plan,
+    like: Option<Scenario>,
+    kept: Kept<Fact, EventPattern>,
+}
+
+impl RandomDrills {
+    pub(crate) fn new(plan: Plan, like: Option<(Scenario, &Demands)>) -> Self {
+        let expects = like
+            .iter()
+            .flat_map(|(like, _)| like.expects.iter().map(|it| (it.clone(), words::expect(like, it))));
+        let kept = Kept::new(expects, like.as_ref().map_or(&Demands::default(), |(_, demands)| demands));
+        Self { plan, like: like.map(|(like, _)| like), kept }
+    }
+
+    /// Who draws them.
+    pub(crate) fn profile(&self) -> String {
+        self.like.as_ref().map_or(self.plan.profile.name(), |like| &like.name).to_owned()
+    }
+}
+
+impl Drills for RandomDrills {
+    type Drill = Drill;
+    type Event = EventPattern;
+
+    fn draw(&self, seed: u64) -> Drill {
+        let Some(like) = &self.like else { return self.plan.draw(seed) };
+        let mild = verbs().iter().copied().filter(|verb| LIKE_A_FILE.contains(&verb.name)).collect();
+        let words = Vocabulary { verbs: mild, ..Vocabulary::default() };
+        let from_start = like.hosts.iter().take_while(|host| host.from_start).count();
+        let mut steps = firedrill::fuzz::faults(seed, &words, from_start, like.time_limit);
+        // Addresses and clocks of the file's own choosing stay as they are.
+        steps.iter_mut().for_each(|step| step.action.args.0.retain(|key, _| !["addr", "wall"].contains(key)));
+        let (name, about) = (format!("seed-{seed}"), format!("Drawn from seed {seed}."));
+        let drawn = Scenario { name, about, seed, steps, expects: self.kept.every(), ..like.clone() };
+        let drawn = settled(drawn.clone()).unwrap_or(drawn);
+        let venue = match self.plan.mix.venue(seed) {
+            Venue::Turmoil if self.plan.mix.engine == EngineMix::Turmoil => Venue::Turmoil,
+            _ if drawn.needs_full() => Venue::Full,
+            // Turmoil takes fewer hosts, and is too slow for a long drill.
+            Venue::Turmoil => Venue::Full,
+            venue @ (Venue::Fast | Venue::Full) => venue,
+        };
+        (drawn, venue)
+    }
+
+    fn outline(&self, drill: &Drill) -> Outline<EventPattern> {
+        self.plan.outline(drill)
+    }
+
+    fn rebuild(&self, drill: &Drill, outline: Outline<EventPattern>) -> Option<Drill> {
+        self.plan
+            .rebuild(drill, outline)
+            .map(|(drill, venue)| (Scenario { expects: self.kept.every(), ..drill }, venue))
+    }
+
+    fn reach(&self, drill: &Drill) -> Option<Reached> {
+        self.plan.reach(drill)
+    }
+
+    fn write(&self, drill: &Drill, name: &str, about: &str) -> String {
+        steer::write(drill, name, about, &self.profile())
+    }
+}
+
+impl Draws for RandomDrills {
+    fn report(&self) -> shared::Report {
+        let mut report = blank_report(&self.plan);
+        report.profile = self.profile();
+        self.kept.begin(&mut report, self.like.as_ref().and_then(|like| like.files.first()));
+        report
+    }
+
+    fn test(
+        &self,
+        seed: u64,
+        (drill, venue): &Drill,
+        for_corpus: bool,
+        stop: &Stop,
+    ) -> Result<shared::Tested, Halt> {
+        let with_goals = self
+            .like
+            .as_ref()
+            .map(|_| Scenario { expects: self.kept.with_goals(&drill.expects), ..drill.clone() });
+        let options = RunOptions { cancel: Some(stop.flag()), ..options(drill, *venue, self.plan.sabotage) };
+        let mut outcome = run(with_goals.as_ref().unwrap_or(drill), &options).map_err(halt)?;
+        let goals = self.kept.take_goals(&mut outcome.expectations);
+        let (basis, liveness) =
+            (basis(drill, &outcome), outcome.violation.as_ref().is_some_and(|broken| broken.liveness));
+        // Without its goals, a drill that missed only those has nothing left to fail by.
+        let failure = outcome
+            .failure()
+            .filter(|failure| *failure != Failure::StepNeverFired || !outcome.unfired_steps.is_empty());
+        let identity = failure.as_ref().map(|failure| identity(drill, &outcome, failure)).unwrap_or_default();
+        let own = Tested { failure, ..tested(seed, *venue, drill, outcome) };
+        let mut tested = own.shared();
+        (tested.identity, tested.liveness, tested.basis, tested.goals) = (identity, liveness, basis, goals);
+        tested.reached = for_corpus.then(|| own.reached()).flatten();
+        Ok(tested)
+    }
+
+    fn open(&self, (drill, venue): Drill) -> (Arc<dyn backend::Drill>, &'static str) {
+        let options = options(&drill, venue, self.plan.sabotage);
+        (Arc::new(Loaded::new(drill, options)), venue.key())
+    }
+
+    fn venue(&self, seed: u64) -> &'static str {
+        self.plan.mix.venue(seed).key()
+    }
+}
+
+impl Tested {
+    pub(super) fn shared(&self) -> shared::Tested {
+        let mut tested = shared::Tested::default();
+        (tested.seed, tested.venue, tested.failure) =
+            (self.seed, self.venue.key().into(), self.failure.clone());
+        (tested.events, tested.expected, tested.simulated_us) =
+            (self.events, self.expected.max(1), self.simulated_us);
+        tested.reach = self.reach.shared();
+        tested
+    }
+}
+
+impl Reach {
+    pub(super) fn shared(&self) -> shared::Reach {
+        let [events, verbs, effective, traces] = [&self.events, &self.fired, &self.effective, &self.traces]
+            .map(|names| names.iter().map(|name| (*name).into()).collect());
+        let pairs = self.pairs.iter().map(|(first, second)| format!("{first}, {second}").into()).collect();
+        shared::Reach { events, verbs, effective, traces, pairs }
+    }
+}
+
+/// The report of a campaign that has not begun.
+pub(super) fn blank_report(plan: &Plan) -> shared::Report {
+    let mut report = shared::Report::new("cluster", plan.profile.name(), convert(&Coverage::new()));
+    (report.mix, report.sabotage) = (convert(&plan.mix), plan.sabotage.map(|row| row.guard.to_owned()));
+    report
+}
+
+/// The goals of a report's profile, and how its seeds are played again.
+pub(crate) fn terms(report: &shared::Report) -> Terms {
+    let mix = serde_json::from_value(report.mix.clone()).unwrap_or(Mix::ALL);
+    let profile = PROFILES.iter().find(|profile| profile.name() == report.profile && report.like.is_none());
+    let word = |word: serde_json::Value| word.as_str().map(str::to_owned);
+    let flags = [
+        ("profile", report.like.is_none().then(|| report.profile.clone())),
+        ("engine", word(convert(&mix.engine)).filter(|_| mix.engine != EngineMix::Mix)),
+        ("wire", word(convert(&mix.wire)).filter(|_| mix.wire != WireMix::Mix)),
+        ("sabotage", report.sabotage.clone()),
+    ];
+    let venues = [(Venue::Fast, ""), (Venue::Full, " --wire full"), (Venue::Turmoil, " --engine turmoil")];
+    Terms {
+        goals: convert::<Coverage>(&report.coverage)
+            .goals(profile.map(|it| it.sometimes()).unwrap_or_default(), mix),
+        flags: flags.into_iter().filter_map(|(flag, value)| Some(format!(" --{flag} {}", value?))).collect(),
+        venues: venues.map(|(venue, flags)| (venue.key().to_owned(), (venue.name(), flags))).into(),
+        beyond_any_drill: report.sabotage.as_deref().and_then(sabotage::find).and_then(|row| row.uncaught),
+    }
+}

@@ -1,0 +1,290 @@
+//! A verdict says what it rests on. No drill passes that missed a check, and no correct program is blamed.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use firedrill_host::Programs;
+use serde_json::Value;
+
+use crate::calls::{PYTHON, has_python};
+
+/// A store with a log on one node, or a proxy to that on the others. Its argument names what it does after a restart.
+const SERVER: &str = r#"
+import os, socket, sys
+mode, me, again = sys.argv[1], socket.gethostname(), os.path.exists("log")
+log = os.open("log", os.O_WRONLY | os.O_CREAT | os.O_APPEND)
+os.fsync(os.open(".", os.O_RDONLY))
+rows = [line.split() for line in open("log") if line.endswith(" .\n")]
+os.write(log, b"\n")
+data = {key: value for key, value, _ in (rows[::-1] if mode == "rolls-back" else rows)}
+if again and mode == "crashes": sys.exit("error: " + ("torn record" if len(rows) % 2 else "no checkpoint") + " at %d" % len(rows))
+while again and mode == "deaf": os.read(os.pipe()[0], 1)
+def answer(line):
+    if again and mode.startswith("-"): return mode.replace("_", " ")
+    if me != "a":
+        try:
+            with socket.create_connection(("a", 9000), 1) as to:
+                to.sendall(line.encode())
+                return to.makefile().readline().strip() or "-ERR lost"
+        except OSError: return "-ERR lost"
+    verb, key, *value = line.split()
+    if verb == "get": return data.get(key, "none")
+    os.write(log, ("%s %s .\n" % (key, value[0])).encode()); os.fsync(log)
+    data[key] = value[0]
+    return "-ERR timeout" if mode == "unsure" and int(value[0]) % 3 == 0 else "OK"
+server = socket.create_server(("", 9000))
+while True:
+    with server.accept()[0] as client:
+        try: client.sendall(answer(client.recv(99).decode()).encode() + b"\r\n")
+        except (OSError, ValueError): pass
+"#;
+
+const SPEAKS: &str = "write = \"TCP :9000 set {key} {value}\"\nread = \"TCP :9000 get {key}\"\n";
+
+fn store(mode: &str) -> String {
+    format!("program = \"{PYTHON} -S store.py {mode}\"\nfiles = {{ \"store.py\" = '''{SERVER}''' }}\n")
+}
+
+fn power_loss(host: &str) -> String {
+    format!("[[step]]\nat = \"1500ms\"\nkill = \"{host}\"\n[[step]]\nat = \"1990ms\"\nrestart = \"{host}\"\n")
+}
+
+/// Writes a drill of two seconds. `rest` begins inside its `[config]`.
+fn drill(name: &str, nodes: usize, rest: &str) -> PathBuf {
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("verdicts").join(name);
+    let _absent = fs::remove_dir_all(&folder);
+    fs::create_dir_all(&folder).unwrap();
+    let head = format!(
+        "name = \"{name}\"\nabout = \"-\"\ntime_limit = \"2s\"\nnodes.count = {nodes}\nliveness.settle_within = \"4s\"\n"
+    );
+    fs::write(folder.join("drill.toml"), format!("{head}[config]\n{rest}")).unwrap();
+    folder.join("drill.toml")
+}
+
+/// The exit code of a command on a drill, and both its streams.
+fn call(verb: &str, drill: &Path, flags: &str) -> (u8, String, String) {
+    let arguments =
+        [verb, drill.to_str().unwrap()].into_iter().chain(flags.split_whitespace()).map(str::to_owned);
+    let (mut out, mut err) = (Vec::new(), Vec::new());
+    let exit = firedrill::command::run(&Programs, Path::new("."), arguments, &mut out, &mut err);
+    (exit.code(), String::from_utf8(out).unwrap(), String::from_utf8(err).unwrap())
+}
+
+fn json(verb: &str, drill: &Path, flags: &str) -> Value {
+    let (_, out, err) = call(verb, drill, &format!("{flags} --format json"));
+    serde_json::from_str(&out).unwrap_or_else(|_| panic!("{out}{err}"))
+}
+
+/// A drill ends with this code, and its identity or, if it passes, what it skipped has this text in it.
+#[track_caller]
+fn ends(name: &str, nodes: usize, rest: &str, code: u8, says: &str) -> Value {
+    let run = json("run", &drill(name, nodes, rest), "");
+    let told = format!("{} {}", run["identity"], run["basis"]);
+    assert!(
+        run["exit_code"] == code && told.contains(says),
+        "{name}: {} {told} {}",
+        run["exit_code"],
+        run["violation"]
+    );
+    run
+}
+
+#[test]
+fn clients_ask_the_nodes_that_serve_them() {
+    if !has_python() {
+        return;
+    }
+    let only_a = |mode| {
+        format!("program = \"sleep 1000\"\n[config_for.a]\n{}{SPEAKS}{}", store(mode), power_loss("a"))
+    };
+    ends("one-serves", 2, &only_a("rolls-back"), 1, "linearizable");
+    let run = ends("one-serves-well", 2, &only_a("well"), 0, "read_back");
+    assert!(run["basis"]["acknowledged"].as_u64() > Some(20), "{}", run["basis"]);
+}
+
+#[test]
+fn a_check_that_the_file_asks_for_and_that_did_not_run_is_no_pass() {
+    let (sleeps, killed) = ("program = \"sleep 1000\"\n", "[[step]]\nat = \"1s\"\nkill = \"a\"\n");
+    let checker = "program = \"sleep 3\"\nends = true\n";
+    for (name, nodes, rest, says) in [
+        ("killed-checker", 1, format!("{checker}{killed}"), "never ran to its end"),
+        (
+            "stopped-checker",
+            1,
+            format!("{checker}{}", killed.replace("kill", "stop")),
+            "never ran to its end",
+        ),
+        ("no-read", 1, format!("{sleeps}write = \"PUT /{{key}}\"\n"), "no `read`"),
+        ("nobody-serves", 1, format!("{sleeps}[clients]\ncount = 5\n"), "the file has [clients]"),
+        (
+            "unready-beside-the-dead",
+            2,
+            format!("{sleeps}ready = \"GET /\"\n{killed}"),
+            "it does not hold, but a is down",
+        ),
+        ("dead-and-unasked", 1, format!("{sleeps}ready = \"GET /\"\n{killed}"), "a is down"),
+    ] {
+        assert_eq!(ends(name, nodes, &rest, 4, says)["verdict"], "incomplete");
+    }
+    ends(
+        "meant",
+        1,
+        &format!("{checker}{killed}[oracles.off]\nchecked = \"it is meant\"\n"),
+        0,
+        "never ran to its end",
+    );
+    ends("run-again", 1, &format!("{checker}{}", power_loss("a")), 0, "\"ends\"");
+    if has_python() {
+        ends("never-read-back", 1, &format!("{}{SPEAKS}{killed}", store("well")), 4, "read_back");
+        let one_left = format!("{}{SPEAKS}{}", store("well"), killed.replace("\"a\"", "\"b\""));
+        ends("read-back-from-the-rest", 2, &one_left, 0, "answers_clients\",\"required\":false");
+    }
+}
+
+#[test]
+fn a_client_that_has_finished_is_not_down() {
+    let rest = "program = \"sleep 1000\"\n[config_for.a]\nready = \"GET /\"\n[config_for.b]\nprogram = \"sleep 1\"\nends = true\n";
+    ends("finished-client", 2, rest, 3, "ready on sleep");
+}
+
+#[test]
+fn random_drills_spare_a_program_that_has_to_end() {
+    let rest = "program = \"sleep 1000\"\n[config_for.b]\nprogram = \"sleep 3\"\nends = true\n";
+    let report = json("fuzz", &drill("spared", 3, rest), "--seeds 0..40");
+    assert_eq!(
+        (&report["exit_code"], &report["basis"]["checked"]["ends"]),
+        (&0.into(), &40.into()),
+        "{report}"
+    );
+    assert!(report["coverage"]["effective"]["kill"].as_u64() > Some(10), "{report}");
+}
+
+#[test]
+fn a_node_that_served_has_to_serve_or_refuse_again() {
+    if !has_python() {
+        return;
+    }
+    for (name, mode, refused, code) in [
+        ("errs", "-ERR_broken", "", 3),
+        ("refuses", "-READONLY_replica", "", 0),
+        ("refuses-by-the-file", "-ERR_not_leader", "refused = [\"not leader\"]\n", 0),
+        ("deaf", "deaf", "", 3),
+        ("standby", "deaf", "refused = [\"not listening\"]\n", 0),
+    ] {
+        let says = if code == 0 { "answers_clients" } else { "has neither served nor refused" };
+        ends(name, 2, &format!("{}{SPEAKS}{refused}{}", store(mode), power_loss("b")), code, says);
+    }
+}
+
+#[test]
+fn an_error_leaves_the_outcome_unknown_unless_the_file_says_refused() {
+    if has_python() {
+        ends("unsure", 1, &format!("{}{SPEAKS}", store("unsure")), 0, "linearizable");
+        ends(
+            "lies",
+            1,
+            &format!("{}{SPEAKS}refused = [\"timeout\"]\n", store("unsure")),
+            1,
+            "linearizable on",
+        );
+    }
+}
+
+#[test]
+fn an_eventual_store_may_not_roll_a_key_back() {
+    if !has_python() {
+        return;
+    }
+    let eventual =
+        |mode, more| format!("{}{SPEAKS}{}{more}[clients]\neventual = true\n", store(mode), power_loss("a"));
+    ends("keeps", 1, &eventual("well", ""), 0, "converges");
+    // After the faults, clients write once more, which may hide one key.
+    ends(
+        "rolls-back",
+        1,
+        &eventual("rolls-back", "").replace("eventual = true", "eventual = true\nkeys = 4"),
+        3,
+        "key is back at",
+    );
+    let stepped = "[[step]]\nat = \"1995ms\"\nclock_step = { target = \"a\", by = \"-1s\" }\n";
+    ends("by-its-clock", 1, &eventual("rolls-back", stepped), 0, "a clock is wrong");
+}
+
+#[test]
+fn two_causes_of_one_exit_are_two_failures_and_each_keeps_its_identity() {
+    if !has_python() {
+        return;
+    }
+    let file = drill("two-causes", 1, &format!("{}{SPEAKS}{}", store("crashes"), power_loss("a")));
+    let found = file.with_file_name("found");
+    let report = json("fuzz", &file, &format!("--seeds 0..16 --budget 12s --keep {}", found.display()));
+    let failures = report["failures"].as_array().unwrap();
+    let identities: Vec<&str> = failures.iter().map(|failed| failed["identity"].as_str().unwrap()).collect();
+    assert_eq!(
+        identities,
+        ["no checkpoint", "torn record"]
+            .map(|cause| format!("stays_up on python3: exits with code error {cause} at"))
+    );
+    for (failed, other) in failures.iter().zip(["torn record", "no checkpoint"]) {
+        let small = Path::new(failed["file"].as_str().unwrap());
+        let run = json("run", small, "");
+        assert_eq!(run["identity"], failed["identity"]);
+        assert!(run["last_lines"][0].as_str().unwrap().starts_with("error: "), "{run}");
+        let text = fs::read_to_string(small).unwrap();
+        for (fails, code) in [(failed["identity"].to_string(), 0), (format!("\"stays_up: {other}\""), 1)] {
+            fs::write(small, format!("fails = {fails}\n{text}")).unwrap();
+            assert_eq!(call("run", small, "").0, code, "{fails}");
+        }
+    }
+}
+
+#[test]
+fn a_run_that_the_machine_could_not_serve_tells_its_story_and_a_pass_names_what_was_refused() {
+    let (code, out, err) =
+        call("run", &drill("forks", 1, "program = \"/bin/sh -c 'echo hello; sleep 3; true'\"\n"), "-q");
+    assert!(
+        code == 2 && out.contains("hello") && out.contains("NO VERDICT") && err.contains("another process"),
+        "{out}{err}"
+    );
+    if has_python() {
+        let calls = format!(
+            "program = \"{PYTHON} -S -c 'import ctypes, time; ctypes.CDLL(None).syscall(425); time.sleep(99)'\"\n"
+        );
+        let (code, out, _) = call("run", &drill("refused-call", 1, &calls), "-q");
+        assert!(code == 0 && out.contains("calls io_uring_setup"), "{out}");
+    }
+}
+
+#[test]
+fn what_a_program_prints_stays_text_in_every_format() {
+    let printed = r"\\033[2JM1\\033]0;x\\007\\n::error::M2\\nx\\r::error::M3\\n##[error]M4\\302\\233</script>]]>\\nerror ::error::M5\\n";
+    let file = drill("markup", 1, &format!("program = \"printf '{printed}'\"\n"));
+    let formats = ["text", "json", "junit", "sarif", "github", "mermaid", "perfetto"];
+    let runs = formats.map(|format| ("run", format!("--format {format}")));
+    let fuzz = format!("--seeds 0 --keep {}", file.with_file_name("found").display());
+    for (verb, flags) in
+        runs.into_iter().chain([("explain", String::new()), ("shrink", String::new()), ("fuzz", fuzz)])
+    {
+        let (_, out, err) = call(verb, &file, &flags);
+        let all = out + &err;
+        assert!(all.contains("M5"), "{verb} {flags}: {all}");
+        let obeyed = ["\x1b[2J", "\x1b]", "\x07", "\r", "\u{9b}", "##[", " ::error::M", "\n::error::M"];
+        assert_eq!(obeyed.iter().find(|sequence| all.contains(*sequence)), None, "{verb} {flags}: {all}");
+    }
+}
+
+#[test]
+fn a_budget_ends_a_drill_that_is_under_way() {
+    if !has_python() {
+        return;
+    }
+    // Without a budget each of these commands takes days.
+    let file = drill("slow", 1, &format!("{}{SPEAKS}", store("well")));
+    fs::write(&file, fs::read_to_string(&file).unwrap().replacen("\"2s\"", "\"300d\"", 1)).unwrap();
+    for (verb, says) in
+        [("fuzz", "no drill was played to its end"), ("shrink", "raise --budget"), ("why", "raise that")]
+    {
+        let (code, out, err) = call(verb, &file, "--budget 200ms");
+        assert!(code == 4 && (out.clone() + &err).contains(says), "{verb}: {out}{err}");
+    }
+}

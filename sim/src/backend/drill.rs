@@ -1,0 +1,160 @@
+//! A scenario that a back end has read: it can be played, explained and shrunk.
+
+use std::fmt;
+use std::sync::Arc;
+
+use serde_json::{Map, Value};
+
+use super::halt::Halt;
+use super::outcome::Outcome;
+use crate::file::SourceFile;
+use crate::say::counted;
+use crate::stop::Stop;
+
+/// A valid scenario, with the flags that it is played with.
+pub trait Drill: Send + Sync {
+    /// What every scenario has.
+    fn head(&self) -> Head;
+
+    /// The scenario as one file that includes nothing.
+    fn text(&self) -> String;
+
+    /// Plays it.
+    ///
+    /// # Errors
+    /// Why there is no outcome. A drill that fails has one.
+    fn play(&self, play: &Play) -> Result<Outcome, Halt>;
+
+    /// Plays it, and tells its story.
+    ///
+    /// # Errors
+    /// As [`Drill::play`].
+    fn explain(&self, play: &Play) -> Result<(Outcome, Story), Halt>;
+
+    /// Looks for the smallest drill whose failure has the same identity. `None` if this one passes.
+    ///
+    /// # Errors
+    /// As [`Drill::play`]. A search that is stopped returns what it has.
+    fn shrink(&self, shrink: Shrink<'_>) -> Result<Option<Shrunk>, Halt>;
+}
+
+/// What every scenario has.
+#[derive(Debug, Clone)]
+pub struct Head {
+    /// Its name.
+    pub name: String,
+    /// Its story.
+    pub about: String,
+    /// The seed, unless the command names one.
+    pub seed: u64,
+    /// The names of its hosts.
+    pub hosts: Vec<String>,
+    /// How many steps it has.
+    pub steps: usize,
+    /// Its files, to which spans point.
+    pub files: Vec<SourceFile>,
+    /// The back end's flags for a command line, each after a space.
+    pub flags: String,
+}
+
+impl Head {
+    /// Where it was read from.
+    pub fn path(&self) -> &str {
+        self.files.first().map_or("", |file| &file.path)
+    }
+
+    pub(crate) const fn size(&self) -> Size {
+        Size { steps: self.steps, hosts: self.hosts.len() }
+    }
+}
+
+/// How a drill is played, and what is kept of the run.
+#[derive(Debug, Clone, Default)]
+pub struct Play {
+    /// Replaces the drill's own seed.
+    pub seed: Option<u64>,
+    /// Keep the timeline.
+    pub story: bool,
+    /// Keep what can be drawn.
+    pub trace: bool,
+    /// Keep the schedule and the trail.
+    pub record: bool,
+    /// Find out what the event with this number is.
+    pub tell_event: Option<usize>,
+    /// Ends the run.
+    pub stop: Stop,
+}
+
+/// The story of a run.
+pub struct Story {
+    /// For people: what follows the header.
+    pub text: String,
+    /// Whether that has the verdict in it.
+    pub has_verdict: bool,
+    /// For programs: fields beside those of every run.
+    pub fields: Map<String, Value>,
+    /// More text and fields, which take many runs.
+    pub more: Option<More>,
+}
+
+type More = Box<dyn FnOnce(&Stop) -> (String, Map<String, Value>)>;
+
+/// A search for a smaller drill.
+pub struct Shrink<'a> {
+    /// Replaces the drill's own seed.
+    pub seed: Option<u64>,
+    /// The name of the small drill.
+    pub name: &'a str,
+    /// What is shrunk, for the comment of its file: `seed 7 of kv.toml`.
+    pub origin: &'a str,
+    /// The command that plays that file, without the back end's flags.
+    pub command: &'a str,
+    /// Every node stays, under its name.
+    pub keep_nodes: bool,
+    /// Whether the result goes into the report of a campaign, which should not depend on the machine.
+    pub in_campaign: bool,
+    /// Ends the search.
+    pub stop: &'a Stop,
+    /// Called after each run, with the number of runs and the size of the smallest drill so far.
+    pub progress: &'a mut dyn FnMut(u64, Size),
+}
+
+/// The smallest drill that was found.
+pub struct Shrunk {
+    /// The drill, with the seed and the flags that it fails with.
+    pub drill: Arc<dyn Drill>,
+    /// Its file, with a comment on what it shows.
+    pub text: String,
+    /// The back end's flags that it needs, each after a space.
+    pub flags: String,
+    /// Runs that the search took.
+    pub runs: u64,
+    /// Why the search ended.
+    pub ended: Ended,
+}
+
+/// Why the search ended.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Ended {
+    /// Nothing smaller that was tried fails.
+    Minimal,
+    /// It had its runs, or its inputs.
+    RunsMax,
+    /// It was asked to stop.
+    Stopped,
+}
+
+/// How large a drill is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Size {
+    /// Its steps.
+    pub steps: usize,
+    /// Its hosts.
+    pub hosts: usize,
+}
+
+impl fmt::Display for Size {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}, {}", counted(self.steps, "step"), counted(self.hosts, "host"))
+    }
+}

@@ -1,0 +1,19 @@
+//! Back ends: what the command needs from whatever it drills.
+//!
+//! The command, campaigns, artifacts and all formats exist once. A [`Backend`] reads the files that are meant for it, and gives a
+//! [`Drill`] for each. Playing one gives an [`Outcome`].
+//!
+//! These traits serve the back ends of this repository, and change with them. To drill something of your own, implement
+//! [`System`](crate::System).
+
+mod drill;
+mod halt;
+mod interface;
+mod outcome;
+mod source;
+
+pub use self::drill::{Drill, Ended, Head, Play, Shrink, Shrunk, Size, Story};
+pub use self::halt::Halt;
+pub use self::interface::{Backend, Call, Listing, Request, Starter, Template, Topic};
+pub use self::outcome::{Outcome, Traced};
+pub use self::source::{Settings, Source, names_program};

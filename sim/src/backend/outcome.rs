@@ -1,0 +1,119 @@
+//! What came of a run, whatever was drilled: the input of every format.
+
+use super::source::Settings;
+use crate::artifact::Mark;
+use crate::basis::Basis;
+use crate::clients::Operation;
+use crate::file::{Report, Span};
+use crate::outcome::{Applied, Entry, ExpectationResult, Failure, Happening, Numbers, Verdict, Violation};
+use crate::page::trace::Trace;
+use crate::page::{Drawing, Legend};
+use crate::results::Fact;
+use crate::scenario::CHECKED;
+use crate::stop::Stop;
+use crate::why::{Replay, Run, Why};
+
+/// What came of a run.
+#[non_exhaustive]
+pub struct Outcome {
+    /// The seed that was used.
+    pub seed: u64,
+    /// The back end's flags, as the run resolved them.
+    pub settings: Settings,
+    /// The same for a command line, each after a space.
+    pub flags: String,
+    /// How it ended.
+    pub verdict: Verdict,
+    /// Why it failed, if it did.
+    pub failure: Option<Failure>,
+    /// The [identity](crate::identity) of that failure.
+    pub identity: Option<String>,
+    /// The invariant that broke.
+    pub violation: Option<Violation>,
+    /// What the node that it is about printed last.
+    pub last_lines: Vec<String>,
+    /// Why the failure says nothing of the system: the simulation could not do something.
+    pub void: Option<Report>,
+    /// Each expectation, in the order of the file.
+    pub expectations: Vec<ExpectationResult>,
+    /// Steps that never fired, and where they stand.
+    pub unfired: Vec<(String, Span)>,
+    /// Steps that changed nothing, and where they stand.
+    pub ineffective: Vec<(String, Span)>,
+    /// What the verdict rests on.
+    pub basis: Basis,
+    /// Counts and times.
+    pub numbers: Numbers,
+    /// A fingerprint of every event, in hexadecimal.
+    pub digest: String,
+    /// What clients asked and were told.
+    pub history: Vec<Operation>,
+    /// What ran, for people.
+    pub header: Vec<Fact>,
+    /// What happened, in order.
+    pub timeline: Vec<Entry>,
+    /// The beginnings of the lines that a folded timeline keeps.
+    pub landmarks: &'static [&'static str],
+    /// What else the back end shows of the run, ready to print.
+    pub sections: String,
+    /// The faults as they were applied, if the run was recorded.
+    pub schedule: Vec<Applied>,
+    /// A mark of each event, likewise.
+    pub trail: Vec<Mark>,
+    /// What the event with this number was, where that is known.
+    pub happening: Box<dyn Fn(usize) -> Option<Happening> + Send>,
+    /// What can be drawn, if the run was traced.
+    pub traced: Option<Box<dyn Traced>>,
+}
+
+impl Outcome {
+    /// A run of which only the end is known yet.
+    pub fn new(seed: u64, verdict: Verdict, failure: Option<Failure>) -> Self {
+        Self {
+            seed,
+            settings: Settings::new(),
+            flags: String::new(),
+            verdict,
+            failure,
+            identity: None,
+            violation: None,
+            last_lines: Vec::new(),
+            void: None,
+            expectations: Vec::new(),
+            unfired: Vec::new(),
+            ineffective: Vec::new(),
+            basis: Basis::default(),
+            numbers: Numbers::default(),
+            digest: String::new(),
+            history: Vec::new(),
+            header: Vec::new(),
+            timeline: Vec::new(),
+            landmarks: &[],
+            sections: String::new(),
+            schedule: Vec::new(),
+            trail: Vec::new(),
+            happening: Box::new(|_| None),
+            traced: None,
+        }
+    }
+
+    /// Whether nothing failed, but a check that the file asks for did not run.
+    pub(crate) fn is_incomplete(&self) -> bool {
+        self.violation.as_ref().is_some_and(|broken| broken.oracle == CHECKED.name)
+    }
+}
+
+/// A run with all its messages and beliefs.
+pub trait Traced: Send {
+    /// Its lanes, and the back end's names for what is on them.
+    fn lanes(&self) -> (&Trace, &Legend);
+
+    /// Its page. `reproduce` is the command that shows the run again.
+    fn page(&self, reproduce: &str, why: Option<Why>) -> String;
+
+    /// The run for another tool.
+    fn draw(&self, drawing: Drawing) -> String;
+
+    /// The drill, ready to be given other futures, and the run as the search for the deciding moment reads it.
+    fn futures(&self, stop: &Stop) -> (Box<dyn Replay + '_>, Run);
+}

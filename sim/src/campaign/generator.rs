@@ -1,0 +1,194 @@
+//! The drills of a campaign: what a back end draws, with the corpus that may take their place.
+
+use std::ops::Deref;
+use std::path::Path;
+use std::sync::Arc;
+
+use super::report::Report;
+use super::tested::Tested;
+use crate::backend::{Drill, Halt};
+use crate::steer::{self, Corpus, Drills, Summary};
+use crate::stop::Stop;
+use crate::system::Apart;
+
+/// A process of its own is worth its start only for several seeds.
+const SEEDS_APART: u64 = 8;
+
+/// The random drills of a back end.
+pub trait Draws: Drills + Send + Sync {
+    /// The report of a campaign of them that has not begun.
+    fn report(&self) -> Report;
+
+    /// Plays the drill that stands for a seed. `for_corpus` asks for [`Tested::reached`].
+    ///
+    /// # Errors
+    /// Why it has no outcome.
+    fn test(&self, seed: u64, drill: &Self::Drill, for_corpus: bool, stop: &Stop) -> Result<Tested, Halt>;
+
+    /// The drill, to be looked at, and where it runs.
+    fn open(&self, drill: Self::Drill) -> (Arc<dyn Drill>, &'static str);
+
+    /// Where the drill of a seed runs, without drawing it: that may be what hangs.
+    fn venue(&self, seed: u64) -> &'static str;
+
+    /// As [`System::apart`](crate::System::apart).
+    fn apart(&self) -> Option<Apart> {
+        None
+    }
+}
+
+/// What ends the drills of a campaign.
+#[derive(Debug, Clone, Default)]
+pub struct Stops {
+    /// No random drill begins after this.
+    pub begin: Stop,
+    /// No random drill goes on after this.
+    pub finish: Stop,
+    /// No file of the corpus does. It outlasts a budget, as a file that is not played might have failed.
+    pub all: Stop,
+}
+
+/// [`Draws`] and a corpus, without their types. A drill has a *place* among those that are played here, and a seed.
+pub trait Generator: Send + Sync {
+    /// The report of a campaign that has not begun.
+    fn report(&self) -> Report;
+
+    /// How many seeds a thread takes at a time.
+    fn batch(&self) -> u64;
+
+    /// Plays drills, by place and seed, until one is stopped, or one fails and `fail_fast` is set.
+    ///
+    /// # Errors
+    /// Why one could not be played.
+    fn play(&self, batch: &[(u64, u64)], fail_fast: bool, stops: &Stops) -> Result<Vec<Tested>, Halt>;
+
+    /// The drill of a place that has had its turn, and where it runs.
+    fn drill(&self, place: u64, seed: u64) -> (Arc<dyn Drill>, &'static str);
+
+    /// As [`Draws::venue`].
+    fn venue(&self, seed: u64) -> &'static str;
+
+    /// The file of the corpus at a place.
+    fn file(&self, place: u64) -> Option<&Path>;
+
+    /// As [`Corpus::leaves_room`].
+    ///
+    /// # Errors
+    /// Likewise.
+    fn leaves_room(&self, seeds: u64) -> Result<(), String>;
+
+    /// As [`Corpus::is_quiet_after`].
+    fn is_quiet_after(&self, drills: u64) -> bool;
+
+    /// As [`Corpus::summary`].
+    fn summary(&self, played: u64) -> Option<Summary>;
+
+    /// As [`steer::save`].
+    ///
+    /// # Errors
+    /// Likewise.
+    fn save(&self, played: u64, hurry: &Stop) -> Result<(), String>;
+}
+
+/// The [`Generator`] of these draws and this corpus.
+#[derive(Debug)]
+pub struct Steered<D, C>(pub D, pub C);
+
+impl<D: Draws, C> Generator for Steered<D, C>
+where
+    D::Drill: Send + Sync,
+    C: Deref<Target = Corpus<D::Drill>> + Send + Sync,
+{
+    fn report(&self) -> Report {
+        self.0.report()
+    }
+
+    fn batch(&self) -> u64 {
+        if self.0.apart().is_some() { SEEDS_APART } else { 1 }
+    }
+
+    fn play(&self, batch: &[(u64, u64)], fail_fast: bool, stops: &Stops) -> Result<Vec<Tested>, Halt> {
+        let Self(draws, corpus) = self;
+        let turns: Vec<_> = batch.iter().map(|(place, _)| corpus.turn(*place)).collect();
+        let drills: Vec<_> = batch.iter().map(|(place, seed)| corpus.drill(draws, *place, *seed)).collect();
+        let play = || {
+            let mut all: Vec<Tested> = Vec::new();
+            for (&(place, seed), drill) in batch.iter().zip(&drills) {
+                let is_file = corpus.file(place).is_some();
+                let has_failed = all.last().is_some_and(|tested| tested.failure.is_some());
+                if fail_fast && has_failed || !is_file && stops.begin.is_due() {
+                    break;
+                }
+                match draws.test(
+                    seed,
+                    drill,
+                    corpus.is_on(),
+                    if is_file { &stops.all } else { &stops.finish },
+                ) {
+                    Ok(tested) => all.push(tested),
+                    Err(Halt::Stopped(_)) => break,
+                    Err(halt) => return Err(halt.reasons().join("; ")),
+                }
+            }
+            Ok(all)
+        };
+        let played = match draws.apart() {
+            None => play(),
+            Some(apart) => {
+                let said = apart(&mut || serde_json::to_vec(&play()).unwrap_or_default());
+                serde_json::from_slice(&said).unwrap_or_else(|_| ended_early(batch, &stops.all))
+            }
+        };
+        let mut played =
+            played.map_err(|why| Halt::Internal(format!("a random drill cannot be played: {why}")))?;
+        // The corpus hears of them first: the report asks it when to end.
+        for ((turn, drill), tested) in turns.into_iter().zip(drills).zip(&mut played) {
+            if let Some(reached) = tested.reached.take() {
+                turn.passed(drill, reached);
+            }
+        }
+        Ok(played)
+    }
+
+    fn drill(&self, place: u64, seed: u64) -> (Arc<dyn Drill>, &'static str) {
+        self.0.open(self.1.drill(&self.0, place, seed))
+    }
+
+    fn venue(&self, seed: u64) -> &'static str {
+        self.0.venue(seed)
+    }
+
+    fn file(&self, place: u64) -> Option<&Path> {
+        self.1.file(place).map(|(path, _)| path.as_path())
+    }
+
+    fn leaves_room(&self, seeds: u64) -> Result<(), String> {
+        self.1.leaves_room(seeds)
+    }
+
+    fn is_quiet_after(&self, drills: u64) -> bool {
+        self.1.is_quiet_after(drills)
+    }
+
+    fn summary(&self, played: u64) -> Option<Summary> {
+        self.1.summary(played)
+    }
+
+    fn save(&self, played: u64, hurry: &Stop) -> Result<(), String> {
+        steer::save(&self.1, &self.0, played, &|| hurry.is_due())
+    }
+}
+
+/// The process of a batch has said nothing.
+fn ended_early(batch: &[(u64, u64)], interrupt: &Stop) -> Result<Vec<Tested>, String> {
+    // Ctrl-C ends that process at once, and takes a moment to be noticed in this one.
+    std::thread::sleep(std::time::Duration::from_millis(200));
+    if interrupt.is_due() {
+        return Ok(Vec::new());
+    }
+    let (many, first) = (batch.len(), batch[0].1);
+    Err(format!(
+        "the process that played {many} of them from seed {first} on has ended early; play them one by one, such as --seeds {first}, to \
+         see which does that"
+    ))
+}

@@ -1,0 +1,21 @@
+//! Campaigns: the random drills of many seeds on several threads, and one report, whatever is drilled.
+//!
+//! A back end [draws](Draws) drills and tests them. [`play`] hands out the seeds and gathers a [`Report`], and [`look`] shrinks the
+//! first seed of each kind of failure. Reports of shards merge.
+
+mod finding;
+mod generator;
+mod kept;
+mod page;
+mod play;
+mod report;
+mod tested;
+
+pub use self::finding::{Finding, look};
+pub(crate) use self::finding::{name, origin};
+pub use self::generator::{Draws, Generator, Steered, Stops};
+pub use self::kept::Kept;
+pub use self::page::page;
+pub use self::play::{Job, Plan, Progress, Wish, play};
+pub use self::report::{FORMAT, Failed, Found, GOALS_FROM_SEEDS, MergeError, Report, Terms, Totals};
+pub use self::tested::{Coverage, Reach, Tested};

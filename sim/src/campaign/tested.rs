@@ -1,0 +1,91 @@
+//! The result of one seed, and what the drills of many reached.
+//!
+//! A name is counted once per drill, however often it occurred, so shards and threads add up in any order.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::basis::{Basis, count, merge};
+use crate::outcome::Failure;
+use crate::steer::Reached;
+
+/// The result of one seed.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Tested {
+    /// The seed.
+    pub seed: u64,
+    /// Where it ran, in a word.
+    pub venue: Cow<'static, str>,
+    /// Why it failed, if it did.
+    pub failure: Option<Failure>,
+    /// The [identity](crate::identity) of that.
+    pub identity: String,
+    /// Whether that is about liveness.
+    pub liveness: bool,
+    /// Why the run says nothing of the system, if it does not.
+    pub void: Option<String>,
+    /// Inputs handled.
+    pub events: u64,
+    /// Inputs that a drill of this size is expected to handle; 0 if nobody knows.
+    pub expected: u64,
+    /// Virtual time, in microseconds.
+    pub simulated_us: u64,
+    /// What it reached.
+    pub reach: Reach,
+    /// The goals of the scenario that it reached.
+    pub goals: Vec<String>,
+    /// What a corpus keeps it for, if one asked and it passed.
+    pub reached: Option<Reached>,
+    /// What its verdict rests on.
+    pub basis: Basis,
+}
+
+/// What one drill reached, by the fields of [`Coverage`].
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "those of `Coverage`")]
+pub struct Reach {
+    pub events: Vec<Cow<'static, str>>,
+    pub verbs: Vec<Cow<'static, str>>,
+    pub effective: Vec<Cow<'static, str>>,
+    pub traces: Vec<Cow<'static, str>>,
+    pub pairs: Vec<Cow<'static, str>>,
+}
+
+/// Drills that reached something, by its name. What no drill reached is there with 0.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Coverage {
+    /// Events that nodes reported.
+    pub events: BTreeMap<String, u64>,
+    /// Verbs that fired.
+    pub verbs: BTreeMap<String, u64>,
+    /// Verbs that changed something.
+    pub effective: BTreeMap<String, u64>,
+    /// Traces that no event reports, but the state of nodes shows.
+    #[serde(default)]
+    pub traces: BTreeMap<String, u64>,
+    /// `kill, partition`: the second close upon the first.
+    pub pairs: BTreeMap<String, u64>,
+}
+
+impl Coverage {
+    /// Adds what one drill reached.
+    pub fn add(&mut self, Reach { events, verbs, effective, traces, pairs }: &Reach) {
+        for (counts, names) in self.all().into_iter().zip([events, verbs, effective, traces, pairs]) {
+            names.iter().for_each(|name| count(counts, name, 1));
+        }
+    }
+
+    /// Adds what other drills reached.
+    pub fn merge(&mut self, Self { events, verbs, effective, traces, pairs }: &Self) {
+        for (counts, others) in self.all().into_iter().zip([events, verbs, effective, traces, pairs]) {
+            merge(counts, others);
+        }
+    }
+
+    const fn all(&mut self) -> [&mut BTreeMap<String, u64>; 5] {
+        [&mut self.events, &mut self.verbs, &mut self.effective, &mut self.traces, &mut self.pairs]
+    }
+}

@@ -1,0 +1,450 @@
+//! The arguments of the command, and the help that teaches them. Back ends add flags of their own.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::builder::PossibleValuesParser;
+use clap::{Arg, Args, CommandFactory, Parser, Subcommand, value_parser};
+
+use super::called::name;
+use super::options::{CampaignArgs, RunFormat, StoryFormat, seed, time};
+use super::topics;
+use super::why::SearchArgs;
+use crate::backend::Backend;
+use crate::file::has_extension;
+use crate::results::Format;
+use crate::seeds::{SEEDS_VAR, Seeds};
+use crate::terminal::Speed;
+
+/// Where to look for scenarios by default.
+pub(crate) const SCENARIOS: &str = "scenarios";
+
+const LONG_ABOUT: &str = "\
+Deterministic simulation testing and fault injection for small clusters.
+
+A drill is a file: some nodes, some faults, and what must hold. The nodes run your server as it is, a state machine in \
+Rust, or the cluster code that comes with firedrill. Time is simulated, and a run follows from a seed: the same seed \
+gives the same run, bit for bit. A failure comes with the two facts that contradict each other.";
+
+/// The command line with all that these back ends add. The command of one system has a folder of scenarios, and needs no `init`.
+pub(super) fn command(backends: &[&dyn Backend], is_of_a_system: bool) -> clap::Command {
+    let paths = Arg::new("paths").value_name("FILE|FOLDER").help("Where to look").num_args(0..);
+    let scenarios = clap::Command::new("scenarios").about("Each scenario with its story");
+    let listings = backends.iter().flat_map(|backend| backend.listings());
+    let listings = listings.map(|listing| clap::Command::new(listing.name).about(listing.about));
+    let lists = std::iter::once(scenarios.arg(paths.value_parser(value_parser!(PathBuf)))).chain(listings);
+    let mut cli =
+        Cli::command().after_help(topics::lesson(backends, is_of_a_system)).mut_subcommands(|command| {
+            let required = |arg: Arg| arg.required(!is_of_a_system);
+            match command.get_name() {
+                "run" | "validate" => command.mut_arg("paths", required),
+                "replay" => command.mut_arg("files", required),
+                "init" => command.hide(is_of_a_system),
+                "list" => command.disable_help_subcommand(true).subcommands(lists.clone()).after_help(LIST),
+                "schema" => command.mut_arg("backend", |arg| {
+                    arg.value_parser(PossibleValuesParser::new(backends.iter().map(|backend| backend.name())))
+                }),
+                "help" => command.after_help(topics::index(backends)).mut_arg("topic", |arg| {
+                    arg.value_parser(topics::names(backends)).hide_possible_values(true)
+                }),
+                _ => command,
+            }
+        });
+    for backend in backends {
+        cli = backend.extend(cli);
+    }
+    // Examples are shown as they have to be typed.
+    cli.mut_subcommands(|command| match command.get_after_help().map(ToString::to_string) {
+        Some(help) => command.after_help(help.replace("  firedrill ", &format!("  {} ", name()))),
+        None => command,
+    })
+}
+
+const LIST: &str = "\
+Examples:
+  firedrill list scenarios                            the scenarios in the folder `scenarios`
+  firedrill list scenarios scenarios/netting          those of one folder";
+
+/// Deterministic simulation testing and fault injection for small clusters.
+#[derive(Debug, Parser)]
+#[command(name = "firedrill", version, long_about = LONG_ABOUT)]
+#[command(disable_help_subcommand = true)]
+pub(crate) struct Cli {
+    /// What to do.
+    #[command(subcommand)]
+    pub(crate) command: Option<Command>,
+}
+
+/// The subcommands.
+#[derive(Debug, Subcommand)]
+pub(crate) enum Command {
+    /// Run drills and report what happened
+    Run(RunArgs),
+    /// Play random drills from seeds, then shrink and keep the ones that fail
+    Fuzz(FuzzArgs),
+    /// Make a failing drill as small as possible
+    Shrink(ShrinkArgs),
+    /// Tell the story of one drill: what broke, who believed what, and why
+    Explain(ExplainArgs),
+    /// Find the moment at which a failure became inevitable, and what decided it
+    Why(WhyArgs),
+    /// Draw one drill as a page: lanes, messages, faults, roles and numbers over time
+    Report(ReportArgs),
+    /// Run a recorded failure again: is it still the same run?
+    Replay(ReplayArgs),
+    /// Merge the reports of a campaign's shards, and end as the whole campaign would
+    Merge(MergeArgs),
+    /// Write a first drill and a CI workflow to start from
+    Init(InitArgs),
+    /// Check scenario files without running them
+    Validate(ValidateArgs),
+    /// List scenarios, or the words that they are written in
+    List,
+    /// Print the JSON schema of scenario files, for editors
+    Schema(SchemaArgs),
+    /// Print a script with which a shell completes commands, options and names
+    Completions(CompletionsArgs),
+    /// Explain a topic, such as `scenario` or `exit-codes`, or a command
+    Help(HelpArgs),
+}
+
+/// `firedrill run`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = "\
+Examples:
+  firedrill run drill.toml                                one drill, reported in full
+  firedrill run scenarios                                 every drill, one line each
+  firedrill run drill.toml --seeds 0..100                 until a seed fails
+  firedrill run drill.toml --seed 7 --twice               is seed 7 deterministic?
+  firedrill run scenarios --format json | jq .verdict     one JSON object per line
+  firedrill run drill.toml --watch                        slow enough to follow
+  firedrill run drill.toml --format perfetto > run.json   for ui.perfetto.dev")]
+pub(crate) struct RunArgs {
+    /// Scenario files, or folders of them (names that begin with `_` are for includes and are skipped)
+    #[arg(value_name = "FILE|FOLDER")]
+    pub(crate) paths: Vec<PathBuf>,
+    /// Seed of every random choice [default: the scenario's own]
+    #[arg(long, value_name = "N", value_parser = seed, allow_negative_numbers = true)]
+    pub(crate) seed: Option<u64>,
+    /// Play the seeds FROM..TO (without TO) one after the other, and report the first that fails
+    #[arg(long, value_name = "RANGE", conflicts_with_all = ["seed"])]
+    pub(crate) seeds: Option<Seeds>,
+    /// Run every drill twice and compare every event; the first drill of a program or a state machine always is
+    #[arg(long)]
+    pub(crate) twice: bool,
+    /// Also draw the run as a page; for one scenario (`firedrill report` only draws the page)
+    #[arg(long, value_name = "FILE")]
+    pub(crate) report: Option<PathBuf>,
+    /// Show the run at a pace you can follow: a column for each node, with the faults across them; for one scenario
+    #[arg(long, conflicts_with_all = ["twice", "format", "quiet"])]
+    pub(crate) watch: bool,
+    /// How fast to show it: 1x is real time [default: quiet stretches shortened, half a minute at most]
+    #[arg(long, value_name = "N", requires = "watch")]
+    pub(crate) speed: Option<Speed>,
+    /// Write what clients asked and were told: *.edn for Elle, *.json for Porcupine; for one scenario
+    #[arg(long, value_name = "FILE", value_parser = history)]
+    pub(crate) history: Option<PathBuf>,
+    /// Output format
+    #[arg(long, value_enum, default_value_t = RunFormat::Told(Format::Text))]
+    pub(crate) format: RunFormat,
+    /// Print only failures and a last line
+    #[arg(long, short, conflicts_with = "verbose")]
+    pub(crate) quiet: bool,
+    /// Show every line of the timeline, and each of several drills in full
+    #[arg(long, short)]
+    pub(crate) verbose: bool,
+}
+
+/// `firedrill fuzz`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = "\
+Examples:
+  firedrill fuzz drill.toml                           random drills with the nodes of this file
+  firedrill fuzz drill.toml --budget 10min            as many as that time allows
+  firedrill fuzz drill.toml --seeds 4711              one of them again
+  firedrill fuzz --budget 5min --seed-from-commit     five minutes, with new seeds for every commit
+  firedrill fuzz --seeds 0..100000 --shard 1/4        the first of four equal parts
+  firedrill fuzz --corpus corpus --until-quiet        until nothing new comes; keeps what was new
+  firedrill fuzz --report campaign.html               with a page to look at
+
+Each kind of failure is shrunk, and its first seed kept as two files: a scenario for `firedrill run` and \
+`firedrill explain`, and an artifact for `firedrill replay`. What is printed on standard output is the same for \
+the same seeds, whatever --jobs is. Ctrl-C ends a campaign with the report so far.
+
+Exit codes:
+  0    every invariant held
+  1    an invariant did not hold
+  2    wrong usage, or a program needs what cannot be simulated
+  3    a cluster did not recover
+  4    no seed was played, a goal was never reached, or no drill ran every check
+  5    not deterministic
+  70   a bug in firedrill
+  130  interrupted, and nothing had failed until then")]
+pub(crate) struct FuzzArgs {
+    /// A scenario whose nodes, configuration, clients and network the random drills have
+    #[arg(value_name = "FILE", conflicts_with = "like")]
+    pub(crate) file: Option<PathBuf>,
+    /// The same as FILE
+    #[arg(long, value_name = "FILE", hide = true)]
+    pub(crate) like: Option<PathBuf>,
+    /// Seeds to play: FROM..TO (without TO), or one [default: as many as the budget allows or `[fuzz]` says, else 0..1000; 0..2000
+    /// for the cluster that comes with firedrill]
+    #[arg(long, value_name = "RANGE", env = SEEDS_VAR, hide_env_values = true)]
+    pub(crate) seeds: Option<Seeds>,
+    /// Also draw the result as a page: failures by cause, and what was reached
+    #[arg(long, value_name = "FILE")]
+    pub(crate) report: Option<PathBuf>,
+    /// Output format
+    #[arg(long, value_enum, default_value_t = Format::Text)]
+    pub(crate) format: Format,
+    /// Where, how long and how many at a time.
+    #[command(flatten)]
+    pub(crate) campaign: CampaignArgs,
+}
+
+/// `firedrill merge`.
+#[derive(Debug, Args)]
+#[command(after_help = "\
+Examples:
+  firedrill fuzz --seeds 0..10000 --shard 1/2 --format json > 1.json    on one machine
+  firedrill fuzz --seeds 0..10000 --shard 2/2 --format json > 2.json    on another
+  firedrill merge 1.json 2.json                                         the result of both
+  firedrill merge 1.json 2.json --format sarif > campaign.sarif         for code scanning
+
+Exit codes are the same as for a single campaign: 0 pass, 1 an invariant failed, 3 did not converge, 4 when nothing failed \
+but a goal was missed, a shard is missing or no drill noticed a sabotage; 2 when the reports do not go together.
+
+A seed fails when it was far busier than the rest of the campaign. That is judged again over all shards.")]
+pub(crate) struct MergeArgs {
+    /// One report for each shard, as `firedrill fuzz --format json` writes them
+    #[arg(required = true, value_name = "FILE")]
+    pub(crate) files: Vec<PathBuf>,
+    /// Output format
+    #[arg(long, value_enum, default_value_t = Format::Text)]
+    pub(crate) format: Format,
+    /// Also draw the result as a page
+    #[arg(long, value_name = "FILE")]
+    pub(crate) report: Option<PathBuf>,
+    /// Folder with the scenarios that the campaign kept, so that annotations can point to them
+    #[arg(long, value_name = "FOLDER", default_value = "scenarios/regressions")]
+    pub(crate) kept: PathBuf,
+}
+
+/// `firedrill shrink`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = "\
+Examples:
+  firedrill shrink drill.toml -o small.toml           the smallest drill that fails like this one
+  firedrill shrink drill.toml --seed 7 --budget 10s   from this seed; as small as ten seconds allow
+  firedrill shrink failure.json                       the run that an artifact recorded
+
+The small drill comes with a comment: what breaks, when, and how to run it. The same drill and seed give the \
+same small drill, unless the budget cuts the search short.
+
+Exit codes:
+  0    there is a smaller drill, or no smaller one fails
+  2    wrong usage, an invalid scenario, or --out cannot be written
+  4    the drill passes: there is nothing to shrink
+  130  interrupted; the smallest drill so far was written")]
+pub(crate) struct ShrinkArgs {
+    /// Which run.
+    #[command(flatten)]
+    pub(crate) case: CaseArgs,
+    /// Where to write the small drill [default: standard output]
+    #[arg(long, short, value_name = "FILE")]
+    pub(crate) out: Option<PathBuf>,
+    /// Real time that the search may take; most searches end within a second
+    #[arg(long, value_name = "TIME", default_value = "30s", value_parser = time)]
+    pub(crate) budget: Duration,
+    /// Keep every node, under its name: the small drill tells the same incident
+    #[arg(long)]
+    pub(crate) keep_nodes: bool,
+}
+
+/// One run to look at.
+#[derive(Debug, Clone, Args)]
+pub(crate) struct CaseArgs {
+    /// A scenario file, or an artifact of a run that failed (*.json)
+    #[arg(value_name = "FILE")]
+    pub(crate) file: PathBuf,
+    /// Seed of every random choice [default: the scenario's own, or the artifact's]
+    #[arg(long, value_name = "N", value_parser = seed, allow_negative_numbers = true)]
+    pub(crate) seed: Option<u64>,
+}
+
+/// `firedrill explain`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = "\
+Examples:
+  firedrill explain drill.toml --seed 7                         the failure that a run showed
+  firedrill explain failure.json                                the run that an artifact recorded
+
+Ends as `firedrill run` does: 0 when the drill passed, 1 or 3 when it did not.")]
+pub(crate) struct ExplainArgs {
+    /// Which run.
+    #[command(flatten)]
+    pub(crate) case: CaseArgs,
+    /// Output format
+    #[arg(long, value_enum, default_value_t = StoryFormat::Text)]
+    pub(crate) format: StoryFormat,
+}
+
+/// `firedrill why`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = "\
+Examples:
+  firedrill why drill.toml --seed 7                   when was it too late?
+  firedrill why drill.toml --report why.html          with a page: the curve above the lanes
+  firedrill why failure.json --futures 200            the run of an artifact, with smaller jumps too
+
+The drill is replayed up to many moments. From each it gets many other futures: other delays, losses and orders, and \
+steps that are left out, moved or shortened. Where the share of failing futures jumps, something was decided.
+
+Ends as `firedrill run` does when the drill fails, with 1 or 3, and with 4 when it passes.")]
+pub(crate) struct WhyArgs {
+    /// Which run.
+    #[command(flatten)]
+    pub(crate) case: CaseArgs,
+    /// How closely to look.
+    #[command(flatten)]
+    pub(crate) search: SearchArgs,
+    /// Real time after which it answers with what it has [default: 3min, or none with --moments or --futures]
+    #[arg(long, value_name = "TIME", value_parser = time)]
+    pub(crate) budget: Option<Duration>,
+}
+
+/// `firedrill report`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = "\
+Examples:
+  firedrill report drill.toml                                   writes drill.html
+  firedrill report drill.toml --seed 7 -o seven.html            another seed, another name
+  firedrill report failure.json                                 the run that an artifact recorded
+
+The page is one file that needs no network: open it in a browser, attach it to an issue. The same run gives the same \
+bytes. Ends as `firedrill run` does: 0 when the drill passed, 1 or 3 when it did not.")]
+pub(crate) struct ReportArgs {
+    /// Which run.
+    #[command(flatten)]
+    pub(crate) case: CaseArgs,
+    /// Where to write the page [default: a file with the scenario's name, in this folder]
+    #[arg(long, short, value_name = "FILE")]
+    pub(crate) out: Option<PathBuf>,
+}
+
+/// `firedrill replay`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = "\
+Examples:
+  firedrill replay failure.json                             is it still the run that was recorded?
+  firedrill replay found/*.json                             each of them, one line each
+  firedrill replay drill.toml                               two runs of a scenario, compared
+  firedrill replay failure.json --format json | jq .change  what became of the failure, for scripts
+
+An artifact holds the drill itself, so it replays after the generator that drew it has changed. If the run \
+differs, the output names the first fault or event that differs, and what happened to the failure.
+
+Exit codes; of several files, the most severe:
+  0    the same run, fault for fault and event for event, whether it failed or not
+  1    the program behaves differently now: the failure is gone, differs, or came about differently
+  2    a file is neither an artifact nor a valid scenario
+  5    not deterministic: two new runs differ
+  70   a bug in firedrill
+  130  interrupted")]
+pub(crate) struct ReplayArgs {
+    /// Artifacts (*.json) of runs that failed, scenario files (*.toml), or folders of those
+    #[arg(value_name = "FILE")]
+    pub(crate) files: Vec<PathBuf>,
+    /// Output format
+    #[arg(long, value_enum, default_value_t = StoryFormat::Text)]
+    pub(crate) format: StoryFormat,
+}
+
+/// `firedrill init`.
+#[derive(Debug, Args)]
+#[command(after_help = "\
+Examples:
+  firedrill init                                      here
+  firedrill init my-drills                            in a folder, created if necessary
+  firedrill init --program ./kv                       a drill of a server, in any language
+  firedrill init --system                             drills of a state machine, in its Rust package
+
+Writes a first drill and .github/workflows/drills.yml, with comments. Existing files are kept, and named.")]
+pub(crate) struct InitArgs {
+    /// Where to write [default: the current folder]
+    #[arg(value_name = "FOLDER")]
+    pub(crate) folder: Option<PathBuf>,
+    /// Write a drill of this program, given as a command line
+    #[arg(long, value_name = "COMMAND", conflicts_with = "system")]
+    pub(crate) program: Option<String>,
+    /// Write a test target that drills a state machine of your own, not the cluster that comes with firedrill
+    #[arg(long)]
+    pub(crate) system: bool,
+    /// Where the package or its workflow gets firedrill from: the folder of a checkout, or a git URL [default: the checkout that this
+    /// command was built in if it is still there, else firedrill's repository; a workflow needs a URL]
+    #[arg(long, value_name = "FOLDER|URL")]
+    pub(crate) from: Option<String>,
+    /// Replace files that already exist
+    #[arg(long)]
+    pub(crate) force: bool,
+}
+
+/// `firedrill validate`.
+#[derive(Debug, Args)]
+#[command(after_help = "\
+Examples:
+  firedrill validate scenarios                        every scenario of a folder
+
+Every mistake is shown at once, each with its line, a caret and what to write instead. Ends \
+with 0 if all are valid, with 2 if one is not.")]
+pub(crate) struct ValidateArgs {
+    /// Scenario files, or folders of them
+    #[arg(value_name = "FILE|FOLDER")]
+    pub(crate) paths: Vec<PathBuf>,
+}
+
+/// `firedrill schema`.
+#[derive(Debug, Args)]
+#[command(after_help = "\
+Example:
+  firedrill schema > scenario.schema.json
+
+An editor that knows TOML schemas (taplo, Even Better TOML) completes keys and explains them once a scenario \
+begins with this line:
+
+  #:schema ./scenario.schema.json")]
+pub(crate) struct SchemaArgs {
+    /// Whose files [default: those of the last back end]
+    #[arg(value_name = "BACK END")]
+    pub(crate) backend: Option<String>,
+}
+
+/// `firedrill completions`.
+#[derive(Debug, Args)]
+#[command(after_help = "\
+Examples:
+  source <(firedrill completions bash)                                      this shell, now
+  firedrill completions bash > ~/.local/share/bash-completion/completions/firedrill
+  firedrill completions fish > ~/.config/fish/completions/firedrill.fish
+  firedrill completions zsh > ~/.zfunc/_firedrill                           a folder of your fpath")]
+pub(crate) struct CompletionsArgs {
+    /// Which shell
+    #[arg(value_enum, value_name = "SHELL")]
+    pub(crate) shell: clap_complete::Shell,
+}
+
+/// `firedrill help`.
+#[derive(Debug, Args)]
+pub(crate) struct HelpArgs {
+    /// A topic or a command
+    pub(crate) topic: Option<String>,
+}
+
+/// Reads `--history`.
+fn history(text: &str) -> Result<PathBuf, String> {
+    let file = PathBuf::from(text);
+    let is_known = has_extension(&file, "edn") || has_extension(&file, "json");
+    is_known
+        .then_some(file)
+        .ok_or_else(|| "its name ends in .edn for Elle, or in .json for Porcupine".to_owned())
+}

@@ -1,0 +1,216 @@
+//! What every subcommand works with: the back ends, the flags of those, and the two streams.
+
+use std::io::Write;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::Path;
+use std::sync::Arc;
+
+use serde_json::json;
+
+use super::called::name;
+use super::files;
+use super::options::StoryFormat;
+use super::played::Played;
+use super::shell::quoted;
+use super::text;
+use crate::artifact::{self, Artifact, ArtifactError};
+use crate::backend::{Backend, Drill, Halt, Outcome, Play, Settings, Source};
+use crate::exit::Exit;
+use crate::file::has_extension;
+use crate::replay::{self, Finding};
+use crate::scenario::Demands;
+use crate::stop::{Stop, now};
+
+/// One call of the command.
+pub(super) struct Context<'a> {
+    /// The last one gets the files that no other one claims.
+    pub(super) backends: &'a [&'a dyn Backend],
+    /// Where scenarios are when none are named; only the command of one system has such a folder.
+    pub(super) folder: Option<&'a Path>,
+    /// How this command was called, for a shell.
+    pub(super) program: String,
+    pub(super) settings: Settings,
+    pub(super) stop: Stop,
+    pub(super) out: &'a mut dyn Write,
+    pub(super) err: &'a mut dyn Write,
+}
+
+/// What a file contains: a drill, and the run of it that was recorded if the file is an artifact.
+pub(super) struct Case<'a> {
+    /// The file, for a shell.
+    pub(super) file: String,
+    pub(super) backend: &'a dyn Backend,
+    pub(super) drill: Arc<dyn Drill>,
+    pub(super) demands: Demands,
+    pub(super) recorded: Option<Artifact>,
+}
+
+impl<'a> Context<'a> {
+    pub(super) fn default_backend(&self) -> &'a dyn Backend {
+        self.backends[self.backends.len() - 1]
+    }
+
+    /// The back end that a scenario is meant for, and what the scenario demands of the command.
+    pub(super) fn choose(&self, source: &Source) -> (&'a dyn Backend, Demands) {
+        let table = source.table();
+        let claims = self.backends.iter().copied().find(|backend| backend.claims(&table));
+        (claims.unwrap_or(self.default_backend()), Demands::of(&table))
+    }
+
+    /// Reads a scenario file.
+    pub(super) fn scenario(&self, path: &Path) -> Result<Case<'a>, Halt> {
+        let source = Source::read(path)?;
+        let (backend, demands) = self.choose(&source);
+        let drill = backend.load(&source, &self.settings)?;
+        Ok(Case { file: quoted(&path.to_string_lossy()), backend, drill, demands, recorded: None })
+    }
+
+    /// Reads an artifact.
+    pub(super) fn artifact(&self, path: &Path) -> Result<Case<'a>, Halt> {
+        let (shown, json) = (path.display().to_string(), artifact::read(path)?);
+        let recorded = Artifact::from_json(&json, &shown)?;
+        let (path, text) = (recorded.path.clone().into(), recorded.scenario.clone());
+        let source = Source { path, text, artifact: Some((shown.clone(), json)) };
+        let (backend, demands) = self.choose(&source);
+        let drill = backend.load(&source, &self.settings).map_err(|halt| {
+            let Halt::Invalid(report) = halt else { return halt };
+            ArtifactError::Scenario { path: shown.clone(), version: recorded.firedrill.clone(), report }
+                .into()
+        })?;
+        ArtifactError::check_hosts(&shown, &recorded.trail, drill.head().hosts.len())?;
+        Ok(Case { file: quoted(&shown), backend, drill, demands, recorded: Some(recorded) })
+    }
+
+    /// Reads either, by the name of the file.
+    pub(super) fn case(&self, path: &Path) -> Result<Case<'a>, Halt> {
+        files::exists(path)?;
+        if has_extension(path, "json") { self.artifact(path) } else { self.scenario(path) }
+    }
+
+    /// How a case is played with this seed from the command line.
+    pub(super) fn how(&self, case: &Case<'_>, seed: Option<u64>) -> Play {
+        let seed = seed.or(case.recorded.as_ref().map(|recorded| recorded.seed));
+        Play { seed, story: true, stop: self.stop.clone(), ..Play::default() }
+    }
+
+    /// Plays a case, `twice` if its runs are to be compared. `verb` is the subcommand that shows an artifact's run again.
+    pub(super) fn play(
+        &mut self,
+        case: &Case<'_>,
+        verb: &str,
+        how: &Play,
+        twice: bool,
+    ) -> Result<Played, Halt> {
+        let began = now();
+        let (outcome, twice) = self.guarded(case, verb, how, || match twice {
+            true => {
+                replay::replay(&*case.drill, None, how).map(|(outcome, finding)| (outcome, Some(finding)))
+            }
+            false => Ok((case.drill.play(how)?, None)),
+        })?;
+        self.played(case, verb, outcome, twice, began.elapsed())
+    }
+
+    /// The same for a run that is looked into: that means nothing unless it repeats.
+    pub(super) fn play_steady(&mut self, case: &Case<'_>, verb: &str, how: &Play) -> Result<Played, Halt> {
+        let played = self.play(case, verb, how, case.backend.is_foreign())?;
+        match &played.twice {
+            Some(Finding::NotDeterministic(difference)) => Err(text::parted(played.outcome.seed, difference)),
+            Some(Finding::Reproduced | Finding::Changed(_)) | None => Ok(played),
+        }
+    }
+
+    /// A panic of the testbed ends its drill, not the drills after it.
+    pub(super) fn guarded<T>(
+        &self,
+        case: &Case<'_>,
+        verb: &str,
+        how: &Play,
+        play: impl FnOnce() -> Result<T, Halt>,
+    ) -> Result<T, Halt> {
+        catch_unwind(AssertUnwindSafe(play)).unwrap_or_else(|_panic| {
+            let head = case.drill.head();
+            let again = case.command(&self.program, verb, how.seed.unwrap_or(head.seed), &head.flags);
+            Err(Halt::Internal(format!("the testbed panicked, see above; to see it again: {again}")))
+        })
+    }
+
+    /// Notes if the run of an artifact is another one now, so that nobody takes its story for the recorded one.
+    pub(super) fn played(
+        &mut self,
+        case: &Case<'_>,
+        verb: &str,
+        outcome: Outcome,
+        twice: Option<Finding>,
+        real: std::time::Duration,
+    ) -> Result<Played, Halt> {
+        let is_as_recorded = |recorded: &&Artifact| self.settings.is_empty() && recorded.seed == outcome.seed;
+        if let Some(recorded) =
+            case.recorded.as_ref().filter(is_as_recorded).filter(|it| it.digest != outcome.digest)
+        {
+            let ended = recorded
+                .failure
+                .as_ref()
+                .map_or_else(|| "passed".to_owned(), |why| format!("failed ({why})"));
+            writeln!(
+                self.err,
+                "note: this run has another digest than the recorded one, which {ended}. A digest belongs to one \
+                 version of the code; `firedrill replay` shows where the runs part"
+            )?;
+        }
+        let command = |program: &str| case.command(program, verb, outcome.seed, &outcome.flags);
+        let (reproduce, elsewhere) = (command(&self.program), command(&name()));
+        let head = case.drill.head();
+        let mut played = Played {
+            backend: case.backend.name(),
+            head,
+            fails: case.demands.fails.clone(),
+            outcome,
+            real,
+            twice,
+            reproduce,
+            elsewhere,
+        };
+        if case.demands.campaign.is_some() {
+            let why = format!("the file asks for random drills, too: {} fuzz {}", self.program, case.file);
+            played.outcome.basis.skip("fuzz", why);
+        }
+        Ok(played)
+    }
+
+    /// Says why a file has no result, and gives the exit code for that.
+    pub(super) fn halted(&mut self, path: &Path, halt: Halt, format: StoryFormat) -> Result<Exit, Halt> {
+        let exit = halt.exit();
+        match (halt, format) {
+            (halt @ Halt::Output(_), _) => return Err(halt),
+            (halt @ Halt::Stopped(_), StoryFormat::Text) => {
+                write!(self.out, "{}", text::interrupted(path, &halt))?
+            }
+            (halt, StoryFormat::Text) => write!(self.err, "{}", text::halted(&halt))?,
+            (halt, StoryFormat::Json) => self.not_run(path, text::verdict_of(exit), exit, &halt.reasons())?,
+        }
+        Ok(exit)
+    }
+
+    /// A file that did not run, for programs.
+    pub(super) fn not_run(
+        &mut self,
+        path: &Path,
+        verdict: &str,
+        exit: Exit,
+        problems: &[String],
+    ) -> Result<(), Halt> {
+        let path = path.display().to_string();
+        let document =
+            json!({ "path": path, "verdict": verdict, "exit_code": exit.code(), "problems": problems });
+        Ok(writeln!(self.out, "{document}")?)
+    }
+}
+
+impl Case<'_> {
+    /// The command that repeats a run wherever the file is the same. `run` takes no artifact, so that needs `verb`.
+    fn command(&self, program: &str, verb: &str, seed: u64, flags: &str) -> String {
+        let verb = if self.recorded.is_some() { verb } else { "run" };
+        format!("{program} {verb} {} --seed {seed}{flags}", self.file)
+    }
+}

@@ -1,0 +1,139 @@
+//! How to watch a long task: a progress bar or plain lines, and threads that never return.
+
+use std::collections::BTreeMap;
+use std::io::{self, IsTerminal, Write};
+use std::time::{Duration, Instant};
+
+use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+
+use crate::stop::now;
+use crate::terminal::style::{count, span};
+
+/// A seed that takes longer than this in real time hangs: the slowest drill takes seconds.
+const HANGS_AFTER: Duration = Duration::from_secs(180);
+/// Time between two progress lines when there is no terminal.
+pub(super) const LINE_EVERY: Duration = Duration::from_secs(10);
+
+/// Since when each seed has been running.
+#[derive(Debug, Default)]
+pub(super) struct Hangs(BTreeMap<u64, Duration>);
+
+impl Hangs {
+    /// A seed that has been running for too long, if one of these has.
+    pub(super) fn look(&mut self, now: Duration, running: &[Option<u64>]) -> Option<u64> {
+        self.0.retain(|seed, _| running.contains(&Some(*seed)));
+        let hangs = |seed: &u64| now.saturating_sub(*self.0.entry(*seed).or_insert(now)) > HANGS_AFTER;
+        running.iter().flatten().copied().find(hangs)
+    }
+}
+
+/// Shows how far a task has come. A line that cannot be written is no reason to stop the task.
+#[derive(Debug)]
+pub struct Meter {
+    what: &'static str,
+    total: Option<u64>,
+    bar: Option<ProgressBar>,
+    quiet: bool,
+    began: Instant,
+    told_at: Duration,
+}
+
+impl Meter {
+    /// For a task of `total` items that begins now; without a bar unless it `ends` there.
+    pub fn new(what: &'static str, total: u64, quiet: bool, ends: bool) -> Self {
+        let total = ends.then_some(total);
+        let bar = (io::stderr().is_terminal() && !quiet).then(|| bar(what, total));
+        Self { what, total, bar, quiet, began: now(), told_at: Duration::ZERO }
+    }
+
+    pub(super) fn elapsed(&self) -> Duration {
+        self.began.elapsed()
+    }
+
+    /// Shows how many items are done, and how many failed.
+    pub fn tell(&mut self, done: u64, failed: usize, err: &mut dyn Write) {
+        self.tell_at(self.elapsed(), done, failed, err);
+    }
+
+    fn tell_at(&mut self, elapsed: Duration, done: u64, failed: usize, err: &mut dyn Write) {
+        let failed = if failed == 0 { String::new() } else { format!(", {failed} failed") };
+        let pace = format!("{}{failed}", rate(done, elapsed));
+        if let Some(bar) = &self.bar {
+            bar.set_position(done);
+            bar.set_message(pace);
+        } else if !self.quiet && elapsed >= self.told_at + LINE_EVERY {
+            self.told_at = elapsed;
+            let of = self.total.map_or_else(String::new, |total| format!(" of {}", count(total)));
+            self.say(&format!("  {}{of} {}, {pace}", count(done), self.what), err);
+        }
+    }
+
+    /// Writes a line above the bar.
+    pub(super) fn say(&self, line: &str, err: &mut dyn Write) {
+        let mut say = || drop(writeln!(err, "{line}"));
+        if let Some(bar) = &self.bar { bar.suspend(say) } else { say() }
+    }
+
+    /// Removes the bar.
+    pub fn clear(&self) {
+        self.bar.iter().for_each(ProgressBar::finish_and_clear);
+    }
+
+    /// The result in one line.
+    pub(super) fn summary(&self, done: u64) -> String {
+        format!("{} {} in {}: {}", count(done), self.what, span(self.elapsed()), rate(done, self.elapsed()))
+    }
+}
+
+fn bar(what: &str, total: Option<u64>) -> ProgressBar {
+    let (bar, template) = match total {
+        Some(total) => (
+            ProgressBar::new(total),
+            format!("  {{bar:30}} {{human_pos}} of {{human_len}} {what}, {{msg}}, {{eta}} left"),
+        ),
+        None => (ProgressBar::new_spinner(), format!("  {{elapsed}} {{human_pos}} {what}, {{msg}}")),
+    };
+    bar.set_draw_target(ProgressDrawTarget::stderr());
+    // If the template does not parse, the library's own is used.
+    if let Ok(style) = ProgressStyle::with_template(&template) {
+        bar.set_style(style.progress_chars("━━─"));
+    }
+    bar
+}
+
+/// `9 a second`, or for slow drills `9 a minute`.
+fn rate(done: u64, elapsed: Duration) -> String {
+    let a_minute =
+        done.saturating_mul(60_000) / u64::try_from(elapsed.as_millis()).unwrap_or(u64::MAX).max(1);
+    if a_minute < 600 { format!("{a_minute} a minute") } else { format!("{} a second", count(a_minute / 60)) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_seed_that_never_comes_back_is_noticed_and_one_that_does_is_not() {
+        let mut hangs = Hangs::default();
+        let mut look = |second, running: [Option<u64>; 2]| hangs.look(Duration::from_secs(second), &running);
+        assert_eq!(look(0, [Some(1), Some(2)]), None);
+        assert_eq!(look(100, [Some(1), Some(3)]), None);
+        assert_eq!(look(179, [Some(1), None]), None);
+        assert_eq!(look(181, [Some(1), Some(3)]), Some(1));
+        assert_eq!(look(300, [Some(4), Some(3)]), None);
+    }
+
+    #[test]
+    fn without_a_terminal_progress_is_a_line_now_and_then() {
+        let (mut meter, mut lines) =
+            (Meter { bar: None, ..Meter::new("seeds", 4_000, false, true) }, Vec::new());
+        for second in [1, 5, 10, 12, 21] {
+            meter.tell_at(Duration::from_secs(second), second * 100, usize::from(second > 20), &mut lines);
+        }
+        let lines = String::from_utf8(lines).unwrap();
+        assert_eq!(
+            lines,
+            "  1,000 of 4,000 seeds, 100 a second\n  2,100 of 4,000 seeds, 100 a second, 1 failed\n"
+        );
+    }
+}

@@ -1,0 +1,189 @@
+//! Runs for people. A [`Page`] reports one in full, a [`Line`] reports one of several, and a [`Summary`] ends several.
+
+use std::fmt::{self, Display};
+use std::io::{self, Write};
+use std::time::Duration;
+
+use super::verdict;
+use crate::basis::Tally;
+use crate::command::played::Played;
+use crate::exit::Exit;
+use crate::results::{self, Format, Results};
+use crate::terminal::style::{BAD, FAINT, GOOD, STRONG, count, paint, plural, ratio, span};
+use crate::terminal::timeline::{self, Fold};
+use crate::terminal::wrap::{hanging, labelled, padded};
+
+/// Writes results in the formats that need all of them, and the summary of a job if the environment asks for one.
+pub(in crate::command) fn publish(
+    format: Format,
+    results: &Results,
+    out: &mut dyn Write,
+    err: &mut dyn Write,
+) -> io::Result<()> {
+    results::write(format, results, out)?;
+    results::append_summary(results).or_else(|why| writeln!(err, "{}: {why}", paint(BAD, "warning")))
+}
+
+/// What is about to happen, with all values resolved.
+pub(in crate::command) fn header(Played { head, outcome, .. }: &Played, cells: usize) -> impl Display {
+    fmt::from_fn(move |f| {
+        writeln!(f, "{}\n  {}\n", paint(STRONG, &head.name), hanging(&head.about, 2, cells))?;
+        outcome.header.iter().try_for_each(|(label, value)| labelled(f, label, value, cells))
+    })
+}
+
+/// How much of a run is shown.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(in crate::command) enum Detail {
+    /// What the verdict rests on.
+    Basis,
+    /// That, the verdict, and on a failure its reasons and the command that shows it again.
+    Verdict,
+    /// The expectations, and the verdict without that command.
+    Reasons,
+    /// All but the header and the timeline.
+    Seen,
+    /// Everything, with the timeline folded.
+    Folded,
+    /// Everything.
+    Whole,
+}
+
+/// One run, reported in full.
+pub(in crate::command) struct Page<'a> {
+    pub(in crate::command) played: &'a Played,
+    pub(in crate::command) detail: Detail,
+    /// The width of the terminal.
+    pub(in crate::command) cells: usize,
+}
+
+impl Display for Page<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (Self { played, detail, cells }, outcome) = (self, &self.played.outcome);
+        let (detail, cells) = (*detail, *cells);
+        if matches!(detail, Detail::Folded | Detail::Whole) {
+            write!(f, "{}", header(played, cells))?;
+        }
+        // The last words of a server usually say what the simulation lacks.
+        if matches!(detail, Detail::Folded | Detail::Whole)
+            || detail == Detail::Verdict && outcome.void.is_some()
+        {
+            let fold = if detail == Detail::Whole { Fold::Never } else { Fold::But(outcome.landmarks) };
+            timeline::write(f, &outcome.timeline, fold, cells)?;
+        }
+        if !matches!(detail, Detail::Basis | Detail::Verdict) {
+            verdict::expectations(f, &outcome.expectations, cells)?;
+        }
+        if detail != Detail::Basis {
+            // A step that never fired may be the only reason.
+            verdict::remarks(f, outcome, cells)?;
+        }
+        if matches!(detail, Detail::Seen | Detail::Folded | Detail::Whole) {
+            f.write_str(&outcome.sections)?;
+            verdict::numbers(f, played, cells)?;
+        } else if detail != Detail::Basis {
+            writeln!(f)?;
+        }
+        outcome.basis.facts().iter().try_for_each(|(label, value)| labelled(f, label, value, cells))?;
+        if detail != Detail::Basis {
+            verdict::verdict(f, played, cells)?;
+        }
+        if matches!(detail, Detail::Basis | Detail::Reasons) || played.exit() == Exit::Pass {
+            return Ok(());
+        }
+        writeln!(f, "\n  {}\n{}", paint(STRONG, "see it again:"), played.reproduce)
+    }
+}
+
+/// One run of several, on one line.
+pub(in crate::command) struct Line<'a> {
+    pub(in crate::command) played: &'a Played,
+    /// Width of the widest scenario name.
+    pub(in crate::command) name_cells: usize,
+}
+
+impl Display for Line<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { played, name_cells } = *self;
+        let (outcome, passed) = (&played.outcome, played.exit() == Exit::Pass);
+        let (mark, style) = if passed { ("✓", GOOD) } else { ("✗", BAD) };
+        let venue = ["engine", "wire"].into_iter().filter_map(|name| outcome.settings.get(name)?.as_str());
+        let engine = venue.collect::<Vec<_>>().join("/");
+        let converged =
+            outcome.numbers.convergence_us.map_or("-".to_owned(), |taken| span(Duration::from_micros(taken)));
+        write!(f, "  {} {}", paint(style, mark), padded(&played.head.name, name_cells))?;
+        let facts = format!(
+            "  {engine:<10}  seed {:<6}  converged {converged:>8}  {:>9} events  {:>8}",
+            outcome.seed,
+            count(outcome.numbers.events),
+            span(played.real)
+        );
+        write!(f, "{}", paint(FAINT, facts))?;
+        match &played.fails {
+            _ if !passed => writeln!(f, "  {}", paint(style, played.verdict())),
+            Some(known) => writeln!(f, "  breaks `{known}`, which is known"),
+            None => writeln!(f),
+        }
+    }
+}
+
+/// The result of several runs.
+#[derive(Debug, Default)]
+pub(in crate::command) struct Summary {
+    /// Runs that passed.
+    pub(in crate::command) passed: usize,
+    /// Runs that failed in some way.
+    pub(in crate::command) failed: usize,
+    /// Files that are not valid scenarios.
+    pub(in crate::command) invalid: usize,
+    /// Scenarios that the engine cannot express.
+    pub(in crate::command) skipped: usize,
+    /// Scenarios that an interrupt ended, or prevented from starting.
+    pub(in crate::command) not_judged: usize,
+    /// Virtual and real time of all runs.
+    simulated: Duration,
+    real: Duration,
+    basis: Tally,
+}
+
+impl Summary {
+    pub(in crate::command) fn add(&mut self, played: &Played) {
+        *(if played.exit() == Exit::Pass { &mut self.passed } else { &mut self.failed }) += 1;
+        self.simulated += Duration::from_micros(played.outcome.numbers.simulated_us);
+        self.real += played.real;
+        self.basis.add(&played.outcome.basis);
+    }
+}
+
+impl Display for Summary {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let facts = self.basis.facts((self.passed + self.failed) as u64);
+        facts.iter().try_for_each(|(label, value)| labelled(f, label, value, crate::terminal::cells()))?;
+        let mut parts = vec![format!("{} passed", self.passed)];
+        let rest = [
+            (self.failed, "failed"),
+            (self.invalid, "invalid"),
+            (self.skipped, "skipped"),
+            (self.not_judged, "not judged"),
+        ];
+        for (number, what) in rest {
+            if number > 0 {
+                parts.push(format!("{number} {what}"));
+            }
+        }
+        let style = if self.failed + self.invalid > 0 { BAD } else { STRONG };
+        let drills = self.passed + self.failed + self.invalid + self.skipped + self.not_judged;
+        let drills = plural(drills, "drill");
+        write!(f, "  {}", paint(style, format!("{drills}: {}", parts.join(", "))))?;
+        if self.passed + self.failed > 0 {
+            let speed = format!(
+                "  {} simulated in {}, {} × real time",
+                span(self.simulated),
+                span(self.real),
+                ratio(self.simulated, self.real)
+            );
+            write!(f, "{}", paint(FAINT, speed))?;
+        }
+        writeln!(f)
+    }
+}

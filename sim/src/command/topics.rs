@@ -1,0 +1,112 @@
+//! `help`: topics, each a screen of text, and the introduction below the command's own help.
+//!
+//! Every line of a topic that begins with `  firedrill ` is a command to copy, and the tests parse it.
+
+use std::io::Write;
+
+use clap::builder::PossibleValuesParser;
+
+use crate::backend::{Backend, Halt, Topic};
+use crate::exit::Exit;
+use crate::terminal::style::{STRONG, paint};
+use crate::terminal::{self, wrap::wrap};
+
+/// The topics of every back end.
+const TOPICS: [Topic; 4] = [
+    Topic {
+        name: "output",
+        about: "how to read a run, and what to do if it failed",
+        text: include_str!("topics/output.txt"),
+    },
+    Topic { name: "seeds", about: "why a failure can be reproduced", text: include_str!("topics/seeds.txt") },
+    Topic { name: "ci", about: "drills on every push", text: include_str!("topics/ci.txt") },
+    Topic {
+        name: "exit-codes",
+        about: "what a script learns without reading the output",
+        text: include_str!("topics/exit-codes.txt"),
+    },
+];
+
+/// What `help` explains besides topics. A constant, because the arguments cannot be queried while they are being
+/// built.
+const COMMANDS: [&str; 15] = [
+    "run",
+    "fuzz",
+    "shrink",
+    "explain",
+    "why",
+    "report",
+    "replay",
+    "merge",
+    "init",
+    "validate",
+    "list",
+    "schema",
+    "completions",
+    "help",
+    "firedrill",
+];
+
+const FIRST: &str = "\
+First drill:
+  firedrill init --program ./my-server                  of your server: see `firedrill help servers`
+  firedrill init --system                               of a state machine in Rust, in its package
+  firedrill init                                        of the cluster that comes with firedrill
+  firedrill run scenarios/gossip/partition-heal.toml    one of many, in a clone of the repository
+
+When one fails:
+  firedrill explain FILE        who believed what, and how it came to that
+  firedrill why FILE            when it was too late, and what decided it
+  firedrill report FILE         the same drawn: lanes, messages, faults, in one page
+
+A drill of your own:
+  firedrill list programs       everything that a drill of a server can say
+  firedrill list verbs          what a step can do to the cluster that comes with firedrill
+  firedrill list facts          what an expectation can demand
+  firedrill validate FILE       every mistake at once, each with its line
+
+";
+
+/// In the order in which a newcomer needs them.
+fn all(backends: &[&dyn Backend]) -> impl Iterator<Item = Topic> {
+    backends.iter().flat_map(|backend| backend.topics()).copied().chain(TOPICS)
+}
+
+/// Below the help of the command itself.
+pub(super) fn lesson(backends: &[&dyn Backend], is_of_a_system: bool) -> String {
+    format!("{}{}", if is_of_a_system { "" } else { FIRST }, index(backends))
+}
+
+/// Every topic, one per line.
+pub(super) fn index(backends: &[&dyn Backend]) -> String {
+    let lines = all(backends).map(|Topic { name, about, .. }| format!("\n  {name:<12}  {about}"));
+    format!("Topics, as in `firedrill help output`:{}", lines.collect::<String>())
+}
+
+/// What can be asked for.
+pub(super) fn names(backends: &[&dyn Backend]) -> PossibleValuesParser {
+    PossibleValuesParser::new(all(backends).map(|topic| topic.name).chain(COMMANDS))
+}
+
+/// Explains a topic or a command; without either, the command as a whole.
+pub(super) fn help(
+    backends: &[&dyn Backend],
+    mut cli: clap::Command,
+    topic: Option<&str>,
+    out: &mut dyn Write,
+) -> Result<Exit, Halt> {
+    if let Some(Topic { name, about, text }) = all(backends).find(|known| Some(known.name) == topic) {
+        writeln!(out, "{}: {about}\n", paint(STRONG, name))?;
+        let cells = terminal::cells();
+        for line in text.lines() {
+            let lines = if line.starts_with("  ") { vec![line.to_owned()] } else { wrap(line, cells) };
+            writeln!(out, "{}", lines.join("\n"))?;
+        }
+        return Ok(Exit::Pass);
+    }
+    // Usage lines contain the full command only after this.
+    cli.build();
+    let command = topic.and_then(|name| cli.find_subcommand(name)).cloned();
+    write!(out, "{}", command.unwrap_or(cli).render_long_help().ansi())?;
+    Ok(Exit::Pass)
+}

@@ -1,0 +1,70 @@
+//! Lets a random drill run all its checks: programs that have to end are spared, and whoever went down comes back.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use firedrill_world::{HostIx, Seed};
+
+use super::draw::at;
+use crate::scenario::{Action, Scenario, Start, Target, Vocabulary};
+
+/// The verbs after which a program may be gone. Many give up when their disk refuses a write.
+const FELLS: [&str; 3] = ["kill", "stop", "disk"];
+
+/// Aims the faults that end a program away from the `spared` hosts. Targets become names, so that the drill is still a file.
+pub(crate) fn spare(drill: &mut Scenario, spared: &[HostIx], words: &Vocabulary) {
+    let Some(restart) = words.verb("restart") else { return };
+    let hosts = drill.hosts.len();
+    let last = |target| {
+        at(
+            drill.time_limit.saturating_sub(Duration::from_millis(1)),
+            Action::new(restart).with("target", target),
+        )
+    };
+    if spared.is_empty() {
+        let is_back = drill.steps.last().is_some_and(|step| step.start == last(Target::DOWN).start);
+        if (words.quorum)(hosts) == hosts && !is_back && drill.steps.iter().any(|step| step.action.is("disk"))
+        {
+            drill.steps.push(last(Target::DOWN));
+        }
+        return;
+    }
+    let others: Vec<HostIx> = (0..hosts).map(HostIx).filter(|host| !spared.contains(host)).collect();
+    let mut rng = Seed::from_u64(drill.seed).fork("spare").rng();
+    // A host is `unsure` if nobody knows when it goes down.
+    let (mut down, mut unsure) = (BTreeSet::new(), BTreeSet::new());
+    drill.steps.retain_mut(|step| {
+        let verb = step.action.verb.name;
+        let Some(target) =
+            step.action.args.targets_mut().next().filter(|_| verb == "restart" || FELLS.contains(&verb))
+        else {
+            return true;
+        };
+        let mut struck: Vec<HostIx> = match &*target {
+            Target::Hosts(named) => named.iter().copied().filter(|host| others.contains(host)).collect(),
+            all if *all == Target::ALL => others.clone(),
+            _ if verb == "restart" => down.union(&unsure).copied().collect(),
+            _ => Vec::new(),
+        };
+        if struck.is_empty() && verb != "restart" {
+            let any = rng.between(0, others.len().saturating_sub(1) as u64);
+            struck.extend(usize::try_from(any).ok().and_then(|any| others.get(any)));
+        }
+        if let (Start::AfterEvent(event, _), true) = (&mut step.start, *target == Target::THERE) {
+            event.on = struck.first().copied();
+        }
+        match (verb, matches!(step.start, Start::At(_))) {
+            ("restart", true) => down.retain(|host| !struck.contains(host)),
+            ("restart", false) => {}
+            ("kill", true) => down.extend(&struck),
+            _ => unsure.extend(&struck),
+        }
+        *target = Target::Hosts(struck.clone());
+        !struck.is_empty()
+    });
+    let missing: Vec<HostIx> = down.union(&unsure).copied().collect();
+    let end = last(Target::Hosts(missing.clone()));
+    if !missing.is_empty() && drill.steps.last().is_none_or(|step| step.start != end.start) {
+        drill.steps.push(end);
+    }
+}

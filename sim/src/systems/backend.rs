@@ -1,0 +1,156 @@
+//! A system as a back end of the command.
+
+use std::io::Write;
+use std::sync::Arc;
+
+use super::draws::RandomDrills;
+use super::drill::Loaded;
+use super::list::list;
+use crate::backend::{Backend, Drill, Halt, Listing, Request, Settings, Source, Topic, names_program};
+use crate::campaign::{Generator, Steered};
+use crate::drill::check;
+use crate::file::Table;
+use crate::results::Rule;
+use crate::scenario::Scenario;
+use crate::schema::schema;
+use crate::steer::{self, Corpus};
+use crate::system::{System, Words};
+
+const PROGRAMS: &str = "programs";
+const SERVERS: &[Topic] = &[Topic {
+    name: "servers",
+    about: "how to drill your own server, as it is",
+    text: include_str!("servers.txt"),
+}];
+
+/// The back end of one system.
+#[derive(Debug)]
+pub struct Systems<S> {
+    system: S,
+    name: &'static str,
+}
+
+/// The back end of somebody's state machines, which has a command to itself.
+pub(crate) const fn state_machines<S: System>(system: S) -> Systems<S> {
+    Systems { system, name: "system" }
+}
+
+/// The back end of the system that runs programs. It claims the files that name one.
+pub const fn programs<S: System>(system: S) -> Systems<S> {
+    Systems { system, name: PROGRAMS }
+}
+
+impl<S: System> Systems<S> {
+    fn read(source: &Source, settings: &Settings) -> Result<Scenario, Halt> {
+        let words = Words::<S>::of_system();
+        let scenario =
+            Scenario::parse(&source.text, &source.path, &|path| source.include(path), words.vocabulary())?;
+        check::<S>(&scenario)?;
+        match settings.iter().find(|(flag, value)| *flag != "engine" || *value != "event") {
+            Some((flag, _)) => {
+                let message = format!(
+                    "--{flag} is for the cluster that comes with firedrill, and this file drills a program"
+                );
+                Err(Halt::Beyond(source.problem(message, &format!("leave out --{flag}"))))
+            }
+            None => Ok(scenario),
+        }
+    }
+}
+
+impl<S: System> Backend for Systems<S> {
+    fn name(&self) -> &'static str {
+        self.name
+    }
+
+    fn claims(&self, file: &Table) -> bool {
+        names_program(file)
+    }
+
+    fn load(&self, source: &Source, settings: &Settings) -> Result<Arc<dyn Drill>, Halt> {
+        Ok(Arc::new(Loaded::new(self.system.clone(), Self::read(source, settings)?)))
+    }
+
+    fn generator(&self, request: Request<'_>, _err: &mut dyn Write) -> Result<Arc<dyn Generator>, Halt> {
+        let like = request.like.map(|(like, _)| Self::read(like, request.settings)).transpose()?;
+        let mut files = Vec::new();
+        for file in request.corpus {
+            let mut drill = Self::read(file, request.settings)?;
+            // The campaign is about today's program and settings, not about those of the night that kept the file.
+            if let Some(Scenario { config, off, files, .. }) =
+                like.clone().filter(|_| steer::is_generated(&file.path))
+            {
+                drill = Scenario { config, off, files, ..drill };
+            }
+            files.push((file.path.clone(), drill));
+        }
+        let demands = request.like.map(|(_, demands)| demands.clone()).unwrap_or_default();
+        let draws = RandomDrills::new(self.system.clone(), self.name, like, demands);
+        Ok(Arc::new(Steered(draws, Box::new(Corpus::new(request.steering, files)))))
+    }
+
+    fn rules(&self) -> Vec<Rule> {
+        let words = Words::<S>::of_system();
+        let rows = words.vocabulary().all_invariants();
+        rows.map(|row| Rule { name: row.name, demand: row.demands, source: "", kind: "invariant" }).collect()
+    }
+
+    fn schema(&self) -> serde_json::Value {
+        schema(Words::<S>::of_system().vocabulary())
+    }
+
+    fn listings(&self) -> Vec<Listing> {
+        let name = if self.name == PROGRAMS { PROGRAMS } else { "words" };
+        vec![Listing { name, about: "Everything that such drills can say", write: list::<S> }]
+    }
+
+    fn topics(&self) -> &'static [Topic] {
+        if self.name == PROGRAMS { SERVERS } else { &[] }
+    }
+}
+
+/// Stands in for the back end of programs on a platform that does not have it.
+#[derive(Debug)]
+pub struct NoPrograms;
+
+const ELSEWHERE: &str = "drilling programs needs Linux on x86-64. On other systems, use a container: \
+    docker run --rm -it -v \"$PWD:/drills\" -w /drills rust:1-bookworm. On an ARM machine, run it in a virtual machine that emulates \
+    x86-64: colima start --arch x86_64";
+
+impl Backend for NoPrograms {
+    fn name(&self) -> &'static str {
+        PROGRAMS
+    }
+
+    fn claims(&self, file: &Table) -> bool {
+        names_program(file)
+    }
+
+    fn load(&self, _: &Source, _: &Settings) -> Result<Arc<dyn Drill>, Halt> {
+        Err(ELSEWHERE.to_owned().into())
+    }
+
+    fn generator(&self, _: Request<'_>, _: &mut dyn Write) -> Result<Arc<dyn Generator>, Halt> {
+        Err(ELSEWHERE.to_owned().into())
+    }
+
+    fn rules(&self) -> Vec<Rule> {
+        Vec::new()
+    }
+
+    fn schema(&self) -> serde_json::Value {
+        serde_json::json!({ "description": ELSEWHERE })
+    }
+
+    fn listings(&self) -> Vec<Listing> {
+        vec![Listing {
+            name: PROGRAMS,
+            about: "Needs Linux on x86-64",
+            write: |out| writeln!(out, "{ELSEWHERE}"),
+        }]
+    }
+
+    fn topics(&self) -> &'static [Topic] {
+        SERVERS
+    }
+}

@@ -1,0 +1,153 @@
+//! The random drills of a system, like those of a file if there is one.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use firedrill_world::HostIx;
+
+use super::drill::Loaded;
+use crate::backend::{Drill, Halt};
+use crate::campaign::{Coverage, Draws, Kept, Reach, Report, Tested};
+use crate::drill::{Judged, Options, judge, roles, words};
+use crate::fuzz::{draw, may_end_below_quorum, spare};
+use crate::outcome::Failure;
+use crate::scenario::{CHECKED, Demands, Fact, Pattern, Scenario};
+use crate::steer::{self, Drills, Outline, Reached, reached};
+use crate::stop::Stop;
+use crate::system::{Apart, System, Words};
+
+const VENUE: &str = "event";
+
+pub(crate) struct RandomDrills<S: System> {
+    system: S,
+    backend: &'static str,
+    like: Option<Scenario>,
+    kept: Kept<Fact, Pattern>,
+    /// The hosts that have to run to their end.
+    spared: Vec<HostIx>,
+    words: Words<S>,
+}
+
+impl<S: System> RandomDrills<S> {
+    pub(crate) fn new(system: S, backend: &'static str, like: Option<Scenario>, demands: Demands) -> Self {
+        let expects = like
+            .iter()
+            .flat_map(|like| like.expects.iter().map(|expect| (expect.clone(), words::expect(like, expect))));
+        let kept = Kept::new(expects, &demands);
+        let roles = like.iter().flat_map(roles::<S>);
+        let spared = roles.filter(|(_, role)| role.ends).map(|(host, _)| host).collect();
+        Self { system, backend, like, kept, spared, words: Words::of_system() }
+    }
+
+    /// Whether the reader accepts it. A variation may not get past it.
+    fn can_be_a_file(&self, drill: &Scenario) -> bool {
+        let no_includes = |_: &Path| Err(std::io::ErrorKind::NotFound.into());
+        Scenario::parse(&drill.to_toml(""), Path::new("drill.toml"), &no_includes, self.words.vocabulary())
+            .is_ok()
+    }
+}
+
+impl<S: System> Drills for RandomDrills<S> {
+    type Drill = Scenario;
+    type Event = Pattern;
+
+    fn draw(&self, seed: u64) -> Scenario {
+        let mut drill = draw(seed, self.words.vocabulary(), self.like.as_ref());
+        spare(&mut drill, &self.spared, self.words.vocabulary());
+        Scenario { expects: self.kept.every(), ..drill }
+    }
+
+    fn outline(&self, Scenario { seed, steps, hosts, time_limit, .. }: &Scenario) -> Outline<Pattern> {
+        Outline { seed: *seed, steps: steps.clone(), hosts: hosts.len(), time_limit: *time_limit }
+    }
+
+    fn rebuild(&self, drill: &Scenario, Outline { seed, steps, .. }: Outline<Pattern>) -> Option<Scenario> {
+        let words = self.words.vocabulary();
+        let mut drill = Scenario {
+            seed,
+            steps,
+            expects: self.kept.every(),
+            fails: None,
+            campaign: None,
+            ..drill.clone()
+        };
+        if !self.spared.is_empty() {
+            spare(&mut drill, &self.spared, words);
+        } else if may_end_below_quorum(&drill, words) {
+            return None;
+        }
+        self.can_be_a_file(&drill).then_some(drill)
+    }
+
+    fn reach(&self, drill: &Scenario) -> Option<Reached> {
+        self.test(drill.seed, drill, true, &Stop::default()).ok()?.reached
+    }
+
+    fn write(&self, drill: &Scenario, name: &str, about: &str) -> String {
+        Scenario { name: name.to_owned(), about: about.to_owned(), ..drill.clone() }.to_toml("")
+    }
+}
+
+impl<S: System> Draws for RandomDrills<S> {
+    fn report(&self) -> Report {
+        let words = self.words.vocabulary();
+        let verbs = || words.verbs.iter().map(|verb| (verb.name.to_owned(), 0)).collect();
+        let events = words.events.iter().map(|event| (event.name.to_owned(), 0)).collect();
+        let coverage = Coverage { events, verbs: verbs(), effective: verbs(), ..Coverage::default() };
+        let mut report =
+            Report::new(self.backend, self.like.as_ref().map_or("", |like| &like.name), coverage);
+        self.kept.begin(&mut report, self.like.as_ref().and_then(|like| like.files.first()));
+        report
+    }
+
+    fn test(&self, seed: u64, drill: &Scenario, for_corpus: bool, stop: &Stop) -> Result<Tested, Halt> {
+        let options = if for_corpus { Options::TOLD } else { Options::default() };
+        let with_goals = Scenario { expects: self.kept.with_goals(&drill.expects), ..drill.clone() };
+        let mut judged = judge(&self.system, &with_goals, options, stop)?;
+        let goals = self.kept.take_goals(&mut judged.outcome.expectations);
+        let Judged { outcome, basis, identity, void, events, .. } = judged;
+        // A step that waits for an event in vain, and a check that could not run, are nobody's fault.
+        let is_a_finding =
+            |failure: &Failure| *failure != Failure::StepNeverFired && failure.to_string() != CHECKED.name;
+        let failure = outcome.failure().filter(is_a_finding);
+        let verb = |firing: &crate::drill::Firing| drill.steps[firing.step.0].action.verb.name;
+        let names =
+            |names: std::collections::BTreeSet<&'static str>| names.into_iter().map(Into::into).collect();
+        let acted: Vec<_> = outcome.firings.iter().filter(|firing| firing.acted).copied().collect();
+        let pairs = steer::pairs(&drill.steps, &acted, steer::NEAR);
+        Ok(Tested {
+            seed,
+            venue: VENUE.into(),
+            identity: identity.unwrap_or_default(),
+            liveness: outcome.violation.as_ref().is_some_and(|broken| broken.liveness),
+            void: void.filter(|_| failure.is_some()).map(|void| crate::command::render(&void)),
+            events: outcome.stats.events,
+            expected: 0,
+            simulated_us: outcome.end.as_micros(),
+            reach: Reach {
+                events: names(events),
+                verbs: names(outcome.firings.iter().map(verb).collect()),
+                effective: names(acted.iter().map(verb).collect()),
+                traces: Vec::new(),
+                pairs: pairs.into_iter().map(|(first, second)| format!("{first}, {second}").into()).collect(),
+            },
+            goals,
+            reached: (for_corpus && outcome.failure().is_none() && self.can_be_a_file(drill))
+                .then(|| reached(drill, &outcome)),
+            basis,
+            failure,
+        })
+    }
+
+    fn open(&self, drill: Scenario) -> (Arc<dyn Drill>, &'static str) {
+        (Arc::new(Loaded::new(self.system.clone(), drill)), VENUE)
+    }
+
+    fn venue(&self, _seed: u64) -> &'static str {
+        VENUE
+    }
+
+    fn apart(&self) -> Option<Apart> {
+        S::apart()
+    }
+}

@@ -1,0 +1,210 @@
+//! A scenario of a system, as the command plays, explains and shrinks it.
+
+use std::sync::Arc;
+
+use firedrill_world::micros;
+
+use super::outcome::{head, outcome};
+use super::story;
+use crate::backend::{Drill, Ended, Halt, Head, Outcome, Play, Shrink, Shrunk, Size, Story, Traced};
+use crate::clients::{Call, Operation};
+use crate::drill::{self, Branch, Judged, Options, Unplayed, judge, words};
+use crate::page::trace::Trace;
+use crate::page::{self, Drawing, Legend};
+use crate::say::seconds;
+use crate::scenario::Scenario;
+use crate::shrink::{ShrinkLimits, search};
+use crate::stop::Stop;
+use crate::system::{Apart, System};
+use crate::why::{Event, EventKind, Replay, Run, Why};
+
+/// A valid scenario and its system.
+#[derive(Clone)]
+pub(super) struct Loaded<S> {
+    pub(super) system: S,
+    pub(super) scenario: Arc<Scenario>,
+}
+
+impl<S: System> Loaded<S> {
+    pub(super) fn new(system: S, scenario: Scenario) -> Self {
+        Self { system, scenario: Arc::new(scenario) }
+    }
+}
+
+impl From<Unplayed> for Halt {
+    fn from(unplayed: Unplayed) -> Self {
+        match unplayed {
+            Unplayed::Invalid(report) => Self::Invalid(report),
+            Unplayed::Stopped(at) => Self::Stopped(at.as_micros()),
+        }
+    }
+}
+
+impl<S: System> Drill for Loaded<S> {
+    fn head(&self) -> Head {
+        head(&self.scenario)
+    }
+
+    fn text(&self) -> String {
+        self.scenario.to_toml("")
+    }
+
+    fn play(&self, play: &Play) -> Result<Outcome, Halt> {
+        let Play { seed, story, trace, record, .. } = *play;
+        let options = Options { seed, story: story || record, trace, marks: record, ..Options::default() };
+        let judged = judge(&self.system, &self.scenario, options, &play.stop)?;
+        let traced = trace.then(|| Seen {
+            trace: page::trace_of(&self.scenario, &judged.outcome),
+            legend: page::legend(),
+            drill: self.clone(),
+            run: judged.outcome.clone(),
+        });
+        Ok(Outcome { traced: traced.map(|seen| Box::new(seen) as _), ..outcome(&self.scenario, judged) })
+    }
+
+    fn explain(&self, play: &Play) -> Result<(Outcome, Story), Halt> {
+        let judged =
+            judge(&self.system, &self.scenario, Options { seed: play.seed, ..Options::TOLD }, &play.stop)?;
+        let story = story::story(self.system.clone(), Arc::clone(&self.scenario), &judged);
+        Ok((outcome(&self.scenario, judged), story))
+    }
+
+    fn shrink(&self, shrink: Shrink<'_>) -> Result<Option<Shrunk>, Halt> {
+        let options = Options { seed: shrink.seed, ..Options::default() };
+        let limits = ShrinkLimits { keep_nodes: shrink.keep_nodes, ..ShrinkLimits::default() };
+        let mut progress = |runs, least: &Scenario| {
+            (shrink.progress)(runs, Size { steps: least.steps.len(), hosts: least.hosts.len() })
+        };
+        let Some(shrunk) =
+            search(&self.system, &self.scenario, None, (options, limits), shrink.stop, &mut progress)?
+        else {
+            return Ok(None);
+        };
+        let (name, about) = (shrink.name.to_owned(), format!("Shrunk from {}.", shrink.origin));
+        let small = Scenario { name, about, ..shrunk.scenario };
+        let mut comment = shrunk.outcome.violation.map_or_else(String::new, |broken| {
+            let but = if broken.contradiction == broken.invariant {
+                String::new()
+            } else {
+                format!(", but {}", broken.contradiction)
+            };
+            format!(
+                "Breaks {}: {}.\nAt {} s: {}{but}.\n",
+                broken.oracle,
+                broken.invariant,
+                seconds(broken.at_us),
+                broken.fact
+            )
+        });
+        comment.push_str(&format!("Run: {}", shrink.command));
+        let ended = match (shrunk.finished, shrink.stop.is_due()) {
+            (true, _) => Ended::Minimal,
+            (false, true) => Ended::Stopped,
+            (false, false) => Ended::RunsMax,
+        };
+        let text = small.to_toml(&comment);
+        let drill = Arc::new(Self::new(self.system.clone(), small));
+        Ok(Some(Shrunk { drill, text, flags: String::new(), runs: shrunk.runs, ended }))
+    }
+}
+
+/// A run that was traced.
+struct Seen<S> {
+    drill: Loaded<S>,
+    run: drill::Outcome,
+    trace: Trace,
+    legend: Legend,
+}
+
+impl<S: System> Traced for Seen<S> {
+    fn lanes(&self) -> (&Trace, &Legend) {
+        (&self.trace, &self.legend)
+    }
+
+    fn page(&self, reproduce: &str, why: Option<Why>) -> String {
+        let (scenario, run) = (&*self.drill.scenario, &self.run);
+        match why {
+            Some(why) => page::of_failure(scenario, run, reproduce, &story::explanation(scenario, run, why)),
+            None => page::of_run(scenario, run, reproduce),
+        }
+    }
+
+    fn draw(&self, drawing: Drawing) -> String {
+        page::draw(drawing, &self.drill.scenario, &self.run)
+    }
+
+    fn futures(&self, stop: &Stop) -> (Box<dyn Replay + '_>, Run) {
+        let Loaded { system, scenario } = &self.drill;
+        let futures = Futures { system, scenario, seed: self.run.seed, stop: stop.clone() };
+        // The moments of timers and disks are in the marks.
+        let marked = judge(
+            system,
+            scenario,
+            Options { seed: Some(self.run.seed), marks: true, ..Options::TOLD },
+            stop,
+        );
+        let original = futures.run(marked.as_ref().map_or(&self.run, |marked| &marked.outcome), true);
+        (Box::new(futures), original)
+    }
+}
+
+/// A drill that fails, as the search for the deciding moment plays it.
+struct Futures<'a, S> {
+    system: &'a S,
+    scenario: &'a Scenario,
+    seed: u64,
+    stop: Stop,
+}
+
+impl<S: System> Futures<'_, S> {
+    fn step(&self, ix: usize) -> String {
+        format!("step {} ({})", ix + 1, words::step(self.scenario, &self.scenario.steps[ix]))
+    }
+
+    fn run(&self, outcome: &drill::Outcome, story: bool) -> Run {
+        let unfired: Vec<String> = outcome.unfired.iter().map(|ix| self.step(*ix)).collect();
+        let unfired = (&unfired[..], micros(self.scenario.time_limit));
+        let run = Run::new(outcome.violation.as_ref(), &outcome.expectations, unfired, &outcome.changes);
+        if !story {
+            return run;
+        }
+        let call = |Operation { client, host, call, asked, .. }: &Operation| {
+            let does = match call {
+                Call::Write(key, value) => format!("writes {value} to key {key}"),
+                Call::Read(key) => format!("reads key {key}"),
+            };
+            let text = format!("client {client} {does} on {}", self.scenario.name_of(*host));
+            Event { at_us: asked.as_micros(), kind: EventKind::Client, text }
+        };
+        let inputs = outcome.marks.iter().filter_map(|mark| mark.untold(self.scenario));
+        let inputs = inputs.map(|(at, text)| Event { at_us: at.as_micros(), kind: EventKind::Input, text });
+        run.with_story(
+            &outcome.firings,
+            &outcome.story,
+            &page::trace_of(self.scenario, outcome),
+            outcome.history.iter().map(call).chain(inputs).collect(),
+        )
+    }
+}
+
+impl<S: System> Replay for Futures<'_, S> {
+    fn steps(&self) -> Vec<String> {
+        (0..self.scenario.steps.len()).map(|ix| self.step(ix)).collect()
+    }
+
+    fn play(&self, branch: Branch, story: bool) -> Option<Run> {
+        let options = Options {
+            seed: Some(self.seed),
+            story,
+            trace: story,
+            branch: Some(branch),
+            ..Options::default()
+        };
+        let Judged { outcome, void, .. } = judge(self.system, self.scenario, options, &self.stop).ok()?;
+        void.is_none().then(|| self.run(&outcome, story))
+    }
+
+    fn apart(&self) -> Option<Apart> {
+        S::apart()
+    }
+}

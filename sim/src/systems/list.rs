@@ -1,0 +1,56 @@
+//! Everything that the scenario files of a system can say.
+
+use std::io::{self, Write};
+
+use crate::file::{Form, Key};
+use crate::scenario::TOP;
+use crate::system::{System, Words};
+
+/// A title, and rows of a word and what it means.
+type Section = (String, Vec<(&'static str, &'static str)>);
+
+pub(super) fn list<S: System>(out: &mut dyn Write) -> io::Result<()> {
+    let words = Words::<S>::of_system();
+    let words = words.vocabulary();
+    for (title, rows) in tables() {
+        section(&title, &rows, out)?;
+    }
+    section("[config] and [config_for.HOST]", S::config_keys(), out)?;
+    writeln!(out, "\nWhat a step does:\n")?;
+    for verb in &words.verbs {
+        writeln!(out, "  {}\n      {}", verb.example, verb.doc)?;
+    }
+    section("Whom it acts on, beside hosts by name", &rows(&words.symbols, |row| (row.name, row.doc)), out)?;
+    section("Kinds of message, for `only`", &rows(&words.messages, |row| (row.name, row.doc)), out)?;
+    section("Events, to wait for or to expect", &rows(&words.events, |row| (row.name, row.doc)), out)?;
+    section("Facts, to expect", &rows(&words.facts, |row| (row.name, row.doc)), out)?;
+    let invariants: Vec<_> = words.all_invariants().collect();
+    section("Invariants", &rows(&invariants, |row| (row.name, row.demands)), out)
+}
+
+/// The keys of a file and of each of its tables.
+fn tables() -> Vec<Section> {
+    let keys = |keys: &'static [Key]| rows(keys, |key| (key.name, key.doc));
+    let table = |key: &'static Key| {
+        let name = if let Form::Tables(_) = key.kind.form {
+            format!("[[{}]]", key.name)
+        } else {
+            format!("[{}]", key.name)
+        };
+        (name, keys(key.kind.keys()))
+    };
+    std::iter::once(("A file".to_owned(), keys(TOP))).chain(TOP.iter().map(table)).collect()
+}
+
+fn rows<T>(of: &[T], row: impl Fn(&T) -> (&'static str, &'static str)) -> Vec<(&'static str, &'static str)> {
+    of.iter().map(row).collect()
+}
+
+fn section(title: &str, rows: &[(&str, &str)], out: &mut dyn Write) -> io::Result<()> {
+    if rows.is_empty() {
+        return Ok(());
+    }
+    let width = rows.iter().map(|(name, _)| name.len()).max().unwrap_or(0);
+    writeln!(out, "\n{title}:\n")?;
+    rows.iter().try_for_each(|(name, doc)| writeln!(out, "  {name:<width$}  {doc}"))
+}

@@ -1,0 +1,315 @@
+//! The story of a system's run: how it came to its end, who believed what, and which steps it takes.
+
+use std::fmt::{self, Write as _};
+use std::sync::Arc;
+use std::time::Duration;
+
+use firedrill_world::HostIx;
+use serde::Serialize;
+use serde_json::{Map, json};
+
+use crate::backend::Story;
+use crate::clients::{self, Answer, Call, Operation};
+use crate::drill::{BOOTS, Beliefs, HAS_LEFT, IS_DOWN, Judged, Options, Outcome, judge, words};
+use crate::outcome::{Entry, EntryKind};
+use crate::page::{Believed, Explanation};
+use crate::say::{counted, seconds};
+use crate::scenario::{Action, Host, Scenario, Start, Target, VERBS};
+use crate::shrink::{Wanted, without_steps};
+use crate::stop::Stop;
+use crate::system::System;
+use crate::terminal::{self, timeline};
+use crate::why::Why;
+
+/// Reports of nodes that are shown: the last ones.
+const STORY_MAX: usize = 60;
+/// Calls of clients that are shown.
+const CALLS_MAX: usize = 12;
+/// Steps, and events, that the page of `why` lists. Its lanes have the others.
+const LINKS_MAX: usize = 8;
+/// Seeds that show whether a failure hangs on luck.
+const OTHER_SEEDS: usize = 50;
+/// How long they are played: people wait for this.
+const OTHER_SEEDS_FOR: Duration = Duration::from_secs(10);
+
+/// Who held what for true.
+#[derive(Debug, Serialize)]
+struct Held<'a> {
+    node: &'a str,
+    subject: &'static str,
+    belief: &'a str,
+    since_us: u64,
+}
+
+/// What a client asked, and what it was told.
+#[derive(Debug, Serialize)]
+struct Asked {
+    client: usize,
+    asked_us: u64,
+    asks: String,
+    told: Option<String>,
+    told_us: Option<u64>,
+}
+
+impl Asked {
+    fn sentence(&self) -> String {
+        let told = self.told.as_ref().zip(self.told_us).map_or_else(
+            || "never answered".to_owned(),
+            |(told, at_us)| format!("{told}, at {} s", seconds(at_us)),
+        );
+        format!("client {} {}: {told}", self.client, self.asks)
+    }
+}
+
+/// A step, and what becomes of the failure without it.
+#[derive(Debug, Serialize)]
+struct Needed {
+    step: String,
+    without: Without,
+}
+
+/// What becomes of a failure without a step.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+enum Without {
+    Passes,
+    Fails,
+    /// It fails if the next step still waits for this one's moment.
+    FailsLater,
+}
+
+/// What a failure takes.
+#[derive(Debug, Serialize)]
+struct Takes {
+    steps: Vec<Needed>,
+    other_seeds: usize,
+    /// How many of them fail so.
+    other_seeds_that_fail: usize,
+}
+
+pub(super) fn story<S: System>(system: S, scenario: Arc<Scenario>, judged: &Judged) -> Story {
+    let outcome = &judged.outcome;
+    let at_us = outcome.violation.as_ref().map_or(outcome.end.as_micros(), |broken| broken.at_us);
+    let (beliefs, (key, calls)) = (beliefs(&scenario, outcome, at_us), calls(&scenario, outcome));
+    let mut chain = happened(outcome, at_us);
+    let mut surplus =
+        chain.iter().filter(|entry| entry.kind == EntryKind::Event).count().saturating_sub(STORY_MAX);
+    let earlier = if surplus > 0 {
+        format!(", without the first {}", counted(surplus, "event"))
+    } else {
+        String::new()
+    };
+    chain.retain(|entry| {
+        entry.kind != EntryKind::Event || surplus.checked_sub(1).inspect(|left| surplus = *left).is_none()
+    });
+    let lines = fmt::from_fn(|f| timeline::lines(f, &chain, timeline::Fold::Never, terminal::cells()));
+    let mut text = format!("\n  How it came to this{earlier}\n{lines}");
+    tell_beliefs(&beliefs, at_us, &mut text);
+    tell_calls(key, &calls, &mut text);
+    let fields = Map::from_iter([("beliefs".to_owned(), json!(beliefs)), ("calls".to_owned(), json!(calls))]);
+    let (wanted, seed) = (Wanted::of(&scenario, judged).filter(|_| judged.void.is_none()), outcome.seed);
+    let more = move |stop: &Stop| {
+        let takes = wanted.map(|wanted| what_it_takes(&system, &scenario, (&wanted, seed), stop));
+        (
+            takes.as_ref().map(Takes::told).unwrap_or_default(),
+            Map::from_iter([("takes".to_owned(), json!(takes))]),
+        )
+    };
+    Story { text, has_verdict: false, fields, more: Some(Box::new(more)) }
+}
+
+/// An answer of `why`, with the end of the story for its page.
+pub(super) fn explanation(scenario: &Scenario, outcome: &Outcome, why: Why) -> Explanation {
+    let at_us = why.failed_us;
+    let (story, (_, calls)) = (happened(outcome, at_us), calls(scenario, outcome));
+    let last = |kind| story.iter().rev().filter(move |entry| entry.kind == kind).take(LINKS_MAX).cloned();
+    let calls = calls.iter().rev().take(CALLS_MAX);
+    let calls = calls.map(|call| Entry {
+        at_us: call.asked_us,
+        node: None,
+        kind: EntryKind::Event,
+        text: call.sentence(),
+    });
+    let mut chain: Vec<Entry> = calls.chain(last(EntryKind::Event)).chain(last(EntryKind::Fault)).collect();
+    // What was done at a moment comes before what was seen of it.
+    chain.reverse();
+    chain.sort_by_key(|link| link.at_us);
+    let mut held = beliefs(scenario, outcome, at_us);
+    held.sort_by_key(|held| held.subject);
+    let row = |held: &Held<'_>| Believed {
+        subject: held.subject.to_owned(),
+        nodes: vec![held.node.to_owned()],
+        text: format!("{}, since {} s", held.belief, seconds(held.since_us)),
+    };
+    Explanation { why, chain, beliefs: held.iter().map(row).collect(), believed_us: at_us }
+}
+
+/// What led to the end. Of a long story, what the nodes concerned saw matters most.
+fn happened(outcome: &Outcome, at_us: u64) -> Vec<Entry> {
+    let all = matters(&outcome.story, &[], at_us);
+    let nodes = outcome.violation.as_ref().map_or(&[][..], |broken| &broken.nodes);
+    if all.len() > STORY_MAX { matters(&outcome.story, nodes, at_us) } else { all }
+}
+
+/// What the drill did, and what happened on the nodes concerned; on all, where none are named.
+fn matters(entries: &[Entry], nodes: &[String], until_us: u64) -> Vec<Entry> {
+    let matters = |entry: &&Entry| {
+        let of_node = |node: &String| nodes.is_empty() || nodes.contains(node);
+        entry.at_us <= until_us && (entry.kind != EntryKind::Event || entry.node.as_ref().is_none_or(of_node))
+    };
+    entries.iter().filter(matters).cloned().collect()
+}
+
+/// The key on which answers contradict each other, and what clients asked and were told of it.
+fn calls(scenario: &Scenario, outcome: &Outcome) -> (u64, Vec<Asked>) {
+    let Err(found) = clients::check(&outcome.history, &|_| String::new()) else { return (0, Vec::new()) };
+    let about = |operation: &&Operation| operation.call.key() == found.key && !operation.was_refused();
+    let calls = outcome.history.iter().filter(about).take_while(|operation| operation.asked <= found.at);
+    let call = |Operation { client, host, call, asked, answer }: &Operation| {
+        let host = scenario.name_of(*host);
+        let told = |answer: &Answer| match answer {
+            Answer::Value(None) => "nothing is there".to_owned(),
+            Answer::Value(Some(value)) => value.to_string(),
+            Answer::Values(values) => format!("{} values", values.len()),
+            Answer::Written | Answer::Refused | Answer::Unknown => "done".to_owned(),
+        };
+        Asked {
+            client: *client,
+            asked_us: asked.as_micros(),
+            asks: match call {
+                Call::Write(_, value) => format!("writes {value} on {host}"),
+                Call::Read(_) => format!("reads on {host}"),
+            },
+            told: answer.as_ref().map(|(_, answer)| told(answer)),
+            told_us: answer.as_ref().map(|(at, _)| at.as_micros()),
+        }
+    };
+    (found.key, calls.map(call).collect())
+}
+
+fn tell_calls(key: u64, calls: &[Asked], text: &mut String) {
+    if calls.is_empty() {
+        return;
+    }
+    // Writing to a string never fails.
+    let _ = writeln!(text, "\n  What clients asked and were told of key {key}");
+    let left_out = calls.len().saturating_sub(CALLS_MAX);
+    if left_out > 0 {
+        let _ = writeln!(text, "             … {left_out} earlier calls");
+    }
+    for call in &calls[left_out..] {
+        let _ = writeln!(text, "{:>9} s  {}", seconds(call.asked_us), call.sentence());
+    }
+}
+
+/// What each node held for true at that moment.
+fn beliefs<'a>(scenario: &'a Scenario, outcome: &'a Outcome, at_us: u64) -> Vec<Held<'a>> {
+    let of_host = |(host, beliefs): (&'a Host, &'a Beliefs)| {
+        beliefs.iter().filter_map(move |(subject, changes)| {
+            let (since_us, belief) = changes.iter().rev().find(|(since_us, _)| *since_us <= at_us)?;
+            // Some have nothing to say.
+            (!belief.is_empty()).then_some(Held { node: &host.name, subject, belief, since_us: *since_us })
+        })
+    };
+    let of_host = |(host, beliefs): (&'a Host, &'a Beliefs)| match down_since(host, outcome, at_us) {
+        // Whoever is down believes nothing.
+        Some(since_us) => vec![Held { node: &host.name, subject: "process", belief: "down", since_us }],
+        None => of_host((host, beliefs)).collect(),
+    };
+    scenario.hosts.iter().zip(&outcome.beliefs).flat_map(of_host).collect()
+}
+
+/// Since when a host's process has been down, if it is at that moment.
+fn down_since(host: &Host, outcome: &Outcome, at_us: u64) -> Option<u64> {
+    let of_process = |entry: &&Entry| {
+        entry.at_us <= at_us
+            && entry.node.as_ref() == Some(&host.name)
+            && [BOOTS, IS_DOWN, HAS_LEFT].contains(&entry.text.as_str())
+    };
+    let last = outcome.story.iter().rev().find(of_process)?;
+    (last.text != BOOTS).then_some(last.at_us)
+}
+
+fn tell_beliefs(beliefs: &[Held<'_>], at_us: u64, text: &mut String) {
+    if beliefs.is_empty() {
+        return;
+    }
+    // Writing to a string never fails.
+    let _ = writeln!(text, "\n  What nodes believed at {} s", seconds(at_us));
+    for of_node in beliefs.chunk_by(|one, next| one.node == next.node) {
+        for (ix, Held { node, subject, belief, since_us }) in of_node.iter().enumerate() {
+            let name = if ix == 0 { node } else { "" };
+            let _ = writeln!(text, "    {name:<6} {subject} {belief}, since {} s", seconds(*since_us));
+        }
+    }
+}
+
+/// The drill with a step that does nothing at its moment, if the next one waits from then on.
+fn in_vain(scenario: &Scenario, ix: usize) -> Option<Scenario> {
+    scenario.steps.get(ix + 1).filter(|next| !matches!(next.start, Start::At(_)))?;
+    let nobody_is_paused = !scenario.steps.iter().any(|step| step.action.is("pause"));
+    let resume = VERBS.iter().find(|verb| verb.name == "resume").filter(|_| nobody_is_paused)?;
+    let mut idle = scenario.clone();
+    idle.steps[ix].action = Action::new(resume).with("target", Target::Hosts(vec![HostIx(0)]));
+    idle.steps[ix].lasts = None;
+    Some(idle)
+}
+
+/// Plays the drill without each of its steps, and with other seeds.
+fn what_it_takes<S: System>(
+    system: &S,
+    scenario: &Scenario,
+    (wanted, seed): (&Wanted, u64),
+    stop: &Stop,
+) -> Takes {
+    let fails = |scenario: &Scenario, seed, stop: &Stop| {
+        let options = Options { seed: Some(seed), ..Options::default() };
+        // What cannot be played does not fail.
+        judge(system, scenario, options, stop).is_ok_and(|judged| wanted.is(scenario, &judged))
+    };
+    let mut steps = Vec::new();
+    for (ix, step) in scenario.steps.iter().enumerate() {
+        let without = if fails(&without_steps(scenario, |kept| kept != ix), seed, stop) {
+            Without::Fails
+        } else if let Some(idle) = in_vain(scenario, ix)
+            && fails(&idle, seed, stop)
+        {
+            Without::FailsLater
+        } else {
+            Without::Passes
+        };
+        if stop.is_due() {
+            break;
+        }
+        steps.push(Needed { step: words::step(scenario, step), without });
+    }
+    let mut takes = Takes { steps, other_seeds: 0, other_seeds_that_fail: 0 };
+    let stop = stop.within(Some(OTHER_SEEDS_FOR));
+    for other in (0..).filter(|other| *other != seed).take(OTHER_SEEDS) {
+        let fails = fails(scenario, other, &stop);
+        if stop.is_due() {
+            break;
+        }
+        takes.other_seeds += 1;
+        takes.other_seeds_that_fail += usize::from(fails);
+    }
+    takes
+}
+
+impl Takes {
+    fn told(&self) -> String {
+        let mut text = "\n  What it takes\n".to_owned();
+        // Writing to a string never fails.
+        for Needed { step, without } in &self.steps {
+            let comes = match without {
+                Without::Fails => "it fails all the same",
+                Without::FailsLater => "it fails all the same, if the next step still waits for this moment",
+                Without::Passes => "it does not fail",
+            };
+            let _ = writeln!(text, "    without {step}: {comes}");
+        }
+        let (seeds, same) = (counted(self.other_seeds, "other seed"), self.other_seeds_that_fail);
+        let _ = writeln!(text, "    with {seeds}: {same} fail so");
+        text
+    }
+}
