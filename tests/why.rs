@@ -1,4 +1,4 @@
-//! `firedrill why` on the drills of this repository: its answers are those of docs/why.md, and they are right.
+//! `firedrill why` on the drills of this repository: its answers are those of docs/performance.md, and they are right.
 
 use std::process::Command;
 
@@ -58,7 +58,7 @@ fn check(row: &str) {
 #[ignore = "slow"]
 fn the_published_answers_are_given_and_the_failures_go_away_without_the_steps_that_they_name() {
     let rows: Vec<&str> =
-        include_str!("../docs/why.md").lines().filter(|line| line.starts_with("| `")).collect();
+        include_str!("../docs/performance.md").lines().filter(|line| line.starts_with("| `")).collect();
     assert!(rows.len() >= 30);
     let most = if std::env::var_os("FIREDRILL_TEST_NIGHTLY").is_some() { rows.len() } else { 3 };
     rows.into_iter().take(most).for_each(check);

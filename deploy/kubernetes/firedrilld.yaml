@@ -1,6 +1,6 @@
 # Three nodes that issue with fencing, and net on one PostgreSQL.
 #
-# docs/how-to/operate.md says how to build the image and to create the Secret `firedrill`. The nodes are named in
+# docs/cluster/operate.md says how to build the image and to create the Secret `firedrill`. The nodes are named in
 # `replicas`, FIREDRILL_ISSUANCE__ELIGIBLE and FIREDRILL_NETTING__NODES: change them together.
 apiVersion: v1
 kind: Service

@@ -1,6 +1,6 @@
 # Alert rules for Prometheus: name this file in `rule_files`. They expect one job for each cluster.
 #
-# docs/how-to/monitor.md explains the metrics; alerts.test.yml makes each alert fire.
+# docs/cluster/metrics.md explains the metrics; alerts.test.yml makes each alert fire.
 groups:
   - name: firedrill-cluster
     rules:

@@ -9,7 +9,7 @@
 //!
 //! Absent: sockets, and the order of a real network; the driver reports what happened to each connection.
 //!
-//! Spec: docs/protocol.md, Wire and envelope; Receive path; Departure.
+//! Spec: docs/cluster/gossip.md, Wire and envelope; Receive path; Departure.
 
 use alloc::string::String;
 use alloc::vec::Vec;

@@ -9,7 +9,7 @@
 //!
 //! Absent: nodes that never come back. Their last cells stay as they are.
 //!
-//! Spec: docs/protocol.md, Folded boots.
+//! Spec: docs/cluster/gossip.md, Folded boots.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;

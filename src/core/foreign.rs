@@ -9,7 +9,7 @@
 //!
 //! Marks and labels use tables that wire format 1 already has, so every released version passes them on.
 //!
-//! Spec: docs/protocol.md, Peers that do not fold.
+//! Spec: docs/cluster/gossip.md, Peers that do not fold.
 
 use alloc::collections::BTreeSet;
 use alloc::format;

@@ -2,7 +2,7 @@
 //!
 //! Limits that depend on the configuration are derived in [`Timing`].
 //!
-//! Spec: docs/protocol.md, Limits; Duplicate id; Bounds before the merge.
+//! Spec: docs/cluster/gossip.md, Limits; Duplicate id; Bounds before the merge.
 
 use crate::time::Duration;
 

@@ -7,7 +7,7 @@
 //!
 //! Absent: a list of the files. One that is missing as a whole is not noticed.
 //!
-//! Spec: docs/archive.md.
+//! Spec: docs/cluster/archive.md.
 
 mod folder;
 mod lines;

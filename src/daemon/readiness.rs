@@ -4,7 +4,7 @@
 //!
 //! Absent: any effect on requests. They fail or succeed by themselves.
 //!
-//! Spec: docs/recovery.md, Readiness of netting.
+//! Spec: docs/cluster/recovery.md, Readiness of netting.
 
 mod witness;
 

@@ -1,6 +1,6 @@
 //! `--reset-rows` and `--restore-rows`: the way out for a node whose issuance rows were altered, which leaves its ledger alone.
 //!
-//! Spec: docs/recovery.md, Altered issuance rows.
+//! Spec: docs/cluster/recovery.md, Altered issuance rows.
 
 use std::path::Path;
 

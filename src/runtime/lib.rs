@@ -49,5 +49,5 @@ pub use store::{Ledger, MemoryLedger, MemoryStore, Store, StoreError, StoreFutur
 
 /// The code on the page about embedding has to compile.
 #[cfg(doctest)]
-#[doc = include_str!("../../docs/how-to/embed-the-core.md")]
+#[doc = include_str!("../../docs/cluster/embed.md")]
 struct Page;

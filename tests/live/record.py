@@ -281,7 +281,7 @@ def record_command(release: str, binary: Path, out: Path, scratch: Path) -> None
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("release", help="the commit, abbreviated as in docs/compatibility.md")
+    parser.add_argument("release", help="the commit, abbreviated as in docs/reference/compatibility.md")
     parser.add_argument("--firedrilld", type=Path, help="record its stores and answers")
     parser.add_argument("--firedrill", type=Path, help="record its artifacts, reports and scenarios")
     args = parser.parse_args()

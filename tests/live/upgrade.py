@@ -1,4 +1,4 @@
-"""A rolling upgrade of three real nodes under load, as docs/how-to/operate.md describes it.
+"""A rolling upgrade of three real nodes under load, as docs/cluster/operate.md describes it.
 
     .ci/postgres python3 tests/live/upgrade.py --old OLD --new NEW --store postgres --folder target/upgrade
 

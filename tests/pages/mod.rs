@@ -70,7 +70,7 @@ const ELSEWHERE: &[(&str, &str)] = &[
 ];
 
 /// Its commands are for root on a server. `src/daemon/tests/operate/handbook.rs` runs them below a folder of its own.
-const FOR_ROOT: &str = "docs/how-to/operate.md";
+const FOR_ROOT: &str = "docs/cluster/operate.md";
 
 /// Common tools that the pages use besides the command.
 const TOOLS: [&str; 5] = ["cd", "cp", "mkdir", "rm", "sed"];

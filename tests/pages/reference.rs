@@ -1,5 +1,5 @@
 //! The pages that are generated from the code:
-//! `docs/scenario.md` from the catalog that the scenario reader uses, and `docs/configuration.md` from the keys that
+//! `docs/reference/scenario.md` from the catalog that the scenario reader uses, and `docs/cluster/configuration.md` from the keys that
 //! the production reader uses.
 
 use std::fmt::Write as _;
@@ -9,14 +9,14 @@ use firedrill_core::config::{KEYS, SECTIONS, keys_of};
 use firedrill_drills::oracles::RULES;
 use firedrill_drills::scenario::catalog::{self, FactName, Form, Key, Kind, Verb};
 
-const SCENARIO: &str = "docs/scenario.md";
-const CONFIGURATION: &str = "docs/configuration.md";
+const SCENARIO: &str = "docs/reference/scenario.md";
+const CONFIGURATION: &str = "docs/cluster/configuration.md";
 
 const HEAD: &str = "\
 # The scenario file
 
-Every word of the scenario language, for the cluster that comes with firedrill. For [drills of a server](how-to/drill-a-server.md),
-`firedrill list programs` prints them. [Write a drill](how-to/write-a-drill.md) shows how they fit together. `firedrill list
+Every word of the scenario language, for the cluster that comes with firedrill. For [drills of a server](../guides/servers.md),
+`firedrill list programs` prints them. [Write a drill](../cluster/drills.md) shows how they fit together. `firedrill list
 verbs` and `firedrill list facts` print the same in a terminal, and `firedrill schema` prints it for an editor.
 
 This page is generated from the code. To regenerate it: `UPDATE_DOCS=1 cargo test --test suite reference`.

@@ -10,8 +10,8 @@ use firedrill_drills::scenario::{LoadOptions, Scenario};
 
 use super::{File, files, is_excepted, report, root};
 
-/// The pages that the code cites, by their headings. The first has the rules that are cited by name, the last the findings.
-const PAGES: [&str; 4] = ["docs/protocol.md", "docs/issuance.md", "docs/netting.md", "docs/findings.md"];
+/// The pages that the code cites, by their headings. The first has the rules that are cited by name.
+const PAGES: [&str; 3] = ["docs/cluster/gossip.md", "docs/cluster/issuance.md", "docs/cluster/netting.md"];
 
 fn scenario_files() -> Vec<PathBuf> {
     let scenarios: Vec<_> = files(&["toml"])
@@ -107,7 +107,7 @@ fn cited_by_number(text: &str) -> Vec<String> {
     cited
 }
 
-/// The headings that a line cites: `docs/protocol.md, Limits; Liveness (why); docs/findings.md, Two replays` cites two of
+/// The headings that a line cites: `docs/cluster/gossip.md, Limits; Liveness (why); docs/cluster/netting.md, Store` cites two of
 /// the first page.
 fn cited_by_heading(line: &str, page: &str) -> Vec<String> {
     let mut cited = Vec::new();
@@ -158,7 +158,7 @@ fn nothing_is_cited_by_number() {
     }
     report(
         &offences,
-        "Rules and findings have names, not numbers. Cite the heading: `docs/protocol.md, Refused return`, or in \
+        "Rules have names, not numbers. Cite the heading: `docs/cluster/gossip.md, Refused return`, or in \
          running prose: the \"refused return\" rule.",
     );
 }
@@ -182,20 +182,17 @@ fn every_citation_leads_to_a_heading() {
                 }
             }
         }
-        for (word, path, headings) in [("rule", PAGES[0], &headings[0]), ("finding", PAGES[3], &headings[3])]
-        {
-            for cited in cited_in_prose(&running_text(&file), word) {
-                citations += 1;
-                if !headings.iter().any(|heading| heading.eq_ignore_ascii_case(&cited)) {
-                    offences.push(format!("{}: {path} has no {word} {cited:?}", file.path));
-                }
+        for cited in cited_in_prose(&running_text(&file), "rule") {
+            citations += 1;
+            if !headings[0].iter().any(|heading| heading.eq_ignore_ascii_case(&cited)) {
+                offences.push(format!("{}: {} has no rule {cited:?}", file.path, PAGES[0]));
             }
         }
     }
     assert!(citations > 200, "only {citations} citations: does the search still work?");
     report(
         &offences,
-        "Cite headings as they stand, on one line: `docs/protocol.md, Liveness; Refused return`. In running prose: \
+        "Cite headings as they stand, on one line: `docs/cluster/gossip.md, Liveness; Refused return`. In running prose: \
          the \"refused return\" rule.",
     );
 }
@@ -269,7 +266,7 @@ fn the_oldest_rust_is_the_same_wherever_it_is_named() {
     let places = [
         ("README.md", format!("toolchain, {oldest} or newer")),
         ("CONTRIBUTING.md", format!("toolchain, {oldest} or newer")),
-        ("docs/tutorial.md", format!("toolchain, {oldest} or newer")),
+        ("docs/guides/tutorial.md", format!("toolchain, {oldest} or newer")),
         ("deploy/Containerfile", format!("rust:{oldest}-")),
         (".github/workflows/ci.yml", format!("rustup toolchain install {oldest} ")),
         (".github/workflows/ci.yml", format!("cargo +{oldest} check --workspace")),

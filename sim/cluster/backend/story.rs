@@ -16,7 +16,7 @@ use firedrill::terminal::wrap::{INDENT, hanging, padded, width};
 use crate::explain::{Act, Beliefs, Broken, Cast, Deadline, Story, Trouble};
 use crate::outcome::Outcome;
 
-/// The tombstone window and the reap memory, in suspicion timeouts: docs/protocol.md, Limits.
+/// The tombstone window and the reap memory, in suspicion timeouts: docs/cluster/gossip.md, Limits.
 const TOMBSTONE_S: u64 = 10;
 const MEMORY_S: u64 = 20;
 /// Most actions shown; the middle ones are left out.

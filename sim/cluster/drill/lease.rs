@@ -1,6 +1,6 @@
 //! Who holds the lease and who comes next, as the cluster itself sees it: the targets of `holder` and `successor`.
 //!
-//! Spec: docs/issuance.md, Lease; Election.
+//! Spec: docs/cluster/issuance.md, Lease; Election.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -116,8 +116,8 @@ impl Cluster<'_, '_> {
         let issues = self.scenario.hosts.iter().any(|host| host.issuance.is_some());
         let nets = self.scenario.hosts.iter().any(|host| host.netting.is_some());
         let asked = |source: &str| {
-            (issues || !source.starts_with("docs/issuance.md"))
-                && (nets || !source.starts_with("docs/netting.md"))
+            (issues || !source.starts_with("docs/cluster/issuance.md"))
+                && (nets || !source.starts_with("docs/cluster/netting.md"))
         };
         let mut rules = RULES.iter().filter(|rule| rule.liveness && asked(rule.source));
         rules.all(|rule| self.scenario.oracles_off.contains_key(rule.name))

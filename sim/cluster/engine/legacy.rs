@@ -2,7 +2,7 @@
 //!
 //! A scenario says so with a fact of the host, since released types have no room for another setting.
 //!
-//! Spec: docs/protocol.md, Peers that do not fold.
+//! Spec: docs/cluster/gossip.md, Peers that do not fold.
 
 use std::collections::BTreeMap;
 

@@ -201,8 +201,9 @@ pub(super) fn concern(scenario: &Scenario, trouble: &Trouble, picture: Option<&P
             let about = if nodes.len() > 1 { &nodes[1..] } else { &nodes[..] };
             concern.subjects.extend(about.iter().map(id_of));
             concern.counters = oracle.starts_with("counter") || oracle.starts_with("cell");
-            concern.issuance =
-                RULES.iter().any(|rule| rule.name == *oracle && rule.source.starts_with("docs/issuance.md"));
+            concern.issuance = RULES
+                .iter()
+                .any(|rule| rule.name == *oracle && rule.source.starts_with("docs/cluster/issuance.md"));
         }
         Trouble::Expectation { position, .. } => {
             if let Some(expect) = scenario.expects.get(*position) {

@@ -7,7 +7,7 @@
 //! A host takes part while it runs and is neither held nor departed. If nothing leads from some hosts to the others
 //! any more (a seed's host is gone or moved before anybody heard of the rest), agreement is not required.
 //!
-//! Spec: docs/protocol.md, View; Bounds after a heal; Bounds before the merge.
+//! Spec: docs/cluster/gossip.md, View; Bounds after a heal; Bounds before the merge.
 
 use firedrill_core::id::{Cell, CounterName, Incarnation, NodeId};
 use firedrill_core::issuance::spine::Spine;
@@ -295,7 +295,7 @@ impl Agreement {
 }
 
 /// Drops what a node that does not fold cannot agree on: its labels, and the sums that are withheld from it because it has a
-/// cell below them (docs/protocol.md, Peers that do not fold).
+/// cell below them (docs/cluster/gossip.md, Peers that do not fold).
 fn drop_unshared(counters: &mut Counters, unfolded: &Document, folds: &Folds) {
     let is_below = |cell: &&Cell| folds.get(&cell.node).is_some_and(|up_to| cell.incarnation < *up_to);
     let overlapping: Vec<&NodeId> =

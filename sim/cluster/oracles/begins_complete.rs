@@ -219,7 +219,7 @@ impl Oracle for BeginsComplete {
         invariant: "no node begins to issue while it lacks rows that a peer's disk had when that peer last sent it some",
         why: "Rows that a new issuer lacks are issued again, or lost without notice. Once it has sealed, nobody can \
          tell which.",
-        source: "docs/issuance.md, Missing rows",
+        source: "docs/cluster/issuance.md, Missing rows",
         liveness: false,
     };
     const WHEN: When = When::Turn;

@@ -4,9 +4,7 @@
 //! may apply to what happened, and adds the cost of connections: redialling, a connection that died silently, frames
 //! that the network still loses. It never reads a node.
 //!
-//! Spec: docs/protocol.md, Bounds after a heal.
-//!
-//! Findings: docs/findings.md, Half open one way; Clock back at a new address; Goodbye to a stranger.
+//! Spec: docs/cluster/gossip.md, Bounds after a heal.
 //!
 //! P is the longest push interval of the drill (on its host's slowest clock), p the longest jittered round 1.2 P,
 //! S the longest suspicion timeout, L the longest frame delay, d the diameter of the graph of seeds.
@@ -265,7 +263,7 @@ fn dead_links_for(history: &FaultHistory, round: Duration) -> Duration {
 }
 
 /// Who still hears its peer, over the peer's own connection, has no silence to go by: its link is closed when its
-/// next push stays without an acknowledgement for the write timeout (the "half open one way" finding).
+/// next push stays without an acknowledgement for the write timeout (the "half open one way" rule).
 fn half_open_for(history: &FaultHistory, round: Duration) -> Duration {
     if history.half_open { round.saturating_add(WRITE_TIMEOUT) } else { Duration::ZERO }
 }
@@ -337,7 +335,7 @@ fn clauses(history: &FaultHistory, p: Duration, deaf: Duration) -> [(&'static st
         ),
         (
             // No node knows an address to which it could report that the member is outranked, until the tombstone is
-            // pruned (the "goodbye to a stranger" finding).
+            // pruned (the "goodbye to a stranger" rule).
             "a backward clock after a goodbye to a stranger: 10S + 6p + 4L",
             given(back && history.left, sum(10, 6, 4)),
         ),

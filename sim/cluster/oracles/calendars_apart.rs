@@ -24,7 +24,7 @@ impl Oracle for CalendarsApart {
         invariant: "no node accepts rows of a node with another width or genesis_ms",
         why: "If windows are counted differently, the same number means another time. One such row can raise the tip \
          by decades.",
-        source: "docs/issuance.md, Settings that differ",
+        source: "docs/cluster/issuance.md, Settings that differ",
         liveness: false,
     };
     const WHEN: When = When::Turn;

@@ -29,7 +29,7 @@ impl Oracle for CellFollowsBoot {
         invariant: "increments go to the cell of the boot's first incarnation, or to that of the refutation once that first incarnation was refuted, or above what is folded",
         why: "With a cell for every refutation, the document would outgrow every frame. With one cell for two boots, \
          the smaller count of the two would be lost. So a boot keeps its cell unless another boot may be using it.",
-        source: "docs/protocol.md, Counters; New counter cell",
+        source: "docs/cluster/gossip.md, Counters; New counter cell",
         liveness: false,
     };
     const WHEN: When = When::News;

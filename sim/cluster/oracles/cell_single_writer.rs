@@ -33,7 +33,7 @@ impl Oracle for CellSingleWriter {
         invariant: "no two boots of a host write one counter cell, and no two boots begin with one incarnation of one id, unless the scenario lets boots share a millisecond or turns a clock back",
         why: "Cells merge by maximum, which is right only while a single boot writes a cell: of two writers, the \
          smaller count would vanish in the larger one.",
-        source: "docs/protocol.md, Counters (a node adds to its present cell alone); New counter cell; Boots a millisecond apart",
+        source: "docs/cluster/gossip.md, Counters (a node adds to its present cell alone); New counter cell; Boots a millisecond apart",
         liveness: false,
     };
     const WHEN: When = When::Active;

@@ -51,7 +51,7 @@ impl Oracle for CounterBounded {
         invariant: "no cell holds more than its boot wrote into it, and no counter more than all boots incremented it by",
         why: "A counter is a lower bound of what was counted. Each cell has one writer, so a cell that holds more \
          than its writer added counts things that never happened.",
-        source: "docs/protocol.md, Counters (a lower bound of the truth, as cells and sum saturate); Folded boots",
+        source: "docs/cluster/gossip.md, Counters (a lower bound of the truth, as cells and sum saturate); Folded boots",
         liveness: false,
     };
     const WHEN: When = When::Document;
@@ -59,7 +59,7 @@ impl Oracle for CounterBounded {
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let node = sight.look.node;
         let folds = &folds_of(node.document());
-        // It cannot refuse old cells that arrive after a sum: docs/protocol.md, Peers that do not fold.
+        // It cannot refuse old cells that arrive after a sum: docs/cluster/gossip.md, Peers that do not fold.
         let is_late = || {
             sight.world.stale_at().is_some()
                 || sight.world.frame_delay_max() > sight.host().facts.timing.suspicion

@@ -29,7 +29,7 @@ impl Oracle for CounterMonotonic {
         invariant: "a counter that a node shows never falls within a boot, nor does any of its cells",
         why: "Counters only grow, and readers may act on them: a value that falls takes back something that was \
          already shown. So cells are merged by maximum, and leave only with a sum that holds them.",
-        source: "docs/protocol.md, Counters (cells merge by maximum); Folded boots",
+        source: "docs/cluster/gossip.md, Counters (cells merge by maximum); Folded boots",
         liveness: false,
     };
     const WHEN: When = When::Document;

@@ -26,7 +26,7 @@ impl Oracle for CountersExact {
         invariant: "after the last fault and the bound, all running nodes hold the same counters, with everything that boots still running wrote",
         why: "What a node counted while it was cut off must be there once the cut is over: a partition may delay an \
          increment, never lose it.",
-        source: "docs/protocol.md, Counters (nothing is lost by a partition)",
+        source: "docs/cluster/gossip.md, Counters (nothing is lost by a partition)",
         liveness: true,
     };
 

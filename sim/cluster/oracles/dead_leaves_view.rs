@@ -35,7 +35,7 @@ impl Oracle for DeadLeavesView {
         invariant: "a member that is down has left every view within the suspicion timeout, the longest frame delay and the viewer's pause; on an undisturbed network last words are enough",
         why: "A member that is gone has to stop receiving work within a known time. Without the bound, a dead member \
          might stay for as long as others mention it.",
-        source: "docs/protocol.md, Bounds after a heal (a dead member leaves a view)",
+        source: "docs/cluster/gossip.md, Bounds after a heal (a dead member leaves a view)",
         liveness: false,
     };
 

@@ -29,7 +29,7 @@ impl Oracle for DecidedByAnswers {
         invariant: "no election keeps an issuer, or waits for a successor, that did not answer that it can seal",
         why: "Otherwise an issuer that can be reached but cannot seal would be kept for ever, and so would the wait \
          for a successor that cannot seal. Only the node's own answer counts.",
-        source: "docs/issuance.md, Election",
+        source: "docs/cluster/issuance.md, Election",
         liveness: false,
     };
     const WHEN: When = When::Turn;

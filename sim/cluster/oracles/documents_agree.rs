@@ -20,7 +20,7 @@ impl Oracle for DocumentsAgree {
         invariant: "after the last fault and the bound, every running node holds every running node's current record",
         why: "Views are made from records. While nodes hold different records of a running member, one of them \
          pushes to the wrong address or waits for a boot that is over.",
-        source: "docs/protocol.md, Bounds after a heal; Membership merge",
+        source: "docs/cluster/gossip.md, Bounds after a heal; Membership merge",
         liveness: true,
     };
 

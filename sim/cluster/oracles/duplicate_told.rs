@@ -44,7 +44,7 @@ impl Oracle for DuplicateTold {
         invariant: "a node reports a second host with its id when it hears that host, or when it has to refute a record that says alive for the third time in one tombstone window",
         why: "Two hosts with one id compete for as long as both run. No rule can settle that: a person has to stop \
          one of them, and has to be informed.",
-        source: "docs/protocol.md, Duplicate id",
+        source: "docs/cluster/gossip.md, Duplicate id",
         liveness: false,
     };
     const WHEN: When = When::News;

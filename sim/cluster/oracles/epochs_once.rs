@@ -31,7 +31,7 @@ impl Oracle for EpochsOnce {
         invariant: "with fencing every epoch is held by one node, and no node gets to hold an epoch below one held before",
         why: "Receivers distinguish an old issuer from a new one by the epoch. With two nodes at one epoch, or a \
          later one below an earlier, they could not.",
-        source: "docs/issuance.md, Fencing",
+        source: "docs/cluster/issuance.md, Fencing",
         liveness: false,
     };
     const WHEN: When = When::Turn;

@@ -29,7 +29,7 @@ impl Oracle for FarewellFirst {
         invariant: "the last words of a departing node are written ahead of its send queues",
         why: "When a node stops, its queues may hold minutes of pushes. Last words that wait behind them are written \
          too late, and peers learn of the departure only from the silence.",
-        source: "docs/protocol.md, Departure",
+        source: "docs/cluster/gossip.md, Departure",
         liveness: false,
     };
     const WHEN: When = When::Connections;

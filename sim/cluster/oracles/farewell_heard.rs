@@ -49,7 +49,7 @@ impl Oracle for FarewellHeard {
         invariant: "a node that accepts the last words of a member records it as departed and removes it from its view",
         why: "A member says goodbye so that it gets no more work at once. If a farewell is heard but ignored, \
          callers talk to nobody until the silence has been long enough.",
-        source: "docs/protocol.md, Departure; View; Leave without a record",
+        source: "docs/cluster/gossip.md, Departure; View; Leave without a record",
         liveness: false,
     };
     const WHEN: When = When::Active;

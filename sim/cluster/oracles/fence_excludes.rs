@@ -72,7 +72,7 @@ impl Oracle for FenceExcludes {
         invariant: "with fencing no two nodes are able to seal at one moment while clocks run within 1 %, and none seals that is not able to",
         why: "This is the purpose of the fence: some services cannot tolerate two issuers, not even for a moment. A \
          single overlap makes the promise worthless.",
-        source: "docs/issuance.md, Fencing",
+        source: "docs/cluster/issuance.md, Fencing",
         liveness: false,
     };
     const WHEN: When = When::Turn;

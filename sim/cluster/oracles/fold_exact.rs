@@ -27,7 +27,7 @@ impl Oracle for FoldExact {
         invariant: "a node's lease and tip are what all rows that it knows add up to, in whatever order they arrived",
         why: "Lease and tip are not stored but derived from rows. Nodes with the same rows must get the same result, \
          or they follow different issuers for ever.",
-        source: "docs/issuance.md, Lease",
+        source: "docs/cluster/issuance.md, Lease",
         liveness: false,
     };
     const WHEN: When = When::Turn;

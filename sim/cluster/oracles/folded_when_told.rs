@@ -51,7 +51,7 @@ impl Oracle for FoldedWhenTold {
         invariant: "a node folds the counts of its earlier boots only after it heard every member that it has a record of, and never beside a running node that it has seen and that does not fold",
         why: "A boot that was killed may have told its last counts to a single member. If its node folds before that \
          member has spoken, these counts are lost, though somebody had them.",
-        source: "docs/protocol.md, Folded boots; Peers that do not fold",
+        source: "docs/cluster/gossip.md, Folded boots; Peers that do not fold",
         liveness: false,
     };
     const WHEN: When = When::News;

@@ -36,7 +36,7 @@ impl Oracle for IncarnationRises {
         invariant: "within a boot a node's incarnation never falls, rises not at all before the first fault, at most once a push interval and, where nobody has buried it, at most three times a tombstone window, and is never below its own record",
         why: "An incarnation says which statement of a node is the latest. If it falls, old statements win; if it \
          rises without need, everybody replaces records for nothing, as fast as frames travel.",
-        source: "docs/protocol.md, Refutation; New counter cell; Duplicate id",
+        source: "docs/cluster/gossip.md, Refutation; New counter cell; Duplicate id",
         liveness: false,
     };
     const WHEN: When = When::News;

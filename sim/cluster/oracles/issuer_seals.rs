@@ -21,7 +21,7 @@ impl Oracle for IssuerSeals {
         invariant: "after the last fault and the bound, a node that runs holds the lease and seals",
         why: "Windows that nobody seals are given up for good. If a node could issue, one has to, within a known \
          time.",
-        source: "docs/issuance.md, Election",
+        source: "docs/cluster/issuance.md, Election",
         liveness: true,
     };
 

@@ -30,7 +30,7 @@ impl Oracle for LateRound {
         invariant: "a node that was held up for more than a suspicion timeout, and no other, restarts its silence clocks before it judges anybody",
         why: "A node that was held up heard nobody, but the silence was its own, not theirs. Otherwise the whole \
          cluster would look dead to every node that wakes up.",
-        source: "docs/protocol.md, Hearsay hides nobody",
+        source: "docs/cluster/gossip.md, Hearsay hides nobody",
         liveness: false,
     };
 

@@ -20,7 +20,7 @@ impl Oracle for LeasesAgree {
         invariant: "after the last fault and the bound, every running node names the same holder at the same epoch",
         why: "While nodes follow different holders, there are two issuers, or none that all accept. This has to end \
          by itself when a cut ends.",
-        source: "docs/issuance.md, What partitions do",
+        source: "docs/cluster/issuance.md, What partitions do",
         liveness: true,
     };
 

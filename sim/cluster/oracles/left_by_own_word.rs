@@ -23,7 +23,7 @@ impl Oracle for LeftByOwnWord {
         invariant: "a member leaves a view as departed only because of its own frame: hearsay does not hide a member that a node still hears",
         why: "A node that hears nothing records healthy members as left, and its records spread. If hearsay could \
          hide a member, one deaf node would evict the cluster for everybody.",
-        source: "docs/protocol.md, Hearsay hides nobody",
+        source: "docs/cluster/gossip.md, Hearsay hides nobody",
         liveness: false,
     };
     const WHEN: When = When::News;

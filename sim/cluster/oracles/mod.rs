@@ -11,7 +11,7 @@
 //! Absent: expectations of a scenario (the drill has those), and any time limit that the spec does not set. A panic is
 //! reported by the harness under [`no_alarm::RULE`].
 //!
-//! Spec: docs/protocol.md, Rules for hard cases; Bounds after a heal. Each rule names its own place in it.
+//! Spec: docs/cluster/gossip.md, Rules for hard cases; Bounds after a heal. Each rule names its own place in it.
 
 pub mod agreement;
 pub mod all_rows;
@@ -438,7 +438,8 @@ mod tests {
         for (position, rule) in RULES.iter().enumerate() {
             assert!(RULES[..position].iter().all(|other| other.name != rule.name), "{}", rule.name);
             assert!(rule.invariant.len() > 20 && !rule.invariant.ends_with('.'), "{}", rule.name);
-            let page = ["docs/protocol.md, ", "docs/issuance.md, ", "docs/netting.md, "];
+            let page =
+                ["docs/cluster/gossip.md, ", "docs/cluster/issuance.md, ", "docs/cluster/netting.md, "];
             assert!(page.iter().any(|page| rule.source.starts_with(page)), "{}", rule.name);
         }
     }

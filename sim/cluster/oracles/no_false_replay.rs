@@ -42,7 +42,7 @@ impl Oracle for NoFalseReplay {
         invariant: "a node refuses a frame as a replay only if it accepted one from that sender that is not older, and has not had to forget it since",
         why: "If a member's frames are refused as replays, the member is not heard. If the watermark is above \
          everything that was really accepted, a healthy member that returns with a slow clock stays invisible.",
-        source: "docs/protocol.md, Receive path (step 6); Tables forget; Unmoved watermark",
+        source: "docs/cluster/gossip.md, Receive path (step 6); Tables forget; Unmoved watermark",
         liveness: false,
     };
     const WHEN: When = When::News;

@@ -31,7 +31,7 @@ impl Oracle for NoIdleTakeover {
         name: "no_idle_takeover",
         invariant: "nobody takes over from an issuer that seals, long after the last fault on a prompt network",
         why: "A takeover costs a silence in which nobody issues. Without a fault there is no reason for one.",
-        source: "docs/issuance.md, Election",
+        source: "docs/cluster/issuance.md, Election",
         liveness: false,
     };
     const WHEN: When = When::Turn;

@@ -39,7 +39,7 @@ impl Oracle for NudgesSpaced {
         invariant: "within one nudge floor a node pushes at most once for its increments, in addition to its rounds",
         why: "A service that counts often would push its whole document with every count. With the floor, many \
          increments share one push.",
-        source: "docs/protocol.md, Counters; Limits (nudge floor)",
+        source: "docs/cluster/gossip.md, Counters; Limits (nudge floor)",
         liveness: false,
     };
     const WHEN: When = When::Active;

@@ -28,7 +28,7 @@ impl Oracle for OneRowAWindow {
         invariant: "of the durable rows of a window, each spine counts one: the first in the order of the merge",
         why: "Two sides of a cut seal the same windows. They end up with one supply only if every node prefers the \
          same row, whichever arrived first.",
-        source: "docs/issuance.md, Merge of rows",
+        source: "docs/cluster/issuance.md, Merge of rows",
         liveness: false,
     };
     const WHEN: When = When::Turn;

@@ -38,7 +38,7 @@ impl Oracle for Progress {
         invariant: "simulated time advances: no node is kept busy for ever at one moment, or far more than it should be",
         why: "A node that answers every answer, or that wakes itself again at once, has no time left for its cluster \
          and fills the network for all others. Here it would never let the drill end.",
-        source: "docs/protocol.md, Receive path (no exchange feeds itself)",
+        source: "docs/cluster/gossip.md, Receive path (no exchange feeds itself)",
         liveness: false,
     };
 

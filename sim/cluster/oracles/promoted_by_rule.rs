@@ -36,7 +36,7 @@ impl Oracle for PromotedByRule {
         invariant: "no node promotes itself against a guard of the election",
         why: "Each guard of the election covers a case in which a node mistakes its own trouble for the issuer's: it \
          has just started, it knows nobody, it is behind, or it could do no better.",
-        source: "docs/issuance.md, Election",
+        source: "docs/cluster/issuance.md, Election",
         liveness: false,
     };
     const WHEN: When = When::Turn;

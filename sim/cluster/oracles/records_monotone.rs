@@ -37,7 +37,7 @@ impl Oracle for RecordsMonotone {
         invariant: "within a boot a member's record only moves up in incarnation and then to left, leaves only by reaping, and returns only above its reap note or as the answer to its return",
         why: "Merging ends only if records move in one direction. If a record moves back, or returns from below its \
          note, two peers teach each other a departed member for ever.",
-        source: "docs/protocol.md, Membership merge (rules 1 and 2); Tombstones and reap memory; Leave without a record; Unmoved watermark; Refused return",
+        source: "docs/cluster/gossip.md, Membership merge (rules 1 and 2); Tombstones and reap memory; Leave without a record; Unmoved watermark; Refused return",
         liveness: false,
     };
     const WHEN: When = When::News;

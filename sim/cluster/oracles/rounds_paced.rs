@@ -45,7 +45,7 @@ impl Oracle for RoundsPaced {
         invariant: "a node pushes at most three times a push interval unless an increment nudged it, and its rounds are jittered",
         why: "Every push carries the whole document to everybody. Without a limit a busy node floods its peers, and \
          without jitter nodes that started together send together for ever.",
-        source: "docs/protocol.md, Bounds after a heal (steady state); Limits (push jitter)",
+        source: "docs/cluster/gossip.md, Bounds after a heal (steady state); Limits (push jitter)",
         liveness: false,
     };
     const WHEN: When = When::Active;

@@ -89,7 +89,7 @@ impl Oracle for SealsCaughtUp {
         invariant: "during the grace of its boot, no node seals before it knows every row that the nodes in its view had, nor at an epoch that a handover ended",
         why: "A node that comes back remembers the lease as it was. If it seals before it has asked, it seals at an \
          epoch that is over.",
-        source: "docs/issuance.md, Seal",
+        source: "docs/cluster/issuance.md, Seal",
         liveness: false,
     };
     const WHEN: When = When::Turn;

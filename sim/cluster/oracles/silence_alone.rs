@@ -29,7 +29,7 @@ impl Oracle for SilenceAlone {
         invariant: "a member becomes suspect, leaves a view without a goodbye, and is recorded as left only after a silence of more than 2 P, S and 10 S",
         why: "Connections break for many reasons, and an old silence no longer counts once a member is back. If \
          anything but a complete new silence counted, members that are up would be evicted again and again.",
-        source: "docs/protocol.md, Liveness; What counts as heard",
+        source: "docs/cluster/gossip.md, Liveness; What counts as heard",
         liveness: false,
     };
     const WHEN: When = When::News;

@@ -21,7 +21,7 @@ impl Oracle for SpinesAgree {
         invariant: "after the last fault and the bound, all running nodes have one spine up to the tip of one pull ago",
         why: "The spine is the ledger. If two ledgers stay different after the network is whole, a person has to \
          decide which one is true.",
-        source: "docs/issuance.md, What partitions do",
+        source: "docs/cluster/issuance.md, What partitions do",
         liveness: true,
     };
 

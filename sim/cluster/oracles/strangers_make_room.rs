@@ -23,7 +23,7 @@ impl Oracle for StrangersMakeRoom {
         invariant: "no connection is refused for lack of room while there is one on which no frame was accepted",
         why: "Anybody can open a connection and say nothing. If the first to come kept their places, a few idle \
          sockets would lock the members out.",
-        source: "docs/protocol.md, Connection policy; Oldest stranger makes room",
+        source: "docs/cluster/gossip.md, Connection policy; Oldest stranger makes room",
         liveness: false,
     };
     const WHEN: When = When::News;

@@ -1,7 +1,7 @@
 //! Members that came back where nobody looks for them: outranked by their own old record, and at another address.
 //!
 //! A peer that still has that record drops the member's frames as replays and reports the record to an address where
-//! nobody lives, until the record is pruned (the "clock back at a new address" finding). But if the record was pruned
+//! nobody lives, until the record is pruned (the "clock back at a new address" rule). But if the record was pruned
 //! everywhere before the member returned, there are notes instead, and a member that returns below a note is answered
 //! (the "refused return" rule), within a far shorter bound. So it matters how long before its return anybody could
 //! last have heard of the old boot.
@@ -11,9 +11,7 @@
 //! nor do old frames that meet a note everywhere: the cluster was undisturbed when the old boot ended, and they come
 //! after every record is pruned and before any note expires.
 //!
-//! Spec: docs/protocol.md, Tombstones and reap memory; Unmoved watermark; Refused return.
-//!
-//! Finding: docs/findings.md, Clock back at a new address.
+//! Spec: docs/cluster/gossip.md, Tombstones and reap memory; Unmoved watermark; Refused return.
 
 use std::time::Duration;
 

@@ -28,7 +28,7 @@ impl Oracle for StrikesClose {
         invariant: "the third refusal before the MAC, or at it, closes its connection",
         why: "Garbage costs the receiver one MAC each time. A connection that keeps sending it is not a member with \
          a bad line, and an honest peer simply dials again.",
-        source: "docs/protocol.md, Receive path; Connection policy; Charged stranger",
+        source: "docs/cluster/gossip.md, Receive path; Connection policy; Charged stranger",
         liveness: false,
     };
     const WHEN: When = When::News;

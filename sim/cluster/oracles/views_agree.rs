@@ -20,7 +20,7 @@ impl Oracle for ViewsAgree {
         invariant: "after the last fault and the bound, every running node's view is the set of running ids",
         why: "A partition may split what the nodes believe, but when it ends they have to agree again within a known \
          time. If a cluster stays split after the network is whole, a person has to repair it.",
-        source: "docs/protocol.md, Bounds after a heal; View (agreement compares ids, not suspicion)",
+        source: "docs/cluster/gossip.md, Bounds after a heal; View (agreement compares ids, not suspicion)",
         liveness: true,
     };
 

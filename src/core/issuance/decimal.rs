@@ -9,7 +9,7 @@
 //!
 //! Absent: signs, exponents, division, subtraction.
 //!
-//! Spec: docs/issuance.md, Rows.
+//! Spec: docs/cluster/issuance.md, Rows.
 
 use alloc::format;
 use core::fmt;

@@ -11,7 +11,7 @@
 //!
 //! Absent: rows; [`super::spine`] takes them and cuts pages.
 //!
-//! Spec: docs/issuance.md, Replication.
+//! Spec: docs/cluster/issuance.md, Replication.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;

@@ -6,7 +6,7 @@
 //!
 //! Absent: making the row durable.
 //!
-//! Spec: docs/issuance.md, Seal.
+//! Spec: docs/cluster/issuance.md, Seal.
 
 use core::fmt;
 

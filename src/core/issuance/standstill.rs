@@ -2,7 +2,7 @@
 //!
 //! Absent: when issuance counts as standing still; the machine knows the times.
 //!
-//! Spec: docs/issuance.md, Standstill.
+//! Spec: docs/cluster/issuance.md, Standstill.
 
 use core::fmt;
 

@@ -8,7 +8,7 @@
 //!
 //! Absent: the disk.
 //!
-//! Spec: docs/issuance.md, Disk; Seal; Fencing.
+//! Spec: docs/cluster/issuance.md, Disk; Seal; Fencing.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;

@@ -2,10 +2,10 @@
 //!
 //! Absent: how records merge, and where pushes go. They have their own files.
 //!
-//! Spec: docs/protocol.md, Membership merge; Liveness; View; Refutation.
+//! Spec: docs/cluster/gossip.md, Membership merge; Liveness; View; Refutation.
 //!
-//! Rules: docs/protocol.md, Echo exemption; New counter cell; Leave without a record; What counts as heard.
-//! More rules: docs/protocol.md, Hearsay hides nobody; Refused return.
+//! Rules: docs/cluster/gossip.md, Echo exemption; New counter cell; Leave without a record; What counts as heard.
+//! More rules: docs/cluster/gossip.md, Hearsay hides nobody; Refused return.
 
 use crate::facts::Facts;
 use crate::id::Incarnation;

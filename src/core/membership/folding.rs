@@ -1,6 +1,6 @@
 //! Which members fold, as far as their own pushes have shown.
 //!
-//! Spec: docs/protocol.md, Peers that do not fold.
+//! Spec: docs/cluster/gossip.md, Peers that do not fold.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;

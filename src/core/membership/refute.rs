@@ -8,9 +8,9 @@
 //!
 //! A refutation goes a random step further than it has to. An earlier boot may have refuted the same record, and a
 //! node that knows its incarnation drops frames of ours at the same one as replays, with nothing left to refute (the
-//! "colliding refutations" finding).
+//! "colliding refutations" rule).
 //!
-//! Spec: docs/protocol.md, Refutation; New counter cell; Duplicate id; docs/findings.md, Colliding refutations.
+//! Spec: docs/cluster/gossip.md, Refutation; New counter cell; Duplicate id.
 
 use alloc::collections::VecDeque;
 

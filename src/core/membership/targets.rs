@@ -2,7 +2,7 @@
 //!
 //! Absent: connections. An address is a target whether or not anybody can be reached there.
 //!
-//! Spec: docs/protocol.md, Rounds; Departure; docs/findings.md, Two replays; Two notes and no seed.
+//! Spec: docs/cluster/gossip.md, Rounds; Departure.
 
 use alloc::collections::BTreeSet;
 use alloc::sync::Arc;

@@ -1,6 +1,6 @@
 //! What other members have told this node: of their documents, and of who has lived lately.
 //!
-//! Spec: docs/protocol.md, Folded boots; Large clusters.
+//! Spec: docs/cluster/gossip.md, Folded boots; Large clusters.
 
 use alloc::collections::BTreeSet;
 use alloc::sync::Arc;

@@ -1,6 +1,6 @@
 //! Why a call was refused: one type, with codes for callers.
 //!
-//! Spec: docs/netting.md, Refusals.
+//! Spec: docs/cluster/netting.md, Refusals.
 
 use alloc::string::String;
 

@@ -1,6 +1,6 @@
 //! Names of accounts, currencies, keys, scopes and sessions. Each is checked once, when it is created.
 //!
-//! Spec: docs/netting.md, Movements.
+//! Spec: docs/cluster/netting.md, Movements.
 
 use alloc::format;
 use alloc::sync::Arc;

@@ -9,7 +9,7 @@
 //!
 //! Absent: which nodes are up. A scope keeps its owner while that node is down.
 //!
-//! Spec: docs/netting.md, Placement.
+//! Spec: docs/cluster/netting.md, Placement.
 
 #[cfg(test)]
 mod tests;

@@ -4,7 +4,7 @@
 //! receive path spans three layers: step 1 in [`frame`], steps 2 to 4 in [`envelope`],
 //! steps 5 to 8 in the node.
 //!
-//! Spec: docs/protocol.md, Wire and envelope; Receive path.
+//! Spec: docs/cluster/gossip.md, Wire and envelope; Receive path.
 
 pub mod envelope;
 pub mod frame;

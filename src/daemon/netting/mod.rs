@@ -7,7 +7,7 @@
 //!
 //! Absent: forwarding a call to the owner of its scope. The caller is told where the owner is.
 //!
-//! Spec: docs/netting.md, Refusals.
+//! Spec: docs/cluster/netting.md, Refusals.
 
 mod ending;
 mod inspection;

@@ -1,6 +1,6 @@
 //! Refusals of netting requests as answers: a code, what is wrong, and what to do.
 //!
-//! Spec: docs/netting.md, Refusals.
+//! Spec: docs/cluster/netting.md, Refusals.
 
 use std::net::SocketAddr;
 

@@ -1,6 +1,6 @@
 //! What an operator asks of the ledger as a whole.
 //!
-//! Spec: docs/netting.md, What is altered; Time.
+//! Spec: docs/cluster/netting.md, What is altered; Time.
 
 use axum::extract::State;
 use firedrill_core::netting::error::NettingError;

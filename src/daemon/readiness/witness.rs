@@ -5,7 +5,7 @@
 //!
 //! Absent: what peers know. Each node that shares the ledger has its own witness.
 //!
-//! Spec: docs/recovery.md, An empty ledger.
+//! Spec: docs/cluster/recovery.md, An empty ledger.
 
 use std::fs::{self, File};
 use std::io::{self, Write as _};

@@ -1,4 +1,4 @@
-//! `docs/how-to/run-real-nodes.md` as it is printed: every command of it, on ports that are free here.
+//! `docs/cluster/run.md` as it is printed: every command of it, on ports that are free here.
 //!
 //! A shell block is a terminal. An answer has to be 200, or what its comment says; a comment that is JSON has to be in it.
 //! A command that this file does not know fails the test.
@@ -16,7 +16,7 @@ use sqlx::Connection;
 
 use crate::support::{self, Daemon, eventually, firedrilld};
 
-const PAGE: &str = include_str!("../../../docs/how-to/run-real-nodes.md");
+const PAGE: &str = include_str!("../../../docs/cluster/run.md");
 
 /// The words of a command, as a shell splits them.
 fn words(command: &str) -> Vec<String> {
@@ -200,7 +200,7 @@ fn a_node_nets_and_the_page_has_its_numbers() {
     let text = node.get("/metrics").body;
     let heads = text.lines().filter_map(|line| line.strip_prefix("# TYPE firedrill_netting_"));
     let heads: BTreeSet<&str> = heads.map(|head| head.split(' ').next().unwrap()).collect();
-    let table = include_str!("../../../docs/how-to/monitor.md").split("## Netting").nth(1).unwrap();
+    let table = include_str!("../../../docs/cluster/metrics.md").split("## Netting").nth(1).unwrap();
     let rows = table.lines().filter_map(|line| line.strip_prefix("| `"));
     let rows: BTreeSet<&str> = rows.map(|row| row.split(['`', '{']).next().unwrap()).collect();
     assert_eq!(rows, heads);

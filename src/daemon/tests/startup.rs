@@ -78,7 +78,7 @@ fn check_says_whether_the_configuration_is_valid_and_starts_nothing() {
 #[test]
 fn the_configuration_that_firedrill_init_writes_is_valid_and_a_node_runs_with_it() {
     let dir = support::scratch("init");
-    let settings = include_str!("../../command/init/firedrill.toml");
+    let settings = include_str!("../../../sim/cluster/backend/init/firedrill.toml");
     std::fs::write(dir.join("firedrill.toml"), settings).unwrap();
     let mut command = firedrilld("init-check");
     command.arg("--check").current_dir(&dir);

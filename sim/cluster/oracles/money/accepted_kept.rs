@@ -22,7 +22,7 @@ impl Auditor for AcceptedKept {
         invariant: "every accepted movement is in its journal, is posted or rejected when its session is settled, and is in the ledger exactly once if posted",
         why: "Accepted means that the caller need not worry any more. If that movement is later missing, or twice in \
          the ledger, money is lost.",
-        source: "docs/netting.md, Invariants",
+        source: "docs/cluster/netting.md, Invariants",
         liveness: false,
     };
 

@@ -22,7 +22,7 @@ impl Auditor for ChainHeeded {
         name: "chain_heeded",
         invariant: "nothing is posted from a session whose journal was never found to match its chain",
         why: "Anyone who alters a journal moves money. So the chain has to be checked before anything is posted.",
-        source: "docs/netting.md, Session",
+        source: "docs/cluster/netting.md, Session",
         liveness: false,
     };
 

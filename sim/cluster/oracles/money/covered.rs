@@ -13,7 +13,7 @@ impl Auditor for Covered {
         name: "covered",
         invariant: "no posting leaves a wallet below 0",
         why: "A wallet below zero has spent money that it never had, and somebody else already has that money.",
-        source: "docs/netting.md, Invariants",
+        source: "docs/cluster/netting.md, Invariants",
         liveness: false,
     };
 

@@ -28,7 +28,7 @@ impl Auditor for IssuedOnce {
         invariant: "what is issued is credited once: never more than all rows ever sealed come to",
         why: "Every node reports what was issued, and issuers change. If each credited it, there would be more money than \
          was issued.",
-        source: "docs/netting.md, What is issued",
+        source: "docs/cluster/netting.md, What is issued",
         liveness: false,
     };
 

@@ -91,7 +91,7 @@ impl Auditor for KeysKept {
         invariant: "a key names one movement of its scope, across sessions and nodes: it always gets the same answer, and other legs are a conflict",
         why: "A caller that got no answer asks again with the same key. If that counts as another movement, every \
          lost answer pays twice; if the key accepts other legs, a caller's bug moves money unnoticed.",
-        source: "docs/netting.md, Session",
+        source: "docs/cluster/netting.md, Session",
         liveness: false,
     };
 

@@ -20,7 +20,7 @@ impl Auditor for ListsHold {
         name: "lists_hold",
         invariant: "a node confirms a list of nodes when everything that it had requested before is answered or given up, and not before",
         why: "Operators wait for the confirmation before they rely on the old writer having stopped.",
-        source: "docs/netting.md, List changes",
+        source: "docs/cluster/netting.md, List changes",
         liveness: false,
     };
 

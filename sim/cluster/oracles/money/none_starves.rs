@@ -28,7 +28,7 @@ impl Auditor for NoneStarves {
         name: "none_starves",
         invariant: "every unsettled session is listed within the number of lists that it takes to show all of them",
         why: "If no sweep ever lists a session, its money stays reserved for good.",
-        source: "docs/netting.md, Orphans",
+        source: "docs/cluster/netting.md, Orphans",
         liveness: false,
     };
 

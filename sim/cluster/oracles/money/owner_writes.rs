@@ -17,7 +17,7 @@ impl Auditor for OwnerWrites {
         invariant: "a node opens sessions and hands in movements for the scopes that its list assigns to it, and no others",
         why: "Two nodes that write one scope defeat the purpose of placement: sessions close each other, and callers \
          are sent in circles.",
-        source: "docs/netting.md, Placement",
+        source: "docs/cluster/netting.md, Placement",
         liveness: false,
     };
 

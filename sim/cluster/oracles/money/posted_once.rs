@@ -21,7 +21,7 @@ impl Auditor for PostedOnce {
         invariant: "a repeated settle, by whichever node, changes nothing: a posting is made once, and none is made for a settled session",
         why: "A settle is repeated after every crash and by every sweep. If that posted again, a crash would pay \
          twice.",
-        source: "docs/netting.md, Settle",
+        source: "docs/cluster/netting.md, Settle",
         liveness: false,
     };
 

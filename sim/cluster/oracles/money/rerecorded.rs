@@ -29,7 +29,7 @@ impl Auditor for Rerecorded {
         invariant: "a caller is told that the session is closed only if its movement met several closed ones in a row",
         why: "A sweep may close the session of a live writer. That is a matter between these two: otherwise the \
          caller would have to ask again, without knowing how often.",
-        source: "docs/netting.md, Session",
+        source: "docs/cluster/netting.md, Session",
         liveness: false,
     };
 

@@ -79,7 +79,7 @@ impl Auditor for ReservedExactly {
         invariant: "for each wallet, exactly what unsettled sessions still need of its own money is reserved, and nothing when all are settled",
         why: "If too little is reserved, the same money can be promised twice; if too much is, it is locked, for \
          ever unless something releases it.",
-        source: "docs/netting.md, Invariants",
+        source: "docs/cluster/netting.md, Invariants",
         liveness: false,
     };
 

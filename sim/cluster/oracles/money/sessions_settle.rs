@@ -19,7 +19,7 @@ impl Auditor for SessionsSettle {
         name: "sessions_settle",
         invariant: "every session is eventually settled, by its writer or by a sweep, unless its journal was altered",
         why: "Movements reach the ledger only when their session is settled, and only then are reservations released.",
-        source: "docs/netting.md, Orphans",
+        source: "docs/cluster/netting.md, Orphans",
         liveness: true,
     };
 

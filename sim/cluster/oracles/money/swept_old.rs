@@ -14,7 +14,7 @@ impl Auditor for SweptOld {
         name: "swept_old",
         invariant: "a sweep closes only sessions that are older than settle_older_than_ms by the store's clock",
         why: "If a sweep closes what its writer still fills, the two compete for every session.",
-        source: "docs/netting.md, Orphans",
+        source: "docs/cluster/netting.md, Orphans",
         liveness: false,
     };
 

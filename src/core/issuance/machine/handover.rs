@@ -2,7 +2,7 @@
 //!
 //! The last rows matter because nobody may have asked for them within a pull: a successor without them would seal their windows again.
 //!
-//! Spec: docs/issuance.md, Handover.
+//! Spec: docs/cluster/issuance.md, Handover.
 
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;

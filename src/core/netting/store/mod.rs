@@ -10,7 +10,7 @@
 //!
 //! Absent: SQL, connections, and time-outs.
 //!
-//! Spec: docs/netting.md, Store.
+//! Spec: docs/cluster/netting.md, Store.
 
 pub mod contract;
 pub mod memory;

@@ -3,7 +3,7 @@
 //! Postings are the record: each leg without a line gets one, at the end of its statement, and the balance follows from that. So
 //! it makes no difference whether a balance was reconciled or sealed in between. Nothing is removed.
 //!
-//! Spec: docs/netting.md, Upgrades.
+//! Spec: docs/cluster/netting.md, Upgrades.
 
 use std::collections::{BTreeMap, BTreeSet};
 

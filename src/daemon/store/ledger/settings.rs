@@ -4,7 +4,7 @@
 //! Absent: the calendar of a node's own rows, which is kept with them; and what every row says itself, such as its rate or the
 //! width of a session's chunks.
 //!
-//! Spec: docs/netting.md, What is issued.
+//! Spec: docs/cluster/netting.md, What is issued.
 
 use firedrill_core::config::Config;
 use firedrill_core::netting::names::Account;
@@ -92,7 +92,7 @@ impl Job for Keep {
             let or = if credited.is_empty() {
                 ". Nothing is credited yet: if the ledger's value is the wrong one, stop every node and run `DELETE FROM ledger_settings`"
             } else {
-                ". If the ledger's value is the wrong one, see docs/netting.md, What is issued"
+                ". If the ledger's value is the wrong one, see docs/cluster/netting.md, What is issued"
             };
             return Err(Failure::Refused(format!(
                 "its ledger is kept with {}{or}",

@@ -6,7 +6,7 @@
 //!
 //! Invariant: whatever changes is copied first, in the same transaction.
 //!
-//! Spec: docs/recovery.md, Altered issuance rows.
+//! Spec: docs/cluster/recovery.md, Altered issuance rows.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -9,7 +9,7 @@ use crate::support::{Daemon, SECRET, eventually, firedrilld, free_addr, postgres
 const STATEFUL_SET: &str = include_str!("../../../../deploy/kubernetes/firedrilld.yaml");
 const IMAGE: &str = include_str!("../../../../deploy/firedrilld.Containerfile");
 const ALERTS: &str = include_str!("../../../../deploy/prometheus/alerts.yml");
-const HANDBOOK: &str = include_str!("../../../../docs/how-to/operate.md");
+const HANDBOOK: &str = include_str!("../../../../docs/cluster/operate.md");
 
 /// The word behind each `before` in a text.
 fn behind<'a>(text: &'a str, before: &'a str) -> impl Iterator<Item = &'a str> {
@@ -105,7 +105,7 @@ fn a_node_has_every_metric_label_and_route_that_the_alerts_and_their_page_name()
     let running = Daemon::spawn(node("alerts", &[ISSUANCE, NETTING], "sqlite:firedrill.db"));
     let (metrics, routes) =
         (running.get("/metrics").body, running.get("/openapi.json").json()["paths"].clone());
-    let page = include_str!("../../../../docs/how-to/monitor.md");
+    let page = include_str!("../../../../docs/cluster/metrics.md");
     let named: Vec<_> = [ALERTS, page].into_iter().flat_map(|text| behind(text, "firedrill_")).collect();
     assert!(named.len() > 20, "{named:?}");
     for name in named.into_iter().filter(|name| !name.ends_with('_')) {

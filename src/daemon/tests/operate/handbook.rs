@@ -1,4 +1,4 @@
-//! `docs/how-to/operate.md`, followed by a shell: install, back up, restore, upgrade and roll back.
+//! `docs/cluster/operate.md`, followed by a shell: install, back up, restore, upgrade and roll back.
 //!
 //! The machine is a folder. This file stands in for systemd, by what the installed unit says, and everything belongs to the
 //! user of the test. `FIREDRILL_TEST_PREVIOUS` may name the binary of a release to upgrade from and roll back to, if
@@ -16,7 +16,7 @@ use super::{ended, execute, is_installed, user_and_host};
 use crate::page::blocks::{blocks, commands, without_comment};
 use crate::support::{Daemon, SECRET, eventually, free_addr, postgres, scratch};
 
-const PAGE: &str = include_str!("../../../../docs/how-to/operate.md");
+const PAGE: &str = include_str!("../../../../docs/cluster/operate.md");
 const CURRENT: &str = env!("CARGO_BIN_EXE_firedrilld");
 /// As a later version leaves it.
 const LATER_MIGRATION: &str = "INSERT INTO _sqlx_migrations (version, description, success, checksum, execution_time) \
