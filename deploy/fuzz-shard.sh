@@ -3,11 +3,13 @@
 #
 #   JOB_COMPLETION_INDEX  which shard, from 0; Kubernetes sets it
 #   FIREDRILL_SHARDS      of how many
-#   FIREDRILL_PROFILE     which drills are drawn            [gossip]
+#   FIREDRILL_FILE        the scenario that drills are like, of any back end
+#   FIREDRILL_PROFILE     without a file: the cluster's    [gossip]
 #   FIREDRILL_SEEDS       all seeds of the campaign        [0..1000000]
 #   FIREDRILL_BUDGET      how long the shard may play      [20min]
 #   FIREDRILL_RESULTS     folder to leave everything in    [/results]
 #
+# The image of a state machine has its own binary (`firedrill::command::main`) under the name firedrill.
 # Leaves report.json, log.txt and the scenarios found in a folder of its own, named by the index. Standard output is
 # the report and nothing else, so that the log of a pod is as good as its volume. Ends as `firedrill fuzz` ends.
 set -u
@@ -18,8 +20,14 @@ set -u
 folder="${FIREDRILL_RESULTS:-/results}/$JOB_COMPLETION_INDEX"
 mkdir -p "$folder/found" || exit 70
 
+if [ -n "${FIREDRILL_FILE:-}" ]; then
+  drills=$FIREDRILL_FILE
+else
+  drills=--profile=${FIREDRILL_PROFILE:-gossip}
+fi
+
 # A report that was cut off must not pass for one: it gets its name when it is whole.
-firedrill fuzz --profile "${FIREDRILL_PROFILE:-gossip}" --shard auto --seeds "${FIREDRILL_SEEDS:-0..1000000}" \
+firedrill fuzz "$drills" --shard auto --seeds "${FIREDRILL_SEEDS:-0..1000000}" \
   --budget "${FIREDRILL_BUDGET:-20min}" --keep "$folder/found" --format json \
   > "$folder/report.part" 2> "$folder/log.txt"
 status=$?

@@ -36,7 +36,7 @@ impl System for Idlers {
 /// A back end: its name, what its files have at the top, and its events for a node that is gone and for one that starts.
 type Row = (&'static str, &'static str, &'static str, &'static str);
 
-const CLUSTER: Row = ("cluster", "", "down = \"a\", on = \"b\"", "up = \"a\", on = \"b\"");
+const CLUSTER: Row = ("cluster", "", "down = \"a\", on = \"b\"", "boots = \"a\"");
 const SYSTEM: Row = ("system", "", "exits = \"a\"", "boots = \"a\"");
 const PROGRAMS: Row = ("programs", "config.program = \"sleep 1000\"\n", "exits = \"a\"", "boots = \"a\"");
 
@@ -201,7 +201,7 @@ fn every_command_and_format_works_on_every_back_end() {
 
         drills.says("fuzz @passes.toml", 0, "PASS 3 drills, every invariant held, every goal was reached");
         drills.says("fuzz @drops.toml --seeds 0..2 -q", 0, "to keep it, add in_fuzz");
-        let fuzz = "fuzz @fails.toml --seeds 0..8 --keep @found";
+        let fuzz = "fuzz @fails.toml --seeds 0..16 --keep @found";
         let keys = format!("{CAMPAIGN} {}", if row == CLUSTER { "" } else { CAMPAIGN_OF_A_SYSTEM });
         let whole = drills.json(&format!("{fuzz} --report @fuzz.html"), 1, &keys);
         drills.for_ci(fuzz, 1);
@@ -239,7 +239,7 @@ fn a_goal_that_no_drill_reaches_is_no_pass_and_an_artifact_notices_another_run()
             "in_fuzz",
             "from = \"9999ms\"\nuntil = \"9999001us\"\nin_fuzz",
         );
-        drills.says("fuzz @passes.toml --seeds 0", 4, "never reached: sometimes");
+        drills.says("fuzz @passes.toml --seeds 0", 4, "but never reached 1 goal");
         let report = drills.json("fuzz @fails.toml --seeds 0..8 --fail-fast --keep @found", 1, "");
         let artifact = format!("found/{}.json", report["failures"][0]["found"]["name"].as_str().unwrap());
         edit(&drills.folder.join(&artifact), "\"at_us\": ", "\"at_us\": 1");
@@ -260,6 +260,29 @@ fn a_folder_may_mix_back_ends_in_any_depth_and_case() {
     cluster.says("run @mixed", 0, "2 drills: 2 passed");
     cluster.says("run @mixed --wire full", 0, "1 passed, 1 skipped");
     cluster.call("run @mixed/deep/down/B.TOML --wire full", 2);
+}
+
+#[test]
+#[cfg(unix)]
+fn the_pods_of_the_job_play_shards_of_a_file() {
+    let bin = Path::new(env!("CARGO_BIN_EXE_firedrill")).parent().unwrap();
+    for row in rows().filter(|row| *row != SYSTEM) {
+        let drills = Drills::new(row, "pods");
+        for index in ["0", "1"] {
+            let mut pod = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/deploy/fuzz-shard.sh"));
+            pod.env("PATH", format!("{}:{}", bin.display(), std::env::var("PATH").unwrap()))
+                .env_remove("GITHUB_STEP_SUMMARY")
+                .envs([
+                    ("JOB_COMPLETION_INDEX", index),
+                    ("FIREDRILL_SHARDS", "2"),
+                    ("FIREDRILL_SEEDS", "0..4"),
+                ])
+                .env("FIREDRILL_FILE", drills.folder.join("passes.toml"))
+                .env("FIREDRILL_RESULTS", &drills.folder);
+            assert_eq!(pod.output().unwrap().status.code(), Some(0), "{}", row.0);
+        }
+        drills.says("merge @0/report.json @1/report.json", 0, "PASS 4 drills");
+    }
 }
 
 #[test]

@@ -231,7 +231,8 @@ fn words(line: &str) -> Vec<String> {
         "$SHARD" => "2/8".to_owned(),
         "$BUDGET" | "${FIREDRILL_BUDGET:-20min}" => "20min".to_owned(),
         "$folder/found" => "found".to_owned(),
-        "$PROFILE" | "${FIREDRILL_PROFILE:-gossip}" => "gossip".to_owned(),
+        "$drills" => "--profile=gossip".to_owned(),
+        "$PROFILE" => "gossip".to_owned(),
         other => {
             assert!(!other.contains('$'), "{line}: the test does not know what {other} stands for");
             other.to_owned()
@@ -409,7 +410,7 @@ fn the_script_passes_arguments_and_exit_code_through() {
     ended(&ran, 3);
     let keep = results.join("2/found");
     let expected = format!(
-        "2 of 3: fuzz --profile issuance --shard auto --seeds 0..30 --budget 5min --keep {} --format json\n",
+        "2 of 3: fuzz --profile=issuance --shard auto --seeds 0..30 --budget 5min --keep {} --format json\n",
         keep.display()
     );
     assert_eq!(out(&ran), expected);

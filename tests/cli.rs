@@ -75,8 +75,8 @@ fn alone_it_teaches() {
 fn who_has_a_server_is_led_to_its_drills() {
     for (arguments, words) in [
         (&[][..], ["firedrill init --program", "firedrill help servers", "firedrill list programs"]),
-        (&["fuzz", "--help"], ["[FILE]", "firedrill fuzz first-drill.toml", "--budget 10min"]),
-        (&["help", "servers"], ["write = ", "firedrill run first-drill.toml", "drill-a-server.md"]),
+        (&["fuzz", "--help"], ["[FILE]", "firedrill fuzz drill.toml", "--budget 10min"]),
+        (&["help", "servers"], ["write = ", "firedrill run first-drill.toml", "guides/servers.md"]),
     ] {
         let output = firedrill(arguments);
         ended(&output, 0);
@@ -84,9 +84,6 @@ fn who_has_a_server_is_led_to_its_drills() {
             assert!(out(&output).contains(word), "{word} is missing from\n{}", out(&output));
         }
     }
-    let output = firedrill(&["fuzz", DRILL]);
-    ended(&output, 2);
-    assert!(err(&output).contains("names no `program` in [config]"), "{}", err(&output));
 }
 
 #[test]
@@ -393,10 +390,11 @@ fn several_drills_take_a_line_each_and_the_gravest_decides() {
 }
 
 #[test]
-fn quiet_says_one_line_about_a_pass() {
+fn quiet_says_one_line_about_a_pass_and_one_about_what_it_rests_on() {
     let output = firedrill(&["run", "--quiet", DRILL]);
     ended(&output, 0);
-    assert_eq!(out(&output).lines().count(), 1, "{}", out(&output));
+    let text = out(&output);
+    assert!(text.lines().count() == 2 && text.contains("operations acknowledged"), "{text}");
 }
 
 #[test]

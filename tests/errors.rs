@@ -89,7 +89,7 @@ fn options_that_contradict_each_other_are_refused() {
         "run drill.toml --quiet --verbose",
         "run drill.toml --engine turmoil --wire fast",
         "fuzz --engine turmoil --wire full",
-        "run drill.toml --twice --report page.html",
+        "run drill.toml --twice --format mermaid",
     ]));
 }
 

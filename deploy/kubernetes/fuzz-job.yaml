@@ -51,7 +51,7 @@ spec:
           env:
             - name: FIREDRILL_SHARDS
               value: "8"
-            # Or issuance, or fencing: one profile a Job.
+            # One profile a Job. For your own system, build an image from this one, and name a scenario in FIREDRILL_FILE.
             - name: FIREDRILL_PROFILE
               value: gossip
             - name: FIREDRILL_SEEDS

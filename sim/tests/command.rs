@@ -123,7 +123,7 @@ fn twice_compares_the_runs_of_every_drill() {
     let folder = Folder::new("twice").drill("a", "none", "").drill("b", "shares_state", "");
     assert_eq!(folder.call("run").0, Exit::Pass, "only the first is compared");
     let (exit, out, _) = folder.call("run --twice");
-    assert!(exit == Exit::NotDeterministic && out.contains("not deterministic: two runs of seed 1"), "{out}");
+    assert!(exit == Exit::NotDeterministic && out.contains("NOT DETERMINISTIC: two runs of one seed"), "{out}");
     let (exit, out, _) = folder.call("run --twice --format github");
     assert!(exit == Exit::NotDeterministic && out.contains("title=b%3A not_deterministic"), "{out}");
     let (exit, replays) = folder.objects("replay --format json");
@@ -232,7 +232,7 @@ fn one_run_is_drawn_for_other_tools() {
     let folder = Folder::new("drawn").drill("drill", "none", "");
     let (exit, out, err) = folder.call("run --format perfetto");
     assert!(
-        exit == Exit::Pass && err.contains("drill: PASS; open the file in https://ui.perfetto.dev"),
+        exit == Exit::Pass && err.contains("drill: pass; open the file in https://ui.perfetto.dev"),
         "{err}"
     );
     let trace: Value = serde_json::from_str(&out).expect("it is JSON");
@@ -332,7 +332,7 @@ fn two_drills_of_one_name_are_told_apart_before_they_run() {
     let folder = Folder::new("twins").drill("one", "none", "");
     fs::copy(folder.0.join("one.toml"), folder.0.join("two.toml")).expect("a file can be copied");
     let (exit, _, err) = folder.call("validate");
-    assert!(exit == Exit::Invalid && err.contains("are both named `one`: rename one of them"), "{err}");
+    assert!(exit == Exit::Invalid && err.contains("has the name `one`, and so has"), "{err}");
 }
 
 /// The folder and the arguments of a command in a process of its own.
@@ -374,17 +374,17 @@ fn random_drills_that_a_file_asks_for_are_played_by_fuzz() {
     let folder = Folder::new("asks").drill("drill", "none", "\n[fuzz]\nseeds = 3\n");
     let (_, out, _) = folder.call("run");
     assert!(
-        out.contains("drill asks for random drills, too: ") && out.contains(" fuzz FOLDER/drill.toml"),
+        out.contains("the file asks for random drills, too: ") && out.contains("FOLDER/drill.toml"),
         "{out}"
     );
     let (exit, out, _) = folder.call("fuzz FOLDER/drill.toml");
-    assert!(exit == Exit::Pass && out.contains("  3 random drills in "), "{out}");
+    assert!(exit == Exit::Pass && out.contains("PASS  3 drills"), "{out}");
 }
 
 #[test]
 fn many_seeds_of_a_drill_end_with_how_many_passed() {
     let folder = Folder::new("seeds").drill("drill", "none", "");
-    assert!(folder.call("run --seeds 0..5").1.contains("all 5 seeds of 0..5 passed"));
+    assert!(folder.call("run --seeds 0..5").1.contains("5 seeds played, from 0 on: all pass"));
     let folder = Folder::new("seeds-fail").drill("drill", "panics", "");
     assert!(folder.call("run --seeds 3..5").1.contains("3 is the first of the seeds 3..5 that fails"));
 }
@@ -395,7 +395,7 @@ fn a_path_that_leads_nowhere_is_shown_with_the_folder_it_counts_from() {
     let here = std::env::current_dir().expect("a folder");
     for line in ["run no/such.toml", "explain no/such.toml", "fuzz --like no/such.toml"] {
         let (exit, _, err) = folder.call(line);
-        let says = format!("no/such.toml does not exist in {}\n", here.display());
+        let says = format!("error: no/such.toml does not exist in {};", here.display());
         assert!(exit == Exit::Invalid && err.starts_with(&says), "{line}: {err}");
     }
 }
@@ -442,6 +442,8 @@ fn every_file_of_a_corpus_that_fails_is_named() {
             .drill("second", "none", HAS_MANY_KEYS);
         let line = "fuzz FOLDER/good.toml --corpus FOLDER --seeds 10..14 --keep FOLDER/found -q --format";
         let (_, out, err) = folder.call(&format!("{line} {format}"));
+        // JSON also says what the drills are like.
+        let out = out.replace("\"like\":\"FOLDER/good.toml\"", "");
         let named = ["first", "good", "second"].map(|name| out.contains(&format!("/{name}.toml")));
         assert_eq!(named, [true, false, true], "{out}{err}");
     }

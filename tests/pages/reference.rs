@@ -43,7 +43,7 @@ fn value(kind: Kind) -> String {
 /// A table of keys. Texts of the catalog have no line breaks; a bar would end a cell.
 fn keys(keys: &[Key]) -> String {
     let mut page = "| key | value | |\n|---|---|---|\n".to_owned();
-    for key in keys {
+    for key in keys.iter().filter(|key| !catalog::is_former(key.doc)) {
         let name = if key.required { format!("**`{}`**", key.name) } else { format!("`{}`", key.name) };
         row(&mut page, &[&name, &value(key.kind), key.doc]);
     }
@@ -119,7 +119,7 @@ fn made() -> String {
     }
     part("Facts", facts);
     let mut events = "For the fact `event`, and for `when` in a step.\n\n| event | |\n|---|---|\n".to_owned();
-    for event in catalog::events() {
+    for event in catalog::events().filter(|event| !catalog::is_former(event.doc)) {
         row(&mut events, &[&format!("`{}`", event.example), event.doc]);
     }
     part("Events", events);

@@ -146,6 +146,19 @@ fn the_events_of_format_1_are_compared_by_their_nodes() {
     assert_eq!((&other["verdict"], &other["first_different_event"]["index"]), (&"changed".into(), &7.into()));
 }
 
+/// A document without the fields that an older one lacks.
+fn only_like(now: &Value, then: &Value) -> Value {
+    match (now, then) {
+        (Value::Object(_), Value::Object(then)) => {
+            then.iter().map(|(key, then)| (key.clone(), only_like(&now[key], then))).collect()
+        }
+        (Value::Array(now), Value::Array(then)) if now.len() == then.len() => {
+            now.iter().zip(then).map(|(now, then)| only_like(now, then)).collect()
+        }
+        _ => now.clone(),
+    }
+}
+
 #[test]
 fn the_campaign_reports_of_each_release_merge_and_keep_their_findings() {
     for release in releases() {
@@ -163,7 +176,7 @@ fn the_campaign_reports_of_each_release_merge_and_keep_their_findings() {
             let (then, files) = (json_file(&file), [file]);
             let (code, out, err) = firedrill(&["merge", "--format", "json"], &files);
             assert!([1, 3].contains(&code), "{out}{err}");
-            assert_eq!(json(&out)["failures"], then["failures"]);
+            assert_eq!(only_like(&json(&out)["failures"], &then["failures"]), then["failures"]);
             assert_eq!(fields_gone("", &then, &json(&out)), [""; 0]);
         }
     }

@@ -218,7 +218,7 @@ fn the_command_pulls_in_neither_a_web_server_nor_a_database() {
 /// Whether a file has `unsafe` code. A child module needs no attribute of its own for that, so this looks for the keyword.
 fn has_unsafe(file: &File) -> bool {
     let is_keyword = |line: &str| {
-        ["{", "fn", "impl", "extern", "trait"].iter().any(|next| line.contains(&format!("unsafe {next}")))
+        ["{", "fn", "impl", "extern", "trait"].iter().any(|next| line.contains(&["unsafe", next].join(" ")))
     };
     file.text.lines().any(|line| !line.trim_start().starts_with("//") && is_keyword(line))
 }

@@ -72,7 +72,7 @@ fn facts(out: &mut dyn Write) -> io::Result<()> {
     });
     words(facts, out)?;
     writeln!(out, "\nEvents, for the fact `event` and for `when` in a step:")?;
-    let events = events().map(|event| Word {
+    let events = events().filter(|event| !crate::scenario::catalog::is_former(event.doc)).map(|event| Word {
         name: event.name,
         doc: event.doc,
         example: event.example,

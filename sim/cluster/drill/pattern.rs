@@ -167,7 +167,8 @@ const fn elapsed(event: &Event) -> Option<u64> {
 pub(super) fn matches(pattern: &EventPattern, word: &str, event: &Event, host: HostIx, node: &Node) -> bool {
     // A node that does not fold knows of no parts, either.
     let is_unsendable = || word == "outgrown" && node.document().folds.is_none();
-    (pattern.event.name == word || (pattern.event.name == "unsendable" && is_unsendable()))
+    let name = pattern.event.name;
+    (name == word || (name == "boots" && word == "started") || (name == "unsendable" && is_unsendable()))
         && pattern
             .rejected
             .is_none_or(|wanted| matches!(event, Event::Rejected { reason, .. } if *reason == wanted))

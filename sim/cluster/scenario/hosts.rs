@@ -1,6 +1,6 @@
 //! The hosts of a scenario: their names, addresses and seeds. Host number n listens at 192.168.0.n, port 7946.
 
-use firedrill::file::{self, Entry, Fields, Files, Problem, Problems, Value, suggestion, values};
+use firedrill::file::{self, Entry, Fields, Problem, Problems, Value, suggestion, values};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
@@ -8,7 +8,6 @@ use firedrill_core::config::{ClusterConfig, Secret};
 use firedrill_core::facts::Facts;
 use firedrill_core::id::{ClusterName, NodeId};
 use firedrill_core::placement::Placement;
-use toml::de::DeTable;
 
 use super::catalog::{self, Kind};
 use super::layers::{Boots, Layers, RESTARTED};
@@ -303,12 +302,10 @@ pub(super) fn issuance_entry<'t>(
 pub(super) fn hosts(
     nodes: &Nodes,
     top: &Fields<'_>,
-    files: &Files,
-    documents: &[DeTable<'_>],
+    layers: &Layers<'_, '_>,
     problems: &mut Problems,
 ) -> Vec<Host> {
     shapes(nodes, top, problems);
-    let layers = Layers::new(files, documents);
     let addresses: Vec<SocketAddr> = (0..nodes.names.len())
         .map(|ix| {
             let own = address(ix);

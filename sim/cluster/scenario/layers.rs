@@ -21,9 +21,11 @@ pub(super) const RESTARTED: &str = "config_restarted";
 
 /// Which boots of a host a configuration is for.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Boots {
+pub(super) enum Boots<'t> {
     First,
     Later,
+    /// Those after a restart with these settings, in TOML.
+    Changed(&'t str),
 }
 
 /// Configuration tables by file, without the sections of later versions, which have been reported.
@@ -97,7 +99,7 @@ impl<'d, 'f> Layers<'d, 'f> {
         nodes: &Nodes,
         ix: usize,
         seeds: &[SocketAddr],
-        boots: Boots,
+        boots: Boots<'_>,
     ) -> Result<Config, Vec<Problem>> {
         let name = nodes.names.get(ix).map_or("", |host| host.name.as_str());
         let mut supplied = supplied(name, address(ix), seeds);
@@ -129,6 +131,9 @@ impl<'d, 'f> Layers<'d, 'f> {
             layers.push(Layer { table, origin: Origin { name: &source.path, text: &source.text } });
             from.push(Some(file));
         }
+        let text = if let Boots::Changed(text) = boots { text } else { "" };
+        let changed = DeTable::parse(text).map(toml::Spanned::into_inner).unwrap_or_default();
+        layers.push(Layer { table: &changed, origin: Origin { name: "the restart", text } });
         debug_assert_eq!(self.documents.len(), self.refined.len());
         Config::from_layers(&layers, &BTreeMap::new())
             .map_err(|problems| problems.into_iter().map(|problem| placed(problem, &from, name)).collect())

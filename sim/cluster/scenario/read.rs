@@ -11,8 +11,10 @@ use toml::de::DeTable;
 use super::LoadOptions;
 use super::catalog::{self, HOSTS_MAX_EVENT, HOSTS_MAX_TURMOIL};
 use super::hosts::{self, Nodes};
+use super::layers::Layers;
 use super::model::{Host, SEED_DEFAULT, Scenario, Span, Step, Work, Workload};
 use super::netting;
+use super::rollout;
 use super::scope::Scope;
 use super::sense;
 use super::write::put_in_order;
@@ -44,7 +46,8 @@ fn read(
     let time_limit = top.period("time_limit", problems);
     let nodes = Nodes::read(&top, problems);
     size(&nodes, options, problems);
-    let hosts = hosts::hosts(&nodes, &top, files, documents, problems);
+    let layers = Layers::new(files, documents);
+    let mut hosts = hosts::hosts(&nodes, &top, &layers, problems);
     let net = net(&top, problems);
     let tables = top.tables("step", problems);
     let mut scope = Scope {
@@ -61,9 +64,10 @@ fn read(
         steps: ids(&tables, problems),
     };
     let workloads = workloads(&top, &mut scope, problems);
-    let steps = steps(&tables, &scope, problems);
+    let mut steps = steps(&tables, &scope, problems);
     let expects = expects(&top, &scope, &steps.earliest, problems);
     if hosts.len() == nodes.names.len() {
+        rollout::take(&mut steps.steps, &mut hosts, &nodes, &layers, problems);
         strangers(&top, &nodes, &hosts, problems);
         // A step that could not be read may be what gives the rest its sense.
         if let Some(limit) = time_limit.filter(|_| steps.steps.len() == tables.len()) {
@@ -84,7 +88,7 @@ fn read(
     let settle_within = top
         .table("liveness", problems)
         .map(|(entry, table)| Fields::open(table, catalog::LIVENESS, "[liveness]", entry.key_span, problems))
-        .and_then(|liveness| liveness.period("settle_within", problems));
+        .and_then(|liveness| extra_time(&liveness, problems));
     if !hosts::alike(&hosts) && options.engine == EngineKind::Event && options.wire == Some(Wire::Fast) {
         let place = top.entry("config_for").map_or(merged.span, |entry| entry.key_span);
         problems
@@ -300,4 +304,13 @@ fn oracles_off(top: &Fields<'_>, options: LoadOptions, problems: &mut Problems) 
         off.insert(entry.key.clone(), reason.to_owned());
     }
     off
+}
+
+fn extra_time(liveness: &Fields<'_>, problems: &mut Problems) -> Option<Duration> {
+    if let Some((former, _)) = liveness.entry("settle_within").zip(liveness.entry("extra_time")) {
+        problems
+            .add(former.key_span, "`settle_within` and `extra_time` are one setting", "the former spelling")
+            .help("remove `settle_within`");
+    }
+    liveness.period("extra_time", problems).or_else(|| liveness.period("settle_within", problems))
 }

@@ -224,3 +224,39 @@ fn words_that_people_try_lead_to_those_that_say_it_here() {
     let event = "[[expect]]\nby = \"9s\"\nevent = { exploded = \"b\" }";
     says(event, &["the events are `started`", "and `nodes_set`"]);
 }
+
+#[test]
+fn settings_change_at_the_first_restart_of_a_named_host_or_are_refused() {
+    let restart = |when: &str, target: &str, config: &str| {
+        format!("[[step]]\n{when}\nrestart = {{ target = \"{target}\", config = {{ {config} }} }}\n")
+    };
+    let (at, pull) = ("at = \"9s\"", "issuance.pull_z = 3");
+    let plain = |at: &str, target: &str| format!("[[step]]\nat = \"{at}\"\nrestart = \"{target}\"\n");
+    let changed = restart(at, "b", pull);
+    for (steps, says) in [
+        (plain("1s", "b") + &changed, "`b` may have restarted"),
+        (plain("1s", "any") + &changed, "`b` may have restarted"),
+        (changed.clone() + &changed, "`b` may have restarted"),
+        (restart("when = { boots = \"a\" }", "b", pull) + &plain("9s", "b"), "`b` may have restarted"),
+        (restart(at, "any", pull), "a host that is drawn"),
+        (restart(at, "b", "cluster.push_interval_ms = 100"), "`cluster` does not change"),
+        (restart(at, "b", "issuance.pul_z = 3"), "pul_z"),
+    ] {
+        let told = told(&format!("{ISSUANCE}{steps}"));
+        assert!(told.len() == 1 && told[0].contains(says), "{steps}{told:?}");
+    }
+
+    let read = |rest: String| {
+        let text = format!("name = 'x'\nabout = '-'\ntime_limit = '60s'\nnodes.count = 3\n{ISSUANCE}{rest}");
+        let options = LoadOptions::for_engine(EngineKind::Event);
+        Scenario::parse(&text, Path::new("x.toml"), &|_: &Path| unreachable!(), options).unwrap().to_toml()
+    };
+    let steps = |first: &str| plain("1s", "a") + first + &plain("20s", "b");
+    let by_host = format!("[config_restarted.b]\n{pull}\n") + &steps(&plain("9s", "b"));
+    assert_eq!(read(steps(&changed)), read(by_host));
+    assert_ne!(read(steps(&changed)), read(steps(&plain("9s", "b"))));
+    assert_eq!(
+        read("[liveness]\nsettle_within = '3s'".to_owned()),
+        read("[liveness]\nextra_time = '3s'".to_owned())
+    );
+}

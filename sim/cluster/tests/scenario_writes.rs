@@ -128,7 +128,7 @@ bandwidth = "1234567B/s"
 views_agree = "the secrets differ"
 
 [liveness]
-settle_within = "90s"
+extra_time = "90s"
 
 [[workload]]
 increment = "sightings"

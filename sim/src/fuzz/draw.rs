@@ -10,7 +10,7 @@ use std::time::Duration;
 use firedrill_world::{HostIx, LinkSpec, Rng, Seed};
 
 use crate::file::{Form, Key, Span, Table};
-use crate::scenario::{
+use crate::scenario::{CHECKED, 
     ANSWERS, Act, Action, ClientLoad, Host, Pattern, Scenario, SettingRow, Severe, Start, Step, Subject,
     Target, Value, Verb, Vocabulary, made_up,
 };
@@ -48,7 +48,18 @@ fn is_mild(key: &str, value: &str, words: &Vocabulary) -> bool {
 }
 
 /// The drill of a seed. `like` gives it everything but its seed, steps and expectations.
+///
+/// Its faults may keep a check from running. That is not the system's fault, so it does not fail the drill.
 pub fn draw(seed: u64, words: &Vocabulary, like: Option<&Scenario>) -> Scenario {
+    let mut scenario = drawn(seed, words, like);
+    if words.invariants.iter().any(|row| row.name == CHECKED.name) {
+        scenario.off.entry(CHECKED.name.to_owned()).or_insert_with(|| "the faults are random".to_owned());
+    }
+    scenario
+}
+
+/// The same for a campaign, which counts the drills that missed a check.
+pub(crate) fn drawn(seed: u64, words: &Vocabulary, like: Option<&Scenario>) -> Scenario {
     let mut draw = Draw { rng: Seed::from_u64(seed).fork("fuzz").rng(), words };
     let mut scenario = like.cloned().unwrap_or_else(|| {
         let many = usize::try_from(draw.between(HOSTS)).unwrap_or(2);

@@ -54,7 +54,6 @@ pub const VERBS: &[Verb] = &[
             ),
             key("addr", Kind::ADDRESS, "Starts at this address from now on."),
             key("lose_disk", Kind::BOOL, "Starts with an empty disk."),
-            // The last one: a system that cannot do it leaves it out.
             key(
                 "config",
                 Kind::CONFIG,

@@ -9,7 +9,7 @@ use super::drill::Loaded;
 use crate::backend::{Drill, Halt};
 use crate::campaign::{Coverage, Draws, Kept, Reach, Report, Tested};
 use crate::drill::{Judged, Options, judge, roles, words};
-use crate::fuzz::{draw, may_end_below_quorum, spare};
+use crate::fuzz::{drawn, may_end_below_quorum, spare};
 use crate::outcome::Failure;
 use crate::scenario::{CHECKED, Demands, Fact, Pattern, Scenario};
 use crate::steer::{self, Drills, Outline, Reached, reached};
@@ -52,7 +52,7 @@ impl<S: System> Drills for RandomDrills<S> {
     type Event = Pattern;
 
     fn draw(&self, seed: u64) -> Scenario {
-        let mut drill = draw(seed, self.words.vocabulary(), self.like.as_ref());
+        let mut drill = drawn(seed, self.words.vocabulary(), self.like.as_ref());
         spare(&mut drill, &self.spared, self.words.vocabulary());
         Scenario { expects: self.kept.every(), ..drill }
     }

@@ -41,7 +41,8 @@ const fn beside(beside: &'static [&'static str], event: Event) -> Event {
 
 /// What happens to members and their connections.
 const MEMBERSHIP: &[Event] = &[
-    event("started", About::Host, "{ started = \"a\" }", "A node booted."),
+    event("started", About::Host, "{ started = \"a\" }", "Former spelling of `boots`."),
+    event("boots", About::Host, "{ boots = \"a\" }", "A node has started."),
     event("up", About::Member, "{ up = \"b\", on = \"a\" }", "A member entered a view."),
     event("suspect", About::Member, "{ suspect = \"b\", on = \"a\" }", "A member missed two pushes."),
     event("recovered", About::Member, "{ recovered = \"b\", on = \"a\" }", "A suspect was heard again."),

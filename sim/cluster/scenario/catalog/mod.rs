@@ -51,7 +51,7 @@ pub const TOP: &[Key] = &[
     key(
         "config_restarted",
         kinds::CONFIG_FOR,
-        "Changes to the `issuance` of single hosts at their first restart, which override their earlier values: a roll-out.",
+        "Changes to the `issuance` of single hosts at their first restart, whichever step causes it. `config` in a restart says the same.",
     ),
     key("net", Kind::table(NET), "The network when no fault acts on it."),
     key("workload", Kind::tables(WORKLOAD), "What clients do."),
@@ -146,11 +146,20 @@ pub const ORACLES: &[Key] = &[key(
 )];
 
 /// `[liveness]`.
-pub const LIVENESS: &[Key] = &[key(
-    "settle_within",
-    Kind::DURATION,
-    "Time that the cluster may take to agree, in addition to the protocol's bound [default: none].",
-)];
+pub const LIVENESS: &[Key] = &[
+    key("settle_within", Kind::DURATION, "Former spelling of `extra_time`."),
+    key(
+        "extra_time",
+        Kind::DURATION,
+        "Time that the cluster may take to agree, in addition to the protocol's bound [default: none].",
+    ),
+];
+
+/// Whether the description of a key or an event says that it is only there for old files. References leave such words out.
+#[doc(hidden)]
+pub fn is_former(doc: &str) -> bool {
+    doc.starts_with("Former spelling")
+}
 
 /// Symbols that are allowed instead of a host, and their meaning.
 pub const SYMBOLS: &[(&str, &str)] = &[

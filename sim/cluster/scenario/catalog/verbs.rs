@@ -176,17 +176,8 @@ const STORES: &[&str] = &["works", "away", "ambiguous", "full", "unsynced"];
 /// What a flood can send.
 const FLOODS: &[&str] = &["silent", "garbage", "oversize", "half_frame", "captured"];
 
-static ALL: LazyLock<Vec<&'static Verb>> = LazyLock::new(|| {
-    let plain = |verb: &'static Verb| if verb.name == RESTART.name { &*RESTART } else { verb };
-    [VERBS, MEMBERSHIP, ISSUANCE, NETTING].into_iter().flatten().map(plain).collect()
-});
-
-/// Without the last key, `config`. What oracles demand of a node follows from its settings, which they take from the file once. Of
-/// all settings `[issuance]` alone can change, and `config_restarted` says how.
-static RESTART: LazyLock<Verb> = LazyLock::new(|| {
-    let row = VERBS.iter().find(|verb| verb.name == "restart").unwrap_or(&Verb::PLAIN);
-    Verb { keys: row.keys.split_last().map_or(&[], |(_, keys)| keys), ..*row }
-});
+static ALL: LazyLock<Vec<&'static Verb>> =
+    LazyLock::new(|| [VERBS, MEMBERSHIP, ISSUANCE, NETTING].into_iter().flatten().collect());
 
 /// Every verb: those that every system has, then this cluster's own.
 pub fn verbs() -> &'static [&'static Verb] {

@@ -128,7 +128,7 @@ impl Scenario {
         }
         if let Some(within) = self.settle_within {
             page.section("[liveness]");
-            page.entry("settle_within", &Written::duration(within));
+            page.entry("extra_time", &Written::duration(within));
         }
     }
 

@@ -276,7 +276,7 @@ fn a_verb_shows_its_shape() {
     assert_eq!(shape("kill"), "kill = TARGET");
     assert_eq!(shape("heal"), "heal = true");
     assert_eq!(shape("partition"), "partition = [[HOST, …], …]");
-    assert_eq!(shape("restart"), "restart = TARGET or { target, [wall], [addr], [lose_disk] }");
+    assert_eq!(shape("restart"), "restart = TARGET or { target, [wall], [addr], [lose_disk], [config] }");
     assert_eq!(shape("cut"), "cut = { from, to, [only] }");
 }
 

@@ -22,7 +22,7 @@ use crate::support::{self, Daemon, eventually, firedrilld, scratch};
 
 /// Text for people, which may be reworded.
 const PROSE: [&str; 2] = ["error", "hint"];
-/// Fields of a release that a later one contradicted: release, route, field. docs/compatibility.md has the upgrade step of each.
+/// Fields of a release that a later one contradicted: release, route, field. docs/reference/compatibility.md has the upgrade step of each.
 const CONTRADICTED: [(&str, &str, &str); 2] =
     [("b78754c", "/issuance/at", "amount"), ("b78754c", "/audit", "prefix_digest")];
 
@@ -173,7 +173,7 @@ fn answers_that_differ(store: &Path, url: &str) -> Vec<String> {
 fn report(found: &[String]) {
     assert!(
         found.is_empty(),
-        "\n\n{}\n\nWhat a release did keeps working: see docs/compatibility.md.\n",
+        "\n\n{}\n\nWhat a release did keeps working: see docs/reference/compatibility.md.\n",
         found.join("\n")
     );
 }
