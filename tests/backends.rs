@@ -1,6 +1,7 @@
 //! Every command and every format, on a drill of our cluster, of a state machine and of a program.
 //!
 //! The three drills tell one story: a node loses power, which the file forbids.
+#![expect(clippy::unwrap_used, reason = "a panic fails the test")]
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -193,14 +194,14 @@ fn every_command_and_format_works_on_every_back_end() {
 
         drills.says("explain @fails.toml", 1, "kill a");
         drills.json("explain @fails.toml", 1, &format!("{RUN} beliefs"));
-        drills.says("report @fails.toml --out @report.html", 1, "FAIL");
+        drills.says("report @fails.toml --out @report.html", 1, "report.html");
         drills.says("why @fails.toml --moments 2 --futures 20 --report @why.html", 1, "Chance of failure");
         drills.call("why @passes.toml", 4);
         assert_eq!(drills.call("shrink @fails.toml", 0).matches("[[step]]").count(), 1, "{name}");
         drills.json("replay @fails.toml", 0, REPLAY);
 
         drills.says("fuzz @passes.toml", 0, "PASS 3 drills, every invariant held, every goal was reached");
-        drills.says("fuzz @drops.toml --seeds 0..2 -q", 0, "to keep it, add in_fuzz");
+        drills.says("fuzz @drops.toml --seeds 0..2 -q", 0, "names no step, add in_fuzz");
         let fuzz = "fuzz @fails.toml --seeds 0..16 --keep @found";
         let keys = format!("{CAMPAIGN} {}", if row == CLUSTER { "" } else { CAMPAIGN_OF_A_SYSTEM });
         let whole = drills.json(&format!("{fuzz} --report @fuzz.html"), 1, &keys);
@@ -237,13 +238,14 @@ fn a_goal_that_no_drill_reaches_is_no_pass_and_an_artifact_notices_another_run()
         edit(
             &drills.folder.join("passes.toml"),
             "in_fuzz",
-            "from = \"9999ms\"\nuntil = \"9999001us\"\nin_fuzz",
+            "from = \"9998ms\"\nuntil = \"9998001us\"\nin_fuzz",
         );
         drills.says("fuzz @passes.toml --seeds 0", 4, "but never reached 1 goal");
         let report = drills.json("fuzz @fails.toml --seeds 0..8 --fail-fast --keep @found", 1, "");
         let artifact = format!("found/{}.json", report["failures"][0]["found"]["name"].as_str().unwrap());
         edit(&drills.folder.join(&artifact), "\"at_us\": ", "\"at_us\": 1");
         drills.says(&format!("replay @{artifact}"), 1, "CHANGED");
+        drills.call("replay @found", 1);
     }
 }
 
@@ -325,4 +327,87 @@ fn every_example_in_the_help_is_understood() {
         let output = command().args(line.split_whitespace()).arg("--help").output().unwrap();
         assert!(output.status.success(), "{example}\n{}", String::from_utf8_lossy(&output.stderr));
     }
+}
+
+#[test]
+fn a_campaign_ends_by_its_gravest_news_in_whatever_order_its_shards_come() {
+    let drills = Drills::new(CLUSTER, "gravest");
+    for shard in [1, 2] {
+        let report =
+            drills.json(&format!("fuzz @fails.toml --seeds 0..16 --keep @found --shard {shard}/2"), 1, "");
+        fs::write(drills.folder.join(format!("{shard}.json")), report.to_string()).unwrap();
+    }
+    for format in ["json", "junit", "sarif", "github"] {
+        let merged = |order| drills.call(&format!("merge {order} --format {format}"), 1);
+        assert_eq!(merged("@1.json @2.json"), merged("@2.json @1.json"), "{format}");
+    }
+    let file = drills.folder.join("fails.toml");
+    fs::write(&file, fs::read_to_string(&file).unwrap().replace("\"10s\"", "\"10001ms\"")).unwrap();
+    let other = drills.call("fuzz @fails.toml --seeds 0..16 --keep @found --shard 2/2 --format json", 1);
+    fs::write(drills.folder.join("other.json"), other).unwrap();
+    drills.call("merge @1.json @other.json", 2);
+
+    let mut report = drills.json("merge @1.json @2.json", 1, "");
+    let mut ends = |edit: &dyn Fn(&mut Value), code, says| {
+        edit(&mut report);
+        fs::write(drills.folder.join("edited.json"), report.to_string()).unwrap();
+        drills.says("merge @edited.json", code, says);
+    };
+    ends(&|report| report["goals"]["a kill"] = 0.into(), 1, "FAIL");
+    ends(&|report| report["failures"][0]["liveness"] = true.into(), 3, "FAIL");
+    ends(&|report| report["failures"] = Value::Array(Vec::new()), 4, "never reached: a kill");
+    ends(&|report| report["goals"]["a kill"] = 1.into(), 0, "PASS");
+    ends(&|report| report["basis"]["incomplete"] = 16.into(), 4, "INCOMPLETE");
+    ends(&|report| report["void"] = [7].into(), 2, "NO VERDICT");
+}
+
+#[test]
+fn github_is_never_given_more_errors_than_it_shows() {
+    let drills = Drills::new(SYSTEM, "many");
+    let text = fs::read_to_string(drills.folder.join("fails.toml")).unwrap();
+    for number in 0..11 {
+        let name = format!("copy-{number}");
+        fs::write(drills.folder.join(format!("{name}.toml")), text.replacen("fails", &name, 1)).unwrap();
+    }
+    let out = drills.call("run @ --format github", 1);
+    let errors: Vec<&str> = out.lines().filter(|line| line.starts_with("::error ")).collect();
+    assert!(errors.len() == 10 && errors[9].contains("5 more"), "{out}");
+}
+
+#[test]
+fn what_the_topics_show_is_a_valid_scenario() {
+    let drills = Drills::new(CLUSTER, "topics");
+    let topics =
+        ["scenario", "faults", "expectations"].map(|name| drills.call(&format!("help {name}"), 0)).concat();
+    let lines = topics.lines().filter_map(|line| line.strip_prefix("  "));
+    let lines: Vec<&str> = lines.filter(|line| line.starts_with('[') || line.contains(" = ")).collect();
+    assert_eq!(lines.iter().filter(|line| line.starts_with("[[step]]")).count(), 3);
+    fs::write(drills.folder.join("topics.toml"), lines.join("\n")).unwrap();
+    drills.call("validate @topics.toml", 0);
+}
+
+/// Panics in one boot of the campaign, which no seed explains.
+#[derive(Clone, Default)]
+struct FailsOnce(std::sync::Arc<std::sync::atomic::AtomicU32>);
+
+impl System for FailsOnce {
+    type Node = Idle;
+    type Config = ();
+
+    fn boot(&self, _: Boot<'_, Self>) -> Idle {
+        assert_ne!(self.0.fetch_add(1, std::sync::atomic::Ordering::Relaxed), 40);
+        Idle
+    }
+}
+
+#[test]
+fn a_failure_that_does_not_come_again_is_no_finding() {
+    let drills = Drills::new(SYSTEM, "once");
+    let found = drills.folder.join("found");
+    let line =
+        ["fuzz", "--seeds", "0..50", "--jobs", "1", "--keep", found.to_str().unwrap()].map(str::to_owned);
+    let (mut out, mut err) = (Vec::new(), Vec::new());
+    let exit = firedrill::command::run(&FailsOnce::default(), &drills.folder, line, &mut out, &mut err);
+    assert_eq!(exit.code(), 5, "{}", String::from_utf8_lossy(&[out, err].concat()));
+    assert!(fs::read_dir(found).map_or(true, |mut files| files.next().is_none()));
 }

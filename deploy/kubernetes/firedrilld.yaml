@@ -89,7 +89,7 @@ spec:
               app.kubernetes.io/name: firedrilld
       containers:
         - name: firedrilld
-          image: ghcr.io/firedrill/firedrilld:0.1.0
+          image: registry.example/firedrilld:0.1.0
           args: [--log-format, json]
           ports:
             - { name: http, containerPort: 3000 }

@@ -1,12 +1,14 @@
 //! The identity of a failure: its rule, the kind of node, and its message without what differs from run to run.
 //!
-//! It is one line, `stays_up on redis-server: exits with code Bad file format`, so that reports, artifacts and `fails` can hold it.
+//! It is one line, `stays_up on redis-server: exits with code _ Bad file format`, so that reports, artifacts and `fails` can hold it.
 
 use crate::outcome::{ExpectationResult, Failure, Violation};
 use crate::say::general;
 
 /// The end of a long message is detail.
 const WORDS_MAX: usize = 24;
+/// Stands for what differs from run to run.
+const VARIES: &str = "_";
 
 /// The identity of a run's failure. `kind` is empty where all nodes are alike, and `hosts` are their names.
 pub fn of(
@@ -40,9 +42,16 @@ pub(crate) fn rule(failure: &Failure) -> &str {
 /// The first clause of a message: what follows a semicolon is circumstance.
 fn words(message: &str, hosts: &[&str]) -> String {
     let clause = message.split("; ").next().unwrap_or(message);
+    let words = clause.split(|char: char| !char.is_alphanumeric() && !['_', '-'].contains(&char));
     // A single letter is an article or, once a drill is shrunk, the name of a host.
-    let is_stable = |word: &&str| word.chars().count() > 1 && !["ms", "µs"].contains(word);
-    general(clause, hosts).into_iter().filter(is_stable).take(WORDS_MAX).collect::<Vec<_>>().join(" ")
+    let is_stable = |word: &str| {
+        word.chars().count() > 1 && !["ms", "µs"].contains(&word) && !general(word, hosts).is_empty()
+    };
+    let words = words.filter(|word| !word.is_empty()).map(|word| if is_stable(word) { word } else { VARIES });
+    let mut words: Vec<&str> = words.skip_while(|word| *word == VARIES).collect();
+    words.dedup();
+    words.truncate(WORDS_MAX);
+    words.join(" ")
 }
 
 /// The rule, the kind of node and the message of an identity, or of what `fails` says.
@@ -55,7 +64,17 @@ pub(crate) fn parts(identity: &str) -> (&str, &str, &str) {
 /// Whether `fails` names a failure: by its rule, and by its kind of node and a part of its message if it has those.
 pub(crate) fn is_named(identity: &str, fails: &str, hosts: &[&str]) -> bool {
     let ((rule, kind, message), named) = (parts(identity), parts(fails));
-    rule == named.0 && (named.1.is_empty() || kind == named.1) && message.contains(&words(named.2, hosts))
+    let plain =
+        |message: &str| message.split(' ').filter(|word| *word != VARIES).collect::<Vec<_>>().join(" ");
+    rule == named.0
+        && (named.1.is_empty() || kind == named.1)
+        && plain(message).contains(&plain(&words(named.2, hosts)))
+}
+
+/// Whether an expectation was missed before an invariant broke: a known defect does not account for that.
+pub(crate) fn is_missed_before(violation: Option<&Violation>, expectations: &[ExpectationResult]) -> bool {
+    violation
+        .is_some_and(|broken| expectations.iter().any(|result| !result.held && result.at_us < broken.at_us))
 }
 
 #[cfg(test)]
@@ -80,7 +99,7 @@ mod tests {
     fn numbers_times_and_hosts_are_no_part_of_an_identity() {
         let one =
             identity("db exits with code 1: a torn record at 0x7f3a, after 40 ms", "kv", &["db", "app"]);
-        assert_eq!(one, "stays_up on kv: exits with code torn record at after");
+        assert_eq!(one, "stays_up on kv: exits with code _ torn record at _ after _");
         assert_eq!(identity("b exits with code 2: a torn record at 17, after 2.5 s", "kv", &["a", "b"]), one);
         assert_ne!(identity("b exits with code 1: address in use", "kv", &["a", "b"]), one);
     }

@@ -70,6 +70,12 @@ pub trait System: Clone + Send + Sync + 'static {
         None
     }
 
+    /// Why a node has nothing to say of this fact, if it has not. An expectation about a fact that stays so is never checked.
+    #[doc(hidden)]
+    fn unobserved(_node: &Self::Node, _fact: &str) -> Option<&'static str> {
+        None
+    }
+
     /// Which severe faults it claims to survive: random drills leave the others out.
     fn survives() -> &'static [Severe] {
         &[]

@@ -123,7 +123,10 @@ fn twice_compares_the_runs_of_every_drill() {
     let folder = Folder::new("twice").drill("a", "none", "").drill("b", "shares_state", "");
     assert_eq!(folder.call("run").0, Exit::Pass, "only the first is compared");
     let (exit, out, _) = folder.call("run --twice");
-    assert!(exit == Exit::NotDeterministic && out.contains("NOT DETERMINISTIC: two runs of one seed"), "{out}");
+    assert!(
+        exit == Exit::NotDeterministic && out.contains("NOT DETERMINISTIC: two runs of one seed"),
+        "{out}"
+    );
     let (exit, out, _) = folder.call("run --twice --format github");
     assert!(exit == Exit::NotDeterministic && out.contains("title=b%3A not_deterministic"), "{out}");
     let (exit, replays) = folder.objects("replay --format json");
@@ -246,7 +249,7 @@ fn one_run_is_drawn_for_other_tools() {
         assert!(out.contains(line), "{line}: {out}");
     }
     let (exit, _, err) = folder.drill("other", "none", "").call("run --format mermaid");
-    assert!(exit == Exit::Invalid && err.contains("--format mermaid is for one scenario"), "{err}");
+    assert!(exit == Exit::Invalid && err.contains("--format mermaid shows one run"), "{err}");
 }
 
 #[test]

@@ -8,6 +8,8 @@
 //! Absent: commands of real nodes (`firedrilld`, `curl`), which the daemon's own tests run: its binary is known there.
 
 mod blocks;
+mod commands;
+mod json;
 mod reference;
 
 use std::fs;
@@ -55,7 +57,6 @@ const ELSEWHERE: &[(&str, &str)] = &[
     ("curl ", "src/daemon/tests/page.rs"),
     ("openssl ", "src/daemon/tests/page.rs"),
     ("sqlite3 firedrill.db", "src/daemon/tests/page.rs"),
-    ("git clone", "this is a clone"),
     ("cargo fmt", ".ci/run"),
     ("cargo clippy", ".ci/run"),
     ("cargo deny", "needs a tool that not every machine has"),

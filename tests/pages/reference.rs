@@ -15,9 +15,9 @@ const CONFIGURATION: &str = "docs/cluster/configuration.md";
 const HEAD: &str = "\
 # The scenario file
 
-Every word of the scenario language, for the cluster that comes with firedrill. For [drills of a server](../guides/servers.md),
-`firedrill list programs` prints them. [Write a drill](../cluster/drills.md) shows how they fit together. `firedrill list
-verbs` and `firedrill list facts` print the same in a terminal, and `firedrill schema` prints it for an editor.
+Every word of the scenario language: first for the [cluster](../cluster/drills.md) that comes with firedrill, then for
+[programs](#programs). A state machine has the words of programs that do not need a process, and its own. `firedrill list` prints
+the same in a terminal, and `firedrill schema` prints it for an editor.
 
 This page is generated from the code. To regenerate it: `UPDATE_DOCS=1 cargo test --test suite reference`.
 
@@ -142,6 +142,7 @@ fn made() -> String {
         }
     }
     part("`[config]`", config);
+    part("Programs", format!("```text\n{}\n```\n", super::commands::printed(&["list", "programs"]).trim()));
     parts.join("\n")
 }
 
@@ -175,12 +176,13 @@ fn the_reference_of_the_configuration_is_the_one_the_code_makes() {
 }
 
 #[test]
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 fn the_reference_of_the_scenario_file_is_the_one_the_code_makes() {
     compare(SCENARIO, &made());
 }
 
 #[track_caller]
-fn compare(page: &str, made: &str) {
+pub(super) fn compare(page: &str, made: &str) {
     let path = super::root().join(page);
     if std::env::var_os("UPDATE_DOCS").is_some() {
         fs::write(&path, made).expect("the page can be written");

@@ -89,6 +89,7 @@ fn a_circle_is_found_behind_braces_and_line_breaks() {
     let (one, other) =
         (file("use super::{\n    third,\n    other::{A, B},\n};\n"), file("use crate::all::one::C;\n"));
     let all = file("");
-    let modules = [("all".to_owned(), &all), ("all::one".to_owned(), &one), ("all::other".to_owned(), &other)];
+    let modules =
+        [("all".to_owned(), &all), ("all::one".to_owned(), &one), ("all::other".to_owned(), &other)];
     assert_eq!(circles(uses(&modules)), ["all::one uses all::other", "all::other uses all::one"]);
 }

@@ -94,7 +94,7 @@ impl Draws for RandomDrills {
     fn report(&self) -> shared::Report {
         let mut report = blank_report(&self.plan);
         report.profile = self.profile();
-        self.kept.begin(&mut report, self.like.as_ref().and_then(|like| like.files.first()));
+        self.kept.begin(&mut report, self.like.as_ref().map_or(&[], |like| &like.files));
         report
     }
 

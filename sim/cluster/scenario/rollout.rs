@@ -39,7 +39,17 @@ pub(super) fn take(
                 continue;
             }
             match layers.config(nodes, host.0, &[], Boots::Changed(&lines(&config))) {
-                Ok(changed) => hosts[host.0].restarted = changed.issuance,
+                Ok(changed) => {
+                    let issuer = changed.issuance.as_ref().map(|issuance| &issuance.issuer);
+                    let is_new = issuer != hosts[host.0].issuance.as_ref().map(|issuance| &issuance.issuer);
+                    if let Some(id) = issuer.filter(|id| is_new && hosts.iter().all(|host| host.id != **id)) {
+                        refuse(
+                            format!("`issuer` names \"{id}\", but no host has this node id"),
+                            "name one of the hosts",
+                        );
+                    }
+                    hosts[host.0].restarted = changed.issuance;
+                }
                 Err(found) => {
                     for problem in found {
                         refuse(problem.to_string(), "`firedrilld --keys` explains each key");

@@ -1,4 +1,5 @@
 //! Our cluster on the lanes of a terminal.
+#![expect(clippy::unwrap_used, reason = "a panic fails the test")]
 
 use std::path::Path;
 

@@ -240,6 +240,7 @@ fn settings_change_at_the_first_restart_of_a_named_host_or_are_refused() {
         (restart("when = { boots = \"a\" }", "b", pull) + &plain("9s", "b"), "`b` may have restarted"),
         (restart(at, "any", pull), "a host that is drawn"),
         (restart(at, "b", "cluster.push_interval_ms = 100"), "`cluster` does not change"),
+        (restart(at, "b", "issuance.issuer = 'zz'"), "no host has this node id"),
         (restart(at, "b", "issuance.pul_z = 3"), "pul_z"),
     ] {
         let told = told(&format!("{ISSUANCE}{steps}"));

@@ -109,6 +109,16 @@ impl Host {
         self.is_ready
     }
 
+    /// Why a fact says nothing of the program.
+    pub(crate) fn unobserved(&self, fact: &str) -> Option<&'static str> {
+        match fact {
+            "ready" if self.config.ready.is_none() => Some("[config] has no request `ready`; add one"),
+            "state" if self.config.state.is_empty() => Some("[config] has no requests in `state`; add one"),
+            "state" if self.state.iter().all(String::is_empty) => Some("no request of `state` was answered"),
+            _ => None,
+        }
+    }
+
     /// What was asked to see whether it can serve, and what came back.
     pub(crate) fn probed(&self) -> String {
         let asked = self.config.ready.as_ref().map_or("", |exchange| &exchange.text);

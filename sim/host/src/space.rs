@@ -64,7 +64,9 @@ impl Space {
         let mut taken = TAKEN.lock().unwrap_or_else(PoisonError::into_inner);
         let slice = (!*taken).trailing_zeros();
         if slice == SLICES {
-            return Err(format!("{SLICES} programs run already, and no more can"));
+            return Err(format!(
+                "{SLICES} programs run already, and no more can\nDrill at most {SLICES} nodes."
+            ));
         }
         *taken |= 1 << slice;
         let heap = start(slice) + HEAP_AT;

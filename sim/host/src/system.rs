@@ -124,7 +124,12 @@ impl System for Programs {
         role.lacks = match (&config.write, &config.read) {
             (Some(_), None) => Some("has `write` and no `read`; add it".to_owned()),
             (None, Some(_)) => Some("has `read` and no `write`; add it".to_owned()),
-            _ => None,
+            (Some(write), Some(read)) => {
+                let needs = [("write", write, "{key}"), ("write", write, "{value}"), ("read", read, "{key}")];
+                let lacks = needs.into_iter().find(|(_, request, word)| !request.text.contains(word));
+                lacks.map(|(name, _, word)| format!("has no {word} in `{name}`; add it"))
+            }
+            (None, None) => None,
         };
         role
     }
@@ -135,6 +140,10 @@ impl System for Programs {
             Seen::Line(line) => Some(Note::Refused(line.strip_prefix(REFUSED)?.to_owned())),
             Seen::End(..) | Seen::Forgets(_) | Seen::Unsupported(_) => None,
         }
+    }
+
+    fn unobserved(host: &Host, fact: &str) -> Option<&'static str> {
+        host.unobserved(fact)
     }
 
     fn took_request(host: &Host) -> bool {

@@ -1,4 +1,5 @@
 //! A verdict says what it rests on. No drill passes that missed a check, and no correct program is blamed.
+#![expect(clippy::unwrap_used, reason = "a panic fails the test")]
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -95,7 +96,12 @@ fn clients_ask_the_nodes_that_serve_them() {
         return;
     }
     let only_a = |mode| {
-        format!("program = \"sleep 1000\"\n[config_for.a]\n{}{SPEAKS}{}", store(mode), power_loss("a"))
+        let clients = "[clients]\nevery = \"20ms\"\nkeys = 8\n";
+        format!(
+            "program = \"sleep 1000\"\n[config_for.a]\n{}{SPEAKS}{}{clients}",
+            store(mode),
+            power_loss("a")
+        )
     };
     ends("one-serves", 2, &only_a("rolls-back"), 1, "linearizable");
     let run = ends("one-serves-well", 2, &only_a("well"), 0, "read_back");
@@ -105,6 +111,7 @@ fn clients_ask_the_nodes_that_serve_them() {
 #[test]
 fn a_check_that_the_file_asks_for_and_that_did_not_run_is_no_pass() {
     let (sleeps, killed) = ("program = \"sleep 1000\"\n", "[[step]]\nat = \"1s\"\nkill = \"a\"\n");
+    let never_leads = "[[expect]]\nnever = { state = { contains = \"leader\" } }\n";
     let checker = "program = \"sleep 3\"\nends = true\n";
     for (name, nodes, rest, says) in [
         ("killed-checker", 1, format!("{checker}{killed}"), "never ran to its end"),
@@ -115,6 +122,19 @@ fn a_check_that_the_file_asks_for_and_that_did_not_run_is_no_pass() {
             "never ran to its end",
         ),
         ("no-read", 1, format!("{sleeps}write = \"PUT /{{key}}\"\n"), "no `read`"),
+        ("no-state", 1, format!("{sleeps}{never_leads}"), "has no requests in `state`"),
+        (
+            "dead-state",
+            1,
+            format!("{sleeps}state.role = \"GET :9/\"\n{never_leads}"),
+            "no request of `state` was answered",
+        ),
+        (
+            "no-ready",
+            1,
+            format!("{sleeps}[[expect]]\nalways = {{ ready = {{ is = true }} }}\n"),
+            "has no request `ready`",
+        ),
         ("nobody-serves", 1, format!("{sleeps}[clients]\ncount = 5\n"), "the file has [clients]"),
         (
             "unready-beside-the-dead",
@@ -198,14 +218,8 @@ fn an_eventual_store_may_not_roll_a_key_back() {
     let eventual =
         |mode, more| format!("{}{SPEAKS}{}{more}[clients]\neventual = true\n", store(mode), power_loss("a"));
     ends("keeps", 1, &eventual("well", ""), 0, "converges");
-    // After the faults, clients write once more, which may hide one key.
-    ends(
-        "rolls-back",
-        1,
-        &eventual("rolls-back", "").replace("eventual = true", "eventual = true\nkeys = 4"),
-        3,
-        "key is back at",
-    );
+    // Clients overwrite the only shared key after the faults.
+    ends("rolls-back", 1, &(eventual("rolls-back", "") + "keys = 1\n"), 3, "is back at");
     let stepped = "[[step]]\nat = \"1995ms\"\nclock_step = { target = \"a\", by = \"-1s\" }\n";
     ends("by-its-clock", 1, &eventual("rolls-back", stepped), 0, "a clock is wrong");
 }
@@ -223,7 +237,7 @@ fn two_causes_of_one_exit_are_two_failures_and_each_keeps_its_identity() {
     assert_eq!(
         identities,
         ["no checkpoint", "torn record"]
-            .map(|cause| format!("stays_up on python3: exits with code error {cause} at"))
+            .map(|cause| format!("stays_up on python3: exits with code _ error {cause} at _"))
     );
     for (failed, other) in failures.iter().zip(["torn record", "no checkpoint"]) {
         let small = Path::new(failed["file"].as_str().unwrap());
@@ -248,16 +262,16 @@ fn a_run_that_the_machine_could_not_serve_tells_its_story_and_a_pass_names_what_
     );
     if has_python() {
         let calls = format!(
-            "program = \"{PYTHON} -S -c 'import ctypes, time; ctypes.CDLL(None).syscall(425); time.sleep(99)'\"\n"
+            "program = \"{PYTHON} -S -c 'import ctypes, time; ctypes.CDLL(None).syscall(426, -1); time.sleep(99)'\"\n"
         );
         let (code, out, _) = call("run", &drill("refused-call", 1, &calls), "-q");
-        assert!(code == 0 && out.contains("calls io_uring_setup"), "{out}");
+        assert!(code == 0 && out.contains("calls io_uring_enter"), "{out}");
     }
 }
 
 #[test]
 fn what_a_program_prints_stays_text_in_every_format() {
-    let printed = r"\\033[2JM1\\033]0;x\\007\\n::error::M2\\nx\\r::error::M3\\n##[error]M4\\302\\233</script>]]>\\nerror ::error::M5\\n";
+    let printed = r"\\033[2JM1\\033]0;x\\007\\n::error::M2\\nx\\r::error::M3\\n#\\043[error]M4\\302\\233</script>]]>\\nerror :\\072error::M5\\n";
     let file = drill("markup", 1, &format!("program = \"printf '{printed}'\"\n"));
     let formats = ["text", "json", "junit", "sarif", "github", "mermaid", "perfetto"];
     let runs = formats.map(|format| ("run", format!("--format {format}")));
@@ -286,5 +300,31 @@ fn a_budget_ends_a_drill_that_is_under_way() {
     {
         let (code, out, err) = call(verb, &file, "--budget 200ms");
         assert!(code == 4 && (out.clone() + &err).contains(says), "{verb}: {out}{err}");
+    }
+}
+
+#[test]
+fn clients_that_could_show_nothing_say_so_and_blame_nobody() {
+    if !has_python() {
+        return;
+    }
+    let without_key = SPEAKS.replace("get {key}", "get 0");
+    ends("no-key", 1, &format!("{}{without_key}", store("well")), 4, "has no {key} in `read`");
+    ends(
+        "only-reads",
+        1,
+        &format!("{}{SPEAKS}[clients]\nreads = \"100%\"\n", store("well")),
+        0,
+        "no write was acknowledged",
+    );
+}
+
+#[test]
+fn a_known_defect_does_not_hide_an_expectation_that_was_missed_before() {
+    let file = drill("known", 1, "program = \"sleep 1\"\n");
+    let known = format!("fails = \"stays_up\"\n{}", fs::read_to_string(&file).unwrap());
+    for (more, code) in [("", 0), ("[[expect]]\nnever = { event = { boots = \"a\" } }\n", 1)] {
+        fs::write(&file, format!("{known}{more}")).unwrap();
+        assert_eq!(call("run", &file, "").0, code, "{more}");
     }
 }

@@ -117,9 +117,9 @@ impl Artifact {
         if artifact.format == FORMAT_FIRST {
             trail::keep_hosts_of_first_format(&mut artifact.trail);
         }
-        // A node that panics while it boots leaves no event.
+        // A drill may fail before its first event: a node panics while it boots, or loses power at once.
         let (marks, events) = (artifact.trail.len(), artifact.events);
-        if marks as u64 != events || marks == 0 && artifact.violation.is_none() {
+        if marks as u64 != events || marks == 0 && artifact.failure.is_none() {
             return Err(ArtifactError::Trail { path: path(), marks, events });
         }
         Ok(artifact)

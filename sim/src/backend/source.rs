@@ -67,15 +67,18 @@ fn problem(path: &Path, message: String, help: &str) -> Report {
     problems.finish::<()>(&files, None).expect_err("there is a problem")
 }
 
-/// Whether a scenario names a program to run, for all nodes or for one. A misspelt key counts, so that its own back end says
-/// what is wrong.
+/// Whether a scenario names a program to run, for all nodes or for one. A misspelt key counts, and so does a request without a
+/// program, so that its own back end says what is wrong.
 pub fn names_program(file: &Table) -> bool {
     fn entries(entry: &Entry) -> &[Entry] {
         if let Value::Table(table) = &entry.node.value { &table.entries } else { &[] }
     }
     let of_hosts = file.get("config_for").into_iter().flat_map(entries);
     let mut keys = file.get("config").into_iter().chain(of_hosts).flat_map(entries);
-    keys.any(|entry| matches!(entry.node.value, Value::Text(_)) && nearest(&entry.key, ["program"]).is_some())
+    keys.any(|entry| {
+        matches!(entry.node.value, Value::Text(_))
+            && nearest(&entry.key, ["program", "write", "read", "ready"]).is_some()
+    })
 }
 
 #[cfg(test)]
@@ -86,7 +89,7 @@ mod tests {
     fn a_program_is_found_under_any_host_and_with_a_typo() {
         let names = |text: &str| names_program(&Table::parse(text).unwrap());
         assert!(names("config.program = './kv'") && names("config.programm = './kv'"));
-        assert!(names("config_for.b.program = './kv'"));
+        assert!(names("config_for.b.program = './kv'") && names("config.write = 'PUT /'"));
         assert!(
             !names("config.cluster.push_interval_ms = 500")
                 && !names("config_for.program.cluster.secret = 's'")

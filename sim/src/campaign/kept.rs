@@ -48,8 +48,11 @@ impl<F: Clone, E: Clone> Kept<F, E> {
     }
 
     /// Notes in a new report the file that its drills are like, its goals, and what is left out.
-    pub fn begin(&self, report: &mut Report, like: Option<&SourceFile>) {
-        report.like = like.map(|like| like.path.clone());
+    pub fn begin(&self, report: &mut Report, like: &[SourceFile]) {
+        report.like = like.first().map(|like| like.path.clone());
+        let text: String = like.iter().map(|file| &*file.text).collect();
+        report.like_digest =
+            like.first().map(|_| format!("{:016x}", xxhash_rust::xxh3::xxh3_64(text.as_bytes())));
         let goals =
             self.of(InFuzz::Some).map(|(_, text)| text.clone()).chain(self.finds.as_deref().map(breaks));
         report.goals = goals.map(|goal| (goal, 0)).collect();

@@ -43,6 +43,9 @@ pub struct Report {
     /// The path of that scenario.
     #[serde(default)]
     pub like: Option<String>,
+    /// A hash of that scenario, with what it includes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) like_digest: Option<String>,
     /// Where they ran, in the words of the back end.
     pub mix: Value,
     /// The guard that was off, if any.
@@ -234,6 +237,7 @@ impl Report {
             backend: backend.to_owned(),
             profile: profile.to_owned(),
             like: None,
+            like_digest: None,
             mix: Value::Null,
             sabotage: None,
             seeds: Seeds::ENDLESS,
@@ -366,6 +370,7 @@ impl Report {
                 ("the version", report.version.clone()),
                 ("the back end", report.backend.clone()),
                 ("the profile", report.profile.clone()),
+                ("the scenario file's hash", report.like_digest.clone().unwrap_or_else(|| "none".to_owned())),
                 ("the mix of engines and wires", report.mix.to_string()),
                 ("the sabotage", report.sabotage.clone().unwrap_or_else(none)),
                 ("the range of seeds", report.seeds.to_string()),

@@ -175,12 +175,10 @@ fn dispatch(context: &mut Context<'_>, arguments: Vec<OsString>) -> Result<Exit,
         Command::Completions(args) => {
             // The writer may fail, and the generator would panic on that, so it writes into memory first.
             let (mut script, name) = (Vec::new(), name());
-            clap_complete::generate(
-                args.shell,
-                &mut root,
-                name.rsplit(' ').next().unwrap_or(&name),
-                &mut script,
-            );
+            // Parsing has put the whole name into `root`, and a shell completes a single word.
+            let word = name.rsplit([' ', '-']).next().filter(|_| name.contains(' ')).unwrap_or(&name);
+            let mut root = cli::command(context.backends, context.folder.is_some());
+            clap_complete::generate(args.shell, &mut root, word, &mut script);
             Ok(context.out.write_all(&script).map(|()| Exit::Pass)?)
         }
     }

@@ -76,7 +76,13 @@ pub(super) fn report(context: &mut Context<'_>, args: &ReportArgs) -> Result<Exi
         .iter()
         .try_for_each(|traced| files::put(&to, &traced.page(&played.elsewhere, None)))?;
     let verdict = paint(if played.exit() == Exit::Pass { GOOD } else { BAD }, text::mark(&played));
-    writeln!(context.out, "{verdict}  {}  {}", played.head.name, paint(FAINT, to.display()))?;
+    // Scripts for users' systems read the path alone, and those for the cluster the whole line.
+    if case.backend.is_foreign() {
+        writeln!(context.err, "{verdict}  {}", played.head.name)?;
+        writeln!(context.out, "{}", to.display())?;
+    } else {
+        writeln!(context.out, "{verdict}  {}  {}", played.head.name, paint(FAINT, to.display()))?;
+    }
     text::void(&played).map_or(Ok(()), |void| write!(context.err, "{void}"))?;
     Ok(played.exit())
 }

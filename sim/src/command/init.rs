@@ -120,6 +120,10 @@ pub(super) fn init(context: &mut Context<'_>, args: &InitArgs) -> Result<Exit, H
         Some(command) => of_a_program(command),
         None => context.default_backend().starter().filter(|_| !args.system).unwrap_or_else(of_a_system),
     };
+    if let Some(from) = args.from.as_deref().filter(|from| !is_url(from) && !args.system) {
+        let why = "the workflow installs firedrill from it, so it has to be a git URL with its scheme, such as ssh://git@host/repo";
+        return Err(format!("--from {from}: {why}").into());
+    }
     templates.push(workflow(args));
     let cells = templates.iter().map(|template| template.path.len()).max().unwrap_or(0);
     let (folder, out) = (args.folder.as_deref().unwrap_or(Path::new("")), &mut *context.out);
@@ -154,6 +158,9 @@ pub(super) fn init(context: &mut Context<'_>, args: &InitArgs) -> Result<Exit, H
     }
     if !advice.is_empty() {
         writeln!(out, "\n{advice}")?;
+    }
+    if args.from.is_none() && !args.system {
+        writeln!(out, "\nThe workflow installs firedrill from {REPOSITORY}; --from names another git URL.")?;
     }
     Ok(Exit::Pass)
 }

@@ -1,7 +1,7 @@
 //! Results for programs: one JSON object per line.
 //!
 //! The fields are a contract. They are listed here one by one, so that a change inside the testbed does not silently change what
-//! scripts read. Where releases spelt one thing in two ways, both are written, and docs/reference/outputs.md shows the first.
+//! scripts read. Where releases spelt one thing in two ways, both are written, and docs/reference/json.md shows the first.
 
 use serde_json::{Value, json};
 

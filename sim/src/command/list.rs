@@ -71,6 +71,12 @@ pub(super) fn list(context: &mut Context<'_>, matches: &ArgMatches) -> Result<Ex
     }
     let named = asked.and_then(|(_, matches)| matches.get_many::<PathBuf>("paths"));
     let paths: Vec<PathBuf> = named.into_iter().flatten().cloned().collect();
+    if asked.is_none() && !std::path::Path::new(SCENARIOS).exists() {
+        let names: Vec<_> = context.backends.iter().flat_map(|it| it.listings()).map(|it| it.name).collect();
+        let help =
+            format!("name a folder after `list scenarios`, or list one of these: {}", names.join(", "));
+        return Err(format!("there is no folder {SCENARIOS} here; {help}").into());
+    }
     scenarios(context, &files::or(&paths, Some(context.folder.unwrap_or(SCENARIOS.as_ref()))))
 }
 

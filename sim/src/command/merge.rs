@@ -131,7 +131,7 @@ fn read(path: &Path) -> Result<Report, Refused> {
     match serde_json::from_str::<Header>(&text) {
         Ok(Header { format: FORMAT, version: Some(_) }) => {}
         // An artifact has a format too.
-        Ok(Header { format: FORMAT, version: None }) => return Err(Refused::NotAReport { path }),
+        Ok(Header { version: None, .. }) => return Err(Refused::NotAReport { path }),
         Ok(Header { format, version }) => return Err(Refused::OtherFormat { path, format, version }),
         Err(error) if error.is_eof() => return Err(Refused::CutOff { path, line: error.line() }),
         Err(_) if text.contains("\"played\":") => return Err(Refused::TooOld { path }),

@@ -35,6 +35,7 @@ impl Played {
         let hosts: Vec<&str> = self.head.hosts.iter().map(String::as_str).collect();
         let both = self.outcome.identity.as_ref().zip(self.fails.as_ref());
         both.is_some_and(|(identity, fails)| identity::is_named(identity, fails, &hosts))
+            && !identity::is_missed_before(self.outcome.violation.as_ref(), &self.outcome.expectations)
     }
 
     /// What is wrong if it passed although its file names a defect.

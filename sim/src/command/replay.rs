@@ -15,7 +15,7 @@ use super::text::replay::{Change, Line, Page, Replayed};
 use super::{files, json};
 use crate::backend::Halt;
 use crate::exit::Exit;
-use crate::file::has_extension;
+use crate::file::{Found, has_extension};
 use crate::replay::{self, Finding};
 
 /// Replays every file that the arguments name.
@@ -23,7 +23,10 @@ pub(super) fn replay(context: &mut Context<'_>, args: &ReplayArgs) -> Result<Exi
     let mut all = Vec::new();
     for path in files::or(&args.files, context.folder) {
         match path.is_dir() {
-            true => all.extend(files::find(&[path])?.into_iter().map(|found| found.path)),
+            // A finding is a scenario and its artifact, and only the artifact knows how the run went.
+            true => all.extend(files::find(&[path])?.into_iter().map(|Found { path, .. }| {
+                Some(path.with_extension("json")).filter(|artifact| artifact.exists()).unwrap_or(path)
+            })),
             false => all.push(path),
         }
     }

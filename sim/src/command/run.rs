@@ -165,8 +165,9 @@ impl<'b> Teller<'_, 'b> {
                     if let Some(seeds) = all_pass {
                         writeln!(
                             out,
-                            "    {} seeds played, from {} on: all pass",
+                            "    {} seed{} played, from {} on: all pass",
                             count(seeds.count()),
+                            if seeds.count() == 1 { "" } else { "s" },
                             seeds.from
                         )?;
                     }

@@ -106,10 +106,11 @@ impl SearchArgs {
         let effort @ (moments, futures) =
             efforts.into_iter().find(|effort| takes(*effort) <= patience).unwrap_or(least);
         if takes(effort) >= TAKES_ITS_TIME {
+            let cut = if takes(effort) > patience * 2 { ", unless --budget ends it first" } else { "" };
             let takes = span(Duration::from_secs(takes(effort).as_secs()));
             writeln!(
                 err,
-                "  … with --moments {moments} --futures {futures} this takes about {takes}; a shrunk drill is faster"
+                "  … with --moments {moments} --futures {futures} this takes about {takes}{cut}; a shrunk drill is faster"
             )?;
         }
         Ok(Effort { moments: moments.into(), futures: futures.into(), jobs })

@@ -176,6 +176,7 @@ impl Outcome {
                 let known = format!("{rule}: {message}");
                 self.identity(scenario)
                     .is_some_and(|it| identity::is_named(&it, &known, &scenario.host_names()))
+                    && !identity::is_missed_before(self.violation.as_ref(), &self.expectations)
             }
             None => self.verdict() == Verdict::Pass,
         }

@@ -119,7 +119,7 @@ fn no_outcome(scenario: &Scenario, seed: u64, lack: &Violation) -> Report {
     let mut problems = Problems::default();
     problems
         .add(scenario.config.span, format!("with seed {seed}, at {at}: {what}"), "configured here")
-        .help(format!("{to_do}\n{off}"));
+        .help(if to_do.is_empty() { off } else { format!("{to_do}\n{off}") });
     let report = problems.finish::<()>(&scenario.files, None);
     report.expect_err("there is a problem").after_a_run()
 }

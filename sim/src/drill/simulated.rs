@@ -28,8 +28,8 @@ use crate::inert;
 use crate::outcome::{Entry, EntryKind, Violation};
 use crate::say::untimed;
 use crate::scenario::{
-    self, Action, Fact, InvariantRow, Pattern, STAYS_UP, Scenario, Start, StepIx, Subject, TIME_GOES_ON,
-    Window,
+    self, Action, Claim, ClientLoad, Fact, InvariantRow, Pattern, STAYS_UP, Scenario, Start, StepIx, Subject,
+    TIME_GOES_ON, Window,
 };
 use crate::stop::Stop;
 use crate::system::{About, Boot, Cluster, Invariant, Invariants, System, When, Words, judges};
@@ -85,6 +85,8 @@ pub(super) struct Simulated<'s, S: System> {
     pub(super) last_fault: Instant,
     story: Vec<Entry>,
     beliefs: Vec<Beliefs>,
+    /// The claims of expectations on which no node has had anything to say, and why.
+    unobserved: Vec<(Claim, &'static str)>,
     pub(super) settings: Settings<S::Config>,
     basis: Basis,
     /// Who has done its work.
@@ -137,7 +139,7 @@ impl<'s, S: System> Simulated<'s, S> {
             clients.map(|clients| if scenario.clients.is_eventual { clients.eventual() } else { clients });
         let clients = clients.map(|clients| {
             let traffic = Traffic::new(
-                scenario.clients,
+                ClientLoad { is_eventual: clients.is_eventual, ..scenario.clients },
                 clients.is_keyed(),
                 servers.into_iter().collect(),
                 &seed.fork("clients"),
@@ -182,6 +184,7 @@ impl<'s, S: System> Simulated<'s, S> {
             last_fault: Instant::ZERO,
             story: Vec::new(),
             beliefs: vec![Beliefs::new(); scenario.hosts.len()],
+            unobserved: basis::claims(scenario),
             settings,
             basis: Basis::default(),
             finished: BTreeSet::new(),

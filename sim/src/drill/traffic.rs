@@ -65,6 +65,8 @@ struct Client {
     answered: Option<Instant>,
     /// Whether it was refused last.
     was_refused: bool,
+    /// A key of its own that it has written once.
+    once: Option<u64>,
 }
 
 impl Traffic {
@@ -77,6 +79,7 @@ impl Traffic {
             waits: None,
             answered: None,
             was_refused: false,
+            once: None,
         };
         Self {
             clients: (0..load.count).map(client).collect(),
@@ -151,7 +154,15 @@ impl Traffic {
                 self.written += 1;
                 // What is never overwritten is missed in the end if it was lost.
                 let own = self.keyed && client.rng.chance_ppm(500_000);
-                Call::Write(if own { self.load.keys + self.written } else { key }, self.written)
+                let fresh = self.load.keys + self.written;
+                // An eventual store is judged by its last values, and later writes to a shared key would hide a rollback.
+                let key = match client.once.take_if(|_| own) {
+                    Some(once) => once,
+                    None if own && self.load.is_eventual => *client.once.insert(fresh),
+                    None if own => fresh,
+                    None => key,
+                };
+                Call::Write(key, self.written)
             }
         };
         Some((HostIx(client.host), call))

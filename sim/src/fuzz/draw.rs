@@ -10,9 +10,9 @@ use std::time::Duration;
 use firedrill_world::{HostIx, LinkSpec, Rng, Seed};
 
 use crate::file::{Form, Key, Span, Table};
-use crate::scenario::{CHECKED, 
-    ANSWERS, Act, Action, ClientLoad, Host, Pattern, Scenario, SettingRow, Severe, Start, Step, Subject,
-    Target, Value, Verb, Vocabulary, made_up,
+use crate::scenario::{
+    ANSWERS, Act, Action, CHECKED, ClientLoad, Host, Pattern, Scenario, SettingRow, Severe, Start, Step,
+    Subject, Target, Value, Verb, Vocabulary, made_up,
 };
 
 /// Fewest and most hosts of a drawn drill.

@@ -5,6 +5,6 @@ mod draw;
 mod spare;
 
 pub use self::campaign::{Found, Limits, Pace, Played, Progress, campaign, campaign_with};
-pub(crate) use self::draw::{drawn, may_end_below_quorum};
 pub use self::draw::{draw, faults};
+pub(crate) use self::draw::{drawn, may_end_below_quorum};
 pub(crate) use self::spare::spare;

@@ -143,7 +143,7 @@ pub struct Rule {
 impl Rule {
     /// A rule about drills, whatever they drill.
     pub const fn of_drills(name: &'static str, demand: &'static str) -> Self {
-        Self { name, demand, source: "docs/guides/ci.md", kind: "drill" }
+        Self { name, demand, source: "docs/reference/outputs.md", kind: "drill" }
     }
 }
 

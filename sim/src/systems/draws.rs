@@ -96,7 +96,7 @@ impl<S: System> Draws for RandomDrills<S> {
         let coverage = Coverage { events, verbs: verbs(), effective: verbs(), ..Coverage::default() };
         let mut report =
             Report::new(self.backend, self.like.as_ref().map_or("", |like| &like.name), coverage);
-        self.kept.begin(&mut report, self.like.as_ref().and_then(|like| like.files.first()));
+        self.kept.begin(&mut report, self.like.as_ref().map_or(&[], |like| &like.files));
         report
     }
 

@@ -88,6 +88,9 @@ fn last_lines(scenario: &Scenario, run: &drill::Outcome, host: HostIx) -> Vec<St
     };
     let own = run.story.iter().rev().filter(is_own).map(|entry| entry.text.as_str());
     let own = own.take_while(|line| *line != BOOTS).filter(|line| ![IS_DOWN, HAS_LEFT].contains(line));
+    let mut own = own.peekable();
+    // How it ended is the fact already.
+    own.next_if(|last| run.violation.as_ref().is_some_and(|broken| broken.fact.contains(last)));
     let mut lines: Vec<String> = own.take(LAST_LINES).map(str::to_owned).collect();
     lines.reverse();
     lines

@@ -59,11 +59,9 @@ impl Display for Page<'_> {
         line("simulated", &simulated(report))?;
         line("reached", &coverage(report))?;
         report.basis.facts(report.totals.seeds).iter().try_for_each(|(label, value)| line(label, value))?;
-        for expect in &report.left_out {
-            line(
-                "left out",
-                &format!("{expect}; to keep it, add in_fuzz = \"every\" or \"some\" to this expectation"),
-            )?;
+        report.left_out.iter().try_for_each(|expect| line("left out", expect))?;
+        if !report.left_out.is_empty() {
+            line("", "to keep an expectation that names no step, add in_fuzz = \"every\" or \"some\" to it")?;
         }
         // Of several shards, the one that is furthest from quiet.
         if let Some(summary) = report.corpora.iter().min_by_key(|summary| summary.quiet_for) {

@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::errors::UNSEEDED;
 use super::{caret, replay};
 use crate::backend::Outcome;
+use crate::basis::Skipped;
 use crate::command::played::Played;
 use crate::exit::Exit;
 use crate::outcome::{ExpectationResult, Numbers, Violation};
@@ -117,10 +118,8 @@ pub(super) fn verdict(f: &mut fmt::Formatter<'_>, played: &Played, cells: usize)
     let (outcome, mark) = (&played.outcome, mark(played));
     writeln!(f)?;
     if mark == "PASS" {
-        let off =
-            outcome.basis.skipped.iter().filter(|skipped| !["fuzz", "clients"].contains(&&*skipped.check));
-        let off =
-            Some(off.count()).filter(|off| *off > 0).map_or_else(String::new, |off| format!(" but {off}"));
+        let is_invariant = |skipped: &Skipped| !["fuzz", "clients"].contains(&&*skipped.check);
+        let off = if outcome.basis.skipped.iter().any(is_invariant) { " that was checked" } else { "" };
         let held = match outcome.expectations.len() {
             0 => format!("every invariant{off} held"),
             number => format!("{} and every invariant{off} held", plural(number, "expectation")),
@@ -156,6 +155,9 @@ pub(super) fn verdict(f: &mut fmt::Formatter<'_>, played: &Played, cells: usize)
     if let Some(violation) = &outcome.violation {
         broken(f, violation, cells)?;
         outcome.identity.iter().try_for_each(|identity| labelled(f, "identity", identity, cells))?;
+        if let Some(fails) = played.fails.as_ref().filter(|_| !played.is_known()) {
+            labelled(f, "fails", &format!("the file expects only `{fails}`"), cells)?;
+        }
     }
     for (place, line) in outcome.last_lines.iter().enumerate() {
         labelled(f, if place == 0 { "last lines" } else { "" }, &format!("│ {line}"), cells)?;

@@ -5,15 +5,26 @@ use std::sync::PoisonError;
 use firedrill_world::{HostIx, HostState};
 
 use super::{Simulated, violation};
-use crate::clients::Operation;
+use crate::clients::{Call, Operation};
 use crate::outcome::Violation;
 use crate::scenario::{
-    ANSWERS_CLIENTS, CHECKED, CONVERGES, ClientLoad, LINEARIZABLE, NO_PANIC, STAYS_UP, TIME_GOES_ON,
+    ANSWERS_CLIENTS, CHECKED, CONVERGES, Claim, ClientLoad, Fact, LINEARIZABLE, NO_PANIC, STAYS_UP, Scenario,
+    TIME_GOES_ON,
 };
 use crate::system::{Note, Role, System, When};
 
 /// The name of the check that clients read every key once more.
 pub(super) const READ_BACK: &str = "read_back";
+
+fn is_acknowledged(call: &&Operation) -> bool {
+    call.answer.is_some() && !call.was_refused()
+}
+
+/// The claims of a scenario's expectations, before any node has run.
+pub(super) fn claims(scenario: &Scenario) -> Vec<(Claim, &'static str)> {
+    let claim = |fact: &Fact| if let Fact::Claim(claim) = fact { Some((claim.clone(), "")) } else { None };
+    scenario.expects.iter().filter_map(|expect| claim(&expect.fact)).collect()
+}
 
 impl<S: System> Simulated<'_, S> {
     /// What a host is for, by its configuration of now.
@@ -23,6 +34,13 @@ impl<S: System> Simulated<'_, S> {
 
     /// Takes note of the events that bear on the verdict.
     pub(super) fn note_basis(&mut self) {
+        self.unobserved.retain_mut(|(claim, why)| {
+            let hosts = (0..self.booted.len())
+                .map(HostIx)
+                .filter(|host| claim.on.is_empty() || claim.on.contains(host));
+            let mut nodes = hosts.filter_map(|host| self.sim.machine(host));
+            nodes.all(|node| S::unobserved(node, claim.subject).inspect(|now| *why = now).is_some())
+        });
         for (host, event) in &self.watch.events {
             match S::note(event) {
                 // Many programs exit with 0 when they are asked to stop.
@@ -68,7 +86,6 @@ impl<S: System> Simulated<'_, S> {
     /// The run is over: notes what was checked, and ends a run that missed a check.
     pub(in crate::drill) fn close_basis(&mut self, has_recovered: bool) {
         let history = self.clients.as_ref().map_or(&[][..], |(_, traffic)| traffic.history());
-        let is_acknowledged = |call: &&Operation| call.answer.is_some() && !call.was_refused();
         self.basis.acknowledged = history.iter().filter(is_acknowledged).count() as u64;
         let own = self.invariants.iter().filter(|rule| match rule.when {
             When::Always => true,
@@ -88,6 +105,9 @@ impl<S: System> Simulated<'_, S> {
         self.miss_unfinished();
         self.miss_unasked();
         self.miss_clients();
+        for (claim, why) in self.unobserved.iter().filter(|(_, why)| !why.is_empty()) {
+            self.basis.miss(&format!("expectation on {}", claim.subject), (*why).to_owned());
+        }
         if !self.is_on(CHECKED) {
             self.basis.skipped.iter_mut().for_each(|skipped| skipped.required = false);
         }
@@ -126,6 +146,14 @@ impl<S: System> Simulated<'_, S> {
         }
     }
 
+    /// Why what clients are told says nothing of the system, if a configuration is to blame.
+    pub(super) fn lacks(&self) -> Option<String> {
+        let lacks = |(host, config): &(HostIx, _)| {
+            Some(format!("{} {}", self.scenario.name_of(*host), S::role(config).lacks?))
+        };
+        self.settings.all.iter().find_map(lacks)
+    }
+
     fn miss_clients(&mut self) {
         let load = self.scenario.clients;
         if S::clients().is_none() {
@@ -134,11 +162,11 @@ impl<S: System> Simulated<'_, S> {
         if load.count == 0 {
             return self.basis.skip("clients", "the file has none");
         }
-        let lacks = self.settings.all.iter().find_map(|(host, config)| Some((*host, S::role(config).lacks?)));
-        if let Some((host, lacks)) = lacks {
-            return self.basis.miss("clients", format!("{} {lacks}", self.scenario.name_of(host)));
+        if let Some(why) = self.lacks() {
+            let is_judged = self.is_on(LINEARIZABLE) && self.is_on(CONVERGES);
+            return if is_judged { self.basis.miss("clients", why) } else { self.basis.skip("clients", why) };
         }
-        let Some((clients, _)) = &self.clients else {
+        let Some((clients, traffic)) = &self.clients else {
             let why = "no node says how clients write and read".to_owned();
             return if load == ClientLoad::USUAL {
                 self.basis.skip("clients", why)
@@ -149,6 +177,13 @@ impl<S: System> Simulated<'_, S> {
         let history = if clients.is_eventual { CONVERGES } else { LINEARIZABLE };
         if self.basis.acknowledged == 0 && self.is_on(history) {
             self.basis.miss(history.name, "no operation was acknowledged".to_owned());
+        } else if !traffic
+            .history()
+            .iter()
+            .any(|it| matches!(it.call, Call::Write(..)) && is_acknowledged(&it))
+        {
+            self.basis.checked.retain(|check| check != READ_BACK);
+            self.basis.skip(READ_BACK, "no write was acknowledged, so none could be lost");
         }
         if !self.has_quorum() && self.is_on(ANSWERS_CLIENTS) {
             self.basis.skip(ANSWERS_CLIENTS.name, self.who_is_down());

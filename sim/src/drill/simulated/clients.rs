@@ -164,7 +164,9 @@ impl<S: System> Simulated<'_, S> {
     /// # Errors
     /// Who still differs.
     pub(in crate::drill) fn check_convergence(&mut self) -> Result<(), Box<Violation>> {
-        let demands = |clients: &Clients<S::Node>| clients.is_eventual && self.is_on(CONVERGES);
+        let demands = |clients: &Clients<S::Node>| {
+            clients.is_eventual && self.is_on(CONVERGES) && self.lacks().is_none()
+        };
         let Some((_, traffic)) = self.clients.as_ref().filter(|(clients, _)| demands(clients)) else {
             return Ok(());
         };
@@ -203,7 +205,9 @@ impl<S: System> Simulated<'_, S> {
 
     /// Whether what clients were told can all be true.
     pub(in crate::drill) fn judge_history(&mut self) {
-        let demands = |clients: &Clients<S::Node>| !clients.is_eventual && self.is_on(LINEARIZABLE);
+        let demands = |clients: &Clients<S::Node>| {
+            !clients.is_eventual && self.is_on(LINEARIZABLE) && self.lacks().is_none()
+        };
         let Some((_, traffic)) = self.clients.as_ref().filter(|(clients, _)| demands(clients)) else {
             return;
         };

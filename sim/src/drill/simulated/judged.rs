@@ -25,6 +25,9 @@ pub(in crate::drill) fn judged<S: System>(
     let incomplete = cluster.incomplete();
     let blamed = cluster.violation.as_ref().or(cluster.unsupported.as_deref());
     let (culprit, kind) = blamed.map(|broken| cluster.culprit(broken)).unwrap_or_default();
+    if let Some((broken, host)) = cluster.violation.as_mut().zip(culprit) {
+        broken.nodes = vec![scenario.name_of(host).to_owned()];
+    }
     let mut outcome = Outcome {
         seed: cluster.options.seed.unwrap_or(scenario.seed),
         idle: (0..scenario.steps.len()).filter(is_idle).collect(),
