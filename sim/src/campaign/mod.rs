@@ -1,6 +1,6 @@
 //! Campaigns: the random drills of many seeds on several threads, and one report, whatever is drilled.
 //!
-//! A back end [draws](Draws) drills and tests them. [`play`] hands out the seeds and gathers a [`Report`], and [`look`] shrinks the
+//! A back end [draws](Draws) drills and tests them. `play` hands out the seeds and gathers a [`Report`], and [`look`] shrinks the
 //! first seed of each kind of failure. Reports of shards merge.
 
 mod finding;
