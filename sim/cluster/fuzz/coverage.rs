@@ -329,6 +329,13 @@ mod tests {
             "What counts as heard",
             "a frame that does not count leaves no trace but silence: drill deaf-return",
         ),
+        ("Two replays", "drill replay-does-not-blind"),
+        ("Two notes and no seed", "drill two-notes-and-no-seed"),
+        ("Clock back at a new address", "drill new-address"),
+        ("Goodbye to a stranger", "drill goodbye-to-a-stranger"),
+        ("Colliding refutations", "drill refutes-to-the-same-incarnation"),
+        ("Half open one way", "drill half-open-one-way"),
+        ("One-way cut over TCP", "drill one-way-cut"),
     ];
 
     #[test]
