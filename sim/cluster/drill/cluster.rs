@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use firedrill::drill::{Agenda, Hosts, Levers, Run, Token, Trace};
+use firedrill_core::config::Config;
 use firedrill_core::id::{CounterName, NodeId};
 use firedrill_core::io::Command;
 use firedrill_core::limits::LOOKUP_PAUSE;
@@ -21,6 +22,7 @@ use super::standing::Standing;
 use super::tasks::Due;
 use crate::engine::{Engine, Fault, FaultId, HostState, clocks};
 use crate::scenario::model::{Action, EventPattern, Fact, HostIx, Scenario, StepIx, Work, one_of};
+use crate::scenario::rollout;
 
 /// By when the fate of a frame that was due is certain: turmoil takes a few ticks.
 const TRAFFIC_LAG: Duration = Duration::from_millis(100);
@@ -41,6 +43,8 @@ pub(super) struct Cluster<'e, 's> {
     /// When a boot of an id last began.
     last_boot: BTreeMap<NodeId, Instant>,
     booted: Vec<bool>,
+    /// The configurations that restarts have changed.
+    rolled_out: BTreeMap<HostIx, Config>,
     /// When a node looks up its seeds next.
     lookups: BTreeMap<HostIx, Instant>,
     /// The nodes that the operator has stopped from sealing.
@@ -75,6 +79,7 @@ impl<'e, 's> Cluster<'e, 's> {
             delayed: BTreeMap::new(),
             last_boot: BTreeMap::new(),
             booted: vec![false; scenario.hosts.len()],
+            rolled_out: BTreeMap::new(),
             lookups: BTreeMap::new(),
             hushed: BTreeSet::new(),
             turns: vec![0; scenario.workloads.len()],
@@ -102,12 +107,27 @@ impl<'e, 's> Cluster<'e, 's> {
 
     /// The longest push interval of any host.
     pub(super) fn push_longest(&self) -> Duration {
-        self.scenario.hosts.iter().map(|host| host.config.timing().push).max().unwrap_or_default()
+        self.observer.world.facts_so_far().map(|(_, facts)| facts.timing.push).max().unwrap_or_default()
     }
 
     /// The longest suspicion timeout of any host.
     pub(super) fn suspicion_longest(&self) -> Duration {
-        self.scenario.hosts.iter().map(|host| host.config.timing().suspicion).max().unwrap_or_default()
+        self.observer.world.facts_so_far().map(|(_, facts)| facts.timing.suspicion).max().unwrap_or_default()
+    }
+
+    /// Hands the settings of a restart to its hosts.
+    fn roll_out(&mut self, action: &Action) {
+        let Some(over) = action.args.config("config") else { return };
+        for &ix in action.args.hosts("target") {
+            let host = &self.scenario.hosts[ix.0];
+            let config = self.rolled_out.entry(ix).or_insert_with(|| rollout::unchanged(host));
+            // The reader has checked every order of the file. Only `why`, which leaves steps out, can lead to another.
+            if let Ok(changed) = rollout::lay_over(host, config, over) {
+                self.engine.configure(ix, &changed);
+                self.observer.world.configure(ix, &changed);
+                *config = changed;
+            }
+        }
     }
 
     /// Boots a host, a millisecond after the last boot of its id at the earliest (the "boots a millisecond apart"
@@ -251,6 +271,7 @@ impl Levers for Cluster<'_, '_> {
         self.observer.tell_act(self.engine.now(), text);
         self.log.by(By::Step(step));
         self.listed_by(action, agenda);
+        self.roll_out(action);
     }
 
     fn ends(&mut self, step: StepIx, text: &dyn Fn() -> String) {

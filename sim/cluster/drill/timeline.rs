@@ -225,9 +225,13 @@ pub(crate) fn told(scenario: &Scenario, host: HostIx, event: &Event) -> Option<S
 pub(crate) fn sentence(scenario: &Scenario, host: HostIx, event: &Event) -> Option<String> {
     let timing = scenario.hosts.get(host.0)?.config.timing();
     let patience = timing.patience(scenario.hosts.len());
+    let is_retimed = || crate::scenario::rollout::changes(&scenario.steps, "cluster");
     Some(match event {
         Event::Started { incarnation } => format!("starts with incarnation {incarnation}"),
         Event::MemberUp { id, .. } => format!("sees {id}"),
+        // The file does not say which timing this boot has.
+        Event::MemberSuspect { id } if is_retimed() => format!("{id} is suspect"),
+        Event::MemberDown { id } if is_retimed() => format!("drops {id} from its view: silent for too long"),
         Event::MemberSuspect { id } if patience == timing.near => format!("{id} is suspect: 2 pushes missed"),
         Event::MemberSuspect { id } => {
             format!("{id} is suspect: silent for {}", words::time(patience.suspect))

@@ -298,6 +298,9 @@ pub trait Engine {
     /// Applies a fault now.
     fn apply(&mut self, fault: &Fault, watch: &mut dyn Watch) -> FaultId;
 
+    /// Gives a host the timing, issuance and netting of this configuration, from its next boot on.
+    fn configure(&mut self, _host: HostIx, _config: &Config) {}
+
     /// Whether the fault changed anything so far: a frame it swallowed, kept, delayed or altered, a process it
     /// stopped, a clock reading that differed.
     fn had_effect(&self, fault: FaultId) -> bool;

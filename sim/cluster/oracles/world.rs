@@ -11,6 +11,7 @@
 mod counters;
 mod faults;
 mod netting;
+mod settings;
 #[cfg(test)]
 mod tests;
 
@@ -18,7 +19,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use firedrill_core::config::{Fencing, IssuanceConfig};
+use firedrill_core::config::{Config, Fencing, IssuanceConfig};
 use firedrill_core::id::{CounterName, Incarnation, NodeId};
 use firedrill_core::limits::{DEPARTURE, Timing, WHOLE_MAX};
 use firedrill_core::time::Instant;
@@ -32,6 +33,7 @@ use super::nature::{delay_max, is_calm, twins_differ};
 use super::stray::{Retention, Strays};
 use super::ways::Ways;
 use crate::scenario::model::{HostIx, LinkSpec, Scenario};
+use crate::scenario::rollout;
 
 /// How far clocks are from true time in a cluster that keeps time, in microseconds.
 const CLOCK_OFF_MAX_US: u64 = 1_000_000;
@@ -61,6 +63,10 @@ pub struct World {
     ids: Vec<NodeId>,
     hosts: Vec<Host>,
     hosts_of: Vec<Vec<HostIx>>,
+    /// The settings that the next boot of a host has.
+    pending: BTreeMap<HostIx, Config>,
+    /// Facts that a restart has replaced.
+    former: Vec<(HostIx, HostFacts)>,
     counters: BTreeMap<CounterName, CounterTruth>,
     /// Nodes find their seeds wherever these are.
     seeds_by_name: bool,
@@ -90,13 +96,18 @@ pub struct World {
 impl World {
     /// The world before the first boot of a scenario.
     pub fn new(scenario: &Scenario) -> Self {
-        let facts = scenario.hosts.iter().map(|host| HostFacts {
+        let rolled_out = |ix: usize| {
+            let versions =
+                rollout::versions(&scenario.hosts, HostIx(ix), &scenario.steps).unwrap_or_default();
+            versions.into_iter().filter_map(|config| config.issuance)
+        };
+        let facts = scenario.hosts.iter().enumerate().map(|(ix, host)| HostFacts {
             name: Arc::from(host.name.as_str()),
             id: host.id.clone(),
             timing: host.config.timing(),
             addr: host.config.advertised(),
             seeds: host.config.seed_peers.clone(),
-            issuance: host.issuance.iter().chain(&host.restarted).cloned().collect(),
+            issuance: host.issuance.iter().chain(&host.restarted).cloned().chain(rolled_out(ix)).collect(),
             netting: host.netting.clone(),
         });
         let reuse_allowed = scenario.same_millisecond || twins_differ(&scenario.hosts);
@@ -132,6 +143,8 @@ impl World {
             ids,
             hosts,
             hosts_of,
+            pending: BTreeMap::new(),
+            former: Vec::new(),
             counters: BTreeMap::new(),
             seeds_by_name: false,
             reused: Vec::new(),
@@ -160,6 +173,7 @@ impl World {
 
     /// A host booted. Reported before the oracles see the boot's first step.
     pub fn booted(&mut self, at: Instant, host: HostIx, boot: u32, incarnation: Incarnation) {
+        self.adopt_settings(host);
         let peer = self.hosts[host.0].peer;
         let earlier = self.hosts_of[peer.0].iter().find_map(|&other| {
             let same = self.hosts[other.0].boots.iter().find(|boot| boot.incarnation == incarnation)?;
@@ -383,8 +397,8 @@ impl World {
     }
 
     fn suspicion_shortest(&self) -> Duration {
-        let own = |host: &Host| at_rate(host.facts.timing.suspicion, host.fastest_rate_ppm);
-        self.hosts.iter().map(own).min().unwrap_or_default()
+        let own = |(host, facts): (&Host, &HostFacts)| at_rate(facts.timing.suspicion, host.fastest_rate_ppm);
+        self.facts_so_far().map(own).min().unwrap_or_default()
     }
 
     /// The longest of each, in true time.
@@ -413,7 +427,7 @@ impl World {
     }
 
     fn longest(&self, of: impl Fn(&Timing) -> Duration) -> Duration {
-        self.hosts.iter().map(|host| host.true_time(of(&host.facts.timing))).max().unwrap_or_default()
+        self.facts_so_far().map(|(host, facts)| host.true_time(of(&facts.timing))).max().unwrap_or_default()
     }
 
     /// Since when nothing is done to the cluster, if every way between hosts is as it should be.

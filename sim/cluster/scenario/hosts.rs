@@ -382,10 +382,12 @@ fn shapes(nodes: &Nodes, top: &Fields<'_>, problems: &mut Problems) {
                 problems
                     .add(
                         section.key_span,
-                        format!("`{}` does not change when a host restarts", section.key),
+                        format!("`{}` has no place in [config_restarted]", section.key),
                         "here",
                     )
-                    .help("a restart only changes [issuance]; put the rest in [config_for]");
+                    .help(
+                        "[config_restarted] only changes [issuance]; put the rest in `config` of a restart",
+                    );
             }
         }
     }

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::net::SocketAddr;
 
-use firedrill::file::{Files, Problem, at};
+use firedrill::file::{Files, Problem, at, misplaced};
 use firedrill_core::config::{Config, Layer, Origin, Place};
 use toml::de::{DeTable, DeValue};
 
@@ -21,11 +21,9 @@ pub(super) const RESTARTED: &str = "config_restarted";
 
 /// Which boots of a host a configuration is for.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Boots<'t> {
+pub(super) enum Boots {
     First,
     Later,
-    /// Those after a restart with these settings, in TOML.
-    Changed(&'t str),
 }
 
 /// Configuration tables by file, without the sections of later versions, which have been reported.
@@ -99,7 +97,7 @@ impl<'d, 'f> Layers<'d, 'f> {
         nodes: &Nodes,
         ix: usize,
         seeds: &[SocketAddr],
-        boots: Boots<'_>,
+        boots: Boots,
     ) -> Result<Config, Vec<Problem>> {
         let name = nodes.names.get(ix).map_or("", |host| host.name.as_str());
         let mut supplied = supplied(name, address(ix), seeds);
@@ -131,9 +129,6 @@ impl<'d, 'f> Layers<'d, 'f> {
             layers.push(Layer { table, origin: Origin { name: &source.path, text: &source.text } });
             from.push(Some(file));
         }
-        let text = if let Boots::Changed(text) = boots { text } else { "" };
-        let changed = DeTable::parse(text).map(toml::Spanned::into_inner).unwrap_or_default();
-        layers.push(Layer { table: &changed, origin: Origin { name: "the restart", text } });
         debug_assert_eq!(self.documents.len(), self.refined.len());
         Config::from_layers(&layers, &BTreeMap::new())
             .map_err(|problems| problems.into_iter().map(|problem| placed(problem, &from, name)).collect())
@@ -155,7 +150,7 @@ fn placed(problem: firedrill_core::config::Problem, from: &[Option<usize>], host
         }
         None => Problem::without_place(format!("the configuration of `{host}`: {}", problem.message)),
     };
-    if let Some(help) = problem.help {
+    if let Some(help) = problem.key.rsplit('.').next().and_then(misplaced).or(problem.help) {
         placed.help(help);
     }
     placed

@@ -41,7 +41,7 @@ mod layers;
 pub mod model;
 mod netting;
 mod read;
-mod rollout;
+pub(crate) mod rollout;
 pub mod schema;
 mod scope;
 mod sense;

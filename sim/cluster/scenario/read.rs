@@ -47,7 +47,7 @@ fn read(
     let nodes = Nodes::read(&top, problems);
     size(&nodes, options, problems);
     let layers = Layers::new(files, documents);
-    let mut hosts = hosts::hosts(&nodes, &top, &layers, problems);
+    let hosts = hosts::hosts(&nodes, &top, &layers, problems);
     let net = net(&top, problems);
     let tables = top.tables("step", problems);
     let mut scope = Scope {
@@ -64,10 +64,12 @@ fn read(
         steps: ids(&tables, problems),
     };
     let workloads = workloads(&top, &mut scope, problems);
-    let mut steps = steps(&tables, &scope, problems);
+    let steps = steps(&tables, &scope, problems);
     let expects = expects(&top, &scope, &steps.earliest, problems);
     if hosts.len() == nodes.names.len() {
-        rollout::take(&mut steps.steps, &mut hosts, &nodes, &layers, problems);
+        if let Some(problem) = rollout::problem(&hosts, &steps.steps) {
+            problems.push(problem);
+        }
         strangers(&top, &nodes, &hosts, problems);
         // A step that could not be read may be what gives the rest its sense.
         if let Some(limit) = time_limit.filter(|_| steps.steps.len() == tables.len()) {

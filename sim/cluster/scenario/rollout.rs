@@ -1,84 +1,161 @@
-//! `config` in a restart: new settings from that boot on.
+//! `config` in a restart: settings that a host has from that boot on, laid over those that it had.
 //!
-//! Oracles take a host's settings from the file, for its first boot and for all later ones. So the change has to come with the
-//! host's first restart, and only `[issuance]` can change. It becomes [`Host::restarted`], and leaves the step.
+//! The production reader judges every configuration that the steps may lead to, so a drill does not end halfway because a node
+//! refuses to start.
+//!
+//! Absent: identity, addresses, seeds, secrets, and which sections are enabled. Oracles take those as fixed, or they have a verb.
 
-use firedrill::file::{Problems, Table, Written};
+use std::collections::BTreeMap;
 
-use super::hosts::Nodes;
-use super::layers::{Boots, Layers};
-use super::model::{Host, HostIx, Start, Step, Value};
+use firedrill::file::{Entry, Problem, Table, Value, Written};
+use firedrill_core::config::{Config, Layer, Origin};
+use toml::de::DeTable;
 
-/// Moves the settings of each restart to its hosts.
-pub(super) fn take(
-    steps: &mut [Step],
-    hosts: &mut [Host],
-    nodes: &Nodes,
-    layers: &Layers<'_, '_>,
-    problems: &mut Problems,
-) {
-    for ix in 0..steps.len() {
-        let Some(Value::Config(config)) = steps[ix].action.args.0.remove("config") else { continue };
-        let named = steps[ix].action.args.hosts("target");
-        let mut refuse = |what: String, help: &str| {
-            problems.add(config.span, what, "these settings").help(help);
-        };
-        if let Some(section) = config.entries.iter().find(|section| section.key != "issuance") {
-            let help = "a restart only changes `issuance`, as in config.issuance.fence_z = 4; put the rest in [config_for]";
-            refuse(format!("`{}` does not change when a host restarts", section.key), help);
-            continue;
-        }
-        if named.is_empty() {
-            refuse("the settings are for a host that is drawn".to_owned(), "name the hosts in `target`");
-        }
-        for host in named {
-            let name = &hosts[host.0].name;
-            if hosts[host.0].restarted.is_some() || !is_first_restart(steps, ix, *host) {
-                let help = "a host's settings change once: put `config` in its first restart, and give its restarts an `at`";
-                refuse(format!("`{name}` may have restarted or changed its settings before"), help);
-                continue;
-            }
-            match layers.config(nodes, host.0, &[], Boots::Changed(&lines(&config))) {
-                Ok(changed) => {
-                    let issuer = changed.issuance.as_ref().map(|issuance| &issuance.issuer);
-                    let is_new = issuer != hosts[host.0].issuance.as_ref().map(|issuance| &issuance.issuer);
-                    if let Some(id) = issuer.filter(|id| is_new && hosts.iter().all(|host| host.id != **id)) {
-                        refuse(
-                            format!("`issuer` names \"{id}\", but no host has this node id"),
-                            "name one of the hosts",
-                        );
-                    }
-                    hosts[host.0].restarted = changed.issuance;
-                }
-                Err(found) => {
-                    for problem in found {
-                        refuse(problem.to_string(), "`firedrilld --keys` explains each key");
-                    }
-                }
-            }
-        }
+use super::model::{Host, HostIx, Start, Step};
+use super::write::settings;
+
+const CHANGEABLE: &str = "a restart changes `cluster.push_interval_ms`, `cluster.suspicion_timeout_ms`, `issuance`, `netting` and \
+                          `netting.sweep`; use the step `rotate_secret` for secrets, `addr` for the address, and [config_for] for the rest";
+
+/// The settings that a step brings, if any.
+pub(crate) fn of(step: &Step) -> Option<&Table> {
+    step.action.args.config("config")
+}
+
+/// Whether any restart changes this section.
+pub(crate) fn changes(steps: &[Step], section: &str) -> bool {
+    steps.iter().filter_map(of).any(|table| table.get(section).is_some())
+}
+
+/// The configuration that `[config_restarted]` gives a host.
+pub(crate) fn at_first_restart(host: &Host) -> Option<Config> {
+    host.restarted.clone().map(|issuance| Config { issuance: Some(issuance), ..host.node_config() })
+}
+
+/// What a host restarts with until a step brings settings.
+pub(crate) fn unchanged(host: &Host) -> Config {
+    at_first_restart(host).unwrap_or_else(|| host.node_config())
+}
+
+/// Copies what a restart can change.
+pub(crate) fn adopt(config: &mut Config, from: &Config) {
+    config.cluster.push_interval_ms = from.cluster.push_interval_ms;
+    config.cluster.suspicion_timeout_ms = from.cluster.suspicion_timeout_ms;
+    config.issuance.clone_from(&from.issuance);
+    if let Some((netting, from)) = config.netting.as_mut().zip(from.netting.as_ref()) {
+        netting.epoch_max_age_ms = from.epoch_max_age_ms;
+        netting.batch_max = from.batch_max;
+        netting.chunk_width = from.chunk_width;
+        netting.sweep = from.sweep;
     }
 }
 
-/// Whether no other step can restart the host before this one.
-fn is_first_restart(steps: &[Step], ix: usize, host: HostIx) -> bool {
-    let may_restart = |step: &Step| {
-        let is_drawn = step.action.args.targets().any(|target| target.symbol().is_some());
-        step.action.is("restart") && (is_drawn || step.action.args.hosts("target").contains(&host))
+/// The configuration of a host with these settings laid over it.
+pub(crate) fn lay_over(host: &Host, config: &Config, over: &Table) -> Result<Config, Problem> {
+    let refuse = |what: String, help: &str| {
+        let mut problem = Problem::new(over.span, what, "these settings");
+        problem.help(help);
+        problem
     };
-    // Steps with a fixed moment stand in the order in which they fire.
-    let is_later = |other: usize| match (&steps[ix].start, &steps[other].start) {
-        (Start::At(_), Start::At(_)) => other > ix,
-        (_, Start::AfterStep(after, _)) => after.0 == ix,
-        _ => false,
-    };
-    (0..steps.len()).all(|other| other == ix || !may_restart(&steps[other]) || is_later(other))
+    for section in &over.entries {
+        if let Some(key) = fixed_key(section) {
+            return Err(refuse(format!("`{key}` does not change when a host restarts"), CHANGEABLE));
+        }
+        let is_off = match section.key.as_str() {
+            "issuance" => config.issuance.is_none(),
+            "netting" => config.netting.is_none(),
+            _ => false,
+        };
+        if is_off {
+            let help = format!("add [config.{}], or leave this host out of `target`", section.key);
+            return Err(refuse(format!("`{}` takes no part in {}", host.name, section.key), &help));
+        }
+    }
+    let line = |entry: &Entry| format!("{} = {}\n", entry.key, Written::of(&entry.node.value).flat());
+    let texts = [settings(&host.id, config), over.entries.iter().map(line).collect()];
+    let tables =
+        texts.each_ref().map(|text| DeTable::parse(text).map(toml::Spanned::into_inner).unwrap_or_default());
+    let layers = [0, 1].map(|ix| Layer { table: &tables[ix], origin: Origin { name: "", text: &texts[ix] } });
+    let read = Config::from_layers(&layers, &BTreeMap::new()).map_err(|problems| {
+        let first = &problems.as_slice()[0];
+        let help = first.help.as_deref().unwrap_or("`firedrilld --keys` explains each key");
+        refuse(format!("`{}` would not start: {}", host.name, first.message), help)
+    })?;
+    let mut changed = config.clone();
+    adopt(&mut changed, &read);
+    Ok(changed)
 }
 
-fn lines(config: &Table) -> String {
-    config
+/// The first key of a section that no restart changes. Unknown keys of `issuance` and `netting` are for the reader to name.
+fn fixed_key(section: &Entry) -> Option<String> {
+    let is_fixed: fn(&str) -> bool = match section.key.as_str() {
+        "cluster" => |key| !["push_interval_ms", "suspicion_timeout_ms"].contains(&key),
+        "issuance" => |key| key == "enabled",
+        "netting" => |key| ["enabled", "nodes", "credit", "archive"].contains(&key),
+        _ => return Some(section.key.clone()),
+    };
+    let Value::Table(table) = &section.node.value else { return None };
+    table
         .entries
         .iter()
-        .map(|entry| format!("{} = {}\n", entry.key, Written::of(&entry.node.value).flat()))
-        .collect()
+        .find(|entry| is_fixed(&entry.key))
+        .map(|entry| format!("{}.{}", section.key, entry.key))
+}
+
+/// Every configuration that the steps may give a host.
+///
+/// A step that names its hosts and has a fixed moment is certain. Any other may come at any point, or not at all.
+pub(crate) fn versions(hosts: &[Host], ix: HostIx, steps: &[Step]) -> Result<Vec<Config>, Problem> {
+    let host = &hosts[ix.0];
+    let (mut certain, mut possible) = (Vec::new(), Vec::new());
+    for (step, over) in steps.iter().filter_map(|step| Some((step, of(step)?))) {
+        let is_named = step.action.args.hosts("target").contains(&ix);
+        if is_named && matches!(step.start, Start::At(_)) {
+            certain.push(over);
+        } else if is_named || step.action.args.targets().any(|target| target.symbol().is_some()) {
+            possible.push(over);
+        }
+    }
+    if certain.is_empty() && possible.is_empty() {
+        return Ok(Vec::new());
+    }
+    let lay = |config: &Config, over: &Table| {
+        let changed = lay_over(host, config, over)?;
+        let issuer = |config: &Config| config.issuance.as_ref().map(|issuance| issuance.issuer.clone());
+        match issuer(&changed).filter(|id| hosts.iter().all(|host| host.id != *id)) {
+            Some(id) if issuer(config).as_ref() != Some(&id) => {
+                let what = format!("`issuer` names \"{id}\", but no host has this node id");
+                let mut problem = Problem::new(over.span, what, "these settings");
+                problem.help("name one of the hosts");
+                Err(problem)
+            }
+            _ => Ok(changed),
+        }
+    };
+    let (mut all, mut current) = (Vec::new(), vec![unchanged(host)]);
+    let mut certain = certain.into_iter();
+    loop {
+        let mut next = 0;
+        while let Some(config) = current.get(next).cloned() {
+            for over in &possible {
+                let changed = lay(&config, over)?;
+                if !current.contains(&changed) {
+                    current.push(changed);
+                }
+            }
+            next += 1;
+        }
+        all.extend(current.iter().cloned());
+        let Some(over) = certain.next() else { return Ok(all) };
+        let mut changed = Vec::new();
+        for config in &current {
+            changed.extend(Some(lay(config, over)?).filter(|config| !changed.contains(config)));
+        }
+        current = changed;
+    }
+}
+
+/// The first problem with the settings that restarts bring.
+pub(crate) fn problem(hosts: &[Host], steps: &[Step]) -> Option<Problem> {
+    (0..hosts.len()).find_map(|ix| versions(hosts, HostIx(ix), steps).err())
 }

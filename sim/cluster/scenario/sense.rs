@@ -12,6 +12,7 @@ use std::time::Duration;
 use firedrill_core::id::NodeId;
 
 use super::model::{Action, Expect, Fact, Host, HostIx, Start, Step, Window};
+use super::rollout;
 use crate::engine::WALL_AT_START;
 
 /// A node id in the issuance of a host that no host has.
@@ -48,7 +49,7 @@ pub(crate) fn before_genesis(hosts: &[Host], steps: &[Step], time_limit: Duratio
         let Action { verb, args } = &step.action;
         ["clock_step", "clock_rate"].contains(&verb.name) || args.offset_us("wall").is_some()
     };
-    if steps.iter().any(moves_clocks) {
+    if steps.iter().any(moves_clocks) || rollout::changes(steps, "issuance") {
         return None;
     }
     let limit_us = i64::try_from(time_limit.as_micros()).unwrap_or(i64::MAX);
@@ -78,7 +79,8 @@ pub(crate) fn impossible(
     if expect.window == Window::Never {
         return None;
     }
-    never_seals(&expect.fact, hosts).or_else(|| {
+    let is_fixed = !rollout::changes(steps, "issuance") && hosts.iter().all(|host| host.restarted.is_none());
+    never_seals(&expect.fact, hosts).filter(|_| is_fixed).or_else(|| {
         let opens = match (expect.window, &expect.from) {
             (Window::AtEnd, _) => time_limit,
             (_, from) => from.as_ref()?.earliest(earliest)?,

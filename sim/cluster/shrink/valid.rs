@@ -16,7 +16,7 @@ use crate::scenario::model::{
     Action, Bound, EventPattern, Expect, Fact, HOLDER, Host, HostIx, Moment, SUCCESSOR, Scenario, Start,
     Step, StepIx, Target, Transfers, Window, Work, Workload, owned,
 };
-use crate::scenario::{before_genesis, impossible, reread_issuance, strangers};
+use crate::scenario::{before_genesis, impossible, reread_issuance, rollout, strangers};
 
 /// The scenario without what nothing speaks of any more; `None` when no file could say it.
 pub(crate) fn settled(mut scenario: Scenario) -> Option<Scenario> {
@@ -101,6 +101,7 @@ fn is_valid(scenario: &Scenario) -> bool {
         && scenario.net.latency_min <= scenario.net.latency_max
         && scenario.workloads.iter().all(|workload| workload_is_valid(workload, limit))
         && steps_are_valid(scenario)
+        && rollout::problem(&scenario.hosts, &scenario.steps).is_none()
         && before_genesis(&scenario.hosts, &scenario.steps, limit).is_none()
         && scenario.expects.iter().all(|expect| expect_is_valid(expect, scenario))
 }

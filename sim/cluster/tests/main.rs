@@ -13,6 +13,7 @@ mod lanes;
 mod netting_guards;
 mod oracles;
 mod replay;
+mod rollouts;
 mod scenario_reads;
 mod scenario_reports;
 mod scenario_schema;

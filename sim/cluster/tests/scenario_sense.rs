@@ -226,22 +226,24 @@ fn words_that_people_try_lead_to_those_that_say_it_here() {
 }
 
 #[test]
-fn settings_change_at_the_first_restart_of_a_named_host_or_are_refused() {
+fn settings_of_a_restart_are_refused_where_a_node_may_not_start_with_them() {
     let restart = |when: &str, target: &str, config: &str| {
         format!("[[step]]\n{when}\nrestart = {{ target = \"{target}\", config = {{ {config} }} }}\n")
     };
-    let (at, pull) = ("at = \"9s\"", "issuance.pull_z = 3");
-    let plain = |at: &str, target: &str| format!("[[step]]\nat = \"{at}\"\nrestart = \"{target}\"\n");
-    let changed = restart(at, "b", pull);
+    let (early, late) = ("at = '5s'", "at = '9s'");
+    let (patient, slow) = ("cluster.suspicion_timeout_ms = 9000", "cluster.push_interval_ms = 3000");
     for (steps, says) in [
-        (plain("1s", "b") + &changed, "`b` may have restarted"),
-        (plain("1s", "any") + &changed, "`b` may have restarted"),
-        (changed.clone() + &changed, "`b` may have restarted"),
-        (restart("when = { boots = \"a\" }", "b", pull) + &plain("9s", "b"), "`b` may have restarted"),
-        (restart(at, "any", pull), "a host that is drawn"),
-        (restart(at, "b", "cluster.push_interval_ms = 100"), "`cluster` does not change"),
-        (restart(at, "b", "issuance.issuer = 'zz'"), "no host has this node id"),
-        (restart(at, "b", "issuance.pul_z = 3"), "pul_z"),
+        (restart(late, "b", slow), "`b` would not start: cluster.suspicion_timeout_ms"),
+        (restart(early, "a", patient) + &restart(late, "b", slow), "`b` would not start"),
+        (restart(early, "any", patient) + &restart(late, "b", slow), "`b` would not start"),
+        (restart(early, "b", patient) + &restart("when = { boots = 'a' }", "b", slow), "`b` would not start"),
+        (restart(late, "b", "cluster.node_id = 'z'"), "`cluster.node_id` does not change"),
+        (restart(late, "b", "issuance.enabled = false"), "`issuance.enabled` does not change"),
+        (restart(late, "b", "store.url = 'x'"), "`store` does not change"),
+        (restart(late, "b", "netting.batch_max = 3"), "`b` takes no part in netting"),
+        (restart(late, "b", "issuance.issuer = 'zz'"), "no host has this node id"),
+        (restart(late, "b", "issuance.pul_z = 3"), "pul_z"),
+        (restart(late, "b", "issuance = 3"), "issuance"),
     ] {
         let told = told(&format!("{ISSUANCE}{steps}"));
         assert!(told.len() == 1 && told[0].contains(says), "{steps}{told:?}");
@@ -252,10 +254,9 @@ fn settings_change_at_the_first_restart_of_a_named_host_or_are_refused() {
         let options = LoadOptions::for_engine(EngineKind::Event);
         Scenario::parse(&text, Path::new("x.toml"), &|_: &Path| unreachable!(), options).unwrap().to_toml()
     };
-    let steps = |first: &str| plain("1s", "a") + first + &plain("20s", "b");
-    let by_host = format!("[config_restarted.b]\n{pull}\n") + &steps(&plain("9s", "b"));
-    assert_eq!(read(steps(&changed)), read(by_host));
-    assert_ne!(read(steps(&changed)), read(steps(&plain("9s", "b"))));
+    assert!(
+        read(restart(early, "b", patient) + &restart(late, "b", slow)).contains("push_interval_ms = 3000")
+    );
     assert_eq!(
         read("[liveness]\nsettle_within = '3s'".to_owned()),
         read("[liveness]\nextra_time = '3s'".to_owned())

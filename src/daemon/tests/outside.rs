@@ -95,11 +95,13 @@ fn names(file: &Table) -> Vec<String> {
 
 /// The same drill for the program, or why there is none.
 fn translated(file: &Table) -> Result<Scenario, String> {
-    if file.contains_key("config_restarted") {
+    let restarts_with = |key: &str| {
+        tables(file, "step").any(|step| step.get("restart").is_some_and(|restart| restart.get(key).is_some()))
+    };
+    if file.contains_key("config_restarted") || restarts_with("config") {
         return Err("a roll-out of settings".to_owned());
     }
-    let moves = |step: &Table| step.get("restart").is_some_and(|restart| restart.get("addr").is_some());
-    if tables(file, "step").any(moves) {
+    if restarts_with("addr") {
         return Err("a node moves to another port, and programs choose their own".to_owned());
     }
     let (names, mut nodes) = (names(file), table(file, "nodes"));

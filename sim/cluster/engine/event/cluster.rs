@@ -2,6 +2,7 @@
 //! [`EventEngine`] turns scenario faults into calls of [`Sim`], and the simulator's reports into [`Step`]s.
 
 use std::net::SocketAddr;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use firedrill_core::config::{Config, Secret};
@@ -28,6 +29,7 @@ use crate::engine::{Cause, Counts, Engine, Fault, Loss, OwnFault, Replied, Step,
 use crate::engine::{clocks, history};
 use crate::sabotage::{Sabotage, found, store_of};
 use crate::scenario::model::{FloodKind, Host};
+use crate::scenario::rollout;
 
 /// What may differ between two runs of one cluster, besides the seed.
 #[derive(Debug, Clone, Copy, Default)]
@@ -148,6 +150,8 @@ pub(in crate::engine) struct Script<M: Machine>(pub(in crate::engine) Vec<(Sourc
 pub struct EventEngine<M: Machine> {
     sim: Sim<M, StoreServer>,
     configs: Vec<Config>,
+    /// By host, the settings that its next restart adopts.
+    pending: Arc<Mutex<Vec<Option<Config>>>>,
     calls: u64,
 }
 
@@ -179,7 +183,8 @@ impl<M: ClusterMachine> EventEngine<M> {
             .collect();
         let configs: Vec<Config> = hosts.iter().map(Host::node_config).collect();
         let mut at_boot: Vec<_> = specs.iter().map(|spec| spec.addr).zip(configs.clone()).collect();
-        let mut restarted: Vec<_> = hosts.iter().map(|host| host.restarted.clone()).collect();
+        let pending = Arc::new(Mutex::new(hosts.iter().map(rollout::at_first_restart).collect::<Vec<_>>()));
+        let restarts = Arc::clone(&pending);
         let factory = move |boot: Boot<'_, Batch>| {
             let (listens_at, config) = &mut at_boot[boot.host.0];
             if *listens_at != boot.addr {
@@ -189,9 +194,10 @@ impl<M: ClusterMachine> EventEngine<M> {
                 config.cluster.advertise_addr = Some(boot.addr);
             }
             if boot.boot > 0
-                && let Some(issuance) = restarted[boot.host.0].take()
+                && let Some(changed) =
+                    restarts.lock().unwrap_or_else(PoisonError::into_inner)[boot.host.0].take()
             {
-                config.issuance = Some(issuance);
+                rollout::adopt(config, &changed);
             }
             M::boot(config, options.sabotage, boot)
         };
@@ -203,7 +209,7 @@ impl<M: ClusterMachine> EventEngine<M> {
         if configs.iter().any(|config| config.netting.is_some()) {
             sim.serve(StoreServer::new(hosts.len(), seed, store_of(options.sabotage)));
         }
-        Self { sim, configs, calls: 0 }
+        Self { sim, configs, pending, calls: 0 }
     }
 
     /// Which wire mode this is.
@@ -342,6 +348,10 @@ impl<M: ClusterMachine> Engine for EventEngine<M> {
             self.load_secrets(*host);
         }
         id
+    }
+
+    fn configure(&mut self, host: HostIx, config: &Config) {
+        self.pending.lock().unwrap_or_else(PoisonError::into_inner)[host.0] = Some(config.clone());
     }
 
     fn had_effect(&self, fault: FaultId) -> bool {

@@ -211,9 +211,9 @@ impl TurmoilEngine {
             }
             let place = &mut state.hosts[host.0];
             if place.boots > 0
-                && let Some(issuance) = place.restarted.take()
+                && let Some(changed) = place.pending.take()
             {
-                place.config.issuance = Some(issuance);
+                crate::scenario::rollout::adopt(&mut place.config, &changed);
             }
             if lose_disk {
                 place.disk.lose();
@@ -510,6 +510,10 @@ impl Engine for TurmoilEngine {
             self.fabric.lock().faults.mark(fault);
         }
         fault
+    }
+
+    fn configure(&mut self, host: HostIx, config: &firedrill_core::config::Config) {
+        self.fabric.lock().hosts[host.0].pending = Some(config.clone());
     }
 
     fn had_effect(&self, fault: FaultId) -> bool {

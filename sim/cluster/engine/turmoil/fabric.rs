@@ -11,7 +11,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker};
 
 use bytes::Bytes;
-use firedrill_core::config::{Config, IssuanceConfig};
+use firedrill_core::config::Config;
 use firedrill_core::io::{Refusal, Reply};
 use firedrill_core::issuance::writer::Batch;
 use firedrill_core::metrics::Metrics;
@@ -52,8 +52,8 @@ pub(super) enum Parcel {
 pub(super) struct Place {
     /// Its configuration, with its present address.
     pub(super) config: Config,
-    /// Its issuance from its first restart on, until that is taken over.
-    pub(super) restarted: Option<IssuanceConfig>,
+    /// The settings that its next restart adopts.
+    pub(super) pending: Option<Config>,
     pub(super) clock: HostClock,
     pub(super) disk: Disk<Batch>,
     /// When the write under way is answered, if it is.
@@ -160,7 +160,7 @@ impl Fabric {
             directory.set(number(HostIx(index)), host.listens_at());
             Place {
                 config: host.node_config(),
-                restarted: host.restarted.clone(),
+                pending: crate::scenario::rollout::at_first_restart(host),
                 clock: HostClock::new(WallTime::AT_START.offset_micros(host.wall_offset_us)),
                 disk: Disk::new(DiskHealth::GOOD, seed.fork_index("disk", index as u64).rng())
                     .with(history::records(host)),

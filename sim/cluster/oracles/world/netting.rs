@@ -41,7 +41,7 @@ impl World {
     /// How long sessions take at the most to be settled, once nothing is done to the cluster: the age of a session by a
     /// slow clock, the bound, four sweeps, and what was given up and comes late.
     pub(super) fn money_settles_within(&self) -> Option<Duration> {
-        let spans = self.hosts.iter().filter_map(|host| host.facts.netting.as_ref()).map(|netting| {
+        let spans = self.facts_so_far().filter_map(|(_, facts)| facts.netting.as_ref()).map(|netting| {
             let sweep = netting.sweep;
             let bound = Duration::from_millis(sweep.settle_older_than_ms.unwrap_or(0));
             let sweeps = Duration::from_millis(sweep.every_ms).saturating_mul(4);

@@ -51,7 +51,7 @@ pub const TOP: &[Key] = &[
     key(
         "config_restarted",
         kinds::CONFIG_FOR,
-        "Changes to the `issuance` of single hosts at their first restart, whichever step causes it. `config` in a restart says the same.",
+        "Changes to the `issuance` of single hosts at their first restart, whichever step causes it. `config` in a restart also changes timing and `netting`.",
     ),
     key("net", Kind::table(NET), "The network when no fault acts on it."),
     key("workload", Kind::tables(WORKLOAD), "What clients do."),

@@ -239,6 +239,32 @@ fn credit(config: &CreditConfig) -> Entries {
     ]
 }
 
+/// What a restart can change, as the text of a whole configuration.
+pub(in crate::scenario) fn settings(id: &NodeId, config: &Config) -> String {
+    let mut page = Page::default();
+    let mut section = |name: &str, entries: Entries| {
+        page.section(&format!("[{name}]"));
+        entries.iter().for_each(|(key, value)| page.entry(key, value));
+    };
+    let enabled = ("enabled", Written::Atom("true".to_owned()));
+    let cluster = vec![
+        enabled.clone(),
+        ("secret", Written::text(SECRET)),
+        ("node_id", Written::text(id.as_str())),
+        ("push_interval_ms", Written::number(config.cluster.push_interval_ms)),
+        ("suspicion_timeout_ms", Written::number(config.cluster.suspicion_timeout_ms)),
+    ];
+    section("cluster", cluster);
+    if let Some(config) = &config.issuance {
+        section("issuance", [issuance(config), vec![enabled]].concat());
+    }
+    if let Some(config) = &config.netting {
+        section("netting", [netting(config), vec![("nodes", Written::texts([id.as_str()]))]].concat());
+        section("netting.sweep", sweep(config));
+    }
+    page.finish()
+}
+
 /// The issuance as the production reader takes it from a file that says all of its keys but one; `None` where it
 /// does not take it.
 pub(crate) fn reread_issuance(config: &IssuanceConfig, but: Option<&str>) -> Option<IssuanceConfig> {

@@ -21,6 +21,7 @@ use super::catalog::NODES;
 use super::hosts::{Seeds, made_up};
 use super::model::{Host, SEED_DEFAULT, Scenario, Work, Workload};
 pub(crate) use config::reread_issuance;
+pub(super) use config::settings;
 use config::{Entries, Layers, restarted};
 use drill::Drill;
 use firedrill::file::{Page, Written, bare};
