@@ -1,9 +1,12 @@
 //! The cluster of firedrill as a system under test: its scenario files, engines, oracles and verdicts.
 //!
-//! A
-//! [`scenario::Scenario`] is read from a file, and is valid if it exists. An [`engine::Engine`] runs the cluster core with its faults; [`drill`] plays steps, workload and expectations on any engine; [`oracles`] judge every event. [`run`](drill::run) ties them together and returns an [`outcome::Outcome`]. An [`artifact::Artifact`] keeps a run, and [`replay`]
-//! repeats it.
+//! A [`scenario::Scenario`] is read from a file, and is valid if it exists. An [`engine::Engine`] runs the cluster core with its
+//! faults; [`drill`] plays steps, workload and expectations on any engine; [`oracles`] judge every event. [`run`](drill::run) ties
+//! them together and returns an [`outcome::Outcome`].
+//!
+//! Campaigns, artifacts and replay are those of the testbed. The hidden modules of these names wrap them in released types.
 
+#[doc(hidden)]
 pub mod artifact;
 #[doc(hidden)]
 pub mod backend;
@@ -15,6 +18,7 @@ pub mod fuzz;
 mod memo;
 pub mod oracles;
 pub mod outcome;
+#[doc(hidden)]
 pub mod replay;
 pub mod report;
 pub mod sabotage;

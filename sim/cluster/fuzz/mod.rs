@@ -1,8 +1,7 @@
 //! Fuzzing: drills drawn from seeds, each judged by every oracle, and campaigns of many drills.
 //!
-//! A
-//! [`Profile`] draws a [`Scenario`] from a seed for a [`Venue`] (engine and wire, drawn from the same seed by a [`Mix`]). [`try_seed`] plays it. [`campaign`] plays many on several threads and combines what they reached and what failed into one [`Report`];
-//! the same seeds give the same report, whatever the number of threads. Reports of shards merge.
+//! A [`Profile`] draws a [`Scenario`] from a seed for a [`Venue`] (engine and wire, drawn from the same seed by a [`Mix`]).
+//! [`try_seed`] plays it, and `firedrill fuzz` plays many.
 //!
 //! The result is an ordinary scenario: a failure is written as a file, and can be replayed after the generator has
 //! changed.
@@ -10,15 +9,18 @@
 //! Absent: clocks (the caller decides when a campaign has run long enough), files, text, and expectations: oracles
 //! judge what must hold in every drill.
 
+#[doc(hidden)]
 pub mod campaign;
 pub mod coverage;
 mod draw;
 pub(crate) mod draws;
+#[doc(hidden)]
 pub mod finding;
 mod gossip;
 mod issuance;
 mod netting;
 mod planned;
+#[doc(hidden)]
 pub mod report;
 pub mod sabotage;
 pub mod steer;
@@ -29,6 +31,7 @@ pub use firedrill::campaign::Totals;
 pub use self::gossip::Gossip;
 pub use self::issuance::{Fencing, Issuance};
 pub use self::netting::{All, Netting};
+#[doc(hidden)]
 pub use self::report::Report;
 pub use self::venue::{EngineMix, Mix, Venue, WireMix};
 use crate::drill::reach::Reach;
@@ -71,7 +74,7 @@ pub struct Tested {
     pub events: u64,
     /// Virtual time, in microseconds.
     pub simulated_us: u64,
-    /// Inputs a drill of this size is expected to handle; [`campaign`] compares seeds by the quotient.
+    /// Inputs a drill of this size is expected to handle; a campaign compares seeds by the quotient.
     pub expected: u64,
 }
 
