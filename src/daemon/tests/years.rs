@@ -1,6 +1,7 @@
 //! Real nodes with a year of rows: history must not weigh anything, and a new node must not wait for it.
 
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
+#![allow(clippy::disallowed_methods, clippy::print_stdout, reason = "it prints how long real nodes take")]
 
 use std::sync::Arc;
 
@@ -58,6 +59,14 @@ fn audit(node: &Daemon, to: u64) -> Value {
     node.get(&format!("/audit?window={to}")).json()
 }
 
+/// Prints a figure of docs/performance.md. No test depends on it.
+fn timed<T>(what: &str, action: impl FnOnce() -> T) -> T {
+    let began = std::time::Instant::now();
+    let result = action();
+    println!("{what}: {:?}", began.elapsed());
+    result
+}
+
 #[tokio::test]
 async fn a_new_node_has_a_year_of_rows_at_once_and_the_same_total() {
     let dir = scratch("years-rows");
@@ -68,13 +77,15 @@ async fn a_new_node_has_a_year_of_rows_at_once_and_the_same_total() {
     assert_eq!(store.persist(Batch { rows, ..Batch::default() }).await, Written::Durable);
     drop(store);
 
-    let a = start("drill-a", &dir, &[]);
+    let a = timed("start", || start("drill-a", &dir, &[]));
     let b = start("drill-b", &dir, &[a.cluster]);
-    let complete = patiently("b has all rows", || {
-        let audit = audit(&b, last);
-        (audit["rows"] == sealed).then_some(audit)
+    let complete = timed("a new node has all rows", || {
+        patiently("b has all rows", || Some(audit(&b, last)).filter(|audit| audit["rows"] == sealed))
     });
-    assert_eq!(complete, audit(&a, last), "the same figures and digest");
+    assert_eq!(complete, timed("GET /audit", || audit(&a, last)), "the same figures and digest");
+    let files =
+        ["drill-a.db", "drill-a.db-wal"].map(|name| dir.join(name).metadata().map_or(0, |file| file.len()));
+    println!("size on disk: {} bytes", files.iter().sum::<u64>());
     assert_eq!((&complete["elapsed_sum"], &complete["under_issued"]), (&YEAR.into(), &0.into()));
     patiently("a goes on", || (audit(&a, u64::MAX >> 1)["rows"].as_u64() > Some(sealed)).then_some(()));
 }
