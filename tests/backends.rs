@@ -222,6 +222,7 @@ fn every_command_and_format_works_on_every_back_end() {
         assert_eq!(merged["failures"][0]["seeds"], whole["failures"][0]["seeds"], "{name}");
         drills.for_ci("merge @1.json @2.json", 1);
         drills.says("merge @1.json", 1, "shard 1/2");
+        drills.says("replay @1.json --format json", 2, "is the report of a campaign");
         for page in ["run", "report", "why", "fuzz", "merge"] {
             drills.has_page(&format!("{page}.html"));
         }
@@ -267,9 +268,34 @@ fn a_folder_may_mix_back_ends_in_any_depth_and_case() {
 #[test]
 #[cfg(unix)]
 fn the_pods_of_the_job_play_shards_of_a_file() {
-    let bin = Path::new(env!("CARGO_BIN_EXE_firedrill")).parent().unwrap();
-    for row in rows().filter(|row| *row != SYSTEM) {
+    // A state machine brings its own binary. Here that is this test, started again by a script.
+    if let Ok(line) = std::env::var("COMMAND_LINE") {
+        let mut out = fs::File::create("/dev/fd/3").unwrap();
+        let arguments = line.lines().map(str::to_owned);
+        let exit =
+            firedrill::command::run(&Idlers, Path::new("."), arguments, &mut out, &mut std::io::stderr());
+        std::process::exit(exit.code().into());
+    }
+    for row in rows() {
         let drills = Drills::new(row, "pods");
+        let mut bin = Path::new(env!("CARGO_BIN_EXE_firedrill")).parent().unwrap();
+        if row == SYSTEM {
+            bin = &drills.folder;
+            let script = format!(
+                "#!/bin/sh\nCOMMAND_LINE=$(printf '%s\\n' \"$@\") exec '{}' the_pods_of_the_job 3>&1 >/dev/null\n",
+                std::env::current_exe().unwrap().display()
+            );
+            // Not written by this process, whose other threads may fork while the file is open.
+            let write = "printf %s \"$1\" > firedrill && chmod +x firedrill";
+            assert!(
+                Command::new("sh")
+                    .args(["-c", write, "sh", &script])
+                    .current_dir(bin)
+                    .status()
+                    .unwrap()
+                    .success()
+            );
+        }
         for index in ["0", "1"] {
             let mut pod = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/deploy/fuzz-shard.sh"));
             pod.env("PATH", format!("{}:{}", bin.display(), std::env::var("PATH").unwrap()))
@@ -359,6 +385,37 @@ fn a_campaign_ends_by_its_gravest_news_in_whatever_order_its_shards_come() {
     ends(&|report| report["goals"]["a kill"] = 1.into(), 0, "PASS");
     ends(&|report| report["basis"]["incomplete"] = 16.into(), 4, "INCOMPLETE");
     ends(&|report| report["void"] = [7].into(), 2, "NO VERDICT");
+}
+
+#[test]
+fn a_shard_that_played_no_seed_is_missing() {
+    let drills = Drills::new(SYSTEM, "idle-shard");
+    for shard in [1, 2] {
+        let mut report = drills.json(&format!("fuzz @passes.toml --seeds 0..4 --shard {shard}/2"), 0, "");
+        if shard == 2 {
+            (report["totals"]["seeds"], report["complete"]) = (0.into(), false.into());
+        }
+        fs::write(drills.folder.join(format!("{shard}.json")), report.to_string()).unwrap();
+    }
+    drills.says("merge @1.json @2.json --format github", 4, "no result from shard 2/2");
+}
+
+#[test]
+fn a_key_of_the_file_that_stands_in_a_table_is_sent_to_the_top() {
+    for row in rows() {
+        let drills = Drills::new(row, "misplaced");
+        let file = drills.folder.join("drops.toml");
+        let drill = fs::read_to_string(&file).unwrap();
+        let config = match row {
+            CLUSTER => Some(format!("{drill}[config.cluster]\n")),
+            PROGRAMS => Some(format!("{}[{}", drill.replace(row.1, ""), row.1.replacen('.', "]\n", 1))),
+            _ => None,
+        };
+        for text in config.into_iter().chain([drill]) {
+            fs::write(&file, text + "fails = \"no_panic\"\n").unwrap();
+            drills.says("run @drops.toml --format github", 2, "move it above the first [table]");
+        }
+    }
 }
 
 #[test]

@@ -499,9 +499,9 @@ fn shards_merge_into_what_one_machine_would_have_told() {
     assert!(out(&merge("text", &all)).starts_with("fuzz gossip\n\n  seeds       0..24, all 3 shards\n"));
     let partial = merge("text", &all[1..]);
     ended(&partial, 4);
-    assert!(out(&partial).contains("INCOMPLETE  no report of shard 1/3: 8 seeds"), "{}", out(&partial));
+    assert!(out(&partial).contains("INCOMPLETE  no result from shard 1/3: 8 seeds"), "{}", out(&partial));
     let remark = String::from_utf8_lossy(&partial.stderr).into_owned();
-    assert!(remark.contains("no report of shard 1/3: 8 seeds were not judged"), "{remark}");
+    assert!(remark.contains("no result from shard 1/3: 8 seeds were not judged"), "{remark}");
 
     let twice = merge("text", &[&files[0], &files[1], &files[0]]);
     ended(&twice, 2);
@@ -531,7 +531,7 @@ fn a_campaign_of_more_shards_than_there_are_machines_is_refused_and_missing_ones
         let counted = merge(10_000, format);
         ended(&counted, 4);
         let remark = String::from_utf8_lossy(&counted.stderr).into_owned();
-        let expected = "no report of 9,999 of 10,000 shards: 23 seeds were not judged";
+        let expected = "no result from 9,999 of 10,000 shards: 23 seeds were not judged";
         assert!(remark.contains(expected) && remark.len() < 200, "{remark}");
     }
     let refused = merge(1_000_000_000_000_000_000, "text");

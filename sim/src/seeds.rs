@@ -70,7 +70,7 @@ pub enum SeedsError {
 
 /// Which shards there are.
 fn numbers(of: u64) -> String {
-    if of == 0 { "a campaign has one at least".to_owned() } else { format!("shards count from 1 to {of}") }
+    if of == 0 { "a campaign has at least one".to_owned() } else { format!("shards count from 1 to {of}") }
 }
 
 impl Seeds {

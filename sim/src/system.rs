@@ -54,6 +54,12 @@ pub trait System: Clone + Send + Sync + 'static {
         None
     }
 
+    /// The last read of a client and its answer, in words that follow the name of the node. Shown when no read returns a written
+    /// value; only systems whose requests come from files need this.
+    fn last_read(_node: &Self::Node) -> Option<String> {
+        None
+    }
+
     /// Whether the node itself refused the last request, and not its operating system. A node that served clients before has to
     /// take their requests again once faults are over.
     fn took_request(_node: &Self::Node) -> bool {
@@ -267,7 +273,7 @@ impl<S: System> Words<S> {
     pub fn setting(&mut self, name: &'static str, values: &[&str]) -> &mut Self {
         let table = |value: &&str| {
             let text = format!("{name} = {value}");
-            Table::parse(&text).unwrap_or_else(|why| panic!("the setting `{text}` is no TOML: {why}"))
+            Table::parse(&text).unwrap_or_else(|why| panic!("the setting `{text}` is not TOML: {why}"))
         };
         self.vocabulary.settings.push(SettingRow { name, values: values.iter().map(table).collect() });
         self

@@ -309,7 +309,7 @@ fn clients_that_seldom_ask_still_read_everything_once_more() {
 #[test]
 fn who_leaves_unasked_and_what_panics_is_named() {
     for (defect, oracle, fact) in
-        [("leaves", "stays_up", "a has left, and nobody asked it to"), ("misleads", "is_plain", "misled")]
+        [("leaves", "stays_up", "a exited without being asked to"), ("misleads", "is_plain", "misled")]
     {
         let (_, runs) = Folder::new(defect).drill("drill", defect, "").objects("run --format json");
         let broken = &runs[0]["violation"];
@@ -324,10 +324,10 @@ fn a_node_that_computes_without_end_is_reported_while_it_does() {
     let folder = Folder::new("loops").drill("drill", "loops", "");
     let mut process = folder.process("run");
     let err = BufReader::new(process.stderr.take().expect("it is piped")).lines();
-    let told = err.map_while(Result::ok).find(|line| line.contains("endless loop"));
+    let told = err.map_while(Result::ok).find(|line| line.contains("drill, seed 1: since "));
     process.kill().and_then(|()| process.wait()).expect("it ends");
     let told = told.expect("it is reported");
-    assert!(told.contains("drill, seed 1: since ") && told.contains("a node computes"), "{told}");
+    assert!(told.contains("infinite loop"), "{told}");
 }
 
 #[test]

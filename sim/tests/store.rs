@@ -94,7 +94,7 @@ impl Machine for Server {
             Input::Request { id, request: Ask::Read(key) } => {
                 let value = self.registers.get(&key).copied();
                 let is_odd = self.defect == Defect::AnswersAtRandom
-                    && RUNS.fetch_add(1, Ordering::Relaxed).is_multiple_of(7);
+                    && RUNS.fetch_add(1, Ordering::Relaxed).isqrt().is_multiple_of(3);
                 let refuses = self.defect == Defect::Forgets && value.is_none();
                 effects.respond(
                     id,

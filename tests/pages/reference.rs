@@ -21,20 +21,41 @@ the same in a terminal, and `firedrill schema` prints it for an editor.
 
 This page is generated from the code. To regenerate it: `UPDATE_DOCS=1 cargo test --test suite reference`.
 
-Durations need a unit (`\"250ms\"`, `\"1m30s\"`), clock offsets a sign (`\"+1h\"`), shares a percent sign. Keys in **bold** are
-required.
+Keys in **bold** are required.
 ";
+
+/// The kinds of value that many keys have. The page explains them once.
+const COMMON: [Kind; 11] = [
+    Kind::TEXT,
+    Kind::ID,
+    Kind::DURATION,
+    Kind::OFFSET,
+    Kind::LATENCY,
+    Kind::SHARE,
+    Kind::HOSTS,
+    Kind::TARGET,
+    Kind::MESSAGES,
+    Kind::MOMENT,
+    Kind::FACT,
+];
+
+fn noun(kind: Kind) -> &'static str {
+    kind.noun.strip_prefix("a ").unwrap_or(kind.noun)
+}
 
 /// What a value looks like, for a cell.
 fn value(kind: Kind) -> String {
     if let Form::Count(least, most) = kind.form {
         return match most {
-            0..1_000_000_000_000 => format!("a whole number, {least} to {most}"),
-            _ => format!("a whole number from {least}"),
+            0..1_000_000_000_000 => format!("{least} to {most}"),
+            _ => format!("{least} or more"),
         };
     }
     if !kind.keys().is_empty() {
         return "see below".to_owned();
+    }
+    if COMMON.iter().any(|common| common.wants == kind.wants) {
+        return noun(kind).to_owned();
     }
     let words: Vec<_> = kind.words().iter().map(|word| format!("`\"{word}\"`")).collect();
     if words.is_empty() { kind.wants.to_owned() } else { words.join(", ") }
@@ -74,8 +95,11 @@ fn verb(verb: &Verb) -> String {
         page += &format!(" · {note}");
     }
     page += "\n";
-    if verb.keys.len() > 1 {
-        page += &format!("\n{}", keys(verb.keys));
+    // The shape has these, and their meaning is the same everywhere.
+    let own: Vec<Key> =
+        verb.keys.iter().filter(|key| !["target", "from", "to"].contains(&key.name)).copied().collect();
+    if verb.keys.len() > 1 && !own.is_empty() {
+        page += &format!("\n{}", keys(&own));
     }
     page
 }
@@ -83,6 +107,9 @@ fn verb(verb: &Verb) -> String {
 fn made() -> String {
     let mut parts = vec![HEAD.to_owned()];
     let mut part = |heading: &str, text: String| parts.push(format!("## {heading}\n\n{text}"));
+    let mut values = "Numbers are integers.\n\n| value | written as |\n|---|---|\n".to_owned();
+    COMMON.iter().for_each(|kind| row(&mut values, &[noun(*kind), kind.wants]));
+    part("Values", values);
     part("The top", keys(catalog::TOP));
     part("`[nodes]`", keys(catalog::NODES));
     part("`[net]`", keys(catalog::NET));
@@ -92,7 +119,7 @@ fn made() -> String {
     );
     part("`[[step]]`", "One of the verbs below, and when it fires:\n\n".to_owned() + &keys(catalog::STEP));
 
-    let mut targets = "The target of a verb is a host, a list of hosts, or one of these:\n\n".to_owned();
+    let mut targets = "A verb acts on its `target`, or on what `from` sends to `to`. Each is a host, a list of hosts, or one of these:\n\n".to_owned();
     targets += "| word | meaning |\n|---|---|\n";
     for (word, doc) in catalog::SYMBOLS {
         row(&mut targets, &[&format!("`{word}`"), doc]);
@@ -110,11 +137,16 @@ fn made() -> String {
     part("`[[expect]]`", "A fact, and when it holds:\n\n".to_owned() + &keys(catalog::EXPECT));
     let mut facts =
         "Next to `by` and `within`, or in the table of the other words: `at_end = { view = [\"a\", \"b\"] }`.\n".to_owned();
+    let mut shown: Vec<(String, &str)> = Vec::new();
     for fact in catalog::FACTS {
         facts += &format!("\n### `{}`\n\n{}\n\n```toml\n{}\n```\n", fact.name, fact.doc, fact.example);
         let own = if let FactName::View = fact.fact { catalog::VIEW } else { fact.kind.keys() };
-        if !own.is_empty() {
-            facts += &format!("\n{}", keys(own));
+        let table = keys(own);
+        if let Some((_, first)) = shown.iter().find(|(shown, _)| *shown == table) {
+            facts += &format!("\nIt has the keys of [`{first}`](#{first}).\n");
+        } else if !own.is_empty() {
+            facts += &format!("\n{table}");
+            shown.push((table, fact.name));
         }
     }
     part("Facts", facts);

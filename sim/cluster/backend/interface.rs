@@ -33,7 +33,7 @@ macro_rules! topic {
 }
 
 const TOPICS: [Topic; 6] = [
-    topic!("scenario", "what a drill of the cluster looks like that comes with firedrill"),
+    topic!("scenario", "a scenario file for the cluster that comes with firedrill"),
     topic!("faults", "what a step does to the cluster, when, and to which nodes"),
     topic!("expectations", "what must hold, and when"),
     topic!("words", "incarnation, tombstone, lease …: what they mean"),

@@ -13,8 +13,8 @@ use crate::program::Program;
 /// The keys of [`Config`], for people.
 pub(crate) const KEYS: &[(&str, &str)] = &[
     ("program", "The command line, in which {node}, {index}, {ip}, {nodes} and {peers:PORT} are filled in."),
-    ("env", "Variables of its environment; it sees no others."),
-    ("files", "Files that it finds in its folder, by their names."),
+    ("env", "Environment variables. The program inherits none."),
+    ("files", "Files to create in its working directory, by name."),
     (
         "ends",
         "Whether it ends by itself, as a test does: then it has to, and with exit code 0. Random drills spare it.",
@@ -23,13 +23,13 @@ pub(crate) const KEYS: &[(&str, &str)] = &[
         "ready",
         "A request that succeeds once it can serve: \"GET /health\", \"REDIS PING\" or \"TCP :11211 version\".",
     ),
-    ("state", "Requests whose answers say what it is up to, by names for people."),
+    ("state", "Named requests whose responses show its state, such as its role."),
     ("write", "How clients write {value} under {key}: \"PUT /keys/{key} {value}\"."),
     ("read", "How clients read what is under {key}: \"GET /keys/{key}\"."),
-    ("value", "What stands around {value} in the answer to a read; its last number when absent."),
+    ("value", "The pattern around {value} in the response to a read [default: its last number]."),
     (
         "refused",
-        "Texts by which an answer says that the request was not carried out and never will be, such as \"503\" or \"not leader\". \
+        "Texts in a response that mean that the request had no effect and never will, such as \"503\" or \"not leader\". \
          \"not listening\" stands for a closed port.",
     ),
 ];
@@ -77,7 +77,7 @@ impl TryFrom<String> for Around {
         let (before, behind) = text
             .split_once("{value}")
             .filter(|(before, _)| !before.is_empty())
-            .ok_or("write what stands around {value} in an answer, such as '\"value\":{value}'")?;
+            .ok_or("write the pattern around {value} in a response, such as '\"value\":{value}'")?;
         Ok(Self(before.to_owned(), behind.to_owned()))
     }
 }
@@ -110,7 +110,7 @@ impl TryFrom<String> for CommandLine {
     type Error = String;
 
     fn try_from(line: String) -> Result<Self, String> {
-        let mut args = shlex::split(&line).ok_or("a quote in it is never closed")?;
+        let mut args = shlex::split(&line).ok_or("it has an unclosed quote")?;
         let name = args.first().ok_or("it names no program")?;
         args.iter().try_for_each(|arg| check_words(arg, &["node", "ip", "index", "nodes", "peers"]))?;
         let mut path = find(name)?;
@@ -169,7 +169,10 @@ fn check_words(text: &str, known: &[&str]) -> Result<(), String> {
         let name = word.split(':').next().unwrap_or(word);
         let is_word = !name.is_empty() && name.chars().all(|char| char.is_ascii_lowercase() || char == '_');
         if is_word && !known.contains(&name) {
-            return Err(format!("{{{word}}} stands for nothing here; there are {{{}}}", known.join("}, {")));
+            return Err(format!(
+                "{{{word}}} is not a placeholder here; the placeholders are {{{}}}",
+                known.join("}, {")
+            ));
         }
     }
     Ok(())
@@ -224,7 +227,7 @@ impl TryFrom<String> for Exchange {
                 let end = target.find('/').unwrap_or(target.len());
                 let port = target[..end]
                     .parse()
-                    .map_err(|_| format!("{:?} is no port; {EXAMPLES}", &target[..end]))?;
+                    .map_err(|_| format!("{:?} is not a port; {EXAMPLES}", &target[..end]))?;
                 (Some(port), &target[end..])
             }
             None => (None, target),
@@ -234,7 +237,7 @@ impl TryFrom<String> for Exchange {
             "TCP" => Speaks::Lines(text.to_owned()),
             "REDIS" => {
                 let words = shlex::split(text).filter(|words| !words.is_empty());
-                Speaks::Redis(words.ok_or("behind REDIS comes a command, in which every quote is closed")?)
+                Speaks::Redis(words.ok_or("REDIS needs a command, with balanced quotes")?)
             }
             "GET" | "PUT" | "POST" | "DELETE" | "PATCH" | "HEAD" if path.starts_with('/') => {
                 Speaks::Http { method: method.to_owned(), path: path.to_owned(), body: body.to_owned() }

@@ -17,7 +17,7 @@ const CLIENTS: Ipv4Addr = Ipv4Addr::new(10, 255, 0, 1);
 const PROBE_EVERY: Duration = Duration::from_millis(200);
 const PROBE_READY_EVERY: Duration = Duration::from_secs(1);
 
-const NO_PORT: &str = "it listens at no port";
+const NO_PORT: &str = "it listens on no port";
 /// What `refused` says of a program that closes its port on purpose, as some standbys do.
 const NOT_LISTENING: &str = "not listening";
 
@@ -62,6 +62,8 @@ pub struct Host {
     probed: String,
     /// The last request of a client, if it was not carried out, and what came back; and whether the program had it.
     unserved: Option<(String, bool)>,
+    /// The last read that it served, and its answer.
+    pub(crate) last_read: Option<String>,
     /// What the program last said of itself, in the order of its configuration.
     state: Vec<String>,
     next_probe: Option<Instant>,
@@ -81,6 +83,7 @@ impl Host {
             is_ready: config.ready.is_none(),
             probed: String::new(),
             unserved: None,
+            last_read: None,
             process: Process::start(launch, rng, now),
             config,
             disk,
@@ -207,6 +210,9 @@ impl Host {
             (Purpose::Write(id) | Purpose::Read(id), Some(told)) => {
                 let is_served = !matches!(told, Told::Refused | Told::Unknown);
                 self.unserved = (!is_served).then(|| (visit.in_words(), visit.is_heard()));
+                if matches!(told, Told::Value(_)) {
+                    self.last_read = Some(visit.in_words());
+                }
                 effects.respond(id, told);
             }
             (Purpose::Probe, Some(told)) => {

@@ -75,7 +75,7 @@ impl Program {
         let header = elf::FileHeader64::<Little>::parse(&cache).map_err(strange)?;
         let endian = header.endian().map_err(strange)?;
         if header.e_machine(endian) != elf::EM_X86_64 {
-            return Err(format!("{shown} is for another processor; simulated programs need x86-64"));
+            return Err(format!("{shown} is for another architecture; simulated programs need x86-64"));
         }
         let headers = header.program_headers(endian, &cache).map_err(strange)?;
         let mut segments = Vec::new();

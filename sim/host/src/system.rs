@@ -53,7 +53,7 @@ impl System for Programs {
             Seen::End(end, _) => Some(About::Line(end.to_string())),
             Seen::Line(_) | Seen::Forgets(_) | Seen::Unsupported(_) => None,
         });
-        let forgets = "A power loss took back files that were made, renamed or removed, as no folder was synced. The text says which: \
+        let forgets = "A power loss undid the creation, rename or removal of files, as their directory was not synced. The text says which: \
              `renamed new.conf to node.conf`.";
         words.line("forgets", forgets, |seen| match seen {
             Seen::Forgets(names) => Some(About::Line(names.clone())),
@@ -161,6 +161,10 @@ impl System for Programs {
 
     fn unserved(host: &Host) -> Option<String> {
         host.unserved()
+    }
+
+    fn last_read(host: &Host) -> Option<String> {
+        host.last_read.clone()
     }
 
     /// Programs may depend on their addresses, which are the same in every run only if no other run has some.

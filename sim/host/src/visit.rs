@@ -150,7 +150,7 @@ impl Visit {
         let lines: Vec<String> = lines.into_iter().flatten().map(shown).collect();
         match (self.unsent.is_empty(), self.stream.has_ended()) {
             _ if !lines.is_empty() => format!("it says {}", lines.join(" and ")),
-            (false, true) => format!("nobody listens at port {}", self.server.port()),
+            (false, true) => format!("nothing listens on port {}", self.server.port()),
             (true, true) => "it closes the connection without an answer".to_owned(),
             (_, false) => "it says nothing".to_owned(),
         }

@@ -55,7 +55,7 @@ fn a_process_that_cannot_be_started_is_named_with_its_arguments() {
 #[ignore = "slow"]
 fn a_program_that_never_waits_has_no_outcome() {
     let spins = refused("/bin/sh -c 'while :; do :; done'", "");
-    assert!(spins.contains("a has computed for 10 s without asking the system for anything"), "{spins}");
+    assert!(spins.contains("a has computed for 10 s without a system call"), "{spins}");
 }
 
 #[test]

@@ -88,7 +88,7 @@ fn a_server_that_is_not_ready_says_what_it_was_asked_and_what_came_back() {
     let server = format!("{} {{index}} {{peers:9000}}", example("kv").display());
     for (ready, told) in [
         ("GET /nothing", "GET /nothing: it says \"HTTP/1.1 404 Not Found\""),
-        ("GET :9001/keys/1", "GET :9001/keys/1: nobody listens at port 9001"),
+        ("GET :9001/keys/1", "GET :9001/keys/1: nothing listens on port 9001"),
     ] {
         let outcome = play(&drill(1, &server, &format!("ready = \"{ready}\"\n")), 1);
         let broken = outcome.violation.expect("it is never ready");

@@ -328,3 +328,35 @@ fn a_known_defect_does_not_hide_an_expectation_that_was_missed_before() {
         assert_eq!(call("run", &file, "").0, code, "{more}");
     }
 }
+
+#[test]
+fn a_request_that_may_be_wrong_is_shown_with_its_answer() {
+    if !has_python() {
+        return;
+    }
+    let misread = format!("{}{SPEAKS}value = \"v={{value}}\"\n", store("well"));
+    let other_port = format!("{}{}", store("well"), SPEAKS.replace(":9000 get", ":9001 get"));
+    for (name, rest, says) in [
+        ("misread", misread.clone(), "check `write`, `read` and `value`: a was asked"),
+        ("misread-eventual", misread + "[clients]\neventual = true\n", "check `write`, `read` and `value`"),
+        ("other-port", other_port, "nothing listens on port 9001"),
+    ] {
+        let run = json("run", &drill(name, 1, &rest), "");
+        assert!(run["violation"].to_string().contains(says), "{name}: {}", run["violation"]);
+    }
+    let lost = drill("lost", 1, &format!("{}{SPEAKS}{}", store("rolls-back"), power_loss("a")));
+    let violation = json("run", &lost, "")["violation"].to_string();
+    assert!(violation.contains("linearizable") && !violation.contains("check `write`"), "{violation}");
+}
+
+#[test]
+fn writes_after_the_faults_hide_no_rollback() {
+    if has_python() {
+        let rest = format!(
+            "{}{SPEAKS}{}[clients]\nkeys = 1\nreads = \"0%\"\n",
+            store("rolls-back"),
+            power_loss("a")
+        );
+        ends("late-rollback", 1, &rest.replace("1990ms", "2s"), 1, "linearizable");
+    }
+}

@@ -25,7 +25,7 @@ pub enum ArtifactError {
     },
     /// It is no JSON.
     #[error(
-        "{path}:{line}:{column} is no JSON ({why}); the file was cut off or edited, so record the failure anew"
+        "{path}:{line}:{column} is not JSON ({why}); the file was cut off or edited, so record the failure again"
     )]
     NotJson {
         /// Which file.
@@ -39,7 +39,7 @@ pub enum ArtifactError {
     },
     /// It is JSON, but nothing that firedrill wrote.
     #[error(
-        "{path} is no artifact: it has no number `format`; `firedrill fuzz` writes artifacts; to run a scenario file, its name must end in .toml"
+        "{path} is not an artifact: it has no numeric `format`; `firedrill fuzz` writes artifacts; to run a scenario file, its name must end in .toml"
     )]
     NoFormat {
         /// Which file.
@@ -61,7 +61,7 @@ pub enum ArtifactError {
     },
     /// A key is missing or holds what it must not.
     #[error(
-        "{path}:{line}:{column} is no whole artifact: {why}; it was edited or cut, so record the failure anew"
+        "{path}:{line}:{column} is not a complete artifact: {why}; it was edited or cut, so record the failure again"
     )]
     Shape {
         /// Which file.
@@ -76,7 +76,7 @@ pub enum ArtifactError {
     /// The trail and the number of events contradict each other.
     #[error(
         "{path}: the trail holds {marks} events, but `events` says {events}; the file was edited or cut, so \
-         record the failure anew"
+         record the failure again"
     )]
     Trail {
         /// Which file.
@@ -89,7 +89,7 @@ pub enum ArtifactError {
     /// The trail names a host that the scenario does not have.
     #[error(
         "{path}: event {event} of the trail happened on host {host}, but the scenario has only {hosts}; trail and \
-         scenario are not of one run, so record the failure anew"
+         scenario are not of one run, so record the failure again"
     )]
     Host {
         /// Which file.

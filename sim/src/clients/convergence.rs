@@ -29,7 +29,7 @@ pub fn converged(
         }
         if let Some(value) = invented(history, answer) {
             let fact = format!("clients read {value} from key {key} on {}", name(read.host));
-            return Err(found(&[read], fact, "nobody wrote it, or whoever did was refused".to_owned()));
+            return Err(found(&[read], fact, "no client wrote it, or its write was refused".to_owned()));
         }
         let other = *first.entry(key).or_insert(read);
         if let Some((_, before)) = other.answer.as_ref().filter(|(_, before)| before != answer) {

@@ -53,10 +53,10 @@ pub(super) fn check(
             return Err(alone(operation, *read, "nobody wrote it", name));
         };
         if value.write.is_some_and(Operation::was_refused) {
-            return Err(alone(operation, *read, "whoever wrote it was refused", name));
+            return Err(alone(operation, *read, "its write was refused", name));
         }
         if value.write.is_some_and(|write| *ended < write.asked) {
-            return Err(alone(operation, *read, "nobody had asked for it to be written yet", name));
+            return Err(alone(operation, *read, "its write had not been invoked yet", name));
         }
         if Some(*ended) < value.there_by {
             (value.there_by, value.first) = (Some(*ended), Some(operation));

@@ -149,7 +149,7 @@ fn unknown(read: &Operation, value: u64, name: Names<'_>) -> Box<Contradiction> 
         at: read.asked,
         hosts: BTreeSet::from([read.host]),
         fact: format!("{value} is in the set that a client reads on {}", name(read.host)),
-        but: "nobody had added it by then, or whoever asked to was refused".to_owned(),
+        but: "no client had added it by then, or the request was refused".to_owned(),
     })
 }
 

@@ -131,11 +131,11 @@ impl<'a> Judged<'a> {
             [one, ..] => format!("{} of {} shards", count(missing.len() as u64), count(one.of)),
         };
         if report.seeds.is_endless() {
-            return Some(format!("no report of {which}: that part of the seeds was not judged"));
+            return Some(format!("no result from {which}: that part of the seeds was not judged"));
         }
         let seeds: u64 = missing.iter().map(|shard| shard.count(report.seeds)).sum();
         let were = if seeds == 1 { "was" } else { "were" };
-        Some(format!("no report of {which}: {} {} {were} not judged", count(seeds), noun(seeds, "seed")))
+        Some(format!("no result from {which}: {} {} {were} not judged", count(seeds), noun(seeds, "seed")))
     }
 
     /// How many seeds were played, and of how many in the shards of this report, if they have an end: `250 of 400`.
@@ -345,7 +345,7 @@ impl<'a> Judged<'a> {
     fn seeds(&self) -> Case {
         let (report, name) = (self.report, "every shard");
         if let Some(message) = self.missing() {
-            let advice = "look at the job of each missing shard: it was cancelled, or it ended before it wrote its report";
+            let advice = "look at the job of each missing shard: it was cancelled, or it ended before it had played a seed or written its report";
             return self.failed("seeds", name, Finding::error("shard_missing", message), advice);
         }
         let stopped = || format!("stopped after {} seeds", self.played());

@@ -90,7 +90,7 @@ pub(crate) enum Command {
     Why(WhyArgs),
     /// Draw one drill as a page: lanes, messages, faults, roles and numbers over time
     Report(ReportArgs),
-    /// Run a recorded failure again: is it still the same run?
+    /// Run a recorded failure again, and compare it with the recording
     Replay(ReplayArgs),
     /// Merge the reports of a campaign's shards, and end as the whole campaign would
     Merge(MergeArgs),
@@ -141,7 +141,7 @@ pub(crate) struct RunArgs {
     /// How fast to show it: 1x is real time [default: quiet stretches shortened, half a minute at most]
     #[arg(long, value_name = "N", requires = "watch")]
     pub(crate) speed: Option<Speed>,
-    /// Write what clients asked and were told: *.edn for Elle, *.json for Porcupine; for one scenario
+    /// Write the clients' history: *.edn for Elle, *.json for Porcupine; for one scenario
     #[arg(long, value_name = "FILE", value_parser = history)]
     pub(crate) history: Option<PathBuf>,
     /// Output format
@@ -225,9 +225,10 @@ pub(crate) struct MergeArgs {
     /// Also draw the result as a page
     #[arg(long, value_name = "FILE")]
     pub(crate) report: Option<PathBuf>,
-    /// Folder with the scenarios that the campaign kept, so that annotations can point to them
-    #[arg(long, value_name = "FOLDER", default_value = "scenarios/regressions")]
-    pub(crate) kept: PathBuf,
+    /// Folder with the scenarios that the campaign kept, so that annotations can point to them [default: findings; for our
+    /// cluster, scenarios/regressions]
+    #[arg(long, value_name = "FOLDER")]
+    pub(crate) kept: Option<PathBuf>,
 }
 
 /// `firedrill shrink`.
@@ -414,7 +415,7 @@ begins with this line:
 
   #:schema ./scenario.schema.json")]
 pub(crate) struct SchemaArgs {
-    /// Whose files [default: those of the last back end]
+    /// Whose files [default: the last of these]
     #[arg(value_name = "BACK END")]
     pub(crate) backend: Option<String>,
 }

@@ -68,7 +68,13 @@ impl<'a> Context<'a> {
     /// Reads an artifact.
     pub(super) fn artifact(&self, path: &Path) -> Result<Case<'a>, Halt> {
         let (shown, json) = (path.display().to_string(), artifact::read(path)?);
-        let recorded = Artifact::from_json(&json, &shown)?;
+        let recorded = Artifact::from_json(&json, &shown).map_err(|error| {
+            if serde_json::from_str::<crate::campaign::Report>(&json).is_err() {
+                return Halt::from(error);
+            }
+            let advice = "name a file that the campaign kept, or read the report with `merge`";
+            format!("{shown} is the report of a campaign, not of one run; {advice}").into()
+        })?;
         let (path, text) = (recorded.path.clone().into(), recorded.scenario.clone());
         let source = Source { path, text, artifact: Some((shown.clone(), json)) };
         let (backend, demands) = self.choose(&source);
@@ -155,7 +161,7 @@ impl<'a> Context<'a> {
             writeln!(
                 self.err,
                 "note: this run has another digest than the recorded one, which {ended}. A digest belongs to one \
-                 version of the code; `firedrill replay` shows where the runs part"
+                 version of the code; `firedrill replay` shows where the runs diverge"
             )?;
         }
         let command = |program: &str| case.command(program, verb, outcome.seed, &outcome.flags);

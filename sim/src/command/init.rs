@@ -28,14 +28,14 @@ fn of_a_system() -> Starter {
     Starter {
         templates: vec![
             Template::new("scenarios/power-loss.toml", "a first drill", starter::SCENARIO),
-            Template::new("tests/drills.rs", "a small system to replace by yours", starter::target()),
+            Template::new("tests/drills.rs", "a small system to replace with yours", starter::target()),
             Template::new(".cargo/config.toml", "`cargo drill`, the command of your system", ALIAS),
         ],
         next: &[
             ("test --test drills", "plays every drill, and 200 random ones"),
             ("drill run", "tells what happens in each"),
             ("drill report scenarios/power-loss.toml", "draws one as a page"),
-            ("drill list", "what scenario files can say"),
+            ("drill list", "the keys, verbs, facts and events of scenario files"),
         ],
         program: Some("cargo"),
         advice: "",
@@ -55,7 +55,7 @@ fn of_a_program(command: &str) -> Starter {
         next: &[
             ("run DRILL", "what happens, and what your program prints"),
             ("fuzz DRILL", "random drills of it"),
-            ("list programs", "what else a drill can say"),
+            ("list programs", "the other keys, verbs, facts and events"),
         ],
         program: None,
         advice: "The workflow has a place for the step that builds your program.",

@@ -2,7 +2,7 @@
 //!
 //! It ends as a single machine that played every seed would have. A missing shard is neither a failure of the cluster
 //! nor a pass: what it would have found is unknown, so the command ends like a campaign that missed a goal. A shard
-//! that stopped early because its time was up is not missing; the report mentions it.
+//! that stopped early because its time was up is not missing, unless it played no seed at all; the report mentions it.
 //!
 //! What depends on all seeds is judged again: goals, and seeds that were a hundred times as busy as the median. One that
 //! stood out in its shard may be normal for the whole campaign, and the other way round.
@@ -37,7 +37,8 @@ pub(super) fn merge(context: &mut Context<'_>, args: &MergeArgs) -> Result<Exit,
     })?;
     report.judge(&backend.terms(&report));
     // The files of failures are where the shards ran, not here.
-    let folder = args.kept.to_string_lossy();
+    let usual = if report.backend == "cluster" { "scenarios/regressions" } else { "findings" };
+    let folder = args.kept.as_deref().unwrap_or(Path::new(usual)).to_string_lossy();
     let judged = Judged::new(backend, &report, Demand::EveryShard, &folder, None);
     text::campaign::tell(&judged, args.format, context.out, context.err)?;
     args.report
@@ -141,10 +142,10 @@ fn read(path: &Path) -> Result<Report, Refused> {
 }
 
 fn merged(reads: Vec<Read>) -> Result<Report, Refused> {
-    match Report::merge(reads.iter().map(|read| read.report.clone())) {
-        Ok(report) => Ok(report),
-        Err(error) => Err(blame(error, &reads)),
-    }
+    let reports = || reads.iter().map(|read| read.report.clone());
+    let all = Report::merge(reports()).map_err(|error| blame(error, &reads))?;
+    let has_played = |report: &Report| report.complete || report.totals.seeds > 0 || report.refused.is_some();
+    Ok(Report::merge(reports().filter(has_played)).unwrap_or(all))
 }
 
 /// Finds the two files that do not go together.

@@ -60,7 +60,7 @@ When one fails:
   firedrill report FILE         the same drawn: lanes, messages, faults, in one page
 
 A drill of your own:
-  firedrill list programs       everything that a drill of a server can say
+  firedrill list programs       the keys, verbs, facts and events for a server
   firedrill list verbs          what a step can do to the cluster that comes with firedrill
   firedrill list facts          what an expectation can demand
   firedrill validate FILE       every mistake at once, each with its line

@@ -309,7 +309,7 @@ impl<'s, F: Demand> Expectations<'s, F> {
 
 pub(crate) const ENDED_EARLY: &str = "the run ended before it was decided";
 /// Why an expectation did not hold that never began to count.
-pub(crate) const NEVER_OPENED: &str = "its `from` never came, so nothing was looked at";
+pub(crate) const NEVER_OPENED: &str = "its `from` never came, so it was not checked";
 const NOT_HAPPENED: &str = "it did not happen";
 const NOBODY: &str = "none of the nodes it asks runs";
 
@@ -408,6 +408,6 @@ mod tests {
         let mut all = Expectations::new(&never);
         all.end_drill(AT, &Says(Some(false)));
         let seen = all.results(|_| String::new()).remove(0).seen;
-        assert_eq!(seen.as_deref(), Some("its `from` never came, so nothing was looked at"));
+        assert_eq!(seen.as_deref(), Some("its `from` never came, so it was not checked"));
     }
 }

@@ -206,10 +206,13 @@ impl<'s, S: System> Simulated<'s, S> {
         }
         if let Some(host) = self.watch.stuck {
             let name = self.scenario.name_of(host).to_owned();
-            let fact = format!("{name} wants to be woken at the very moment at which it was woken");
+            let fact = format!("{name} sets its timer to the instant at which it just fired");
             self.break_off(violation(self.now(), TIME_GOES_ON, fact));
         } else if self.options.inputs_max.is_some_and(|most| self.watch.inputs > most) {
-            let fact = format!("{} inputs were handled, and there is no end to it", self.watch.inputs);
+            let fact = format!(
+                "{} inputs were handled without the cluster coming to rest: a livelock",
+                self.watch.inputs
+            );
             self.break_off(violation(self.now(), TIME_GOES_ON, fact));
         }
         for (host, id, answer) in std::mem::take(&mut self.watch.answers) {
@@ -226,7 +229,7 @@ impl<'s, S: System> Simulated<'s, S> {
             self.ended(host, HAS_LEFT);
             let is_excused = self.stopping.contains(&host) || self.watch.refused.contains(&host);
             if self.judges_exits && !is_excused {
-                let fact = format!("{} has left, and nobody asked it to", self.scenario.name_of(host));
+                let fact = format!("{} exited without being asked to", self.scenario.name_of(host));
                 self.break_off(violation(self.now(), STAYS_UP, fact));
             }
         }

@@ -154,12 +154,14 @@ impl Traffic {
                 self.written += 1;
                 // What is never overwritten is missed in the end if it was lost.
                 let own = self.keyed && client.rng.chance_ppm(500_000);
+                // Nobody may have read a shared key since the last fault, and a write would hide what that did to it.
+                let is_recovering = self.keyed && self.calm_since > Instant::ZERO;
                 let fresh = self.load.keys + self.written;
                 // An eventual store is judged by its last values, and later writes to a shared key would hide a rollback.
                 let key = match client.once.take_if(|_| own) {
                     Some(once) => once,
                     None if own && self.load.is_eventual => *client.once.insert(fresh),
-                    None if own => fresh,
+                    None if own || is_recovering => fresh,
                     None => key,
                 };
                 Call::Write(key, self.written)
@@ -211,7 +213,7 @@ impl Traffic {
         let client = &mut self.clients[index];
         // Who asks what is there and hears "written" has no answer.
         let is_none = answer == Answer::Written && matches!(self.history[place].call, Call::Read(_));
-        if client.waits != Some(place) || is_none {
+        if client.waits != Some(place) || is_none || at > asked.after(self.load.patience) {
             return;
         }
         client.waits = None;
@@ -339,6 +341,17 @@ mod tests {
         ask(&mut traffic, 2);
         traffic.answered(RequestId(2), Instant::ZERO, Answer::Value(None), true);
         assert!(traffic.is_read_back());
+    }
+
+    #[test]
+    fn an_answer_after_the_patience_is_not_heard() {
+        let load = ClientLoad { count: 1, patience: Duration::from_millis(5), ..ClientLoad::USUAL };
+        for (after_us, is_heard) in [(5_000, true), (5_001, false)] {
+            let mut traffic = Traffic::new(load, true, vec![0], &Seed::from_u64(1));
+            traffic.asked(0, HostIx(0), Call::Write(1, 1), Instant::ZERO, Some(RequestId(1)));
+            traffic.answered(RequestId(1), Instant::from_micros(after_us), Answer::Written, true);
+            assert_eq!(traffic.history()[0].answer.is_some(), is_heard);
+        }
     }
 
     #[test]

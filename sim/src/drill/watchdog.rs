@@ -59,7 +59,7 @@ fn watch() {
                 let at = time(Duration::from_micros(run.at_us.load(Ordering::Relaxed)));
                 let name = &run.name;
                 eprintln!(
-                    "  … {name}: since {at} of the run, a node computes and does not return; is that an endless loop?"
+                    "  … {name}: since {at} of the run, a node's handler has not returned; is that an infinite loop?"
                 );
             }
         }

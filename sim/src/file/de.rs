@@ -15,11 +15,12 @@ pub fn configured<T: DeserializeOwned>(table: &Table, problems: &mut Problems) -
     match T::deserialize(Reader::of(&Value::Table(table.clone()))) {
         Ok(value) => Some(value),
         Err(Wrong { why, at }) => {
-            problems.add(
-                at.unwrap_or(table.span),
-                format!("the configuration cannot be read: {why}"),
-                "here",
-            );
+            let what = format!("the configuration cannot be read: {why}");
+            let problem = problems.add(at.unwrap_or(table.span), what, "here");
+            let unknown = why.strip_prefix("unknown field `").and_then(|rest| rest.split('`').next());
+            if let Some(help) = unknown.and_then(super::misplaced) {
+                problem.help(help);
+            }
             None
         }
     }
@@ -80,7 +81,7 @@ impl<'de> de::Deserializer<'de> for Reader<'_> {
                 number.map_err(de::Error::custom).and_then(|number| visitor.visit_f64(number))
             }
             Value::Bool(truth) => visitor.visit_bool(*truth),
-            Value::Date => Err(de::Error::custom("a date cannot stand here; write it in quotes")),
+            Value::Date => Err(de::Error::custom("a date is not allowed here; write it in quotes")),
             Value::List(items) => visitor.visit_seq(Items(items.iter())),
             Value::Table(table) => visitor.visit_map(Entries { left: table.entries.iter(), value: None }),
         }
@@ -123,7 +124,7 @@ impl<'de> de::Deserializer<'de> for Reader<'_> {
         visitor: V,
     ) -> Result<V::Value, Wrong> {
         let Value::Text(word) = self.value else {
-            return Err(de::Error::custom(format!("a word is wanted, not {}", self.value.what())));
+            return Err(de::Error::custom(format!("expected a word, not {}", self.value.what())));
         };
         visitor.visit_enum(word.clone().into_deserializer())
     }

@@ -209,10 +209,10 @@ impl Gather<'_, '_> {
                 self.problems
                     .add(
                         at(file, place),
-                        format!("this is no TOML: {}", error.message()),
+                        format!("this is not TOML: {}", error.message()),
                         "the first error is here",
                     )
-                    .help("the file is read no further than this; what stands below may hold more problems");
+                    .help("parsing stopped here; the rest of the file may have more problems");
             }
             Ok(document) => self.includes(path, file, document.get_ref()),
         }
@@ -252,7 +252,7 @@ impl Gather<'_, '_> {
                     .map(|file| file.path.as_str())
                     .collect();
                 self.problems
-                    .add(span, "includes go round in a circle", "leads back to a file that is being read")
+                    .add(span, "the includes form a cycle", "leads back to a file that is being read")
                     .help(cycle.join(" includes "));
             }
             return;

@@ -158,10 +158,10 @@ impl<'t> Fields<'t> {
     /// An address that can be dialled.
     pub fn address(&self, name: &str, problems: &mut Problems) -> Option<std::net::SocketAddr> {
         let parse = |text: &str| match text.parse::<std::net::SocketAddr>() {
-            Ok(addr) if addr.port() == 0 => Err("port 0 is no port that peers can dial".into()),
+            Ok(addr) if addr.port() == 0 => Err("peers cannot dial port 0".into()),
             Ok(addr) if addr.ip().is_unspecified() => Err("nobody can dial a wildcard address".into()),
             Ok(addr) => Ok(addr),
-            Err(_) => Err("it is no address with a port; host names are not looked up".to_string()),
+            Err(_) => Err("it is not an address with a port; host names are not looked up".to_string()),
         };
         self.parsed(name, parse, problems)
     }
@@ -387,7 +387,14 @@ fn unknown<I: Iterator<Item = &'static str>>(
 ) {
     problems
         .add(entry.key_span, format!("unknown key `{}` in {what}", entry.key), "not known here")
-        .help(suggestion(&entry.key, known, "the keys here"));
+        .help(misplaced(&entry.key).unwrap_or_else(|| suggestion(&entry.key, known, "the keys here")));
+}
+
+/// The advice for a key of the whole file that stands in a table, as it does when it is added at the end.
+#[doc(hidden)]
+pub fn misplaced(key: &str) -> Option<String> {
+    let is_top = ["fails", "seed", "time_limit", "include"].contains(&key);
+    is_top.then(|| format!("`{key}` belongs at the top of the file: move it above the first [table]"))
 }
 
 /// "did you mean …?", or the whole choice when nothing is near.

@@ -25,7 +25,8 @@ use std::path::Path;
 pub use de::configured;
 pub use document::{Entry, Files, Node, Resolver, Table, Value, at};
 pub use fields::{
-    Fields, entry_table, id, list, mistyped, out_of_range, place_of, suggestion, text, texts, wrong,
+    Fields, entry_table, id, list, misplaced, mistyped, out_of_range, place_of, suggestion, text, texts,
+    wrong,
 };
 pub use find::{Found, Unreadable, find};
 pub use kind::{Form, Key, Kind, key, need};

@@ -65,8 +65,8 @@ pub fn offset_us(text: &str) -> Result<i64, String> {
 /// Two durations, `1ms..20ms`; the first must not exceed the second.
 pub fn span(text: &str) -> Result<(Duration, Duration), String> {
     let (low, high) = text.split_once("..").ok_or("it has no \"..\" between two durations")?;
-    let low = duration(low.trim()).map_err(|why| format!("{low:?} is no duration: {why}"))?;
-    let high = duration(high.trim()).map_err(|why| format!("{high:?} is no duration: {why}"))?;
+    let low = duration(low.trim()).map_err(|why| format!("{low:?} is not a duration: {why}"))?;
+    let high = duration(high.trim()).map_err(|why| format!("{high:?} is not a duration: {why}"))?;
     if low > high {
         return Err("it runs backwards; write the shorter one first".into());
     }
@@ -142,7 +142,7 @@ fn decimal(text: &str, places: usize) -> Result<u64, String> {
     let (whole, part) = text.split_once('.').unwrap_or((text, ""));
     let digits = |part: &str| part.chars().all(|c| c.is_ascii_digit());
     if whole.is_empty() || !digits(whole) || !digits(part) || (part.is_empty() && text.contains('.')) {
-        return Err(format!("{text:?} is no plain decimal number"));
+        return Err(format!("{text:?} is not a plain decimal number"));
     }
     if part.len() > places {
         return Err(format!("it has more than {places} decimals"));

@@ -131,7 +131,7 @@ impl Action {
             return Some(Objection {
                 key: None,
                 problem: format!("`{verb}` changes nothing"),
-                label: "nothing is to be different",
+                label: "it changes nothing",
                 help: format!("add one of {}", list(self.verb.one_of.iter().copied())),
             });
         }

@@ -60,7 +60,7 @@ pub fn claim(
         ["is", "contains", "at_least", "at_most"].iter().filter_map(|name| fields.entry(name)).collect();
     if let [first, second, ..] = given[..] {
         problems
-            .add(second.key_span, format!("`{subject}` is held against two values"), "the second")
+            .add(second.key_span, format!("`{subject}` is compared with two values"), "the second")
             .also(first.key_span, "the first")
             .help("write two expectations");
         return None;

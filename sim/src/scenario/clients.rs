@@ -7,19 +7,19 @@ use crate::file::{Fields, Key, Kind, Page, Problems, Written, key};
 /// `[clients]`.
 pub const CLIENTS: &[Key] = &[
     key("count", Kind::count(0, 1_000), "How many clients there are; 3 when absent, none when 0."),
-    key("every", Kind::DURATION, "How long a client waits from one question to the next; 100ms when absent."),
+    key("every", Kind::DURATION, "Time between two requests of a client; 100ms when absent."),
     key(
         "keys",
         Kind::count(1, 1_000),
         "How many keys they share, where the system has keys; 2 when absent. Half of the writes go to keys of their own.",
     ),
-    key("reads", Kind::SHARE, "Share of the questions that read; 50% when absent."),
+    key("reads", Kind::SHARE, "Share of the requests that are reads; 50% when absent."),
+    key("eventual", Kind::FLAG, "Eventual consistency: nodes only have to agree once faults are over."),
     key(
-        "eventual",
-        Kind::FLAG,
-        "Nodes may differ for a while: they only have to agree once faults are over.",
+        "patience",
+        Kind::DURATION,
+        "A client's timeout: after it, the outcome of the request is unknown; 2s when absent.",
     ),
-    key("patience", Kind::DURATION, "How long a client waits for an answer; 2s when absent."),
 ];
 
 /// What the clients of a drill do.

@@ -95,7 +95,7 @@ fn expect<S: Scene>(
             problems
                 .add(
                     span,
-                    "an expectation does not say when",
+                    "an expectation has no time window",
                     "no `by`, `within`, `always`, `never`, `at_end` or `sometimes`",
                 )
                 .help(
@@ -105,7 +105,7 @@ fn expect<S: Scene>(
         }
         [first, second, ..] => {
             problems
-                .add(second.key_span, "an expectation says when twice", "the second")
+                .add(second.key_span, "an expectation has two time windows", "the second")
                 .also(first.key_span, "the first")
                 .help("write two expectations");
             return None;

@@ -13,7 +13,7 @@ pub(super) const NODES: &[Key] = &[
     key(
         "count",
         Kind::count(1, HOSTS_MAX as u64),
-        "So many hosts, in place of `names`: a, b, c … or n00, n01 …",
+        "This many hosts, instead of `names`: a, b, c … or n00, n01 …",
     ),
     key("later", Kind::TEXTS, "Hosts that only an `add_node` step starts."),
     key("wall", Kind::WALLS, "How far wall clocks are off at the start."),

@@ -28,10 +28,10 @@ pub const TOP: &[Key] = &[
     key(
         "config_for",
         Kind::new(Form::Named(&Kind::CONFIG), "a table", "hosts and tables"),
-        "What single hosts have instead.",
+        "Configuration of single hosts, which overrides `config` key by key.",
     ),
     key("net", Kind::table(NET), "The network when no fault acts on it."),
-    key("clients", Kind::table(CLIENTS), "Who asks the cluster, how often, and for what."),
+    key("clients", Kind::table(CLIENTS), "The workload: how many clients, how often, and what share reads."),
     key("step", Kind::tables(STEP), "The drill: one verb at one moment."),
     key("expect", Kind::tables(EXPECT), "What must hold, and when."),
     key("oracles", Kind::table(ORACLES), "Invariants this scenario has to break."),
@@ -51,7 +51,7 @@ const ORACLES: &[Key] = &[key(
 const LIVENESS: &[Key] = &[key(
     "settle_within",
     Kind::DURATION,
-    "How long the cluster may take to recover; the system says it when absent.",
+    "How long the cluster may take to recover [default: the system's own limit].",
 )];
 
 /// The seed of a scenario that names none.

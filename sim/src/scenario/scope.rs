@@ -38,7 +38,7 @@ impl Scope<'_> {
             let known = || self.hosts.iter().map(String::as_str);
             if self.words.symbol(name).is_some() {
                 problems
-                    .add(span, format!("the symbol `{name}` cannot stand here"), "a host's name is needed")
+                    .add(span, format!("the symbol `{name}` is not allowed here"), "a host's name is needed")
                     .help(format!("the hosts are {}", list(known())));
             } else {
                 problems

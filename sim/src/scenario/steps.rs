@@ -17,7 +17,7 @@ use crate::file::{
 
 /// `[[step]]`, its one verb excepted.
 pub const STEP: &[Key] = &[
-    key("id", Kind::ID, "A name that `when` and `from` can speak of."),
+    key("id", Kind::ID, "A name that `when` and `from` can refer to."),
     key("at", Kind::DURATION, "Fires at this time from the start."),
     key(
         "when",
@@ -184,12 +184,15 @@ impl<E> Steps<E> {
                 problems
                     .add(
                         entry.node.span,
-                        format!("this step fires at {}, before one that stands above it", words(at)),
+                        format!(
+                            "this step fires at {}, before one that comes before it in the file",
+                            words(at)
+                        ),
                         "earlier",
                     )
                     .also(place, format!("fires at {}", words(latest)))
                     .help(
-                        "put the steps in the order they fire; `when` and `after` speak of the step before",
+                        "put the steps in the order they fire; `when` and `after` refer to the step before",
                     );
             }
             _ => self.latest_at = Some((at, entry.node.span)),
@@ -313,7 +316,7 @@ fn when_fires<S: Scene>(
         Written::Text(id) => {
             let step = step(id, entry, scene, problems)?;
             if step >= ix {
-                let which = if step == ix { "this very step" } else { "a step that stands below" };
+                let which = if step == ix { "this very step" } else { "a later step" };
                 let place = scene.ids().get(id).map(|(_, place)| *place);
                 let problem =
                     problems.add(entry.node.span, format!("`when` names {which}"), "has to stand above");

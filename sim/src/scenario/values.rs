@@ -169,7 +169,7 @@ fn groups(entry: &Entry, names: &dyn Names, problems: &mut Problems) -> Option<V
         let group = Entry { key: entry.key.clone(), key_span: entry.key_span, node: item.clone() };
         let Some(group) = names.target(&group, problems) else { continue };
         if let Some(symbol) = group.symbol().filter(|_| items.len() > 1) {
-            let problem = format!("`{symbol}` cannot stand beside other groups");
+            let problem = format!("`{symbol}` cannot be combined with other groups");
             problems
                 .add(item.span, problem, "drawn while the drill runs")
                 .help(format!("write partition = [\"{symbol}\"]; whoever is in no group forms one more"));

@@ -106,7 +106,7 @@ pub const NO_PANIC: InvariantRow = InvariantRow { name: "no_panic", demands: "no
 /// A run ends. Holds for every system.
 pub const TIME_GOES_ON: InvariantRow = InvariantRow {
     name: "time_goes_on",
-    demands: "nodes pause between two wakes, and do not answer each other without end",
+    demands: "there is no livelock: timers advance, and messages do not echo for ever",
 };
 /// A node that gives up is missed, whatever it says to itself. Holds for every system that does not judge that itself.
 pub const STAYS_UP: InvariantRow = InvariantRow {

@@ -100,8 +100,11 @@ impl<S: System> Backend for Systems<S> {
     }
 
     fn listings(&self) -> Vec<Listing> {
-        let name = if self.name == PROGRAMS { PROGRAMS } else { "words" };
-        vec![Listing { name, about: "Everything that such drills can say", write: list::<S> }]
+        let (name, about) = match self.name {
+            PROGRAMS => (PROGRAMS, "The keys, verbs, facts and events for drills of programs"),
+            _ => ("words", "The keys, verbs, facts and events of this system"),
+        };
+        vec![Listing { name, about, write: list::<S> }]
     }
 
     fn topics(&self) -> &'static [Topic] {

@@ -20,7 +20,7 @@ pub(super) fn list<S: System>(out: &mut dyn Write) -> io::Result<()> {
     for verb in &words.verbs {
         writeln!(out, "  {}\n      {}", verb.example, verb.doc)?;
     }
-    section("Whom it acts on, beside hosts by name", &rows(&words.symbols, |row| (row.name, row.doc)), out)?;
+    section("Targets, besides host names", &rows(&words.symbols, |row| (row.name, row.doc)), out)?;
     section("Kinds of message, for `only`", &rows(&words.messages, |row| (row.name, row.doc)), out)?;
     section("Events, to wait for or to expect", &rows(&words.events, |row| (row.name, row.doc)), out)?;
     section("Facts, to expect", &rows(&words.facts, |row| (row.name, row.doc)), out)?;

@@ -192,7 +192,7 @@ fn tell_calls(key: u64, calls: &[Asked], text: &mut String) {
         return;
     }
     // Writing to a string never fails.
-    let _ = writeln!(text, "\n  What clients asked and were told of key {key}");
+    let _ = writeln!(text, "\n  The clients' history of key {key}");
     let left_out = calls.len().saturating_sub(CALLS_MAX);
     if left_out > 0 {
         let _ = writeln!(text, "             … {left_out} earlier calls");

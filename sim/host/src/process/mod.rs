@@ -350,7 +350,7 @@ impl Process {
             self.calls += 1;
             if self.calls == CALLS_MAX {
                 return self.give_up(
-                    &format!("makes one system call after the other, {CALLS_MAX} at one moment, and never waits"),
+                    &format!("makes {CALLS_MAX} system calls in a row without blocking"),
                     "Simulated time passes only when a program waits: let it sleep or block between two calls.",
                 );
             }
@@ -384,7 +384,7 @@ impl Process {
         if signal == TOO_LONG {
             return self.give_up(
                 &format!(
-                    "has computed for {TURN_SECONDS_MAX} s without asking the system for anything, last at {at:#x}"
+                    "has computed for {TURN_SECONDS_MAX} s without a system call, last at {at:#x}"
                 ),
                 "Give it less to do. If it should not be busy, it hangs: a debugger shows what is at that address.",
             );

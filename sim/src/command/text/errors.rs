@@ -16,7 +16,7 @@ use crate::terminal::{self, wrap::hanging};
 
 /// What to look for when two runs of one seed differ.
 pub(super) const UNSEEDED: &str = "Look for randomness that does not come from `Boot::seed` (`thread_rng`, the order of a hash map), for a \
-    clock beside the `Now` that a node is given (`SystemTime::now`, `Instant::now`), and for what runs share, such as a `static`. In a \
+    clock other than the `Now` that a node is given (`SystemTime::now`, `Instant::now`), and for what runs share, such as a `static`. In a \
     program, the instruction RDRAND draws real randomness: C++ has it behind `std::random_device`. In the cluster that comes with \
     firedrill it is our bug: please report it.";
 
@@ -87,7 +87,7 @@ pub(in crate::command) fn void(played: &Played) -> Option<String> {
 pub(in crate::command) fn parted(seed: u64, difference: &Difference) -> Halt {
     let happening = difference.event.as_ref().and_then(|event| event.happening.as_ref());
     let at = happening.map_or_else(String::new, |it| format!(" at {}, where {}", moment(it.at_us), it.text));
-    Halt::NotDeterministic(format!("not deterministic: two runs of seed {seed} part{at}. {UNSEEDED}"))
+    Halt::NotDeterministic(format!("not deterministic: two runs of seed {seed} diverge{at}. {UNSEEDED}"))
 }
 
 /// A seed failed once, and not again.

@@ -1,10 +1,12 @@
 //! The clients of a cluster under drills: whether they are served, and whether what they were told can be true.
 
+use std::collections::BTreeSet;
+
 use firedrill_world::{HostIx, HostState, Instant};
 
 use super::basis::READ_BACK;
 use super::{Simulated, Turn, violation};
-use crate::clients::{self, Answer, Clients, Operation};
+use crate::clients::{self, Answer, Call, Clients, Operation};
 use crate::drill::agenda::Agenda;
 use crate::drill::traffic::Traffic;
 use crate::outcome::{EntryKind, Violation};
@@ -100,6 +102,23 @@ impl<S: System> Simulated<'_, S> {
         format!("; {} {refusal}{hint}", self.scenario.name_of(host))
     }
 
+    /// Where no read ever saw what a client wrote, the file is more likely wrong than the system: shows the last answer.
+    fn doubt_reads(&self, history: &[Operation]) -> String {
+        let written = history
+            .iter()
+            .filter_map(|it| if let Call::Write(key, value) = it.call { Some((key, value)) } else { None });
+        let written: BTreeSet<(u64, u64)> = written.collect();
+        let sees_a_write = |it: &Operation| matches!(it.answer, Some((_, Answer::Value(Some(value)))) if written.contains(&(it.call.key(), value)));
+        let last_read = |it: &Operation| Some((it.host, S::last_read(self.sim.machine(it.host)?)?));
+        match history.iter().rev().find_map(last_read) {
+            Some((host, read)) if !history.iter().any(sees_a_write) => format!(
+                "; no read ever returned a written value, so check `write`, `read` and `value`: {} {read}",
+                self.scenario.name_of(host)
+            ),
+            _ => String::new(),
+        }
+    }
+
     /// Whether clients ask anything new.
     pub(in crate::drill) fn has_traffic(&self) -> bool {
         self.clients.as_ref().is_some_and(|(_, traffic)| !traffic.is_resting())
@@ -155,7 +174,8 @@ impl<S: System> Simulated<'_, S> {
             || "nobody answers".to_owned(),
             |host| format!("{} does not answer", self.scenario.name_of(HostIx(host))),
         );
-        let seen = format!("clients read everything once more, and {who} for key {key}");
+        let last = self.clients.as_ref().map(|(_, traffic)| self.last_refusal(traffic)).unwrap_or_default();
+        let seen = format!("in the final reads, {who} for key {key}{last}");
         Err(Box::new(Violation { liveness: true, ..violation(self.sim.now(), ANSWERS_CLIENTS, seen) }))
     }
 
@@ -179,7 +199,7 @@ impl<S: System> Simulated<'_, S> {
         let judged = clients::converged(history, last, &name)
             .and_then(|()| if has_right_clocks { clients::kept_order(history, last, &name) } else { Ok(()) });
         judged.map_err(|found| {
-            (broken.fact, broken.contradiction) = (found.fact, found.but);
+            (broken.fact, broken.contradiction) = (found.fact, found.but + &self.doubt_reads(history));
             broken.nodes = found.hosts.into_iter().map(name).collect();
             Box::new(broken)
         })?;
@@ -216,7 +236,7 @@ impl<S: System> Simulated<'_, S> {
         if let Err(found) = clients::check(traffic.history(), &name) {
             self.break_off(Violation {
                 nodes: found.hosts.into_iter().map(name).collect(),
-                contradiction: found.but,
+                contradiction: found.but + &self.doubt_reads(traffic.history()),
                 ..violation(found.at, LINEARIZABLE, found.fact)
             });
         }
