@@ -3,10 +3,10 @@
 
 use std::collections::BTreeSet;
 
-use firedrill_core::netting::movement::Leg;
+use firedrill_core::netting::movement::{Leg, Movement};
 use firedrill_core::netting::names::Account;
 use firedrill_core::netting::store::memory::LedgerState;
-use firedrill_core::netting::store::{Answer, Post, Request};
+use firedrill_core::netting::store::{Answer, Outcome, Post, Request};
 
 use super::super::{Broken, Rule};
 use super::tracker::{posting, transferred};
@@ -31,6 +31,10 @@ impl Auditor for RejectedForCause {
 
     fn went_back(&mut self, _tracker: &MoneyTracker, store: &LedgerState) {
         self.drained = transferred(store).flat_map(drained).collect();
+        // The rejections that the store still has were judged when they were made.
+        let rejected =
+            store.entries.values().filter(|entry| matches!(entry.outcome, Some(Outcome::Rejected(_))));
+        self.drained.extend(rejected.flat_map(|entry| unpaid(&entry.movement)));
     }
 
     fn transacted(&mut self, tracker: &MoneyTracker, transaction: &Transaction<'_>) -> Verdict {
@@ -51,9 +55,7 @@ impl Auditor for RejectedForCause {
             if let Request::ReplayOne { session, seq } = transaction.request
                 && let Some(entry) = transaction.store.entries.get(&(session.clone(), *seq))
             {
-                // They may have promised it already.
-                let lacking = entry.movement.wallet_legs().filter(|leg| leg.minor > 0);
-                self.drained.extend(lacking.map(|leg| leg.account.clone()));
+                self.drained.extend(unpaid(&entry.movement));
             }
             return Ok(());
         }
@@ -73,4 +75,9 @@ impl Auditor for RejectedForCause {
 fn drained(legs: &[Leg]) -> impl Iterator<Item = Account> {
     let debits = legs.iter().filter(|leg| leg.minor < 0 && leg.account.is_wallet());
     debits.map(|leg| leg.account.clone())
+}
+
+/// The wallets that a rejected movement was to pay. They may have promised that money already.
+fn unpaid(movement: &Movement) -> impl Iterator<Item = Account> {
+    movement.wallet_legs().filter(|leg| leg.minor > 0).map(|leg| leg.account.clone())
 }
