@@ -58,7 +58,7 @@ pub struct Outcome {
     /// What the issuance came to; `None` where nobody issues, and where no timeline was kept.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub issuance: Option<IssuanceReport>,
-    /// What the netting came to; `None` where nobody nets, and where no timeline was kept.
+    /// What the netting came to; `None` where nobody nets.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub netting: Option<NettingReport>,
     /// The numbers.

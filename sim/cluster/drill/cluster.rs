@@ -115,6 +115,13 @@ impl<'e, 's> Cluster<'e, 's> {
         self.observer.world.facts_so_far().map(|(_, facts)| facts.timing.suspicion).max().unwrap_or_default()
     }
 
+    /// Whether a running node's push interval is longer than the suspicion timeout of another.
+    pub(super) fn has_rounds_beyond_suspicion(&self) -> bool {
+        let running = self.observer.world.hosts().iter().filter(|host| host.running().is_some());
+        let timings = running.map(|host| host.facts.timing);
+        timings.clone().map(|timing| timing.push).max() > timings.map(|timing| timing.suspicion).min()
+    }
+
     /// Hands the settings of a restart to its hosts.
     fn roll_out(&mut self, action: &Action) {
         let Some(over) = action.args.config("config") else { return };

@@ -39,9 +39,7 @@ pub(super) fn of(conductor: Drill<'_, '_>, label: EngineLabel, seed: u64, settle
     let observer = cluster.observer;
     let issuance = observer.takeovers.report(engine);
     let mut netting = None;
-    if observer.timeline.is_on() {
-        engine.with_store(&mut |store| netting = Some(stored::report(store, observer.lost)));
-    }
+    engine.with_store(&mut |store| netting = Some(stored::report(store, observer.lost)));
     let all_met = observer.expectations.all_held() && unfired.is_empty();
     let verdict = match &observer.violation {
         Some(violation) if !violation.liveness => Verdict::Safety,

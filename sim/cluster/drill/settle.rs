@@ -41,6 +41,9 @@ pub(super) fn settle(conductor: &mut Drill<'_, '_>, settled: &mut Settled) -> Ru
     let mut bound = allow(cluster, began, &history, settled);
     let patience = cluster.suspicion_longest().saturating_mul(PARTED_FOR);
     let slice = (push / 4).max(Duration::from_millis(1));
+    // Views then fall apart between two looks, and some rounds come in time by luck.
+    let is_flapping = cluster.has_rounds_beyond_suspicion();
+    let steady = if is_flapping { push.saturating_mul(10) } else { push };
     let mut agreed_since: Option<Instant> = None;
     let mut parted_since: Option<Instant> = None;
     loop {
@@ -48,7 +51,11 @@ pub(super) fn settle(conductor: &mut Drill<'_, '_>, settled: &mut Settled) -> Ru
         let now = cluster.engine.now();
         let verdict = cluster.observer.convergence(&*cluster.engine);
         agreed_since = if verdict.is_ok() { agreed_since.or(Some(now)) } else { None };
-        if agreed_since.is_some_and(|since| now >= since.after(push)) {
+        if is_flapping {
+            agreed_since =
+                agreed_since.zip(cluster.observer.agreement.since()).map(|(seen, exact)| seen.max(exact));
+        }
+        if agreed_since.is_some_and(|since| now >= since.after(steady)) {
             break;
         }
         if let Err(why) = verdict {

@@ -11,11 +11,12 @@ use firedrill::file::{Entry, Problem, Table, Value, Written};
 use firedrill_core::config::{Config, Layer, Origin};
 use toml::de::DeTable;
 
-use super::model::{Host, HostIx, Start, Step};
+use super::model::{Host, HostIx, Start, Step, Target};
 use super::write::settings;
 
-const CHANGEABLE: &str = "a restart changes `cluster.push_interval_ms`, `cluster.suspicion_timeout_ms`, `issuance`, `netting` and \
-                          `netting.sweep`; use the step `rotate_secret` for secrets, `addr` for the address, and [config_for] for the rest";
+const CHANGEABLE: &str = "a restart changes `cluster.push_interval_ms`, `cluster.suspicion_timeout_ms`, and the keys of `issuance`, \
+    `netting` and `netting.sweep` except `enabled`; use the step `rotate_secret` for secrets, `addr` for the address, and \
+    [config_for] for the rest";
 
 /// The settings that a step brings, if any.
 pub(crate) fn of(step: &Step) -> Option<&Table> {
@@ -51,15 +52,15 @@ pub(crate) fn adopt(config: &mut Config, from: &Config) {
 }
 
 /// The configuration of a host with these settings laid over it.
-pub(crate) fn lay_over(host: &Host, config: &Config, over: &Table) -> Result<Config, Problem> {
+pub(crate) fn lay_over(host: &Host, config: &Config, over: &Table) -> Result<Config, Box<Problem>> {
     let refuse = |what: String, help: &str| {
         let mut problem = Problem::new(over.span, what, "these settings");
         problem.help(help);
-        problem
+        Box::new(problem)
     };
     for section in &over.entries {
         if let Some(key) = fixed_key(section) {
-            return Err(refuse(format!("`{key}` does not change when a host restarts"), CHANGEABLE));
+            return Err(refuse(format!("`{key}` is not a setting that a restart can change"), CHANGEABLE));
         }
         let is_off = match section.key.as_str() {
             "issuance" => config.issuance.is_none(),
@@ -78,8 +79,14 @@ pub(crate) fn lay_over(host: &Host, config: &Config, over: &Table) -> Result<Con
     let layers = [0, 1].map(|ix| Layer { table: &tables[ix], origin: Origin { name: "", text: &texts[ix] } });
     let read = Config::from_layers(&layers, &BTreeMap::new()).map_err(|problems| {
         let first = &problems.as_slice()[0];
+        // Its lines are those of the texts above.
+        let message = first.message.split(" (line ").enumerate().map(|(ix, part)| match ix {
+            0 => part,
+            _ => part.split_once(')').map_or(part, |(_, rest)| rest),
+        });
         let help = first.help.as_deref().unwrap_or("`firedrilld --keys` explains each key");
-        refuse(format!("`{}` would not start: {}", host.name, first.message), help)
+        let help = format!("{help}; if it relies on an earlier restart that may not reach this host, repeat those settings here");
+        refuse(format!("`{}` would not start: {}", host.name, message.collect::<String>()), &help)
     })?;
     let mut changed = config.clone();
     adopt(&mut changed, &read);
@@ -104,19 +111,16 @@ fn fixed_key(section: &Entry) -> Option<String> {
 
 /// Every configuration that the steps may give a host.
 ///
-/// A step that names its hosts and has a fixed moment is certain. Any other may come at any point, or not at all.
-pub(crate) fn versions(hosts: &[Host], ix: HostIx, steps: &[Step]) -> Result<Vec<Config>, Problem> {
+/// A step that may miss the host, or has no fixed moment, may come at any later point or not at all.
+pub(crate) fn versions(hosts: &[Host], ix: HostIx, steps: &[Step]) -> Result<Vec<Config>, Box<Problem>> {
     let host = &hosts[ix.0];
-    let (mut certain, mut possible) = (Vec::new(), Vec::new());
-    for (step, over) in steps.iter().filter_map(|step| Some((step, of(step)?))) {
-        let is_named = step.action.args.hosts("target").contains(&ix);
-        if is_named && matches!(step.start, Start::At(_)) {
-            certain.push(over);
-        } else if is_named || step.action.args.targets().any(|target| target.symbol().is_some()) {
-            possible.push(over);
-        }
-    }
-    if certain.is_empty() && possible.is_empty() {
+    let may_reach = |step: &&Step| {
+        step.action.args.hosts("target").contains(&ix)
+            || step.action.args.targets().any(|target| target.symbol().is_some())
+    };
+    let changes: Vec<(&Step, &Table)> =
+        steps.iter().filter(may_reach).filter_map(|step| Some((step, of(step)?))).collect();
+    if changes.is_empty() {
         return Ok(Vec::new());
     }
     let lay = |config: &Config, over: &Table| {
@@ -127,14 +131,16 @@ pub(crate) fn versions(hosts: &[Host], ix: HostIx, steps: &[Step]) -> Result<Vec
                 let what = format!("`issuer` names \"{id}\", but no host has this node id");
                 let mut problem = Problem::new(over.span, what, "these settings");
                 problem.help("name one of the hosts");
-                Err(problem)
+                Err(Box::new(problem))
             }
             _ => Ok(changed),
         }
     };
+    let (timed, untimed): (Vec<_>, Vec<_>) =
+        changes.into_iter().partition(|(step, _)| matches!(step.start, Start::At(_)));
+    let mut possible: Vec<&Table> = untimed.into_iter().map(|(_, over)| over).collect();
     let (mut all, mut current) = (Vec::new(), vec![unchanged(host)]);
-    let mut certain = certain.into_iter();
-    loop {
+    for place in 0..=timed.len() {
         let mut next = 0;
         while let Some(config) = current.get(next).cloned() {
             for over in &possible {
@@ -146,16 +152,35 @@ pub(crate) fn versions(hosts: &[Host], ix: HostIx, steps: &[Step]) -> Result<Vec
             next += 1;
         }
         all.extend(current.iter().cloned());
-        let Some(over) = certain.next() else { return Ok(all) };
+        let Some((step, over)) = timed.get(place) else { break };
+        if !has_reached(step, hosts, ix, timed.get(place + 1).map(|(next, _)| *next)) {
+            possible.push(over);
+            continue;
+        }
         let mut changed = Vec::new();
         for config in &current {
             changed.extend(Some(lay(config, over)?).filter(|config| !changed.contains(config)));
         }
         current = changed;
     }
+    Ok(all)
+}
+
+/// Whether a step with a fixed moment is sure to have restarted the host, and is over, before the `next` one fires.
+fn has_reached(step: &Step, hosts: &[Host], ix: HostIx, next: Option<&Step>) -> bool {
+    let Start::At(at) = step.start else { return false };
+    let last = step.until.unwrap_or(at);
+    let firings =
+        step.every.map_or(1, |every| last.saturating_sub(at).as_micros() / every.as_micros().max(1) + 1);
+    let reaches = |target: &Target| {
+        hosts[ix.0].from_start
+            && (*target == Target::ALL || *target == Target::NEXT && firings >= hosts.len() as u128)
+    };
+    let is_over = next.is_none_or(|next| matches!(next.start, Start::At(next) if next >= last));
+    is_over && (step.action.args.hosts("target").contains(&ix) || step.action.args.targets().any(reaches))
 }
 
 /// The first problem with the settings that restarts bring.
 pub(crate) fn problem(hosts: &[Host], steps: &[Step]) -> Option<Problem> {
-    (0..hosts.len()).find_map(|ix| versions(hosts, HostIx(ix), steps).err())
+    (0..hosts.len()).find_map(|ix| versions(hosts, HostIx(ix), steps).err()).map(|problem| *problem)
 }

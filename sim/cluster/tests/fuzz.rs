@@ -40,6 +40,14 @@ fn no_drawn_drill_breaks_an_invariant_and_the_report_does_not_tell_how_many_thre
 }
 
 #[test]
+fn a_drill_of_a_campaign_counts_the_movements_that_were_accepted() {
+    use firedrill_drills::fuzz::{Netting, Profile as _, Venue, options};
+    let drill = Netting.draw(0, Venue::Fast);
+    let outcome = firedrill_drills::drill::run(&drill, &options(&drill, Venue::Fast, None)).expect("it runs");
+    assert!(outcome.netting.is_some_and(|netting| netting.accepted > 0));
+}
+
+#[test]
 fn the_shards_of_a_campaign_merge_into_the_report_of_one_machine() {
     let campaign = without("late_round_restarts", 0, if plays_all() { 240 } else { 80 });
     let whole = played(&campaign);

@@ -92,3 +92,14 @@ fn random_drills_pass_when_their_restarts_bring_settings() {
     }
     assert!(played > seeds, "{played}");
 }
+
+#[test]
+fn a_node_that_pushes_more_rarely_than_others_wait_never_settles() {
+    let drill = "name = 'x'\nabout = '-'\ntime_limit = '60s'\nnodes.count = 3\n[[step]]\nat = '5s'\n\
+                 restart = { target = 'b', config.cluster = { push_interval_ms = 3000, suspicion_timeout_ms = 9000 } }";
+    for seed in 0..10 {
+        let outcome =
+            run(&read(drill).unwrap(), &RunOptions { seed: Some(seed), ..RunOptions::default() }).unwrap();
+        assert_eq!(outcome.violation.map(|broken| broken.oracle), Some("views_agree"), "seed {seed}");
+    }
+}

@@ -237,9 +237,12 @@ fn settings_of_a_restart_are_refused_where_a_node_may_not_start_with_them() {
         (restart(early, "a", patient) + &restart(late, "b", slow), "`b` would not start"),
         (restart(early, "any", patient) + &restart(late, "b", slow), "`b` would not start"),
         (restart(early, "b", patient) + &restart("when = { boots = 'a' }", "b", slow), "`b` would not start"),
-        (restart(late, "b", "cluster.node_id = 'z'"), "`cluster.node_id` does not change"),
-        (restart(late, "b", "issuance.enabled = false"), "`issuance.enabled` does not change"),
-        (restart(late, "b", "store.url = 'x'"), "`store` does not change"),
+        (restart(late, "b", "cluster.node_id = 'z'"), "`cluster.node_id` is not a setting that a restart"),
+        (
+            restart(late, "b", "issuance.enabled = false"),
+            "`issuance.enabled` is not a setting that a restart",
+        ),
+        (restart(late, "b", "store.url = 'x'"), "`store` is not a setting that a restart"),
         (restart(late, "b", "netting.batch_max = 3"), "`b` takes no part in netting"),
         (restart(late, "b", "issuance.issuer = 'zz'"), "no host has this node id"),
         (restart(late, "b", "issuance.pul_z = 3"), "pul_z"),
@@ -257,6 +260,11 @@ fn settings_of_a_restart_are_refused_where_a_node_may_not_start_with_them() {
     assert!(
         read(restart(early, "b", patient) + &restart(late, "b", slow)).contains("push_interval_ms = 3000")
     );
+    let rolling = |at: &str, until: &str| format!("at = '{at}'\nevery = '2s'\nuntil = '{until}'");
+    read(restart(&rolling("1s", "5s"), "next", patient) + &restart(&rolling("9s", "13s"), "next", slow));
+    read(restart(early, "all", patient) + &restart(late, "any", slow));
+    let too_few = restart(&rolling("1s", "3s"), "next", patient) + &restart(late, "all", slow);
+    assert!(told(&too_few)[0].contains("would not start"));
     assert_eq!(
         read("[liveness]\nsettle_within = '3s'".to_owned()),
         read("[liveness]\nextra_time = '3s'".to_owned())
