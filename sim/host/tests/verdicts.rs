@@ -339,6 +339,14 @@ fn a_request_that_may_be_wrong_is_shown_with_its_answer() {
     for (name, rest, says) in [
         ("misread", misread.clone(), "check `write`, `read` and `value`: a was asked"),
         ("misread-eventual", misread + "[clients]\neventual = true\n", "check `write`, `read` and `value`"),
+        (
+            "versioned",
+            format!(
+                "{}{SPEAKS}",
+                store("well").replace(r#"data.get(key, "none")"#, r#"data.get(key, "") + " v1""#)
+            ),
+            "check `write`",
+        ),
         ("other-port", other_port, "nothing listens on port 9001"),
     ] {
         let run = json("run", &drill(name, 1, &rest), "");

@@ -108,15 +108,32 @@ impl<S: System> Simulated<'_, S> {
             .iter()
             .filter_map(|it| if let Call::Write(key, value) = it.call { Some((key, value)) } else { None });
         let written: BTreeSet<(u64, u64)> = written.collect();
-        let sees_a_write = |it: &Operation| matches!(it.answer, Some((_, Answer::Value(Some(value)))) if written.contains(&(it.call.key(), value)));
+        let reads = || {
+            history.iter().filter_map(|it| {
+                if let Some((_, Answer::Value(value))) = it.answer {
+                    Some((it.call.key(), value))
+                } else {
+                    None
+                }
+            })
+        };
+        let seen: BTreeSet<(u64, u64)> = reads()
+            .filter_map(|(key, value)| Some((key, value?)))
+            .filter(|read| written.contains(read))
+            .collect();
+        // A constant in every answer, such as a version, may be one of the values by chance.
+        let how_many = match seen.len() {
+            0 => "no read ever returned a written value",
+            1 if reads().count() > 10 => "reads returned only one of the written values",
+            _ => return String::new(),
+        };
         let last_read = |it: &Operation| Some((it.host, S::last_read(self.sim.machine(it.host)?)?));
-        match history.iter().rev().find_map(last_read) {
-            Some((host, read)) if !history.iter().any(sees_a_write) => format!(
-                "; no read ever returned a written value, so check `write`, `read` and `value`: {} {read}",
+        history.iter().rev().find_map(last_read).map_or_else(String::new, |(host, read)| {
+            format!(
+                "; {how_many}, so check `write`, `read` and `value`: {} {read}",
                 self.scenario.name_of(host)
-            ),
-            _ => String::new(),
-        }
+            )
+        })
     }
 
     /// Whether clients ask anything new.
