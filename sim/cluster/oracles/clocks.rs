@@ -38,7 +38,7 @@ struct Clock {
     booted_at: Instant,
     /// When the host's last step was, by the same clock.
     stepped_at: Instant,
-    /// It was wrong while a boot was in its grace: the time at which a node without peers has only its clock to go by.
+    /// It was wrong before a boot had a present: then a node without peers has only its clock to go by.
     began_wrong: bool,
 }
 
@@ -121,7 +121,9 @@ impl Clocks {
         let off_us = clock.off_us;
         self.was_just_behind |= off_us < 0 && off_us.unsigned_abs() <= self.tolerated_us / 2 * 3;
         let Some(config) = strictest(world, host) else { return };
-        clock.began_wrong |= now.instant.since(clock.booted_at) <= config.boot_grace_z.duration();
+        // A replica first reads its clock with the check that follows its grace.
+        let first_reading = config.boot_grace_z.duration().saturating_add(config.check_z.duration());
+        clock.began_wrong |= now.instant.since(clock.booted_at) <= first_reading;
         let alike_us = self.tolerated_us.max(2 * micros(config.silence_z.duration()));
         let alike = |(other, clock): (usize, &Clock)| {
             other != host.0

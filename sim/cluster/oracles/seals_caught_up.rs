@@ -15,7 +15,7 @@ use firedrill_core::time::Instant;
 
 use super::all_rows::epoch_told;
 use super::sight::{Sight, Subject, Turn};
-use super::world::{PeerIx, World};
+use super::world::{Host, PeerIx, World};
 use super::{Broken, Oracle, Rule, When, clock, span};
 use crate::scenario::model::HostIx;
 
@@ -121,6 +121,11 @@ impl Oracle for SealsCaughtUp {
         let unknown = |peer: &PeerIx| {
             // Of two hosts with one id nobody can say which one answered.
             let [host] = sight.world.hosts_of(*peer) else { return None };
+            // A member that lost its disk since then answered without those rows, even if it has them again now.
+            let booted_at = |host: &Host| host.boots.last().map(|boot| boot.at);
+            if sight.world.promises_lost() && booted_at(sight.world.host(*host)) >= booted_at(sight.host()) {
+                return None;
+            }
             let theirs = turn.all_rows.holdings(*host);
             turn.holdings.at_boot.get(host.0)?.iter().find_map(|(stream, rows)| {
                 let (known, _) = turn.holdings.of(*stream);
