@@ -56,6 +56,8 @@ pub struct Clocks {
     former: Vec<(HostIx, Instant, i64)>,
     was_just_behind: bool,
     outvoted: bool,
+    /// Two clocks were ahead at once, and most were wrong: the nearer of the two may have been the median.
+    median_was_ahead: bool,
     /// How far two clocks may be apart and still agree, on the node that allows most.
     tolerated_us: u64,
 }
@@ -78,6 +80,7 @@ impl Clocks {
             former: Vec::new(),
             was_just_behind: false,
             outvoted: false,
+            median_was_ahead: false,
             tolerated_us,
         }
     }
@@ -137,6 +140,8 @@ impl Clocks {
             *other != host && was_us.abs_diff(off_us) <= alike_us
         };
         self.outvoted |= self.hosts.iter().enumerate().any(alike) || self.former.iter().any(was_alike);
+        let ahead = || self.hosts.iter().filter(|clock| !clock.is_right() && clock.off_us > 0).count();
+        self.median_was_ahead = self.median_was_ahead || (ahead() > 1 && !self.most_are_right(world));
     }
 
     /// Whether a host's wall clock showed the time at its last step.
@@ -184,6 +189,14 @@ impl Clocks {
     /// Whether two clocks were ever wrong alike at one time.
     pub const fn outvoted(&self) -> bool {
         self.outvoted
+    }
+
+    /// [`latest_window`], and half a silence more once the median may have been a wrong clock: a right one agrees with it up to
+    /// three quarters of a silence, not one.
+    pub(super) fn latest_sealable(&self, host: &Host, config: &IssuanceConfig, at: Instant) -> Window {
+        let more =
+            if self.median_was_ahead { config.silence_z.0.div_ceil(2 * config.width.max(1)) } else { 0 };
+        Window(latest_window(host, config, at).0 + more)
     }
 }
 

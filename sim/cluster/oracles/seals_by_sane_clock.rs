@@ -12,7 +12,6 @@ use firedrill_core::issuance::window::{Window, Z};
 use firedrill_core::time::Instant;
 
 use super::bounds::{SILENCES_WITHOUT_TIME, strange_for, time_told_within};
-use super::clocks::latest_window;
 use super::sight::{Sight, Subject, Turn};
 use super::world::World;
 use super::{Broken, Oracle, Rule, When};
@@ -143,7 +142,7 @@ impl Oracle for SealsBySaneClock {
         }
         let Some(window) = window else { return Ok(()) };
         let now = true_window(config, sight.look.at);
-        let latest = latest_window(sight.host(), config, sight.look.at);
+        let latest = clocks.latest_sealable(sight.host(), config, sight.look.at);
         if window <= latest {
             return Ok(());
         }

@@ -7,7 +7,6 @@
 //! [`super::seals_by_sane_clock`].
 
 use super::bounds::time_told_within;
-use super::clocks::latest_window;
 use super::sight::{Sight, Subject};
 use super::world::World;
 use super::{Broken, Oracle, Rule, When, clock};
@@ -37,7 +36,7 @@ impl Oracle for TipInTime {
         let Some(turn) = sight.turn() else { return Ok(()) };
         let Some(tip) = turn.issuance.spine().fold().tip else { return Ok(()) };
         let (world, at, config) = (sight.world, sight.look.at, turn.issuance.config());
-        let latest = latest_window(sight.host(), config, at);
+        let latest = sight.tracker.clocks().latest_sealable(sight.host(), config, at);
         if tip <= latest || !sight.tracker.clocks().most_are_right(world) {
             return Ok(());
         }
