@@ -44,7 +44,7 @@ impl Basis {
     }
 
     /// Notes a check that the file asks for, and that did not run.
-    pub(crate) fn miss(&mut self, check: &str, why: String) {
+    pub fn miss(&mut self, check: &str, why: String) {
         self.checked.retain(|checked| checked != check);
         self.skipped.push(Skipped { check: check.to_owned(), why, required: true });
     }

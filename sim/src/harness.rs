@@ -21,7 +21,7 @@ const SEEDS: Seeds = Seeds { from: 0, to: 200 };
 /// How many seeds are played before a look at what they found.
 const SEEDS_AT_ONCE: usize = 50;
 /// One seed for every test, in place of what files say.
-const SEED_VAR: &str = "FIREDRILL_SEED";
+pub(crate) const SEED_VAR: &str = "FIREDRILL_SEED";
 
 /// The `main` of a test target: a test for each scenario file in the folder and below it, and one, `fuzz`, that plays random
 /// drills. Ends the process.
@@ -85,7 +85,7 @@ fn tests<S: System>(system: &Arc<S>, folder: &Path) -> Result<Vec<Trial>, String
 }
 
 /// What an environment variable says, if it is set.
-fn var<T, E: Display>(name: &str, read: fn(&str) -> Result<T, E>) -> Result<Option<T>, String> {
+pub(crate) fn var<T, E: Display>(name: &str, read: fn(&str) -> Result<T, E>) -> Result<Option<T>, String> {
     match std::env::var(name) {
         Ok(text) => read(&text).map(Some).map_err(|why| format!("{name}={text:?}: {why}")),
         Err(_) => Ok(None),

@@ -23,6 +23,8 @@ pub mod fuzz;
 mod harness;
 #[doc(hidden)]
 pub mod identity;
+#[doc(hidden)]
+pub mod in_test;
 mod inert;
 pub mod outcome;
 pub mod page;

@@ -244,7 +244,11 @@ fn packages_depend_only_downwards() {
         ("sim/world", &[]),
         ("sim", &["firedrill-world"]),
         ("sim/host", &["firedrill", "firedrill-world"]),
-        ("sim/cluster", &["firedrill", "firedrill-core", "firedrill-runtime", "firedrill-world"]),
+        ("sim/turmoil", &["firedrill", "firedrill-world"]),
+        (
+            "sim/cluster",
+            &["firedrill", "firedrill-core", "firedrill-runtime", "firedrill-turmoil", "firedrill-world"],
+        ),
         ("compat/sim", &["firedrill-core", "firedrill-drills", "firedrill-world"]),
         (".", &["firedrill", "firedrill-drills"]),
     ];
@@ -262,7 +266,7 @@ fn packages_depend_only_downwards() {
     }
     report(
         &offences,
-        "Arrows between packages: command → drills → sim → sim/world, command → sim, sim/host → sim, drills → runtime → core, daemon → runtime, no others.",
+        "Arrows between packages: command → drills → sim → sim/world, command → sim, sim/host → sim, drills → sim/turmoil → sim, drills → runtime → core, daemon → runtime, no others.",
     );
 }
 

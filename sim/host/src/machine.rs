@@ -9,6 +9,7 @@ use crate::config::{Config, Exchange, Speaks};
 use crate::disk::Disk;
 use crate::net::{Body, Packet};
 use crate::process::{End, Launch, Process};
+use crate::sim::proof::Proof;
 use crate::visit::{Purpose, Told, Visit};
 
 /// Where clients come from.
@@ -56,6 +57,8 @@ pub struct Host {
     /// Where all hosts are reached.
     addresses: Vec<SocketAddr>,
     visits: Vec<Visit>,
+    /// What it has shown of its function, if it is the host of a test.
+    proof: Option<Proof>,
     next_client: u16,
     is_ready: bool,
     /// What came of the last question whether it is.
@@ -84,6 +87,7 @@ impl Host {
             probed: String::new(),
             unserved: None,
             last_read: None,
+            proof: Proof::of(&config),
             process: Process::start(launch, rng, now),
             config,
             disk,
@@ -175,7 +179,10 @@ impl Host {
         for number in process.outbox.syncs.drain(..) {
             effects.persist(WriteId(number), Arc::clone(&self.disk));
         }
-        process.outbox.lines.drain(..).for_each(|line| effects.event(Seen::Line(line)));
+        for line in process.outbox.lines.drain(..) {
+            let line = if let Some(proof) = &mut self.proof { proof.hear(line) } else { Some(line) };
+            line.into_iter().for_each(|line| effects.event(Seen::Line(line)));
+        }
         process.outbox.unsupported.drain(..).for_each(|what| effects.event(Seen::Unsupported(what)));
         if let Some(end) = process.outbox.end.take() {
             if let Ok(mut disk) = self.disk.lock() {
@@ -183,7 +190,17 @@ impl Host {
             }
             // Many servers give up when their disk refuses something, and they may. They may not crash.
             let gives_up = self.is_refused && matches!(end, End::Exit(_));
-            let was_meant = self.is_asked_to_stop || gives_up || self.config.ends && end == End::Exit(0);
+            let is_cut_short =
+                end == End::Exit(0) && self.proof.as_ref().is_some_and(|proof| !proof.has_returned());
+            if is_cut_short && !self.is_asked_to_stop {
+                effects.event(Seen::Line(
+                    "error: the process exits before its function has returned".to_owned(),
+                ));
+            }
+            let has_finished = self.config.ends && end == End::Exit(0) && !is_cut_short;
+            // The host of a test may give up by an error, but it may never panic.
+            let has_panicked = self.proof.as_ref().is_some_and(Proof::has_panicked);
+            let was_meant = (self.is_asked_to_stop || gives_up) && !has_panicked || has_finished;
             effects.event(Seen::End(end, was_meant));
             effects.depart();
         }

@@ -13,6 +13,7 @@ use crate::last_words::LastWords;
 use crate::machine::{Ask, Host, Seen, SharedDisk};
 use crate::net::Hosts;
 use crate::process::{End, Launch, REFUSED};
+use crate::sim::proof::HOST_VAR;
 use crate::visit::Told;
 
 /// Runs a program on every node: `[config]` says which.
@@ -120,7 +121,10 @@ impl System for Programs {
 
     fn role(config: &Config) -> Role {
         let mut role = Role::default();
-        (role.kind, role.ends) = (config.program.name.clone(), config.ends);
+        // The hosts of a test share one binary, whose name changes with every build.
+        let of_test =
+            config.env.get(HOST_VAR).map(|host| host.trim_end_matches(|char: char| !char.is_alphabetic()));
+        (role.kind, role.ends) = (of_test.unwrap_or(&config.program.name).to_owned(), config.ends);
         role.lacks = match (&config.write, &config.read) {
             (Some(_), None) => Some("has `write` and no `read`; add it".to_owned()),
             (None, Some(_)) => Some("has `read` and no `write`; add it".to_owned()),

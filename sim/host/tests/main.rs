@@ -8,8 +8,11 @@ mod functions;
 mod limits;
 mod pages;
 mod power;
+mod proof;
 mod repeat;
 mod requests;
+#[path = "../../examples/shop/on_sim.rs"]
+mod shop;
 mod sockets;
 mod verdicts;
 mod why;

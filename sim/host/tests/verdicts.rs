@@ -368,3 +368,14 @@ fn writes_after_the_faults_hide_no_rollback() {
         ends("late-rollback", 1, &rest.replace("1990ms", "2s"), 1, "linearizable");
     }
 }
+
+#[test]
+fn a_program_that_needs_io_uring_is_not_blamed() {
+    if has_python() {
+        let needs = format!(
+            "program = \"{PYTHON} -S -c 'import ctypes; assert ctypes.CDLL(None).syscall(425, 8, 0) >= 0'\"\n"
+        );
+        let (code, _, err) = call("run", &drill("io-uring", 1, &needs), "-q");
+        assert!(code == 2 && err.contains("io_uring_setup"), "{err}");
+    }
+}

@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 use std::io::{self, Write};
+use std::path::Path;
 use std::sync::Arc;
 
 use clap::ArgMatches;
@@ -28,7 +29,7 @@ pub trait Backend: Sync {
     }
 
     /// Whether it runs code that firedrill has never seen. That may not be deterministic, so the first drill is played twice; and it
-    /// may be slow, so no drill counts as hung.
+    /// may be slow, so a drill counts as hung only if a single input does.
     fn is_foreign(&self) -> bool {
         true
     }
@@ -44,6 +45,11 @@ pub trait Backend: Sync {
     /// # Errors
     /// What is wrong with the request.
     fn generator(&self, request: Request<'_>, err: &mut dyn Write) -> Result<Arc<dyn Generator>, Halt>;
+
+    /// The scenario that random drills are like when the command names none.
+    fn usual_file(&self) -> Option<&Path> {
+        None
+    }
 
     /// What it knows about a report of one of its campaigns.
     fn terms(&self, _report: &Report) -> Terms {

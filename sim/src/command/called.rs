@@ -1,11 +1,38 @@
 //! How the command of a system is called.
 
+use std::cell::RefCell;
+
+thread_local! {
+    /// Tests run side by side, and each is a command of its own.
+    static TEST: RefCell<Option<(String, &'static str)>> = const { RefCell::new(None) };
+}
+
+/// Runs the command of a test: `line` calls it, and `unseeded` is its advice for runs that differ.
+pub(crate) fn as_test<T>(line: String, unseeded: &'static str, command: impl FnOnce() -> T) -> T {
+    TEST.set(Some((line, unseeded)));
+    let done = command();
+    TEST.set(None);
+    done
+}
+
+/// What to look for when two runs of one seed differ.
+pub(crate) fn unseeded() -> &'static str {
+    const USUAL: &str = "Look for randomness that does not come from `Boot::seed` (`thread_rng`, the order of a hash map), for a \
+        clock other than the `Now` that a node is given (`SystemTime::now`, `Instant::now`), and for what runs share, such as a \
+        `static`. In a program, the instruction RDRAND draws real randomness: C++ has it behind `std::random_device`. In the cluster \
+        that comes with firedrill it is our bug: please report it.";
+    TEST.with_borrow(|test| test.as_ref().map_or(USUAL, |(_, unseeded)| unseeded))
+}
+
 /// What tells a test target that it is asked to be the command.
 pub(crate) const COMMAND: &str = "--drill";
 
 /// A line that calls this command again, without its arguments: by the alias that `firedrill init --system` writes, where there is
 /// one.
 pub(crate) fn name() -> String {
+    if let Some((line, _)) = TEST.with_borrow(Clone::clone) {
+        return line;
+    }
     // Cargo names the binary of a test target TARGET-HASH.
     let binary = std::env::current_exe().ok();
     let stem = binary.as_deref().and_then(|binary| binary.file_stem()?.to_str()).unwrap_or("firedrill");

@@ -108,7 +108,7 @@ fn heard<T>(written: io::Result<T>, all: T) -> io::Result<T> {
 }
 
 /// A panic of a node is an outcome, and says nothing on the terminal.
-pub(crate) fn quiet_panics() {
+pub fn quiet_panics() {
     static HOOK: Once = Once::new();
     HOOK.call_once(|| {
         let usual = std::panic::take_hook();
@@ -188,7 +188,7 @@ fn dispatch(context: &mut Context<'_>, arguments: Vec<OsString>) -> Result<Exit,
 pub fn told(scenario: &Scenario, outcome: &drill::Outcome, is_verbose: bool) -> String {
     let (head, fails) = (systems::head(scenario), scenario.fails.clone());
     let reproduce = format!("{} run {} --seed {}", name(), quoted(head.path()), outcome.seed);
-    let outcome = systems::outcome(scenario, Judged::of(scenario, outcome.clone()));
+    let outcome = systems::outcome(scenario, "event", Judged::of(scenario, outcome.clone()));
     let played = Played {
         backend: "",
         head,

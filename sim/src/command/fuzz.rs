@@ -32,7 +32,7 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
     let options = &args.campaign;
     options.check(args.file.as_deref())?;
     args.report.iter().try_for_each(|to| files::writable(to))?;
-    let like = args.like.as_deref().or(args.file.as_deref());
+    let like = args.like.as_deref().or(args.file.as_deref()).or(context.default_backend().usual_file());
     let like = like.map(|path| files::exists(path).and_then(|()| Ok(Source::read(path)?))).transpose()?;
     let (backend, demands) =
         like.as_ref().map_or((context.default_backend(), Default::default()), |like| context.choose(like));
@@ -123,8 +123,14 @@ fn play(
             report.failures.iter().map(|failed| failed.seeds.len()).sum(),
             context.err,
         );
-        let hung = hangs.look(meter.elapsed(), running).filter(|_| !backend.is_foreign());
-        hung.map_or(Wish::GoOn, |seed| Wish::Abandon { seed })
+        // A foreign node that is stuck keeps its core for good, and so would the next one.
+        let has_lost_a_core =
+            backend.is_foreign() && report.failures.iter().any(|failed| !failed.hung.is_empty());
+        match hangs.look(meter.elapsed(), running, backend.is_foreign()) {
+            Some(seed) => Wish::Abandon { seed },
+            None if has_lost_a_core => Wish::Finish,
+            None => Wish::GoOn,
+        }
     };
     let played = campaign::play(generator, plan, &mut |job| drop(std::thread::spawn(job)), &mut watch);
     meter.clear();
@@ -157,8 +163,9 @@ fn keep(
 ) -> Result<BTreeSet<String>, Halt> {
     let (folder, began, mut lost) = (&args.campaign.keep, now(), BTreeSet::new());
     let drill = |seed| generator.drill(report.shards[0].place(report.seeds, seed), seed).0;
-    // Its seed alone would not bring such a drill back.
-    for seed in report.failures.iter().flat_map(|failed| &failed.hung).filter(|_| !report.follows_seeds()) {
+    // Such a drill has no file, and with a corpus its seed alone would not bring it back.
+    let is_shown = backend.is_foreign() || !report.follows_seeds();
+    for seed in report.failures.iter().flat_map(|failed| &failed.hung).filter(|_| is_shown) {
         writeln!(context.err, "the drill of seed {seed}:\n{}", drill(*seed).text())?;
     }
     let mut all = Vec::new();

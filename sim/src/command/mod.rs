@@ -44,11 +44,11 @@ mod topics;
 mod usage;
 mod why;
 
-pub(crate) use self::called::COMMAND;
+pub(crate) use self::called::{COMMAND, as_test};
+pub(crate) use self::dispatch::of_process;
 pub use self::dispatch::{main, run, told};
 #[doc(hidden)]
-pub use self::dispatch::{of_backends, perform};
-pub(crate) use self::dispatch::{of_process, quiet_panics};
+pub use self::dispatch::{of_backends, perform, quiet_panics};
 #[doc(hidden)]
 pub use self::files::{find, put};
 #[doc(hidden)]

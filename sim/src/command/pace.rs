@@ -6,11 +6,13 @@ use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
+use crate::drill::is_stuck;
 use crate::stop::now;
 use crate::terminal::style::{count, span};
 
 /// A seed that takes longer than this in real time hangs: the slowest drill takes seconds.
 const HANGS_AFTER: Duration = Duration::from_secs(180);
+const STUCK_AFTER: Duration = Duration::from_secs(20);
 /// Time between two progress lines when there is no terminal.
 pub(super) const LINE_EVERY: Duration = Duration::from_secs(10);
 
@@ -19,10 +21,15 @@ pub(super) const LINE_EVERY: Duration = Duration::from_secs(10);
 pub(super) struct Hangs(BTreeMap<u64, Duration>);
 
 impl Hangs {
-    /// A seed that has been running for too long, if one of these has.
-    pub(super) fn look(&mut self, now: Duration, running: &[Option<u64>]) -> Option<u64> {
+    /// A seed that has been running for too long, if one of these has. A foreign drill may be slow, so it hangs only if a single
+    /// input does.
+    pub(super) fn look(&mut self, now: Duration, running: &[Option<u64>], is_foreign: bool) -> Option<u64> {
         self.0.retain(|seed, _| running.contains(&Some(*seed)));
-        let hangs = |seed: &u64| now.saturating_sub(*self.0.entry(*seed).or_insert(now)) > HANGS_AFTER;
+        let hangs = |seed: &u64| {
+            let runs_for = now.saturating_sub(*self.0.entry(*seed).or_insert(now));
+            // The same seed may be stuck in another test of this process.
+            if is_foreign { runs_for > STUCK_AFTER && is_stuck(*seed) } else { runs_for > HANGS_AFTER }
+        };
         running.iter().flatten().copied().find(hangs)
     }
 }
@@ -115,7 +122,8 @@ mod tests {
     #[test]
     fn a_seed_that_never_comes_back_is_noticed_and_one_that_does_is_not() {
         let mut hangs = Hangs::default();
-        let mut look = |second, running: [Option<u64>; 2]| hangs.look(Duration::from_secs(second), &running);
+        let mut look =
+            |second, running: [Option<u64>; 2]| hangs.look(Duration::from_secs(second), &running, false);
         assert_eq!(look(0, [Some(1), Some(2)]), None);
         assert_eq!(look(100, [Some(1), Some(3)]), None);
         assert_eq!(look(179, [Some(1), None]), None);

@@ -14,9 +14,12 @@ use super::agenda::{Agenda, Due, Place};
 use super::branch::{Branch, Change, Variation};
 use super::expect::Demand as _;
 use super::levers::{Levers, Run, Trace};
+use super::outcome::Outcome;
 use super::standing::{Standing, Token};
 use crate::say::time;
-use crate::scenario::{Act, Action, Cast, Expect, Moment, Setting, Start, Step, StepIx, Target, Window};
+use crate::scenario::{
+    Act, Action, Cast, Expect, Fact, Moment, Pattern, Scenario, Setting, Start, Step, StepIx, Target, Window,
+};
 
 /// What a scenario has for the conductor.
 #[derive(Debug)]
@@ -33,6 +36,21 @@ pub struct Script<'s, E, F> {
     pub disk: DiskHealth,
     /// When the drill is over: nothing fires then or later.
     pub time_limit: Duration,
+}
+
+impl<'s> Script<'s, Pattern, Fact> {
+    /// What a scenario has for the conductor, with disks that are like this when no fault acts on them.
+    #[doc(hidden)]
+    pub fn of(scenario: &'s Scenario, disk: DiskHealth) -> Self {
+        Self {
+            hosts: scenario.hosts.iter().map(|host| host.name.as_str()).collect(),
+            steps: &scenario.steps,
+            expects: &scenario.expects,
+            net: scenario.net,
+            disk,
+            time_limit: scenario.time_limit,
+        }
+    }
 }
 
 /// A step that fired.
@@ -196,6 +214,23 @@ impl<'s, L: Levers> Conductor<'s, L> {
     /// Steps that never fired.
     pub fn unfired(&self) -> impl Iterator<Item = StepIx> {
         (0..self.progress.len()).filter(|ix| self.progress[*ix].last.is_none()).map(StepIx)
+    }
+
+    /// The outcome of a run, as far as its steps tell it.
+    #[doc(hidden)]
+    pub fn outcome(&self, seed: u64) -> Outcome {
+        let unfired: Vec<usize> = self.unfired().map(|step| step.0).collect();
+        let firings: Vec<Firing> = self.firings().collect();
+        let has_acted = |ix: usize| firings.iter().any(|firing| firing.acted && firing.step.0 == ix);
+        let idle = (0..self.progress.len()).filter(|ix| !unfired.contains(ix) && !has_acted(*ix)).collect();
+        Outcome {
+            idle,
+            unfired,
+            firings,
+            changes: self.changes(),
+            end: self.levers.now(),
+            ..Outcome::blank(seed)
+        }
     }
 
     /// What the future of a [`Branch`] did to the steps.

@@ -10,6 +10,8 @@
 mod agenda;
 mod branch;
 mod conductor;
+mod driver;
+mod events;
 mod expect;
 mod levers;
 mod nodes;
@@ -33,14 +35,25 @@ pub(crate) mod words;
 pub use agenda::{Agenda, Place, Task};
 pub use branch::{Branch, Change};
 pub use conductor::{Conductor, Firing, Script};
+#[doc(hidden)]
+pub use driver::{Driver, Random};
+#[doc(hidden)]
+pub use events::Events;
 pub use expect::{Decision, Demand, Expectations, Witnesses};
 pub(crate) use expect::{ENDED_EARLY, NEVER_OPENED};
 pub use levers::{Levers, Run, Trace};
-pub(crate) use outcome::{BOOTS, HAS_LEFT, IS_DOWN, Judged};
+#[doc(hidden)]
+pub use outcome::Judged;
+pub(crate) use outcome::{BOOTS, HAS_LEFT, IS_DOWN};
 pub use outcome::{Beliefs, Options, Outcome};
-pub(crate) use play::{Unplayed, judge, roles};
+#[doc(hidden)]
+pub use play::Unplayed;
 pub use play::{check, is_outcome, run};
+pub(crate) use repeat::parting;
 pub use repeat::{Parting, run_twice};
 pub use standing::{Standing, Token};
 pub use targets::Hosts;
 pub use trail::Mark;
+#[doc(hidden)]
+pub use watchdog::Pulse;
+pub(crate) use watchdog::is_stuck;

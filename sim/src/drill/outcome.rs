@@ -12,8 +12,8 @@ use crate::basis::Basis;
 use crate::clients::Operation;
 use crate::file::Report;
 use crate::identity;
-use crate::outcome::{Entry, EntryKind, ExpectationResult, Failure, Verdict, Violation};
-use crate::scenario::{Scenario, StepIx};
+use crate::outcome::{Entry, EntryKind, ExpectationResult, Failure, Happening, Verdict, Violation};
+use crate::scenario::{CHECKED, InvariantRow, Scenario, StepIx};
 
 /// What a story says of a process that begins, ends, or ends by itself.
 pub(crate) const BOOTS: &str = "boots";
@@ -86,30 +86,73 @@ pub struct Outcome {
 
 /// An outcome, and what a verdict needs beside it.
 #[derive(Debug)]
-pub(crate) struct Judged {
-    pub(crate) outcome: Outcome,
-    pub(crate) basis: Basis,
+#[non_exhaustive]
+pub struct Judged {
+    /// What came of the run.
+    pub outcome: Outcome,
+    /// What the verdict rests on.
+    pub basis: Basis,
     /// See [`identity`]; `None` if it passed.
-    pub(crate) identity: Option<String>,
+    pub identity: Option<String>,
     /// The node whose last lines may explain the failure.
-    pub(crate) culprit: Option<HostIx>,
+    pub culprit: Option<HostIx>,
     /// The kinds of event that happened.
-    pub(crate) events: BTreeSet<&'static str>,
+    pub events: BTreeSet<&'static str>,
     /// Why the failure says nothing of the system: the simulation could not do something.
-    pub(crate) void: Option<Report>,
+    pub void: Option<Report>,
+    /// What each mark was, in words, where the driver knows more than its trigger.
+    pub labels: Vec<String>,
 }
 
 impl Judged {
     /// An outcome of which nothing else is known.
     pub(crate) fn of(scenario: &Scenario, outcome: Outcome) -> Self {
-        let identity = outcome.identity(scenario);
+        Self::new(scenario, outcome, Basis::default(), "")
+    }
+
+    /// The verdict of a run. It is incomplete if nothing failed and a check was missed. `kind` is that of the node that failed.
+    pub fn new(scenario: &Scenario, mut outcome: Outcome, basis: Basis, kind: &str) -> Self {
+        if let Some(missed) = basis.missed().filter(|_| outcome.failure().is_none()) {
+            let fact = format!("`{}` did not run: {}", missed.check, missed.why);
+            outcome.violation = Some(Violation { liveness: true, ..CHECKED.broken(outcome.end, fact) });
+        }
+        let identity = outcome.identity(scenario, kind);
         Self {
             outcome,
-            basis: Basis::default(),
+            basis,
             identity,
             culprit: None,
             events: BTreeSet::new(),
             void: None,
+            labels: Vec::new(),
+        }
+    }
+
+    /// What the input with this number was.
+    pub(crate) fn happening(
+        marks: &[Mark],
+        labels: &[String],
+        event: usize,
+        hosts: &[String],
+    ) -> Option<Happening> {
+        let happening = marks.get(event)?.happening(event, hosts);
+        Some(Happening { text: labels.get(event).cloned().unwrap_or(happening.text), ..happening })
+    }
+}
+
+impl InvariantRow {
+    /// Its violation, by this fact.
+    #[doc(hidden)]
+    pub fn broken(self, at: Instant, fact: String) -> Violation {
+        Violation {
+            oracle: self.name,
+            invariant: self.demands,
+            source: "",
+            at_us: at.as_micros(),
+            nodes: Vec::new(),
+            fact,
+            contradiction: self.demands.to_owned(),
+            liveness: false,
         }
     }
 }
@@ -143,13 +186,14 @@ impl Outcome {
         }
     }
 
-    /// A run that was over before it began.
-    pub(super) fn of_no_run(seed: u64, violation: Violation) -> Self {
+    /// A run in which nothing happened.
+    #[doc(hidden)]
+    pub fn blank(seed: u64) -> Self {
         Self {
             seed,
             history: Vec::new(),
             expectations: Vec::new(),
-            violation: Some(violation),
+            violation: None,
             unfired: Vec::new(),
             idle: Vec::new(),
             firings: Vec::new(),
@@ -174,7 +218,7 @@ impl Outcome {
                 // An outcome does not know the kinds of its nodes.
                 let (rule, _, message) = identity::parts(known);
                 let known = format!("{rule}: {message}");
-                self.identity(scenario)
+                self.identity(scenario, "")
                     .is_some_and(|it| identity::is_named(&it, &known, &scenario.host_names()))
                     && !identity::is_missed_before(self.violation.as_ref(), &self.expectations)
             }
@@ -182,9 +226,9 @@ impl Outcome {
         }
     }
 
-    fn identity(&self, scenario: &Scenario) -> Option<String> {
+    fn identity(&self, scenario: &Scenario, kind: &str) -> Option<String> {
         let hosts = scenario.host_names();
-        Some(identity::of(&self.failure()?, self.violation.as_ref(), &self.expectations, "", &hosts))
+        Some(identity::of(&self.failure()?, self.violation.as_ref(), &self.expectations, kind, &hosts))
     }
 
     /// Why the run failed, or `None` when it passed.

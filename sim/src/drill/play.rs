@@ -8,11 +8,11 @@ use std::time::Duration;
 use firedrill_world::{HostIx, Instant};
 
 use super::branch::Branch;
-use super::conductor::Conductor;
+use super::conductor::{Conductor, Script};
 use super::levers::{Levers, Run};
 use super::outcome::{Judged, Options, Outcome, Phases};
 use super::settings::Settings;
-use super::simulated::{Simulated, judged, script};
+use super::simulated::{DISK, Simulated, judged};
 use crate::file::{Problems, Report};
 use crate::outcome::{EntryKind, Violation};
 use crate::say::time;
@@ -58,7 +58,7 @@ pub fn run<S: System>(system: &S, scenario: &Scenario, options: Options) -> Resu
 
 /// Why a run has no outcome.
 #[derive(Debug)]
-pub(crate) enum Unplayed {
+pub enum Unplayed {
     /// The system cannot read its configuration.
     Invalid(Report),
     /// It was stopped at this moment.
@@ -66,7 +66,7 @@ pub(crate) enum Unplayed {
 }
 
 /// Plays a scenario to its end, unless `stop` is due before.
-pub(crate) fn judge<S: System>(
+pub(super) fn judge<S: System>(
     system: &S,
     scenario: &Scenario,
     options: Options,
@@ -84,12 +84,12 @@ pub(crate) fn judge<S: System>(
         Err(panic) => {
             return Ok(Judged::of(
                 scenario,
-                Outcome::of_no_run(options.seed.unwrap_or(scenario.seed), *panic),
+                Outcome { violation: Some(*panic), ..Outcome::blank(options.seed.unwrap_or(scenario.seed)) },
             ));
         }
     };
     let mut conductor =
-        Conductor::new(script(scenario), &seed.fork("drill"), cluster).branching(options.branch);
+        Conductor::new(Script::of(scenario, DISK), &seed.fork("drill"), cluster).branching(options.branch);
     let mut phases = Phases { within: recovers_within::<S>(scenario), ..Phases::default() };
     if let Err(panic) = caught(|| play(&mut conductor, scenario, &mut phases)) {
         conductor.levers.panicked(*panic);
@@ -248,7 +248,7 @@ pub fn check<S: System>(scenario: &Scenario) -> Result<(), Report> {
 }
 
 /// What each host is for, by every configuration that the scenario gives it.
-pub(crate) fn roles<S: System>(scenario: &Scenario) -> Vec<(HostIx, Role)> {
+pub(super) fn roles<S: System>(scenario: &Scenario) -> Vec<(HostIx, Role)> {
     let all = Settings::<S::Config>::new(scenario).map(|settings| settings.all).unwrap_or_default();
     all.iter().map(|(host, config)| (*host, S::role(config))).collect()
 }

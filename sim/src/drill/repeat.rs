@@ -2,11 +2,10 @@
 
 use std::fmt;
 
-use firedrill_world::Instant;
+use firedrill_world::{Duration, Instant};
 
-use super::outcome::{Options, Outcome};
+use super::outcome::{Judged, Options, Outcome};
 use super::play::run;
-use super::trail::Mark;
 use crate::file::Report;
 use crate::say::time;
 use crate::scenario::Scenario;
@@ -48,22 +47,27 @@ pub fn run_twice<S: System>(
 ) -> Result<Result<Outcome, Parting>, Report> {
     let marked = Options { marks: true, ..options };
     let (one, other) = (run(system, scenario, marked)?, run(system, scenario, marked)?);
-    if one.digest == other.digest {
-        return Ok(Ok(one));
+    let (one, other) = (Judged::of(scenario, one), Judged::of(scenario, other));
+    Ok(parting(scenario, &one, &other).map_or(Ok(one.outcome), Err))
+}
+
+/// Where two runs that kept their marks diverge, if they do.
+pub(crate) fn parting(scenario: &Scenario, one: &Judged, other: &Judged) -> Option<Parting> {
+    let (first, second) = (&one.outcome, &other.outcome);
+    if first.digest == second.digest {
+        return None;
     }
-    let at = one.marks.iter().zip(&other.marks).position(|(one, other)| one != other);
-    let at = at.unwrap_or_else(|| one.marks.len().min(other.marks.len()));
-    let marks = [&one, &other].map(|outcome| outcome.marks.get(at));
-    let mut happened =
-        marks.map(|mark| mark.map_or_else(|| "nothing more".to_owned(), |mark| told(mark, scenario)));
+    let event = first.marks.iter().zip(&second.marks).take_while(|(one, other)| one == other).count();
+    let hosts: Vec<String> = scenario.hosts.iter().map(|host| host.name.clone()).collect();
+    let happenings =
+        [one, other].map(|run| Judged::happening(&run.outcome.marks, &run.labels, event, &hosts));
+    let at = happenings.iter().flatten().map(|it| Instant::from_micros(it.at_us)).min().unwrap_or(first.end);
+    let mut happened = happenings.map(|happening| match happening {
+        Some(it) => format!("at {}: {}", time(Duration::from_micros(it.at_us)), it.text),
+        None => "nothing more".to_owned(),
+    });
     if happened[0] == happened[1] {
         happened[1] = "the same, and then sends, writes, reports or answers something else".to_owned();
     }
-    let at = marks.into_iter().flatten().map(|mark| mark.at).min().unwrap_or(one.end);
-    Ok(Err(Parting { seed: one.seed, at, happened }))
-}
-
-fn told(mark: &Mark, scenario: &Scenario) -> String {
-    let hosts: Vec<String> = scenario.hosts.iter().map(|host| host.name.clone()).collect();
-    format!("at {}: {}", time(mark.at.since(Instant::ZERO)), mark.happening(0, &hosts).text)
+    Some(Parting { seed: first.seed, at, happened })
 }

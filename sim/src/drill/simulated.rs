@@ -9,11 +9,11 @@ use firedrill_world::{
 };
 
 use super::agenda::{Agenda, Place, Task};
-use super::conductor::Script;
-use super::expect::{Decision, Demand as _, Expectations, Witnesses as _};
+use super::events::Events;
+use super::expect::{Demand as _, Witnesses as _};
 use super::levers::{Levers, Run, Trace};
 use super::nodes::Nodes;
-use super::outcome::{BOOTS, Beliefs, HAS_LEFT, IS_DOWN, Options, entry};
+use super::outcome::{Beliefs, Options};
 use super::settings::Settings;
 use super::standing::Token;
 use super::targets::Hosts;
@@ -21,14 +21,12 @@ use super::traffic::Traffic;
 use super::trail::happens;
 use super::watch::Watch;
 use super::watchdog::Pulse;
-use super::words;
 use crate::basis::Basis;
 use crate::clients::{Answer, Clients};
 use crate::inert;
-use crate::outcome::{Entry, EntryKind, Violation};
-use crate::say::untimed;
+use crate::outcome::{EntryKind, Violation};
 use crate::scenario::{
-    self, Action, Claim, ClientLoad, Fact, InvariantRow, Pattern, STAYS_UP, Scenario, Start, StepIx, Subject,
+    ANSWERS, Action, Claim, ClientLoad, Fact, InvariantRow, Pattern, STAYS_UP, Scenario, StepIx,
     TIME_GOES_ON, Window,
 };
 use crate::stop::Stop;
@@ -41,7 +39,7 @@ mod judged;
 pub(super) use self::judged::judged;
 
 /// A good disk. A write takes longer than a message, as on most machines, so a process can die after one and before the other.
-const DISK: DiskHealth = DiskHealth::Answers(Duration::from_millis(10));
+pub(super) const DISK: DiskHealth = DiskHealth::Answers(Duration::from_millis(10));
 
 /// A client has its turn.
 #[derive(Debug, Clone, Copy)]
@@ -68,13 +66,9 @@ pub(super) struct Simulated<'s, S: System> {
     stopping: BTreeSet<HostIx>,
     /// Who ever ran.
     booted: Vec<bool>,
-    /// Steps that wait for an event, and those whose event came.
-    armed: Vec<StepIx>,
-    triggered: Vec<(StepIx, Instant, HostIx)>,
-    pub(super) expectations: Expectations<'s, Fact>,
+    events: Events<'s>,
     clients: Option<(Clients<S::Node>, Traffic)>,
     invariants: Vec<Invariant<S>>,
-    violation: Option<Violation>,
     /// Whether a node that leaves unasked is a failure. Some systems know more of that.
     judges_exits: bool,
     /// The invariant that is being looked at.
@@ -83,7 +77,6 @@ pub(super) struct Simulated<'s, S: System> {
     pub(super) unsupported: Option<Box<Violation>>,
     /// When a fault last began or ended.
     pub(super) last_fault: Instant,
-    story: Vec<Entry>,
     beliefs: Vec<Beliefs>,
     /// The claims of expectations on which no node has had anything to say, and why.
     unobserved: Vec<(Claim, &'static str)>,
@@ -91,8 +84,6 @@ pub(super) struct Simulated<'s, S: System> {
     basis: Basis,
     /// Who has done its work.
     finished: BTreeSet<HostIx>,
-    /// The kinds of event that happened.
-    events: BTreeSet<&'static str>,
     stop: &'s Stop,
     /// Whether that has ended the run.
     pub(super) is_stopped: bool,
@@ -172,23 +163,18 @@ impl<'s, S: System> Simulated<'s, S> {
             ),
             stopping: BTreeSet::new(),
             booted: scenario.hosts.iter().map(|host| host.from_start).collect(),
-            armed: Vec::new(),
-            triggered: Vec::new(),
-            expectations: Expectations::new(&scenario.expects),
             clients,
             invariants,
-            violation: None,
             judges_exits,
             checking: None,
             unsupported: None,
             last_fault: Instant::ZERO,
-            story: Vec::new(),
             beliefs: vec![Beliefs::new(); scenario.hosts.len()],
             unobserved: basis::claims(scenario),
             settings,
             basis: Basis::default(),
             finished: BTreeSet::new(),
-            events: BTreeSet::new(),
+            events: Events::new(scenario, options.story),
             stop,
             is_stopped: false,
         }
@@ -196,47 +182,46 @@ impl<'s, S: System> Simulated<'s, S> {
 
     /// Takes note of what happened since the last look.
     fn take_note(&mut self) {
+        let now = self.now();
         // A process that ends by itself has lived and spoken before; one that was killed may be back already.
         let (left, killed): (Vec<_>, Vec<_>) =
             std::mem::take(&mut self.watch.down).into_iter().partition(|(_, graceful)| *graceful);
-        killed.into_iter().for_each(|(host, _)| self.ended(host, IS_DOWN));
+        killed.into_iter().for_each(|(host, _)| self.events.ended(now, host, false));
         for host in std::mem::take(&mut self.watch.booted) {
-            self.tell(Some(host), EntryKind::Event, || BOOTS.to_owned());
-            self.happened(scenario::BOOTS.name, host, &About::Itself);
+            self.events.booted(now, host);
         }
         if let Some(host) = self.watch.stuck {
             let name = self.scenario.name_of(host).to_owned();
             let fact = format!("{name} sets its timer to the instant at which it just fired");
-            self.break_off(violation(self.now(), TIME_GOES_ON, fact));
+            self.break_off(TIME_GOES_ON.broken(self.now(), fact));
         } else if self.options.inputs_max.is_some_and(|most| self.watch.inputs > most) {
             let fact = format!(
                 "{} inputs were handled without the cluster coming to rest: a livelock",
                 self.watch.inputs
             );
-            self.break_off(violation(self.now(), TIME_GOES_ON, fact));
+            self.break_off(TIME_GOES_ON.broken(self.now(), fact));
         }
         for (host, id, answer) in std::mem::take(&mut self.watch.answers) {
             if !matches!(answer, Answer::Refused | Answer::Unknown) {
-                self.happened(scenario::ANSWERS.name, host, &About::Itself);
+                self.events.happened(now, ANSWERS.name, host, &About::Itself);
             }
-            let now = self.now();
             let taken = answer != Answer::Refused || self.sim.machine(host).is_none_or(S::took_request);
             self.clients.iter_mut().for_each(|(_, traffic)| traffic.answered(id, now, answer.clone(), taken));
         }
         self.note_basis();
         self.tell_events();
         for (host, _) in left {
-            self.ended(host, HAS_LEFT);
+            self.events.ended(now, host, true);
             let is_excused = self.stopping.contains(&host) || self.watch.refused.contains(&host);
             if self.judges_exits && !is_excused {
                 let fact = format!("{} exited without being asked to", self.scenario.name_of(host));
-                self.break_off(violation(self.now(), STAYS_UP, fact));
+                self.break_off(STAYS_UP.broken(self.now(), fact));
             }
         }
         if self.unsupported.is_none() {
             self.unsupported = self.check(When::Supported).err();
         }
-        if self.violation.is_none()
+        if self.events.violation.is_none()
             && let Err(violation) = self.check(When::Always)
         {
             self.break_off(*violation);
@@ -248,54 +233,15 @@ impl<'s, S: System> Simulated<'s, S> {
         self.weigh();
     }
 
-    /// A process is gone.
-    fn ended(&mut self, host: HostIx, how: &str) {
-        self.tell(Some(host), EntryKind::Event, || how.to_owned());
-        self.happened(scenario::EXITS.name, host, &About::Itself);
-    }
-
     /// Takes note of what nodes reported, where it has a name.
     fn tell_events(&mut self) {
-        let mut named = Vec::new();
         for (on, event) in &self.watch.events {
             for (row, about) in self.words.vocabulary().events.iter().zip(&self.words.events) {
-                named.extend(about(event).map(|about| (row.name, *on, about)));
+                if let Some(about) = about(event) {
+                    self.events.reported(self.sim.now(), row.name, *on, &about);
+                }
             }
         }
-        for (name, on, about) in named {
-            self.tell(Some(on), EntryKind::Event, || match &about {
-                About::Itself => name.to_owned(),
-                About::Host(host) => format!("{name} {}", self.scenario.name_of(*host)),
-                // The story has a time of its own.
-                About::Line(line) => untimed(&inert::line(line)).to_owned(),
-            });
-            self.happened(name, on, &about);
-        }
-    }
-
-    /// Something happened on a host that steps and expectations can speak of.
-    fn happened(&mut self, name: &'static str, on: HostIx, subject: &About) {
-        self.events.insert(name);
-        let now = self.now();
-        let is_meant = |wanted: &Subject| match (wanted, subject) {
-            (Subject::Any, _) => true,
-            (Subject::Host(wanted), About::Itself) => *wanted == on,
-            (Subject::Host(wanted), About::Host(host)) => wanted == host,
-            (Subject::Text(part), About::Line(line)) => line.contains(part),
-            (Subject::Host(_), About::Line(_)) | (Subject::Text(_), About::Itself | About::Host(_)) => false,
-        };
-        let is = |wanted: &Pattern| {
-            wanted.event == name && wanted.on.is_none_or(|host| host == on) && is_meant(&wanted.about)
-        };
-        let seen = || format!("it happened on {}", self.scenario.name_of(on));
-        self.expectations.event(now, is, seen);
-        let Self { scenario, armed, triggered, .. } = self;
-        armed.retain(|ix| {
-            let step = &scenario.steps[ix.0];
-            let comes = matches!(&step.start, Start::AfterEvent(wanted, _) if is(wanted));
-            triggered.extend(comes.then_some((*ix, now, on)));
-            !comes || step.each_time
-        });
     }
 
     /// Whether the scenario leaves this invariant on.
@@ -311,7 +257,7 @@ impl<'s, S: System> Simulated<'s, S> {
             *checking = Some(invariant.row);
             (invariant.check)(&cluster).map_err(|seen| {
                 let liveness = when == When::Settled;
-                Box::new(Violation { liveness, ..violation(sim.now(), invariant.row, seen) })
+                Box::new(Violation { liveness, ..invariant.row.broken(sim.now(), seen) })
             })?;
         }
         *checking = None;
@@ -319,12 +265,8 @@ impl<'s, S: System> Simulated<'s, S> {
     }
 
     /// Something broke: the run is over.
-    pub(super) fn break_off(&mut self, mut violation: Violation) {
-        if self.violation.is_none() {
-            violation.fact = inert::lines(&violation.fact);
-            self.tell(None, EntryKind::Violation, || format!("{}: {}", violation.oracle, violation.fact));
-            self.violation = Some(violation);
-        }
+    pub(super) fn break_off(&mut self, violation: Violation) {
+        self.events.violated(self.sim.now(), violation);
     }
 
     /// A node has panicked, or an invariant that looked at one.
@@ -360,17 +302,14 @@ impl<'s, S: System> Simulated<'s, S> {
     }
 
     pub(super) fn tell(&mut self, node: Option<HostIx>, kind: EntryKind, text: impl FnOnce() -> String) {
-        if self.options.story {
-            let node = node.map(|host| self.scenario.name_of(host).to_owned());
-            self.story.push(entry(self.sim.now(), node, kind, text()));
-        }
+        self.events.tell(self.sim.now(), node, kind, text);
     }
 
     /// The run is over: the last expectations are decided.
     pub(super) fn end_run(&mut self) {
-        let Self { expectations, scenario, words, sim, .. } = self;
+        let Self { events: Events { expectations, .. }, scenario, words, sim, .. } = self;
         expectations.end_run(sim.now(), &Nodes { scenario, words, sim });
-        self.tell_decisions();
+        self.events.tell_decisions(self.sim.now());
     }
 
     /// The drill is over: what had to hold all the time did, or not.
@@ -378,14 +317,14 @@ impl<'s, S: System> Simulated<'s, S> {
         let now = self.sim.now();
         let up = self.up();
         self.clients.iter_mut().for_each(|(_, traffic)| traffic.end_faults(now, &up));
-        let Self { expectations, scenario, words, sim, .. } = self;
+        let Self { events: Events { expectations, .. }, scenario, words, sim, .. } = self;
         expectations.end_drill(sim.now(), &Nodes { scenario, words, sim });
-        self.tell_decisions();
+        self.events.tell_decisions(self.sim.now());
     }
 
     /// Holds expectations about nodes against what those hold for true now.
     fn weigh(&mut self) {
-        let Self { expectations, scenario, words, sim, .. } = self;
+        let Self { events: Events { expectations, .. }, scenario, words, sim, .. } = self;
         let nodes = Nodes { scenario, words, sim };
         let open: Vec<(usize, &Fact)> =
             expectations.open_ones().filter(|(_, fact)| !fact.is_event()).collect();
@@ -398,17 +337,7 @@ impl<'s, S: System> Simulated<'s, S> {
             };
             expectations.weigh(ix, sim.now(), holds, || nodes.testify(fact));
         }
-        self.tell_decisions();
-    }
-
-    fn tell_decisions(&mut self) {
-        for (ix, Decision { held, seen, .. }) in self.expectations.take_news() {
-            self.tell(None, EntryKind::Expectation, || {
-                let expect = words::expect(self.scenario, &self.scenario.expects[ix]);
-                let seen = seen.map_or_else(String::new, |seen| format!(", {seen}"));
-                format!("{expect}: {}{seen}", if held { "holds" } else { "does not hold" })
-            });
-        }
+        self.events.tell_decisions(self.sim.now());
     }
 }
 
@@ -428,16 +357,17 @@ impl<S: System> Levers for Simulated<'_, S> {
     fn look(&mut self, _agenda: &mut Agenda<Turn>) -> Run {
         self.take_note();
         self.is_stopped = self.stop.is_due();
-        let is_over = self.is_stopped || self.violation.is_some() || !self.settings.problems.is_empty();
+        let is_over =
+            self.is_stopped || self.events.violation.is_some() || !self.settings.problems.is_empty();
         if is_over { Run::Break(()) } else { Run::Continue(()) }
     }
 
     fn arm(&mut self, step: StepIx) {
-        self.armed.push(step);
+        self.events.armed.push(step);
     }
 
     fn take_triggered(&mut self) -> Vec<(StepIx, Instant, HostIx)> {
-        std::mem::take(&mut self.triggered)
+        std::mem::take(&mut self.events.triggered)
     }
 
     fn settle(&self, action: &Action, rng: &mut Rng) -> Action {
@@ -503,45 +433,20 @@ impl<S: System> Levers for Simulated<'_, S> {
     }
 
     fn open(&mut self, expect: usize, at: Instant) {
-        self.expectations.open(expect, at);
+        self.events.expectations.open(expect, at);
         self.weigh();
     }
 
     fn take_opened(&mut self) -> Vec<(usize, Instant)> {
-        self.expectations.take_opened()
+        self.events.expectations.take_opened()
     }
 
     fn close(&mut self, expect: usize, at: Instant) {
-        self.expectations.close(expect, at);
+        self.events.expectations.close(expect, at);
     }
 
     fn deadline(&mut self, expect: usize, at: Instant) -> Option<Instant> {
-        let Self { expectations, scenario, words, sim, .. } = self;
+        let Self { events: Events { expectations, .. }, scenario, words, sim, .. } = self;
         expectations.deadline(expect, at, &Nodes { scenario, words, sim })
-    }
-}
-
-/// What a scenario has for the conductor.
-pub(super) fn script(scenario: &Scenario) -> Script<'_, Pattern, Fact> {
-    Script {
-        hosts: scenario.hosts.iter().map(|host| host.name.as_str()).collect(),
-        steps: &scenario.steps,
-        expects: &scenario.expects,
-        net: scenario.net,
-        disk: DISK,
-        time_limit: scenario.time_limit,
-    }
-}
-
-fn violation(at: Instant, broken: InvariantRow, fact: String) -> Violation {
-    Violation {
-        oracle: broken.name,
-        invariant: broken.demands,
-        source: "",
-        at_us: at.as_micros(),
-        nodes: Vec::new(),
-        fact,
-        contradiction: broken.demands.to_owned(),
-        liveness: false,
     }
 }

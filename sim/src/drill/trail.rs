@@ -21,6 +21,12 @@ pub struct Mark {
 }
 
 impl Mark {
+    /// An event of another engine, with the fingerprint of the run up to it.
+    #[doc(hidden)]
+    pub const fn new(at: Instant, host: HostIx, digest: u64) -> Self {
+        Self { at, host: host.0, trigger: Trigger::Deliver, frames: 0, digest }
+    }
+
     /// What it was, as the input with this number.
     pub(crate) fn happening(&self, event: usize, hosts: &[String]) -> Happening {
         let node = hosts.get(self.host).map_or("?", String::as_str);

@@ -1,5 +1,6 @@
 //! Says that a node computes without end. Nobody can take it off the processor, and the run would only look as if it hung.
 
+use std::io::Write as _;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, Once, PoisonError, Weak};
 use std::time::Duration;
@@ -17,21 +18,31 @@ static DOG: Once = Once::new();
 
 /// A run that is watched until this is dropped.
 #[derive(Debug)]
-pub(super) struct Pulse(Arc<Run>);
+pub struct Pulse(Arc<Run>);
 
 #[derive(Debug)]
 struct Run {
     /// The scenario and its seed.
     name: String,
+    seed: u64,
+    /// How many looks in a row have found it where it was.
+    silent_looks: AtomicU64,
     inputs: AtomicU64,
     /// When the last one was handled, in microseconds of the run.
     at_us: AtomicU64,
 }
 
 impl Pulse {
-    pub(super) fn new(scenario: &str, seed: u64) -> Self {
+    /// Watches a run from now on.
+    pub fn new(scenario: &str, seed: u64) -> Self {
         let name = format!("{scenario}, seed {seed}");
-        let run = Arc::new(Run { name, inputs: AtomicU64::new(0), at_us: AtomicU64::new(0) });
+        let run = Arc::new(Run {
+            name,
+            seed,
+            silent_looks: AtomicU64::new(0),
+            inputs: AtomicU64::new(0),
+            at_us: AtomicU64::new(0),
+        });
         let mut runs = RUNS.lock().unwrap_or_else(PoisonError::into_inner);
         runs.retain(|(run, _)| run.strong_count() > 0);
         runs.push((Arc::downgrade(&run), u64::MAX));
@@ -41,13 +52,19 @@ impl Pulse {
     }
 
     /// An input was handled.
-    pub(super) fn beat(&self, at: Instant) {
+    pub fn beat(&self, at: Instant) {
         self.0.at_us.store(at.as_micros(), Ordering::Relaxed);
         self.0.inputs.fetch_add(1, Ordering::Relaxed);
     }
 }
 
-#[expect(clippy::print_stderr, reason = "whoever waits for the run has nowhere else to look")]
+/// Whether a run of this seed has not come back from one input for 20 s or more.
+pub(crate) fn is_stuck(seed: u64) -> bool {
+    let runs = RUNS.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut runs = runs.iter().filter_map(|(run, _)| run.upgrade());
+    runs.any(|run| run.seed == seed && run.silent_looks.load(Ordering::Relaxed) >= 2)
+}
+
 fn watch() {
     loop {
         std::thread::sleep(PATIENCE);
@@ -55,10 +72,14 @@ fn watch() {
         for (run, before) in runs.iter_mut() {
             let Some(run) = run.upgrade() else { continue };
             let inputs = run.inputs.load(Ordering::Relaxed);
-            if std::mem::replace(before, inputs) == inputs {
+            if std::mem::replace(before, inputs) != inputs {
+                run.silent_looks.store(0, Ordering::Relaxed);
+            } else if run.silent_looks.fetch_add(1, Ordering::Relaxed) == 0 {
                 let at = time(Duration::from_micros(run.at_us.load(Ordering::Relaxed)));
                 let name = &run.name;
-                eprintln!(
+                // A test harness would keep what `eprintln` prints until the test is over.
+                let _unheard = writeln!(
+                    std::io::stderr(),
                     "  … {name}: since {at} of the run, a node's handler has not returned; is that an infinite loop?"
                 );
             }

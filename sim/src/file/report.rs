@@ -26,8 +26,9 @@ pub struct Report {
 
 impl Report {
     /// The report of a run that says nothing.
+    #[doc(hidden)]
     #[must_use]
-    pub(crate) fn after_a_run(self) -> Self {
+    pub fn after_a_run(self) -> Self {
         Self { has_run: true, ..self }
     }
 

@@ -28,7 +28,7 @@ const CALM_MS: u64 = 5_000;
 const NOT_DRAWN: [&str; 4] = ["any", "down", "next", "there"];
 
 /// Verbs that are not drawn by themselves: `for` and the end of a drill end what stands, and nobody is left to be added.
-fn is_drawn(verb: &Verb, words: &Vocabulary) -> bool {
+pub(super) fn is_drawn(verb: &Verb, words: &Vocabulary) -> bool {
     let survives = |severe| words.survives.contains(&severe);
     match verb.name {
         "restart" | "add_node" => false,
@@ -97,9 +97,9 @@ pub fn faults<E>(seed: u64, words: &Vocabulary, hosts: usize, time_limit: Durati
 }
 
 /// When a fault begins and how long it lasts, in milliseconds, and what it does.
-type Planned = (u64, Option<u64>, Action);
+pub(super) type Planned = (u64, Option<u64>, Action);
 
-fn in_order<E>(mut planned: Vec<Planned>) -> Vec<Step<E>> {
+pub(super) fn in_order<E>(mut planned: Vec<Planned>) -> Vec<Step<E>> {
     planned.sort_by_key(|(at_ms, ..)| *at_ms);
     let step = |(at_ms, lasts_ms, action): Planned| Step {
         lasts: lasts_ms.map(Duration::from_millis),
@@ -182,27 +182,27 @@ fn blank(hosts: Vec<Host>) -> Scenario {
 }
 
 /// A generator's randomness.
-struct Draw<'w> {
-    rng: Rng,
-    words: &'w Vocabulary,
+pub(super) struct Draw<'w> {
+    pub(super) rng: Rng,
+    pub(super) words: &'w Vocabulary,
 }
 
 impl Draw<'_> {
-    fn between(&mut self, (low, high): (u64, u64)) -> u64 {
+    pub(super) fn between(&mut self, (low, high): (u64, u64)) -> u64 {
         self.rng.between(low, high.max(low))
     }
 
     /// Something once in `n` draws, on average.
-    fn one_in(&mut self, n: u64) -> Option<()> {
+    pub(super) fn one_in(&mut self, n: u64) -> Option<()> {
         (self.rng.between(1, n) == 1).then_some(())
     }
 
-    fn one_of<T: Copy>(&mut self, of: &[T]) -> T {
+    pub(super) fn one_of<T: Copy>(&mut self, of: &[T]) -> T {
         of[usize::try_from(self.rng.between(0, of.len() as u64 - 1)).unwrap_or(0)]
     }
 
     /// A duration whose order of magnitude is drawn first.
-    fn span(&mut self, least_ms: u64, orders: u64) -> Duration {
+    pub(super) fn span(&mut self, least_ms: u64, orders: u64) -> Duration {
         let scale = least_ms * 10_u64.pow(u32::try_from(self.rng.between(0, orders)).unwrap_or(0));
         Duration::from_millis(self.rng.between(scale, scale * 9))
     }
@@ -234,7 +234,7 @@ impl Draw<'_> {
         planned
     }
 
-    fn action(&mut self, verb: &'static Verb, hosts: usize) -> Action {
+    pub(super) fn action(&mut self, verb: &'static Verb, hosts: usize) -> Action {
         // A fault that says nothing changes nothing.
         let chosen = (!verb.one_of.is_empty()).then(|| self.one_of(verb.one_of));
         let mut action = Action::new(verb);

@@ -46,7 +46,8 @@ pub use steps::{STEP, Steps, earliest, ids, steps};
 pub use values::{Names, action};
 pub use verb::{Act, Cast, LinkChange, Need, Objection, Setting, Verb, ways};
 pub use verbs::{FROM, TO, VERBS, WHO};
-pub(crate) use words::CHECKED;
+#[doc(hidden)]
+pub use words::CHECKED;
 pub use words::{
     ANSWERS, ANSWERS_CLIENTS, BOOTS, CONVERGES, DOWN, EXITS, EventRow, FactRow, InvariantRow, LINEARIZABLE,
     MessageRow, NEXT, NO_PANIC, STAYS_UP, SYMBOLS, SettingRow, Severe, SymbolRow, THERE, TIME_GOES_ON,

@@ -120,7 +120,8 @@ pub const ANSWERS_CLIENTS: InvariantRow =
 pub const LINEARIZABLE: InvariantRow =
     InvariantRow { name: "linearizable", demands: "the history of the clients is linearizable" };
 /// A run that missed a check has not passed, though nothing is known against the system. Holds for every system.
-pub(crate) const CHECKED: InvariantRow =
+#[doc(hidden)]
+pub const CHECKED: InvariantRow =
     InvariantRow { name: "checked", demands: "every check that the file asks for runs" };
 
 /// In place of [`LINEARIZABLE`], for systems whose nodes may differ for a while.

@@ -17,12 +17,12 @@ use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::drill::{self, Judged, Options, Outcome, Unplayed, judge};
+use crate::drill::{self, Driver, Judged, Options, Outcome, Unplayed};
 use crate::file::Report;
 use crate::outcome::{ExpectationResult, Failure};
 use crate::scenario::{Expect, Fact, Scenario};
 use crate::stop::Stop;
-use crate::system::{System, Words};
+use crate::system::System;
 
 /// How far shrinking goes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -125,7 +125,7 @@ impl Wanted {
 }
 
 /// As [`shrink`], until `stop` is due, for any failure unless one is `known`. `progress` is told the runs and the smallest drill so far.
-pub(crate) fn search<S: System>(
+pub(crate) fn search<S: Driver>(
     system: &S,
     scenario: &Scenario,
     known: Option<&Failure>,
@@ -136,7 +136,7 @@ pub(crate) fn search<S: System>(
     let seed = options.seed.unwrap_or(scenario.seed);
     let mut least = Scenario { seed, campaign: None, ..scenario.clone() };
     let options = Options { seed: None, story: false, trace: false, ..options };
-    let mut first = judge(system, &least, options, &known.map_or(stop.clone(), |_| Stop::default()))?;
+    let mut first = system.judge(&least, options, &known.map_or(stop.clone(), |_| Stop::default()))?;
     if let Some(void) = first.void.take() {
         return Err(Unplayed::Invalid(void));
     }
@@ -149,11 +149,11 @@ pub(crate) fn search<S: System>(
     let play = |scenario: &Scenario| {
         runs.set(runs.get() + 1);
         // What cannot be played shows nothing.
-        let judged = judge(system, scenario, options, stop).ok()?;
+        let judged = system.judge(scenario, options, stop).ok()?;
         wanted.is(scenario, &judged).then_some(judged.outcome)
     };
     let by_itself = play(&plainer::without_steps(&least, |_| false)).is_some();
-    let mut tree = plainer::tree(least.clone(), limits.keep_nodes, Words::<S>::of_system().vocabulary());
+    let mut tree = plainer::tree(least.clone(), limits.keep_nodes || S::HAS_FIXED_HOSTS, &S::vocabulary());
     let mut goes_on = tree.simplify();
     let mut left = limits.runs_max;
     while goes_on && left > 0 {
@@ -173,6 +173,11 @@ pub(crate) fn search<S: System>(
             None => tree.complicate(),
         };
         progress(runs.get(), &least);
+    }
+    // A test brings its own clients, so most have no use for a smaller [clients].
+    if S::HAS_FIXED_HOSTS {
+        let plain = Scenario { clients: scenario.clients, ..least.clone() };
+        (least, outcome) = play(&plain).map_or((least, outcome), |came| (plain, came));
     }
     Ok(Some(Shrunk { scenario: least, outcome, runs: runs.get(), finished: !goes_on }))
 }

@@ -1,6 +1,7 @@
 //! A system as a back end of the command.
 
 use std::io::Write;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::draws::RandomDrills;
@@ -8,13 +9,12 @@ use super::drill::Loaded;
 use super::list::list;
 use crate::backend::{Backend, Drill, Halt, Listing, Request, Settings, Source, Topic, names_program};
 use crate::campaign::{Generator, Steered};
-use crate::drill::check;
+use crate::drill::Driver;
 use crate::file::Table;
 use crate::results::Rule;
 use crate::scenario::Scenario;
 use crate::schema::schema;
 use crate::steer::{self, Corpus};
-use crate::system::{System, Words};
 
 const PROGRAMS: &str = "programs";
 const SERVERS: &[Topic] = &[Topic {
@@ -28,25 +28,28 @@ const SERVERS: &[Topic] = &[Topic {
 pub struct Systems<S> {
     system: S,
     name: &'static str,
+    usual: Option<PathBuf>,
 }
 
 /// The back end of somebody's state machines, which has a command to itself.
-pub(crate) const fn state_machines<S: System>(system: S) -> Systems<S> {
-    Systems { system, name: "system" }
+pub(crate) const fn state_machines<S: Driver>(system: S) -> Systems<S> {
+    Systems { system, name: "system", usual: None }
 }
 
 /// The back end of the system that runs programs. It claims the files that name one.
-pub const fn programs<S: System>(system: S) -> Systems<S> {
-    Systems { system, name: PROGRAMS }
+pub const fn programs<S: Driver>(system: S) -> Systems<S> {
+    Systems { system, name: PROGRAMS, usual: None }
 }
 
-impl<S: System> Systems<S> {
-    fn read(source: &Source, settings: &Settings) -> Result<Scenario, Halt> {
-        let words = Words::<S>::of_system();
-        let scenario =
-            Scenario::parse(&source.text, &source.path, &|path| source.include(path), words.vocabulary())?;
-        check::<S>(&scenario)?;
-        match settings.iter().find(|(flag, value)| *flag != "engine" || *value != "event") {
+/// The back end of one test, whose own scenario is in the file `usual`.
+pub(crate) const fn of_test<S: Driver>(system: S, name: &'static str, usual: PathBuf) -> Systems<S> {
+    Systems { system, name, usual: Some(usual) }
+}
+
+impl<S: Driver> Systems<S> {
+    fn read(&self, source: &Source, settings: &Settings) -> Result<Scenario, Halt> {
+        let scenario = self.system.read(&source.text, &source.path, &|path| source.include(path))?;
+        match settings.iter().find(|(flag, value)| *flag != "engine" || *value != S::ENGINE) {
             Some((flag, _)) => {
                 let message = format!(
                     "--{flag} is for the cluster that comes with firedrill, and this file drills a program"
@@ -58,7 +61,7 @@ impl<S: System> Systems<S> {
     }
 }
 
-impl<S: System> Backend for Systems<S> {
+impl<S: Driver> Backend for Systems<S> {
     fn name(&self) -> &'static str {
         self.name
     }
@@ -68,14 +71,14 @@ impl<S: System> Backend for Systems<S> {
     }
 
     fn load(&self, source: &Source, settings: &Settings) -> Result<Arc<dyn Drill>, Halt> {
-        Ok(Arc::new(Loaded::new(self.system.clone(), Self::read(source, settings)?)))
+        Ok(Arc::new(Loaded::new(self.system.clone(), self.read(source, settings)?)))
     }
 
     fn generator(&self, request: Request<'_>, _err: &mut dyn Write) -> Result<Arc<dyn Generator>, Halt> {
-        let like = request.like.map(|(like, _)| Self::read(like, request.settings)).transpose()?;
+        let like = request.like.map(|(like, _)| self.read(like, request.settings)).transpose()?;
         let mut files = Vec::new();
         for file in request.corpus {
-            let mut drill = Self::read(file, request.settings)?;
+            let mut drill = self.read(file, request.settings)?;
             // The campaign is about today's program and settings, not about those of the night that kept the file.
             if let Some(Scenario { config, off, files, .. }) =
                 like.clone().filter(|_| steer::is_generated(&file.path))
@@ -89,14 +92,18 @@ impl<S: System> Backend for Systems<S> {
         Ok(Arc::new(Steered(draws, Box::new(Corpus::new(request.steering, files)))))
     }
 
+    fn usual_file(&self) -> Option<&Path> {
+        self.usual.as_deref()
+    }
+
     fn rules(&self) -> Vec<Rule> {
-        let words = Words::<S>::of_system();
-        let rows = words.vocabulary().all_invariants();
+        let words = S::vocabulary();
+        let rows = words.all_invariants();
         rows.map(|row| Rule { name: row.name, demand: row.demands, source: "", kind: "invariant" }).collect()
     }
 
     fn schema(&self) -> serde_json::Value {
-        schema(Words::<S>::of_system().vocabulary())
+        schema(&S::vocabulary())
     }
 
     fn listings(&self) -> Vec<Listing> {

@@ -8,53 +8,49 @@ use firedrill_world::HostIx;
 use super::drill::Loaded;
 use crate::backend::{Drill, Halt};
 use crate::campaign::{Coverage, Draws, Kept, Reach, Report, Tested};
-use crate::drill::{Judged, Options, judge, roles, words};
-use crate::fuzz::{drawn, may_end_below_quorum, spare};
+use crate::drill::{Driver, Judged, Options, Random, words};
+use crate::fuzz::{may_end_below_quorum, spare};
 use crate::outcome::Failure;
-use crate::scenario::{CHECKED, Demands, Fact, Pattern, Scenario};
+use crate::scenario::{CHECKED, Demands, Fact, Pattern, Scenario, Vocabulary};
 use crate::steer::{self, Drills, Outline, Reached, reached};
 use crate::stop::Stop;
-use crate::system::{Apart, System, Words};
+use crate::system::Apart;
 
-const VENUE: &str = "event";
-
-pub(crate) struct RandomDrills<S: System> {
+pub(crate) struct RandomDrills<S: Driver> {
     system: S,
     backend: &'static str,
     like: Option<Scenario>,
     kept: Kept<Fact, Pattern>,
     /// The hosts that have to run to their end.
     spared: Vec<HostIx>,
-    words: Words<S>,
+    words: Vocabulary,
+    random: Random,
 }
 
-impl<S: System> RandomDrills<S> {
+impl<S: Driver> RandomDrills<S> {
     pub(crate) fn new(system: S, backend: &'static str, like: Option<Scenario>, demands: Demands) -> Self {
         let expects = like
             .iter()
             .flat_map(|like| like.expects.iter().map(|expect| (expect.clone(), words::expect(like, expect))));
         let kept = Kept::new(expects, &demands);
-        let roles = like.iter().flat_map(roles::<S>);
-        let spared = roles.filter(|(_, role)| role.ends).map(|(host, _)| host).collect();
-        Self { system, backend, like, kept, spared, words: Words::of_system() }
+        let spared = like.as_ref().map(|like| system.spared(like)).unwrap_or_default();
+        let random = system.random(like.as_ref());
+        Self { system, backend, like, kept, spared, words: S::vocabulary(), random }
     }
 
     /// Whether the reader accepts it. A variation may not get past it.
     fn can_be_a_file(&self, drill: &Scenario) -> bool {
         let no_includes = |_: &Path| Err(std::io::ErrorKind::NotFound.into());
-        Scenario::parse(&drill.to_toml(""), Path::new("drill.toml"), &no_includes, self.words.vocabulary())
-            .is_ok()
+        Scenario::parse(&drill.to_toml(""), Path::new("drill.toml"), &no_includes, &self.words).is_ok()
     }
 }
 
-impl<S: System> Drills for RandomDrills<S> {
+impl<S: Driver> Drills for RandomDrills<S> {
     type Drill = Scenario;
     type Event = Pattern;
 
     fn draw(&self, seed: u64) -> Scenario {
-        let mut drill = drawn(seed, self.words.vocabulary(), self.like.as_ref());
-        spare(&mut drill, &self.spared, self.words.vocabulary());
-        Scenario { expects: self.kept.every(), ..drill }
+        Scenario { expects: self.kept.every(), ..(self.random)(seed) }
     }
 
     fn outline(&self, Scenario { seed, steps, hosts, time_limit, .. }: &Scenario) -> Outline<Pattern> {
@@ -62,7 +58,7 @@ impl<S: System> Drills for RandomDrills<S> {
     }
 
     fn rebuild(&self, drill: &Scenario, Outline { seed, steps, .. }: Outline<Pattern>) -> Option<Scenario> {
-        let words = self.words.vocabulary();
+        let words = &self.words;
         let mut drill = Scenario {
             seed,
             steps,
@@ -88,9 +84,9 @@ impl<S: System> Drills for RandomDrills<S> {
     }
 }
 
-impl<S: System> Draws for RandomDrills<S> {
+impl<S: Driver> Draws for RandomDrills<S> {
     fn report(&self) -> Report {
-        let words = self.words.vocabulary();
+        let words = &self.words;
         let verbs = || words.verbs.iter().map(|verb| (verb.name.to_owned(), 0)).collect();
         let events = words.events.iter().map(|event| (event.name.to_owned(), 0)).collect();
         let coverage = Coverage { events, verbs: verbs(), effective: verbs(), ..Coverage::default() };
@@ -103,7 +99,7 @@ impl<S: System> Draws for RandomDrills<S> {
     fn test(&self, seed: u64, drill: &Scenario, for_corpus: bool, stop: &Stop) -> Result<Tested, Halt> {
         let options = if for_corpus { Options::TOLD } else { Options::default() };
         let with_goals = Scenario { expects: self.kept.with_goals(&drill.expects), ..drill.clone() };
-        let mut judged = judge(&self.system, &with_goals, options, stop)?;
+        let mut judged = self.system.judge(&with_goals, options, stop)?;
         let goals = self.kept.take_goals(&mut judged.outcome.expectations);
         let Judged { outcome, basis, identity, void, events, .. } = judged;
         // A step that waits for an event in vain, and a check that could not run, are nobody's fault.
@@ -117,7 +113,7 @@ impl<S: System> Draws for RandomDrills<S> {
         let pairs = steer::pairs(&drill.steps, &acted, steer::NEAR);
         Ok(Tested {
             seed,
-            venue: VENUE.into(),
+            venue: S::ENGINE.into(),
             identity: identity.unwrap_or_default(),
             liveness: outcome.violation.as_ref().is_some_and(|broken| broken.liveness),
             void: void.filter(|_| failure.is_some()).map(|void| crate::command::render(&void)),
@@ -140,14 +136,14 @@ impl<S: System> Draws for RandomDrills<S> {
     }
 
     fn open(&self, drill: Scenario) -> (Arc<dyn Drill>, &'static str) {
-        (Arc::new(Loaded::new(self.system.clone(), drill)), VENUE)
+        (Arc::new(Loaded::new(self.system.clone(), drill)), S::ENGINE)
     }
 
     fn venue(&self, _seed: u64) -> &'static str {
-        VENUE
+        S::ENGINE
     }
 
     fn apart(&self) -> Option<Apart> {
-        S::apart()
+        S::isolation()
     }
 }

@@ -8,14 +8,14 @@ use super::outcome::{head, outcome};
 use super::story;
 use crate::backend::{Drill, Ended, Halt, Head, Outcome, Play, Shrink, Shrunk, Size, Story, Traced};
 use crate::clients::{Call, Operation};
-use crate::drill::{self, Branch, Judged, Options, Unplayed, judge, words};
+use crate::drill::{self, Branch, Driver, Judged, Options, Unplayed, words};
 use crate::page::trace::Trace;
 use crate::page::{self, Drawing, Legend};
 use crate::say::seconds;
 use crate::scenario::Scenario;
 use crate::shrink::{ShrinkLimits, search};
 use crate::stop::Stop;
-use crate::system::{Apart, System};
+use crate::system::Apart;
 use crate::why::{Event, EventKind, Replay, Run, Why};
 
 /// A valid scenario and its system.
@@ -25,7 +25,7 @@ pub(super) struct Loaded<S> {
     pub(super) scenario: Arc<Scenario>,
 }
 
-impl<S: System> Loaded<S> {
+impl<S: Driver> Loaded<S> {
     pub(super) fn new(system: S, scenario: Scenario) -> Self {
         Self { system, scenario: Arc::new(scenario) }
     }
@@ -40,7 +40,7 @@ impl From<Unplayed> for Halt {
     }
 }
 
-impl<S: System> Drill for Loaded<S> {
+impl<S: Driver> Drill for Loaded<S> {
     fn head(&self) -> Head {
         head(&self.scenario)
     }
@@ -52,21 +52,24 @@ impl<S: System> Drill for Loaded<S> {
     fn play(&self, play: &Play) -> Result<Outcome, Halt> {
         let Play { seed, story, trace, record, .. } = *play;
         let options = Options { seed, story: story || record, trace, marks: record, ..Options::default() };
-        let judged = judge(&self.system, &self.scenario, options, &play.stop)?;
+        let judged = self.system.judge(&self.scenario, options, &play.stop)?;
         let traced = trace.then(|| Seen {
             trace: page::trace_of(&self.scenario, &judged.outcome),
             legend: page::legend(),
             drill: self.clone(),
             run: judged.outcome.clone(),
         });
-        Ok(Outcome { traced: traced.map(|seen| Box::new(seen) as _), ..outcome(&self.scenario, judged) })
+        Ok(Outcome {
+            traced: traced.map(|seen| Box::new(seen) as _),
+            ..outcome(&self.scenario, S::ENGINE, judged)
+        })
     }
 
     fn explain(&self, play: &Play) -> Result<(Outcome, Story), Halt> {
         let judged =
-            judge(&self.system, &self.scenario, Options { seed: play.seed, ..Options::TOLD }, &play.stop)?;
+            self.system.judge(&self.scenario, Options { seed: play.seed, ..Options::TOLD }, &play.stop)?;
         let story = story::story(self.system.clone(), Arc::clone(&self.scenario), &judged);
-        Ok((outcome(&self.scenario, judged), story))
+        Ok((outcome(&self.scenario, S::ENGINE, judged), story))
     }
 
     fn shrink(&self, shrink: Shrink<'_>) -> Result<Option<Shrunk>, Halt> {
@@ -116,7 +119,7 @@ struct Seen<S> {
     legend: Legend,
 }
 
-impl<S: System> Traced for Seen<S> {
+impl<S: Driver> Traced for Seen<S> {
     fn lanes(&self) -> (&Trace, &Legend) {
         (&self.trace, &self.legend)
     }
@@ -137,12 +140,8 @@ impl<S: System> Traced for Seen<S> {
         let Loaded { system, scenario } = &self.drill;
         let futures = Futures { system, scenario, seed: self.run.seed, stop: stop.clone() };
         // The moments of timers and disks are in the marks.
-        let marked = judge(
-            system,
-            scenario,
-            Options { seed: Some(self.run.seed), marks: true, ..Options::TOLD },
-            stop,
-        );
+        let marked =
+            system.judge(scenario, Options { seed: Some(self.run.seed), marks: true, ..Options::TOLD }, stop);
         let original = futures.run(marked.as_ref().map_or(&self.run, |marked| &marked.outcome), true);
         (Box::new(futures), original)
     }
@@ -156,7 +155,7 @@ struct Futures<'a, S> {
     stop: Stop,
 }
 
-impl<S: System> Futures<'_, S> {
+impl<S: Driver> Futures<'_, S> {
     fn step(&self, ix: usize) -> String {
         format!("step {} ({})", ix + 1, words::step(self.scenario, &self.scenario.steps[ix]))
     }
@@ -187,7 +186,7 @@ impl<S: System> Futures<'_, S> {
     }
 }
 
-impl<S: System> Replay for Futures<'_, S> {
+impl<S: Driver> Replay for Futures<'_, S> {
     fn steps(&self) -> Vec<String> {
         (0..self.scenario.steps.len()).map(|ix| self.step(ix)).collect()
     }
@@ -200,11 +199,11 @@ impl<S: System> Replay for Futures<'_, S> {
             branch: Some(branch),
             ..Options::default()
         };
-        let Judged { outcome, void, .. } = judge(self.system, self.scenario, options, &self.stop).ok()?;
+        let Judged { outcome, void, .. } = self.system.judge(self.scenario, options, &self.stop).ok()?;
         void.is_none().then(|| self.run(&outcome, story))
     }
 
     fn apart(&self) -> Option<Apart> {
-        S::apart()
+        S::isolation()
     }
 }

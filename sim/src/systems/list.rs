@@ -2,20 +2,19 @@
 
 use std::io::{self, Write};
 
+use crate::drill::Driver;
 use crate::file::{Form, Key};
 use crate::scenario::TOP;
-use crate::system::{System, Words};
 
 /// A title, and rows of a word and what it means.
 type Section = (String, Vec<(&'static str, &'static str)>);
 
-pub(super) fn list<S: System>(out: &mut dyn Write) -> io::Result<()> {
-    let words = Words::<S>::of_system();
-    let words = words.vocabulary();
+pub(super) fn list<S: Driver>(out: &mut dyn Write) -> io::Result<()> {
+    let words = S::vocabulary();
     for (title, rows) in tables() {
         section(&title, &rows, out)?;
     }
-    section("[config] and [config_for.HOST]", S::config_keys(), out)?;
+    section("[config] and [config_for.HOST]", S::settings(), out)?;
     writeln!(out, "\nWhat a step does:\n")?;
     for verb in &words.verbs {
         writeln!(out, "  {}\n      {}", verb.example, verb.doc)?;

@@ -1,4 +1,4 @@
-//! The back end of every [`System`](crate::System): state machines, and programs on the simulated machine.
+//! The back end of every [`Driver`](crate::drill::Driver): state machines, programs on the simulated machine, and tests.
 
 mod backend;
 mod draws;
@@ -7,7 +7,7 @@ mod list;
 mod outcome;
 mod story;
 
-pub(crate) use self::backend::state_machines;
 pub use self::backend::{NoPrograms, Systems, programs};
+pub(crate) use self::backend::{of_test, state_machines};
 pub(crate) use self::draws::RandomDrills;
 pub(crate) use self::outcome::{head, outcome};

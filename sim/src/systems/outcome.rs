@@ -27,7 +27,8 @@ pub(crate) fn head(scenario: &Scenario) -> Head {
 
 pub(crate) fn outcome(
     scenario: &Scenario,
-    Judged { outcome: run, basis, identity, culprit, void, .. }: Judged,
+    engine: &str,
+    Judged { outcome: run, basis, identity, culprit, void, labels, .. }: Judged,
 ) -> Outcome {
     let steps = |steps: &[usize]| {
         let steps = steps.iter().map(|ix| &scenario.steps[*ix]);
@@ -42,7 +43,7 @@ pub(crate) fn outcome(
     let mut expectations = run.expectations.clone();
     expectations.retain(|result| result.seen.as_deref() != Some(drill::ENDED_EARLY));
     Outcome {
-        settings: Settings::from([("engine".to_owned(), "event".into())]),
+        settings: Settings::from([("engine".to_owned(), engine.into())]),
         identity,
         last_lines: culprit.map(|host| last_lines(scenario, &run, host)).unwrap_or_default(),
         void,
@@ -63,7 +64,7 @@ pub(crate) fn outcome(
         header: header(scenario, run.seed),
         schedule: faults.map(applied).collect(),
         trail: run.marks.iter().map(|mark| Mark::new(mark.digest.into(), HostIx(mark.host))).collect(),
-        happening: Box::new(move |event| Some(marks.get(event)?.happening(event, &hosts))),
+        happening: Box::new(move |event| Judged::happening(&marks, &labels, event, &hosts)),
         expectations,
         violation: run.violation.clone(),
         history: run.history.clone(),

@@ -10,14 +10,13 @@ use serde_json::{Map, json};
 
 use crate::backend::Story;
 use crate::clients::{self, Answer, Call, Operation};
-use crate::drill::{BOOTS, Beliefs, HAS_LEFT, IS_DOWN, Judged, Options, Outcome, judge, words};
+use crate::drill::{BOOTS, Beliefs, Driver, HAS_LEFT, IS_DOWN, Judged, Options, Outcome, words};
 use crate::outcome::{Entry, EntryKind};
 use crate::page::{Believed, Explanation};
 use crate::say::{counted, seconds};
 use crate::scenario::{Action, Host, Scenario, Start, Target, VERBS};
 use crate::shrink::{Wanted, without_steps};
 use crate::stop::Stop;
-use crate::system::System;
 use crate::terminal::{self, timeline};
 use crate::why::Why;
 
@@ -87,7 +86,7 @@ struct Takes {
     other_seeds_that_fail: usize,
 }
 
-pub(super) fn story<S: System>(system: S, scenario: Arc<Scenario>, judged: &Judged) -> Story {
+pub(super) fn story<S: Driver>(system: S, scenario: Arc<Scenario>, judged: &Judged) -> Story {
     let outcome = &judged.outcome;
     let at_us = outcome.violation.as_ref().map_or(outcome.end.as_micros(), |broken| broken.at_us);
     let (beliefs, (key, calls)) = (beliefs(&scenario, outcome, at_us), calls(&scenario, outcome));
@@ -256,7 +255,7 @@ fn in_vain(scenario: &Scenario, ix: usize) -> Option<Scenario> {
 }
 
 /// Plays the drill without each of its steps, and with other seeds.
-fn what_it_takes<S: System>(
+fn what_it_takes<S: Driver>(
     system: &S,
     scenario: &Scenario,
     (wanted, seed): (&Wanted, u64),
@@ -265,7 +264,7 @@ fn what_it_takes<S: System>(
     let fails = |scenario: &Scenario, seed, stop: &Stop| {
         let options = Options { seed: Some(seed), ..Options::default() };
         // What cannot be played does not fail.
-        judge(system, scenario, options, stop).is_ok_and(|judged| wanted.is(scenario, &judged))
+        system.judge(scenario, options, stop).is_ok_and(|judged| wanted.is(scenario, &judged))
     };
     let mut steps = Vec::new();
     for (ix, step) in scenario.steps.iter().enumerate() {

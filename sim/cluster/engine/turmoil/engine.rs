@@ -16,10 +16,10 @@ use firedrill_core::netting::store::memory::LedgerState;
 use firedrill_core::netting::store::{Answer, Request};
 use firedrill_core::node::Node;
 use firedrill_core::time::Instant as ClusterInstant;
+use firedrill_turmoil::panics;
 use firedrill_world::{Duration, HostClock, Instant, Passage, Seed, Source, Traffic, micros};
 
 use super::fabric::{Fabric, Place, ip_of, number};
-use super::panics;
 use super::record::Unseen;
 use super::{host, strangers};
 use crate::engine::clocks;
@@ -118,9 +118,12 @@ impl TurmoilEngine {
                 drop(state);
                 resume_unwind(payload);
             }
-            if let Some(message) = panicked {
+            if let Some(panic) = panicked {
                 drop(state);
-                resume_unwind(Box::new(format!("a task of a host {message}")));
+                resume_unwind(Box::new(format!(
+                    "a task of a host panicked at {}:\n{}",
+                    panic.place, panic.message
+                )));
             }
             let finished = |(index, place): (usize, &mut Place)| {
                 std::mem::take(&mut place.finished).then_some(HostIx(index))

@@ -40,7 +40,6 @@ mod engine;
 mod fabric;
 mod host;
 mod net;
-mod panics;
 mod pipe;
 mod record;
 mod strangers;

@@ -210,9 +210,13 @@ impl Process {
             | libc::SYS_capget
             | libc::SYS_pkey_alloc
             | libc::SYS_statx
-            | libc::SYS_io_uring_setup
             | libc::SYS_openat2
             | libc::SYS_copy_file_range => Err(Errno::NOSYS.into()),
+            // Most programs only probe for it, but some cannot do without.
+            libc::SYS_io_uring_setup => {
+                self.note_refusal("calls io_uring_setup, which is not simulated".to_owned());
+                Err(Errno::NOSYS.into())
+            }
             number => self.refuse_call(number),
         }
     }

@@ -6,6 +6,7 @@ use std::path::Path;
 use miette::GraphicalTheme;
 
 use crate::backend::Halt;
+use crate::command::called::unseeded;
 use crate::command::played::Played;
 use crate::exit::Exit;
 use crate::file::Report;
@@ -13,12 +14,6 @@ use crate::outcome::Failure;
 use crate::replay::Difference;
 use crate::terminal::style::{BAD, moment, paint};
 use crate::terminal::{self, wrap::hanging};
-
-/// What to look for when two runs of one seed differ.
-pub(super) const UNSEEDED: &str = "Look for randomness that does not come from `Boot::seed` (`thread_rng`, the order of a hash map), for a \
-    clock other than the `Now` that a node is given (`SystemTime::now`, `Instant::now`), and for what runs share, such as a `static`. In a \
-    program, the instruction RDRAND draws real randomness: C++ has it behind `std::random_device`. In the cluster that comes with \
-    firedrill it is our bug: please report it.";
 
 /// An error that ends a command. On a terminal it is wrapped between words; elsewhere it is one line, so that it can
 /// be searched.
@@ -87,12 +82,13 @@ pub(in crate::command) fn void(played: &Played) -> Option<String> {
 pub(in crate::command) fn parted(seed: u64, difference: &Difference) -> Halt {
     let happening = difference.event.as_ref().and_then(|event| event.happening.as_ref());
     let at = happening.map_or_else(String::new, |it| format!(" at {}, where {}", moment(it.at_us), it.text));
-    Halt::NotDeterministic(format!("not deterministic: two runs of seed {seed} diverge{at}. {UNSEEDED}"))
+    Halt::NotDeterministic(format!("not deterministic: two runs of seed {seed} diverge{at}. {}", unseeded()))
 }
 
 /// A seed failed once, and not again.
 pub(in crate::command) fn failed_once(seed: u64, failure: &Failure) -> Halt {
     Halt::NotDeterministic(format!(
-        "not deterministic: seed {seed} broke {failure}, and did not when it was played again. {UNSEEDED}"
+        "not deterministic: seed {seed} broke {failure}, and did not when it was played again. {}",
+        unseeded()
     ))
 }

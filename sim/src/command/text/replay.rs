@@ -7,9 +7,9 @@ use std::path::PathBuf;
 
 use serde::Serialize;
 
-use super::errors::UNSEEDED;
 use crate::artifact::Artifact;
 use crate::backend::Outcome;
+use crate::command::called::unseeded;
 use crate::exit::Exit;
 use crate::outcome::{Applied, Failure};
 use crate::replay::{Difference, EventDifference, FaultDifference, Finding};
@@ -131,7 +131,7 @@ impl Display for Page<'_> {
                 writeln!(page.f, "  {}", paint(BAD, title))?;
                 writeln!(page.f)?;
                 parted(page.f, difference, ["one run", "the other"], cells)?;
-                page.advice(&[UNSEEDED.to_owned()])
+                page.advice(&[unseeded().to_owned()])
             }
         }
     }

@@ -3,10 +3,10 @@
 use std::fmt;
 use std::time::Duration;
 
-use super::errors::UNSEEDED;
 use super::{caret, replay};
 use crate::backend::Outcome;
 use crate::basis::Skipped;
+use crate::command::called::unseeded;
 use crate::command::played::Played;
 use crate::exit::Exit;
 use crate::outcome::{ExpectationResult, Numbers, Violation};
@@ -146,7 +146,7 @@ pub(super) fn verdict(f: &mut fmt::Formatter<'_>, played: &Played, cells: usize)
     if let Some(difference) = played.parted() {
         writeln!(f)?;
         replay::parted(f, difference, ["one run", "the other"], cells)?;
-        return writeln!(f, "\n  {}", hanging(UNSEEDED, 2, cells));
+        return writeln!(f, "\n  {}", hanging(unseeded(), 2, cells));
     }
     if outcome.is_incomplete() {
         let advice = "If that is meant, say why under [oracles.off]: checked = \"…\"";

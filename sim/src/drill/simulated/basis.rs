@@ -4,7 +4,7 @@ use std::sync::PoisonError;
 
 use firedrill_world::{HostIx, HostState};
 
-use super::{Simulated, violation};
+use super::Simulated;
 use crate::clients::{Call, Operation};
 use crate::outcome::Violation;
 use crate::scenario::{
@@ -99,7 +99,7 @@ impl<S: System> Simulated<'_, S> {
         for (name, reason) in &self.scenario.off {
             self.basis.skip(name, format!("the file turns it off: {reason}"));
         }
-        if self.violation.is_some() {
+        if self.events.violation.is_some() {
             return;
         }
         self.miss_unfinished();
@@ -111,13 +111,6 @@ impl<S: System> Simulated<'_, S> {
         if !self.is_on(CHECKED) {
             self.basis.skipped.iter_mut().for_each(|skipped| skipped.required = false);
         }
-    }
-
-    /// The violation of a run in which nothing failed, if it missed a check.
-    pub(super) fn incomplete(&self) -> Option<Violation> {
-        let missed = self.basis.missed()?;
-        let fact = format!("`{}` did not run: {}", missed.check, missed.why);
-        Some(Violation { liveness: true, ..violation(self.sim.now(), CHECKED, fact) })
     }
 
     /// A program that checks something says so by its exit code.

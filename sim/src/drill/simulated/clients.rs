@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use firedrill_world::{HostIx, HostState, Instant};
 
 use super::basis::READ_BACK;
-use super::{Simulated, Turn, violation};
+use super::{Simulated, Turn};
 use crate::clients::{self, Answer, Call, Clients, Operation};
 use crate::drill::agenda::Agenda;
 use crate::drill::traffic::Traffic;
@@ -82,7 +82,7 @@ impl<S: System> Simulated<'_, S> {
         } else {
             return Ok(());
         };
-        let violation = violation(self.sim.now(), ANSWERS_CLIENTS, seen);
+        let violation = ANSWERS_CLIENTS.broken(self.sim.now(), seen);
         Err(Box::new(Violation { liveness: true, ..violation }))
     }
 
@@ -193,7 +193,7 @@ impl<S: System> Simulated<'_, S> {
         );
         let last = self.clients.as_ref().map(|(_, traffic)| self.last_refusal(traffic)).unwrap_or_default();
         let seen = format!("in the final reads, {who} for key {key}{last}");
-        Err(Box::new(Violation { liveness: true, ..violation(self.sim.now(), ANSWERS_CLIENTS, seen) }))
+        Err(Box::new(Violation { liveness: true, ..ANSWERS_CLIENTS.broken(self.sim.now(), seen) }))
     }
 
     /// Whether all nodes have given the same answers, where they may differ for a while.
@@ -208,7 +208,7 @@ impl<S: System> Simulated<'_, S> {
             return Ok(());
         };
         let name = |host| self.scenario.name_of(host).to_owned();
-        let mut broken = violation(self.sim.now(), CONVERGES, String::new());
+        let mut broken = CONVERGES.broken(self.sim.now(), String::new());
         broken.liveness = true;
         let (history, last) = (traffic.history(), traffic.reads_back());
         // The last writer wins by the wall clocks of many such stores.
@@ -254,7 +254,7 @@ impl<S: System> Simulated<'_, S> {
             self.break_off(Violation {
                 nodes: found.hosts.into_iter().map(name).collect(),
                 contradiction: found.but + &self.doubt_reads(traffic.history()),
-                ..violation(found.at, LINEARIZABLE, found.fact)
+                ..LINEARIZABLE.broken(found.at, found.fact)
             });
         }
     }

@@ -1,0 +1,91 @@
+//! Plays scenarios on the hosts of a test. Files do not name the test's binary, which changes with every build.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use firedrill::drill::{Driver, Judged, Options, Unplayed};
+use firedrill::file::{Problem, Problems, Report, Resolver, Table, Written};
+use firedrill::in_test::Engine;
+use firedrill::scenario::{Scenario, Vocabulary};
+use firedrill::stop::Stop;
+use firedrill::{Apart, HostIx, Words};
+
+use super::proof::{self, HOST_VAR};
+use crate::system::Programs;
+
+/// The functions of one [`Sim`](super::Sim).
+#[derive(Clone)]
+pub(super) struct Functions {
+    /// The command line that runs the test.
+    pub(super) program: String,
+    /// The environment of every host.
+    pub(super) environment: Arc<[(&'static str, String)]>,
+    pub(super) clients: Arc<[String]>,
+}
+
+impl Functions {
+    /// The same drill with the program of each host.
+    fn complete(&self, scenario: &Scenario) -> Scenario {
+        let mut complete = scenario.clone();
+        for name in scenario.hosts.iter().map(|host| &host.name) {
+            let variables = self.environment.iter().map(|(variable, value)| (*variable, value));
+            let variables = variables.chain([(HOST_VAR, name)]);
+            let mut text: String = variables
+                .map(|(variable, value)| format!("env.{variable} = {}\n", Written::text(value).flat()))
+                .collect();
+            text += &format!("program = {}\n", Written::text(&self.program).flat());
+            text += if self.clients.contains(name) { "ends = true" } else { "" };
+            complete
+                .config_for
+                .entry(name.clone())
+                .or_default()
+                .merge(Table::parse(&text).expect("its values are quoted"));
+        }
+        complete
+    }
+}
+
+impl Driver for Functions {
+    fn vocabulary() -> Vocabulary {
+        Words::<Programs>::of_system().vocabulary().clone()
+    }
+
+    fn isolation() -> Option<Apart> {
+        Programs::isolation()
+    }
+
+    fn read(&self, text: &str, path: &Path, resolver: &Resolver<'_>) -> Result<Scenario, Report> {
+        let scenario = Scenario::parse(text, path, resolver, &Self::vocabulary())?;
+        firedrill::drill::check::<Programs>(&self.complete(&scenario)).map(|()| scenario)
+    }
+
+    fn judge(&self, scenario: &Scenario, options: Options, stop: &Stop) -> Result<Judged, Unplayed> {
+        proof::reset();
+        let mut judged = Programs.judge(&self.complete(scenario), options, stop)?;
+        // A test brings its own clients.
+        judged.basis.skipped.retain(|skipped| skipped.required || skipped.check != "clients");
+        // A failure ends the run before other hosts have had their turn.
+        let is_suspect = |host: &HostIx| judged.outcome.violation.is_none() || judged.culprit == Some(*host);
+        let mut suspects = (0..scenario.hosts.len()).map(HostIx).filter(is_suspect);
+        let Some(host) = suspects.find(|host| !proof::has_begun(scenario.name_of(*host))) else {
+            return Ok(judged);
+        };
+        let end = judged.outcome.violation.map_or_else(String::new, |broken| format!(" ({})", broken.fact));
+        let mut problems = Problems::default();
+        problems.push(Problem::without_place(format!("the function of `{}` never ran{end}", scenario.name_of(host)))).help(
+            "each host starts the test anew, and has to reach its function without waiting. There, earlier `Sim`s of the test \
+             return an empty outcome, and the test has no environment variables. Give this `Sim` a #[test] of its own",
+        );
+        Err(Unplayed::Invalid(problems.finish::<()>(&scenario.files, None).expect_err("there is a problem")))
+    }
+
+    fn spared(&self, _: &Scenario) -> Vec<HostIx> {
+        Vec::new()
+    }
+}
+
+impl Engine for Functions {
+    const NAME: &'static str = "test";
+    const UNSEEDED: &'static str = "Time, threads and `getrandom` are simulated. Look for the instruction RDRAND, and for files \
+        outside of the host's own folder that change between runs.";
+}

@@ -1,0 +1,92 @@
+//! What plays the scenarios of this crate. Campaigns, shrinking, `explain` and `why` need no more than this.
+//!
+//! Every [`System`] is a driver. So is an engine that owns its hosts and its network, such as turmoil.
+
+use std::path::Path;
+
+use firedrill_world::HostIx;
+
+use super::outcome::{Judged, Options};
+use super::play::{Unplayed, check, judge, roles};
+use crate::file::{Report, Resolver};
+use crate::fuzz::{drawn, spare};
+use crate::scenario::{Scenario, Vocabulary};
+use crate::stop::Stop;
+use crate::system::{Apart, System, Words};
+
+/// The random drill of each seed.
+pub type Random = Box<dyn Fn(u64) -> Scenario + Send + Sync>;
+
+/// Reads, draws and plays scenarios.
+pub trait Driver: Clone + Send + Sync + 'static {
+    /// The engine that reports name.
+    const ENGINE: &'static str = "event";
+    /// Whether code, and not the file, says which hosts there are. Shrinking then neither removes nor renames one.
+    const HAS_FIXED_HOSTS: bool = false;
+
+    /// The words that its scenarios have.
+    fn vocabulary() -> Vocabulary;
+
+    /// The keys of `[config]`, with what they mean.
+    fn settings() -> &'static [(&'static str, &'static str)] {
+        &[]
+    }
+
+    /// As [`System::apart`].
+    fn isolation() -> Option<Apart> {
+        None
+    }
+
+    /// Reads a scenario, and checks that it can be played.
+    ///
+    /// # Errors
+    /// Everything that is wrong with it.
+    fn read(&self, text: &str, path: &Path, resolver: &Resolver<'_>) -> Result<Scenario, Report>;
+
+    /// Plays a scenario to its end, unless `stop` is due before.
+    ///
+    /// # Errors
+    /// Why there is no outcome. A drill that fails has one.
+    fn judge(&self, scenario: &Scenario, options: Options, stop: &Stop) -> Result<Judged, Unplayed>;
+
+    /// The hosts that random drills must not end.
+    fn spared(&self, scenario: &Scenario) -> Vec<HostIx>;
+
+    /// Random drills, with the hosts and settings of `like`.
+    fn random(&self, like: Option<&Scenario>) -> Random {
+        let spared = like.map(|like| self.spared(like)).unwrap_or_default();
+        let (words, like) = (Self::vocabulary(), like.cloned());
+        Box::new(move |seed| {
+            let mut drill = drawn(seed, &words, like.as_ref());
+            spare(&mut drill, &spared, &words);
+            drill
+        })
+    }
+}
+
+impl<S: System> Driver for S {
+    fn vocabulary() -> Vocabulary {
+        Words::<S>::of_system().vocabulary
+    }
+
+    fn settings() -> &'static [(&'static str, &'static str)] {
+        S::config_keys()
+    }
+
+    fn isolation() -> Option<Apart> {
+        S::apart()
+    }
+
+    fn read(&self, text: &str, path: &Path, resolver: &Resolver<'_>) -> Result<Scenario, Report> {
+        let scenario = Scenario::parse(text, path, resolver, &Self::vocabulary())?;
+        check::<S>(&scenario).map(|()| scenario)
+    }
+
+    fn judge(&self, scenario: &Scenario, options: Options, stop: &Stop) -> Result<Judged, Unplayed> {
+        judge(self, scenario, options, stop)
+    }
+
+    fn spared(&self, scenario: &Scenario) -> Vec<HostIx> {
+        roles::<S>(scenario).into_iter().filter(|(_, role)| role.ends).map(|(host, _)| host).collect()
+    }
+}

@@ -1,0 +1,104 @@
+//! Random drills for a test, which may be over in milliseconds: faults begin where a run without faults has traffic.
+//!
+//! Every host that goes down comes back, because a test's clients have to end.
+
+use std::time::Duration;
+
+use firedrill_world::{HostIx, Passage, Seed};
+
+use super::draw::{Draw, Planned, in_order, is_drawn};
+use crate::scenario::{Action, Scenario, Target, Verb, Vocabulary};
+
+/// Fewest and most faults, not counting restarts.
+const FAULTS: (u64, u64) = (1, 4);
+/// Verbs after which a host may be down.
+const FELLS: [&str; 3] = ["kill", "stop", "disk"];
+
+/// What the drills of one campaign are drawn from.
+pub(crate) struct Timed {
+    /// It gives them everything but their seeds and steps.
+    pub(crate) like: Scenario,
+    pub(crate) words: Vocabulary,
+    /// The verbs that may be drawn.
+    pub(crate) verbs: Vec<&'static Verb>,
+    /// The hosts that may be killed, paused and the like. Links of the others are still cut.
+    pub(crate) targets: Vec<HostIx>,
+    /// The packets of a run without faults.
+    pub(crate) traffic: Vec<Passage>,
+    /// When the last client of that run ended.
+    pub(crate) end: Duration,
+}
+
+impl Timed {
+    /// The verbs that have something to act on.
+    pub(crate) fn possible(words: &Vocabulary, hosts: usize, targets: usize) -> Vec<&'static Verb> {
+        let has_object = |verb: &Verb| if acts_on_hosts(verb) { targets > 0 } else { hosts > 1 };
+        words.verbs.iter().copied().filter(|verb| is_drawn(verb, words) && has_object(verb)).collect()
+    }
+
+    pub(crate) fn draw(&self, seed: u64) -> Scenario {
+        let mut draw = Draw { rng: Seed::from_u64(seed).fork("fuzz").rng(), words: &self.words };
+        let (mut planned, mut delay_ms): (Vec<Planned>, _) = (Vec::new(), 0);
+        let faults = if self.verbs.is_empty() { 0 } else { draw.between(FAULTS) };
+        for _ in 0..faults {
+            let kill = self.verbs.iter().copied().find(|verb| verb.name == "kill");
+            let verb = kill.filter(|_| draw.one_in(4).is_some()).unwrap_or_else(|| draw.one_of(&self.verbs));
+            let packet =
+                (!self.traffic.is_empty() && draw.one_in(4).is_none()).then(|| draw.one_of(&self.traffic));
+            let at_ms = match packet {
+                Some(packet) => (packet.sent.as_micros() / 1_000 + draw.between((0, 2))).saturating_sub(1),
+                None => draw.between((0, millis(self.end))),
+            };
+            // The faults so far may have held the test up for as long as they last.
+            let at_ms = at_ms + draw.one_of(&[0, delay_ms, delay_ms / 2]);
+            let lasts_ms = millis(draw.span(10, 2));
+            delay_ms += lasts_ms;
+            let action = draw.action(verb, self.like.hosts.len());
+            let action = self.aim(action, packet, &mut draw);
+            if let Some(restart) = self.words.verb("restart").filter(|_| FELLS.contains(&verb.name)) {
+                let target = Target::Hosts(action.args.hosts("target").to_vec());
+                planned.push((at_ms + lasts_ms + 1, None, Action::new(restart).with("target", target)));
+            }
+            planned.push((at_ms, verb.lasts().then_some(lasts_ms), action));
+        }
+        let end_ms = planned.iter().map(|(at_ms, lasts_ms, _)| at_ms + lasts_ms.unwrap_or(0) + 1).max();
+        Scenario {
+            name: format!("seed-{seed}"),
+            about: format!("Drawn from seed {seed}."),
+            seed,
+            time_limit: self.like.time_limit.max(Duration::from_millis(end_ms.unwrap_or(0))),
+            steps: in_order(planned),
+            expects: Vec::new(),
+            fails: None,
+            campaign: None,
+            ..self.like.clone()
+        }
+    }
+
+    /// Points a fault at the link of a packet, or at one of its ends.
+    fn aim(&self, action: Action, packet: Option<Passage>, draw: &mut Draw<'_>) -> Action {
+        let one = |host| Target::Hosts(vec![host]);
+        if acts_on_hosts(action.verb) {
+            let end = packet.map(|packet| draw.one_of(&[packet.from, packet.to]));
+            let target = match end.filter(|end| self.targets.contains(end)) {
+                _ if draw.one_in(6).is_some() => Target::Hosts(self.targets.clone()),
+                Some(end) => one(end),
+                None => one(draw.one_of(&self.targets)),
+            };
+            return action.with("target", target);
+        }
+        match packet.filter(|packet| packet.from != packet.to && action.args.0.contains_key("from")) {
+            Some(packet) => action.with("from", one(packet.from)).with("to", one(packet.to)),
+            None => action,
+        }
+    }
+}
+
+/// Whether a verb acts on a process or its machine, and not on the network.
+fn acts_on_hosts(verb: &Verb) -> bool {
+    verb.name != "isolate" && verb.keys.iter().any(|key| key.name == "target")
+}
+
+fn millis(duration: Duration) -> u64 {
+    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
+}

@@ -1,0 +1,99 @@
+//! The driver of a test. Its hosts are in the test's code, so files need not list them, and cannot have others.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use firedrill_world::{HostIx, Instant};
+
+use super::Test;
+use crate::drill::{Driver, HAS_LEFT, Judged, Options, Outcome, Random, Unplayed};
+use crate::file::{Problem, Problems, Report, Resolver, Table, Written, list};
+use crate::fuzz::Timed;
+use crate::scenario::{Host, Scenario, Vocabulary};
+use crate::stop::Stop;
+use crate::system::Apart;
+
+/// A driver with the hosts of one test.
+#[derive(Clone)]
+pub(super) struct OfTest<D> {
+    pub(super) driver: D,
+    pub(super) test: Arc<Test>,
+}
+
+impl<D: Driver> OfTest<D> {
+    /// When the last client ended; the time limit if there is none.
+    fn end_of(&self, scenario: &Scenario, run: &Outcome) -> Duration {
+        let is_client = |node: &String| self.test.clients.contains(node);
+        let left = run
+            .story
+            .iter()
+            .rfind(|entry| entry.text == HAS_LEFT && entry.node.as_ref().is_some_and(is_client));
+        left.map_or(scenario.time_limit, |entry| Duration::from_micros(entry.at_us))
+    }
+}
+
+impl<D: Driver> Driver for OfTest<D> {
+    const ENGINE: &'static str = D::ENGINE;
+    const HAS_FIXED_HOSTS: bool = true;
+
+    fn vocabulary() -> Vocabulary {
+        D::vocabulary()
+    }
+
+    fn isolation() -> Option<Apart> {
+        D::isolation()
+    }
+
+    fn read(&self, text: &str, path: &Path, resolver: &Resolver<'_>) -> Result<Scenario, Report> {
+        let names = || self.test.hosts.iter().map(String::as_str);
+        let text = match Table::parse(text) {
+            Ok(file) if file.get("nodes").is_none() => {
+                format!("{text}\n[nodes]\nnames = {}\n", Written::texts(names()).flat())
+            }
+            _ => text.to_owned(),
+        };
+        let mut scenario = self.driver.read(&text, path, resolver)?;
+        let mut problems = Problems::default();
+        for host in scenario.hosts.iter().filter(|host| !self.test.hosts.contains(&host.name)) {
+            problems
+                .push(Problem::without_place(format!("the test has no host `{}`", host.name)))
+                .help(format!("its hosts are {}; a file may leave [nodes] out", list(names())));
+        }
+        // A file that was kept goes on working when its test gets another host.
+        for name in names() {
+            if scenario.hosts.iter().all(|host| host.name != name) {
+                scenario.hosts.push(Host { name: name.to_owned(), from_start: true, wall_offset_us: 0 });
+            }
+        }
+        problems.finish(&scenario.files.clone(), Some(scenario))
+    }
+
+    fn judge(&self, scenario: &Scenario, options: Options, stop: &Stop) -> Result<Judged, Unplayed> {
+        self.driver.judge(scenario, options, stop)
+    }
+
+    fn spared(&self, scenario: &Scenario) -> Vec<HostIx> {
+        let is_spared = |name: &String| self.test.clients.contains(name) || self.test.spared.contains(name);
+        (0..scenario.hosts.len()).filter(|host| is_spared(&scenario.hosts[*host].name)).map(HostIx).collect()
+    }
+
+    fn random(&self, like: Option<&Scenario>) -> Random {
+        let like = like.expect("the back end of a test has a usual file");
+        let calm = Scenario { steps: Vec::new(), expects: Vec::new(), ..like.clone() };
+        // If it cannot be played, neither can the first random drill, which reports that.
+        let run =
+            self.judge(&calm, Options::TOLD, &Stop::default()).map_or(Outcome::blank(0), |run| run.outcome);
+        let (end, spared, words) = (self.end_of(like, &run), self.spared(like), D::vocabulary());
+        let targets: Vec<HostIx> =
+            (0..like.hosts.len()).map(HostIx).filter(|host| !spared.contains(host)).collect();
+        let mut verbs = Timed::possible(&words, like.hosts.len(), targets.len());
+        if let Some(faults) = &self.test.faults {
+            verbs.retain(|verb| faults.iter().any(|fault| fault == verb.name));
+        }
+        let traffic =
+            run.passages.into_iter().filter(|packet| packet.sent <= Instant::ZERO.after(end)).collect();
+        let timed = Timed { like: calm, words, verbs, targets, traffic, end };
+        Box::new(move |seed| timed.draw(seed))
+    }
+}

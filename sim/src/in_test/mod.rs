@@ -1,0 +1,306 @@
+//! Drills inside an ordinary `#[test]`, whose code says which hosts there are.
+//!
+//! The test is a command of its own: it plays drills by calling that, and a failure is a panic with what the command printed. The
+//! lines in that message start the test again with `--drill` and the command's arguments, which the test harness ignores.
+
+mod hosts;
+mod place;
+
+use std::ffi::OsString;
+use std::io::Write;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+use std::{fs, io};
+
+use anstream::AutoStream;
+
+use self::hosts::OfTest;
+pub use self::place::Place;
+use crate::command::{self, quoted};
+use crate::drill::{Driver, Options, Outcome, parting};
+use crate::exit::Exit;
+use crate::file::{self, Written, list};
+use crate::fuzz::Timed;
+use crate::harness::{SEED_VAR, var};
+use crate::scenario::Scenario;
+use crate::seeds::{SEEDS_VAR, Seeds};
+use crate::stop::Stop;
+use crate::systems;
+
+/// A file to play in place of what the test says.
+const FILE_VAR: &str = "FIREDRILL_FILE";
+/// A file that takes the standard output of the command, which the test harness writes to as well.
+const OUTPUT_VAR: &str = "FIREDRILL_OUTPUT";
+
+/// What a test says about its drills.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Test {
+    /// Every host, with the clients.
+    pub hosts: Vec<String>,
+    /// The hosts that have to end.
+    pub clients: Vec<String>,
+    /// Other hosts that random drills never kill.
+    pub spared: Vec<String>,
+    /// The verbs that random drills draw, if not all.
+    pub faults: Option<Vec<String>>,
+    /// When faults are over.
+    pub time_limit: Duration,
+    /// Its steps and expectations, in TOML.
+    pub scenario: String,
+}
+
+impl Default for Test {
+    fn default() -> Self {
+        Self {
+            hosts: Vec::new(),
+            clients: Vec::new(),
+            spared: Vec::new(),
+            faults: None,
+            time_limit: Duration::from_secs(10),
+            scenario: String::new(),
+        }
+    }
+}
+
+/// A back end that tests use.
+pub trait Engine: Driver {
+    /// Its name in reports.
+    const NAME: &'static str;
+    /// What to look for when two runs of one seed differ.
+    const UNSEEDED: &'static str;
+}
+
+/// A test that is ready to play. Every method panics when a drill fails.
+pub struct Player<D> {
+    driver: OfTest<D>,
+    place: Place,
+    /// The test's own scenario, and the file that has it.
+    scenario: Scenario,
+    file: PathBuf,
+}
+
+impl<D: Engine> Player<D> {
+    /// Checks what the test says. If the process was asked to be this drill's command, it does that and ends.
+    #[track_caller]
+    pub fn new(driver: D, test: Test, place: Place) -> Self {
+        if let Err(why) = check::<D>(&test) {
+            panic!("{why}");
+        }
+        let about = Written::text(place.test.as_deref().unwrap_or("main")).flat();
+        let limit = Written::duration(test.time_limit).flat();
+        let text = format!("name = \"test\"\nabout = {about}\ntime_limit = {limit}\n{}\n", test.scenario);
+        let (driver, file) = (OfTest { driver, test: Arc::new(test) }, place.findings().join("test.toml"));
+        let nothing = |_: &Path| Err(io::ErrorKind::NotFound.into());
+        let scenario = match driver.read(&text, &file, &nothing) {
+            Ok(scenario) => scenario,
+            Err(report) => panic!("{}", command::render(&report)),
+        };
+        let player = Self { driver, place, scenario, file };
+        if let Some(arguments) = player.place.arguments() {
+            std::process::exit(player.be_the_command(arguments).code().into());
+        }
+        player
+    }
+
+    /// Plays the test's own scenario with these seeds, or with its own, and the random drills that it asks for. Returns the last run.
+    #[track_caller]
+    pub fn run(&self, seeds: Option<Range<u64>>) -> Outcome {
+        if let Some(outcome) = self.play_files() {
+            return outcome;
+        }
+        if self.scenario.campaign.is_some() {
+            self.demand(&["fuzz", "--quiet"]);
+        }
+        let own = self.scenario.seed;
+        let seeds = chosen(seeds.unwrap_or(own..own.saturating_add(1)));
+        let mut last = Outcome::blank(own);
+        for seed in seeds.from..seeds.to {
+            last = self.play(&self.scenario, seed);
+        }
+        last
+    }
+
+    /// Plays the random drills of these seeds, after the test's own steps if it has any.
+    #[track_caller]
+    pub fn fuzz(&self, seeds: Range<u64>) {
+        if self.play_files().is_some() {
+            return;
+        }
+        if !self.scenario.steps.is_empty() {
+            self.play(&self.scenario, self.scenario.seed);
+        }
+        self.demand(&["fuzz", "--quiet", "--seeds", &chosen(seeds).to_string()]);
+    }
+
+    /// Plays the test's own scenario once with each seed, and keeps as little of it as a campaign does.
+    pub fn play_unrecorded(&self, seeds: Range<u64>) {
+        for seed in seeds {
+            let played = self.driver.judge(
+                &self.scenario,
+                Options { seed: Some(seed), ..Options::default() },
+                &Stop::default(),
+            );
+            assert!(played.is_ok_and(|judged| judged.outcome.failure().is_none()), "seed {seed} fails");
+        }
+    }
+
+    /// Plays the files that were kept. If the environment names a file, plays only that, and returns its outcome.
+    #[track_caller]
+    fn play_files(&self) -> Option<Outcome> {
+        if let Some(path) = std::env::var_os(FILE_VAR).map(PathBuf::from) {
+            self.demand(&["run", &path.to_string_lossy()]);
+            let scenario = self.driver.read(&file::read(&path).ok()?, &path, &file::read).ok()?;
+            return Some(self.play(&scenario, scenario.seed));
+        }
+        let kept = self.place.kept();
+        if file::find(std::slice::from_ref(&kept), &[]).is_ok_and(|found| !found.is_empty()) {
+            self.demand(&["run", &kept.to_string_lossy()]);
+        }
+        None
+    }
+
+    /// Plays a seed twice: a run that does not repeat shows nothing.
+    #[track_caller]
+    fn play(&self, scenario: &Scenario, seed: u64) -> Outcome {
+        let options = Options { seed: Some(seed), marks: true, ..Options::TOLD };
+        let [one, other] = [(); 2].map(|()| self.driver.judge(scenario, options, &Stop::default()));
+        if let (Ok(one), Ok(other)) = (one, other) {
+            if let Some(parting) = parting(scenario, &one, &other) {
+                let [one, other] = parting.happened;
+                panic!(
+                    "not deterministic: two runs of seed {seed} diverge\n  one    {one}\n  other  {other}\n{}",
+                    D::UNSEEDED
+                );
+            }
+            if one.void.is_none() && one.outcome.is_as_told(scenario) {
+                return one.outcome;
+            }
+        }
+        self.demand(&["run", "--seed", &seed.to_string()]);
+        panic!("not deterministic: seed {seed} failed, and passed when it was played again. {}", D::UNSEEDED);
+    }
+
+    /// Calls the command, and panics with what it printed unless it passes.
+    #[track_caller]
+    #[expect(clippy::print_stdout, reason = "the test harness shows it with --nocapture")]
+    fn demand(&self, arguments: &[&str]) {
+        let (mut out, mut err) = (AutoStream::never(Vec::new()), AutoStream::never(Vec::new()));
+        let exit = self.call(arguments.iter().map(|word| (*word).to_owned()).collect(), &mut out, &mut err);
+        let printed = String::from_utf8_lossy(&[out.into_inner(), err.into_inner()].concat()).into_owned();
+        assert!(exit == Exit::Pass, "\n{printed}{}", self.how_to_keep(&printed));
+        print!("{printed}");
+    }
+
+    /// What to do with the findings that a message names.
+    fn how_to_keep(&self, printed: &str) -> String {
+        let found =
+            file::find(&[self.place.findings()], &[]).unwrap_or_default().into_iter().map(|found| found.path);
+        let named = found.filter(|path| *path != self.file && printed.contains(&*path.to_string_lossy()));
+        let named: Vec<PathBuf> = named.collect();
+        if named.is_empty() {
+            return String::new();
+        }
+        let kept = quoted(&self.place.kept().to_string_lossy());
+        let mut lines =
+            vec!["\n  To have this test play a finding every time, in the folder of its package:".to_owned()];
+        lines.extend(
+            named
+                .iter()
+                .map(|path| format!("    mkdir -p {kept} && cp {} {kept}", quoted(&path.to_string_lossy()))),
+        );
+        if std::env::var_os("NEXTEST").is_some() {
+            lines.push("  To play one once:".to_owned());
+            lines.extend(
+                named.iter().filter_map(|path| Some(format!("    {}", self.place.nextest_line(path)?))),
+            );
+        }
+        let crashes = |path: &PathBuf| {
+            fs::read_to_string(path)
+                .is_ok_and(|text| text.contains("\nkill = ") || text.contains("\nrestart = "))
+        };
+        if named.iter().any(crashes) {
+            lines.push(
+                "  If the test is not meant to survive the crash of a host, add .spare(\"HOST\").".to_owned(),
+            );
+        }
+        lines.join("\n") + "\n"
+    }
+
+    fn be_the_command(&self, arguments: Vec<String>) -> Exit {
+        let mut err = AutoStream::auto(io::stderr());
+        let out: io::Result<Box<dyn Write>> = match std::env::var_os(OUTPUT_VAR) {
+            Some(path) => fs::File::create(path).map(|file| Box::new(AutoStream::never(file)) as _),
+            None => Ok(Box::new(AutoStream::auto(io::stdout()))),
+        };
+        match out {
+            Ok(mut out) => {
+                let exit = self.call(arguments, &mut out, &mut err);
+                out.flush().map_or(exit.max(Exit::Invalid), |()| exit)
+            }
+            Err(why) => {
+                let _unheard = writeln!(err, "error: the file in {OUTPUT_VAR} cannot be written: {why}");
+                Exit::Invalid
+            }
+        }
+    }
+
+    fn call(&self, mut arguments: Vec<String>, out: &mut dyn Write, err: &mut dyn Write) -> Exit {
+        let findings = self.place.findings();
+        let text = &self.scenario.files[0].text;
+        if let Err(why) = fs::create_dir_all(&findings).and_then(|()| fs::write(&self.file, text.as_bytes()))
+        {
+            let _unheard = writeln!(
+                err,
+                "error: the test's scenario cannot be written to {}: {why}",
+                self.file.display()
+            );
+            return Exit::Invalid;
+        }
+        let names_a_folder =
+            arguments.iter().any(|word| word.starts_with("--keep") || word.starts_with("-k"));
+        if arguments.first().is_some_and(|verb| verb == "fuzz") && !names_a_folder {
+            arguments.extend(["--keep".to_owned(), findings.to_string_lossy().into_owned()]);
+        }
+        let backend = systems::of_test(self.driver.clone(), D::NAME, self.file.clone());
+        let line = (self.place.line(), arguments.into_iter().map(OsString::from).collect());
+        command::as_test(self.place.line(), D::UNSEEDED, || {
+            command::perform(&[&backend], Some(&self.file), line, out, err)
+        })
+    }
+}
+
+/// Whether the names that a test gives are known.
+fn check<D: Driver>(test: &Test) -> Result<(), String> {
+    if let Some(name) = test.spared.iter().find(|name| !test.hosts.contains(name)) {
+        let hosts = list(test.hosts.iter().map(String::as_str));
+        return Err(format!("`spare` names `{name}`, but the hosts of this test are {hosts}"));
+    }
+    let targets =
+        test.hosts.iter().filter(|name| !test.clients.contains(name) && !test.spared.contains(name));
+    let possible = Timed::possible(&D::vocabulary(), test.hosts.len(), targets.count());
+    let Some(faults) = &test.faults else { return Ok(()) };
+    let known = || list(possible.iter().map(|verb| verb.name));
+    match faults.iter().find(|fault| possible.iter().all(|verb| verb.name != *fault)) {
+        Some(fault) => {
+            Err(format!("`faults` names `{fault}`, but random drills of this test can only draw {}", known()))
+        }
+        None if faults.is_empty() => Err(format!("`faults` names none; choose from {}", known())),
+        None => Ok(()),
+    }
+}
+
+/// The seeds of a test, unless the environment names others.
+#[track_caller]
+fn chosen(seeds: Range<u64>) -> Seeds {
+    let one =
+        var(SEED_VAR, command::seed).map(|seed| seed.map(|from| Seeds { from, to: from.saturating_add(1) }));
+    match one.and_then(|one| Ok(one.or(var(SEEDS_VAR, str::parse::<Seeds>)?))) {
+        Ok(Some(seeds)) => seeds,
+        Ok(None) if !seeds.is_empty() => Seeds { from: seeds.start, to: seeds.end },
+        Ok(None) => panic!("the range {seeds:?} has no seed, so nothing would be played"),
+        Err(why) => panic!("{why}"),
+    }
+}

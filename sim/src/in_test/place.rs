@@ -1,0 +1,135 @@
+//! Which test is running: how a shell calls it again, and where its files are.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
+
+use crate::command::{COMMAND, quoted};
+
+/// One drill of one test.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Place {
+    /// The test's name, with its modules. A `main` has none.
+    pub test: Option<String>,
+    /// Which of its drills, from 1.
+    pub number: usize,
+}
+
+impl Place {
+    /// The name of the running test: the test harness gives it to the test's thread.
+    pub fn of_thread() -> Option<String> {
+        std::thread::current().name().filter(|name| *name != "main").map(str::to_owned)
+    }
+
+    /// The next drill of a test.
+    pub fn next(test: Option<String>) -> Self {
+        static DRILLS: Mutex<BTreeMap<Option<String>, usize>> = Mutex::new(BTreeMap::new());
+        let mut drills = DRILLS.lock().unwrap_or_else(PoisonError::into_inner);
+        let number = drills.entry(test.clone()).or_default();
+        *number += 1;
+        Self { test, number: *number }
+    }
+
+    /// The arguments behind this drill's marker, if the process was asked to be its command.
+    pub(super) fn arguments(&self) -> Option<Vec<String>> {
+        let arguments: Vec<String> = std::env::args().collect();
+        let (before, after) = arguments.split_at(arguments.iter().position(|word| *word == self.marker())?);
+        // The test harness takes the command's words for names of tests, and would run one that is called `fuzz`.
+        self.test.as_ref().is_none_or(|test| before.contains(test)).then(|| after[1..].to_vec())
+    }
+
+    fn marker(&self) -> String {
+        if self.number == 1 { COMMAND.to_owned() } else { format!("{COMMAND}={}", self.number) }
+    }
+
+    /// The line that makes this drill a command. Its arguments follow.
+    pub(super) fn line(&self) -> String {
+        // A shell looks for a bare name in PATH.
+        let binary = quoted(&Path::new(".").join(short(binary())).to_string_lossy());
+        let Some(test) = self.test.as_deref().map(quoted) else {
+            return format!("{binary} {}", self.marker());
+        };
+        let harness = cargo_target().map_or(binary, |target| format!("cargo test -q {target} --"));
+        format!("{harness} --include-ignored --exact {test} -- {}", self.marker())
+    }
+
+    /// The line that plays a file under nextest, which passes no arguments on.
+    pub(super) fn nextest_line(&self, file: &Path) -> Option<String> {
+        let (target, test) = (cargo_target()?, quoted(self.test.as_ref()?));
+        let file = quoted(&file.to_string_lossy());
+        Some(format!(
+            "{}={file} cargo nextest run {target} --run-ignored all -- --exact {test}",
+            super::FILE_VAR
+        ))
+    }
+
+    /// The folder with the scenarios that every run of the test plays first.
+    pub(super) fn kept(&self) -> PathBuf {
+        Path::new("tests/drills").join(self.folder())
+    }
+
+    /// The folder for what fails: in cargo's target directory, so that a failing test leaves the checkout clean.
+    pub(super) fn findings(&self) -> PathBuf {
+        let binary = binary();
+        let mut above = binary.ancestors().skip(1);
+        let is_built =
+            above.next().is_some_and(|folder| folder.ends_with("deps") || folder.ends_with("examples"));
+        let target = above.nth(1).filter(|_| is_built).unwrap_or(Path::new(""));
+        let package = std::env::var("CARGO_PKG_NAME").unwrap_or_default();
+        short(target.join("findings").join(package).join(self.folder()))
+    }
+
+    fn folder(&self) -> PathBuf {
+        let test = self.test.as_deref().unwrap_or("main").replace("::", ".");
+        Path::new(&target_name()).join(if self.number == 1 {
+            test
+        } else {
+            format!("{test}-{}", self.number)
+        })
+    }
+}
+
+fn binary() -> PathBuf {
+    std::env::current_exe().unwrap_or_default()
+}
+
+/// A path from the working directory, if it is below that.
+fn short(path: PathBuf) -> PathBuf {
+    let here = std::env::current_dir().unwrap_or_default();
+    path.strip_prefix(here).map(Path::to_owned).unwrap_or(path)
+}
+
+/// Cargo calls the binary of a test target NAME-HASH.
+fn target_name() -> String {
+    let stem = binary().file_stem().unwrap_or_default().to_string_lossy().into_owned();
+    let is_hash = |hash: &str| hash.len() == 16 && hash.chars().all(|digit| digit.is_ascii_hexdigit());
+    stem.rsplit_once('-').filter(|(_, hash)| is_hash(hash)).map_or(stem.clone(), |(name, _)| name.to_owned())
+}
+
+/// The options with which cargo selects this binary; none if cargo did not start it.
+fn cargo_target() -> Option<String> {
+    let package = std::env::var("CARGO_PKG_NAME").ok()?;
+    let root = PathBuf::from(std::env::var_os("CARGO_MANIFEST_DIR")?);
+    let manifest = std::fs::read_to_string(root.join("Cargo.toml")).unwrap_or_default();
+    let is_declared = |name: &String| {
+        let mut tables = manifest.split("[[test]]").skip(1).filter_map(|table| table.split("\n[").next());
+        tables.any(|table| table.contains(&format!("\"{name}\"")))
+    };
+    let is_file = |name: &String| {
+        [format!("tests/{name}.rs"), format!("tests/{name}/main.rs")]
+            .iter()
+            .any(|file| root.join(file).exists())
+    };
+    // The binary's name has underscores for the target's hyphens.
+    let name = target_name();
+    let target = match [name.clone(), name.replace('_', "-")]
+        .into_iter()
+        .find(|name| is_file(name) || is_declared(name))
+    {
+        Some(name) => format!("--test {name}"),
+        None if name == package.replace('-', "_") && !root.join("src/main.rs").exists() => "--lib".to_owned(),
+        None => "--tests".to_owned(),
+    };
+    Some(format!("-p {package} {target}"))
+}

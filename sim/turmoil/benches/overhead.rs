@@ -1,0 +1,70 @@
+//! What a drill without faults costs beside the same test on bare turmoil: `cargo bench -p firedrill-turmoil`.
+#![expect(clippy::print_stdout, clippy::disallowed_methods, reason = "it prints real times")]
+
+use std::time::{Duration, Instant};
+
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use turmoil::net::{TcpListener, TcpStream};
+use turmoil::{Builder, Sim};
+
+const SEEDS: u64 = 100;
+
+/// Each client sends 50 requests of 1 kB, and waits this long between them.
+fn setup(sim: &mut Sim<'_>, clients: usize, pause: Duration) {
+    sim.host("server", || async {
+        let listener = TcpListener::bind("0.0.0.0:9000").await?;
+        loop {
+            let (mut stream, mut request) = (listener.accept().await?.0, [0; 1_000]);
+            tokio::spawn(async move {
+                while stream.read_exact(&mut request).await.is_ok() && stream.write_u8(1).await.is_ok() {}
+            });
+        }
+    });
+    for client in 0..clients {
+        sim.client(format!("client-{client}"), async move {
+            let mut stream = TcpStream::connect("server:9000").await?;
+            for _ in 0..50 {
+                stream.write_all(&[7; 1_000]).await?;
+                stream.read_u8().await?;
+                tracing::info!("answered");
+                tokio::time::sleep(pause).await;
+            }
+            Ok(())
+        });
+    }
+}
+
+/// The best of five.
+fn time(play: impl Fn()) -> Duration {
+    let once = |_| {
+        let began = Instant::now();
+        play();
+        began.elapsed()
+    };
+    (0..5).map(once).min().unwrap_or_default()
+}
+
+fn main() {
+    for (clients, pause_ms) in [(1, 0), (1, 20), (5, 0), (5, 20)] {
+        let pause = Duration::from_millis(pause_ms);
+        let bare = time(|| {
+            for seed in 0..SEEDS {
+                let mut builder = Builder::new();
+                builder
+                    .min_message_latency(Duration::from_millis(1))
+                    .max_message_latency(Duration::from_millis(5));
+                let mut sim = builder.rng_seed(seed).build();
+                setup(&mut sim, clients, pause);
+                sim.run().expect("it passes");
+            }
+        });
+        let drilled = time(|| {
+            let drill = firedrill_turmoil::drill(move |sim| setup(sim, clients, pause));
+            drill.scenario("[net]\nlatency = '1ms..5ms'").play_without_faults(0..SEEDS);
+        });
+        let ratio = drilled.as_secs_f64() / bare.as_secs_f64();
+        println!(
+            "{clients} clients, {pause_ms} ms apart: bare {bare:.1?}, drilled {drilled:.1?}, {ratio:.2} x"
+        );
+    }
+}

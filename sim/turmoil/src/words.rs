@@ -1,0 +1,126 @@
+//! What a scenario can say on turmoil, and the refusal of everything else.
+
+use std::sync::LazyLock;
+
+use firedrill::file::{Key, Problem, Problems, Span};
+use firedrill::scenario::{BOOTS, CHECKED, EXITS, EventRow, InvariantRow, Scenario, VERBS, Verb, Vocabulary};
+
+use crate::hosts::Host;
+
+pub(crate) const LOG: EventRow = EventRow {
+    name: "log",
+    doc: "A host emitted a `tracing` event of level INFO or above with this text in its message or fields.",
+    has_text: true,
+};
+
+pub(crate) const STAYS_UP: InvariantRow =
+    InvariantRow { name: "stays_up", demands: "no host returns an error" };
+pub(crate) const SUCCEEDS: InvariantRow =
+    InvariantRow { name: "succeeds", demands: "no client returns an error" };
+pub(crate) const ENDS: InvariantRow =
+    InvariantRow { name: "ends", demands: "every client ends once faults are over" };
+pub(crate) const END_STATE: InvariantRow =
+    InvariantRow { name: "end_state", demands: "the test's own check holds once its clients have ended" };
+
+/// The verbs that turmoil can express, and what they do there if that needs saying.
+const EXPRESSED: [(&str, Option<&str>); 9] = [
+    (
+        "kill",
+        Some(
+            "Crashes a host: its tasks are dropped, which closes its connections. It stays down unless restarted.",
+        ),
+    ),
+    ("restart", Some("Bounces a host: its closure is called again. One that is still up is crashed first.")),
+    ("partition", None),
+    ("isolate", None),
+    ("cut", None),
+    ("hold", None),
+    ("release", None),
+    (
+        "link",
+        Some(
+            "Changes the latency or the loss of a link, in both directions. A TCP segment that is lost comes 200 ms later.",
+        ),
+    ),
+    ("heal", None),
+];
+/// The keys of those verbs that it cannot.
+const UNEXPRESSED: [&str; 8] =
+    ["wall", "addr", "lose_disk", "config", "only", "duplicate", "reorder", "bandwidth"];
+
+static NARROWED: LazyLock<Vec<Verb>> = LazyLock::new(|| {
+    let narrow = |verb: &Verb| {
+        let (_, doc) = EXPRESSED.iter().find(|(name, _)| *name == verb.name)?;
+        let keys: Vec<Key> =
+            verb.keys.iter().filter(|key| !UNEXPRESSED.contains(&key.name)).copied().collect();
+        let one_of: Vec<&str> =
+            verb.one_of.iter().copied().filter(|key| !UNEXPRESSED.contains(key)).collect();
+        let example = if verb.name == "restart" { "restart = \"a\"" } else { verb.example };
+        Some(Verb {
+            keys: keys.leak(),
+            one_of: one_of.leak(),
+            doc: doc.unwrap_or(verb.doc),
+            example,
+            ..*verb
+        })
+    };
+    VERBS.iter().filter_map(narrow).collect()
+});
+
+/// The words that turmoil can express.
+pub(crate) fn vocabulary() -> Vocabulary {
+    Vocabulary {
+        verbs: NARROWED.iter().collect(),
+        events: vec![LOG, BOOTS, EXITS],
+        invariants: vec![STAYS_UP, SUCCEEDS, ENDS, END_STATE, CHECKED],
+        ..Vocabulary::default()
+    }
+}
+
+/// The same with every verb, so that [`refuse`] can say why one does not work here.
+pub(crate) fn for_reading() -> Vocabulary {
+    Vocabulary { verbs: VERBS.iter().collect(), ..vocabulary() }
+}
+
+/// Reports what a scenario asks for and turmoil cannot do.
+pub(crate) fn refuse(scenario: &Scenario, hosts: &[Host], problems: &mut Problems) {
+    let mut unexpressed = |word: &str, span: Option<Span>| {
+        let what = format!("turmoil cannot express `{word}`");
+        let problem = span
+            .map_or_else(|| Problem::without_place(what.clone()), |span| Problem::new(span, &what, "here"));
+        problems.push(problem).help(
+            "remove it; `firedrill_host::Sim` has pauses, clocks, disks and more faults of the network",
+        );
+    };
+    for step in &scenario.steps {
+        let is_expressed = EXPRESSED.iter().any(|(name, _)| step.action.is(name));
+        let key = step.action.args.0.keys().find(|key| UNEXPRESSED.contains(key)).copied();
+        if let Some(word) = if is_expressed { key } else { Some(step.action.verb.name) } {
+            unexpressed(word, Some(step.span));
+        }
+    }
+    let net = &scenario.net;
+    let asked = [
+        ("net.duplicate", net.duplicate_ppm > 0),
+        ("net.reorder", net.reorder_ppm > 0),
+        ("net.bandwidth", net.bandwidth.is_some()),
+        ("nodes.wall", scenario.hosts.iter().any(|host| host.wall_offset_us != 0)),
+        ("nodes.later", scenario.hosts.iter().any(|host| !host.from_start)),
+        ("config", !scenario.config.entries.is_empty()),
+        ("config_for", !scenario.config_for.is_empty()),
+    ];
+    asked.into_iter().filter(|(_, is_asked)| *is_asked).for_each(|(word, _)| unexpressed(word, None));
+    for step in scenario.steps.iter().filter(|step| step.action.is("kill") || step.action.is("restart")) {
+        let names = step.action.args.hosts("target").iter().map(|host| scenario.name_of(*host));
+        for name in names.filter(|name| hosts.iter().any(|host| host.is_client && host.name == *name)) {
+            let what = format!("`{name}` is a client, and turmoil cannot {} one", step.action.verb.name);
+            problems.add(step.span, what, "here").help("name a host, or add this one with `sim.host`");
+        }
+    }
+    for name in scenario.off.keys().filter(|name| *name != CHECKED.name) {
+        let help = format!("for a defect that you know, write fails = \"{name}\" at the top of the file");
+        problems
+            .push(Problem::without_place(format!("`{name}` cannot be turned off: it ends the run")))
+            .help(help);
+    }
+}

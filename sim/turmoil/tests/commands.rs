@@ -1,0 +1,104 @@
+//! A failure names a file and commands. They work as they are printed.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use serde_json::Value;
+
+use crate::shop::shop;
+
+const TEST: &str = "commands::subject";
+
+/// Passes unless another test starts it.
+#[test]
+fn subject() {
+    let is_defective = std::env::var_os("IS_DEFECTIVE").is_some();
+    let seeds = if std::env::var_os("ONLY_KEPT").is_some() || !is_defective { 3..4 } else { 0..20 };
+    shop(!is_defective).fuzz(seeds);
+}
+
+/// A copy of the binary in a folder of its own, so that its findings are there, too.
+struct Package(PathBuf);
+
+impl Package {
+    fn new(name: &str) -> Self {
+        let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("turmoil-{name}"));
+        let _absent = fs::remove_dir_all(&folder);
+        fs::create_dir_all(&folder).unwrap();
+        fs::hard_link(std::env::current_exe().unwrap(), folder.join("suite")).unwrap();
+        Self(folder)
+    }
+
+    /// Runs a line in a shell, as a user would who has not started it by cargo.
+    #[track_caller]
+    fn shell(&self, line: &str, code: i32) -> String {
+        let mut shell = Command::new("sh");
+        shell.args(["-c", line]).current_dir(&self.0).env("IS_DEFECTIVE", "1");
+        let output = shell.env_remove("CARGO_PKG_NAME").env_remove("GITHUB_STEP_SUMMARY").output().unwrap();
+        let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        assert_eq!(output.status.code(), Some(code), "{line}\n{printed}");
+        printed
+    }
+}
+
+#[test]
+#[cfg(unix)]
+fn a_finding_is_small_and_every_command_works_on_it() {
+    let (package, test) = (Package::new("commands"), format!("./suite --exact {TEST}"));
+    let failure = package.shell(&test, 101);
+    let printed = |part: &str| {
+        failure.lines().find(|line| line.contains(part)).unwrap_or_else(|| panic!("{failure}")).trim()
+    };
+    let (command, file) = printed("--drill explain").split_once(" explain ").unwrap();
+    let steps = fs::read_to_string(package.0.join(file)).unwrap().matches("[[step]]").count();
+    assert!((1..=2).contains(&steps), "{failure}");
+
+    let says = |line: &str, code, says: &str| {
+        let printed = package.shell(line, code);
+        assert!(printed.contains(says), "{line}\n{printed}");
+    };
+    says(printed("--drill explain"), 1, "INFO charged key=0");
+    says(printed("--drill replay"), 0, "REPRODUCED");
+    says(&format!("{command} run {file} --format github"), 1, "::error ");
+    says(&format!("{command} shrink {file}"), 0, "[[step]]");
+    says(&format!("{command} why {file} --moments 2 --futures 20"), 1, "Chance of failure");
+    says(&format!("{command} report {file} --out page.html"), 1, "page.html");
+    says(&format!("{command} list words"), 0, "Crashes a host");
+    package.shell(&format!("FIREDRILL_OUTPUT=run.json {command} run {file} --format json"), 1);
+    let run: Value = serde_json::from_slice(&fs::read(package.0.join("run.json")).unwrap()).unwrap();
+    assert_eq!(run["engine"], "turmoil");
+    assert!(run["identity"].as_str().unwrap().starts_with("no_panic on customer"), "{run}");
+
+    says(&format!("ONLY_KEPT=1 FIREDRILL_FILE={file} {test}"), 101, "one order is charged once");
+    package.shell(&format!("ONLY_KEPT=1 {test}"), 0);
+    package.shell(printed("mkdir -p"), 0);
+    says(&format!("ONLY_KEPT=1 {test}"), 101, "tests/drills/suite/commands.subject/");
+    package.shell(&format!("unset IS_DEFECTIVE; {test}"), 0);
+}
+
+/// One of its runs never returns, if another test starts it.
+#[test]
+fn spins() {
+    let is_defective = std::env::var_os("IS_DEFECTIVE").is_some();
+    let runs = std::sync::atomic::AtomicU64::new(0);
+    firedrill_turmoil::drill(move |sim| {
+        // The first runs are not those of the campaign's workers.
+        let spins = is_defective && runs.fetch_add(1, std::sync::atomic::Ordering::Relaxed) == 8;
+        sim.client("client", async move {
+            while std::hint::black_box(spins) {
+                std::thread::park();
+            }
+            Ok(())
+        });
+    })
+    .fuzz(0..20);
+}
+
+#[test]
+#[cfg(unix)]
+#[ignore = "slow"]
+fn a_task_that_never_yields_fails_its_campaign() {
+    let printed = Package::new("spins").shell("./suite --exact commands::spins", 101);
+    assert!(printed.contains("never ended") && printed.contains("is that an infinite loop?"), "{printed}");
+}
