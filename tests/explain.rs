@@ -253,6 +253,6 @@ fn a_file_that_is_no_artifact_is_refused_with_the_remedy() {
         let output = firedrill(verb, &[&path]);
         let text = String::from_utf8_lossy(&output.stderr).into_owned();
         assert_eq!(output.status.code(), Some(2), "{text}");
-        assert!(text.contains("none.json is no artifact") && text.contains(".toml"), "{text}");
+        assert!(text.contains("none.json is not an artifact") && text.contains(".toml"), "{text}");
     }
 }

@@ -189,7 +189,7 @@ fn what_cannot_be_replayed_says_why_and_what_to_do() {
     says(&text, &["replay it with the firedrill that recorded it, 0.0.9"]);
     let later = recorded(None).to_json().replace("\"format\": 2", "\"format\": 3");
     says(&told(&[&written("format.json", &later)], 2), &["reads format 2 and earlier"]);
-    says(&told(&[&written("text.json", BACK)], 2), &["text.json:1:", "is no JSON"]);
+    says(&told(&[&written("text.json", BACK)], 2), &["text.json:1:", "is not JSON"]);
     says(&told(&[Path::new("no-such.json")], 2), &["no-such.json does not exist"]);
     says(&told(&[Path::new("no-such.toml")], 2), &["no-such.toml does not exist"]);
     let mut invalid = recorded(None);

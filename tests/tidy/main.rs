@@ -18,6 +18,8 @@ const LINES_MAX: usize = 620;
 const EXCEPTIONS: &[(&str, &str, &str)] = &[
     ("machine paths", "tests/tidy/main.rs", "names what it forbids"),
     ("hash maps", "tests/tidy/main.rs", "names what it forbids"),
+    ("hash maps", "sim/turmoil/src/driver.rs", "names them in its advice"),
+    ("hash maps", "sim/turmoil/tests/verdicts.rs", "looks for that advice"),
     ("hash maps", "clippy.toml", "forbids them"),
     ("leftovers", "tests/tidy/main.rs", "names what it forbids"),
     ("citations", "tests/tidy/pages.rs", "names what it looks for"),

@@ -264,13 +264,13 @@ fn what_is_no_artifact_is_refused_with_place_reason_and_remedy() {
         text.lines().filter(|line| !line.starts_with(&format!("  \"{key}\""))).collect::<Vec<_>>().join("\n")
     };
     let cases: [(String, &[&str]); 9] = [
-        (refused(|text| text[..text.len() / 2].to_owned()), &["failures/x.json:", "is no JSON", "anew"]),
-        (refused(|_| "[1]".to_owned()), &["no artifact", "`format`", ".toml"]),
+        (refused(|text| text[..text.len() / 2].to_owned()), &["failures/x.json:", "is not JSON", "again"]),
+        (refused(|_| "[1]".to_owned()), &["not an artifact", "`format`", ".toml"]),
         (
             refused(|text| text.replace("\"format\": 2", "\"format\": 9")),
             &["format 9", "format 2", "(0.1.0)"],
         ),
-        (refused(|text| without("seed", text)), &["failures/x.json:", "missing field `seed`", "anew"]),
+        (refused(|text| without("seed", text)), &["failures/x.json:", "missing field `seed`", "again"]),
         (refused(|text| without("sabotage", text)), &["missing field `sabotage`"]),
         (refused(|text| text.replace("\"events\": ", "\"events\": 1")), &["trail holds", "`events` says 1"]),
         (refused(|text| text.replace("\"trail\": \"", "\"trail\": \"0")), &["no multiple of the 16"]),

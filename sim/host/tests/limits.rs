@@ -106,6 +106,6 @@ fn the_command_says_that_it_cannot_run_the_drill_and_keeps_no_finding() {
 fn a_program_that_makes_calls_without_end_has_no_outcome() {
     if has_python() {
         let told = refused(&format!("{PYTHON} ask.py"), &python("import os\nwhile True: os.getppid()"));
-        assert!(told.contains("a makes one system call after the other"), "{told}");
+        assert!(told.contains("system calls in a row without blocking"), "{told}");
     }
 }

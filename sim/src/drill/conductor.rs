@@ -14,7 +14,7 @@ use super::agenda::{Agenda, Due, Place};
 use super::branch::{Branch, Change, Variation};
 use super::expect::Demand as _;
 use super::levers::{Levers, Run, Trace};
-use super::outcome::Outcome;
+use super::outcome::{Firing, Outcome};
 use super::standing::{Standing, Token};
 use crate::say::time;
 use crate::scenario::{
@@ -51,17 +51,6 @@ impl<'s> Script<'s, Pattern, Fact> {
             time_limit: scenario.time_limit,
         }
     }
-}
-
-/// A step that fired.
-#[derive(Debug, Clone, Copy)]
-pub struct Firing {
-    /// Which.
-    pub step: StepIx,
-    /// When.
-    pub at: Instant,
-    /// Whether it changed anything so far.
-    pub acted: bool,
 }
 
 /// A step in the run.

@@ -34,7 +34,7 @@ pub(crate) mod words;
 
 pub use agenda::{Agenda, Place, Task};
 pub use branch::{Branch, Change};
-pub use conductor::{Conductor, Firing, Script};
+pub use conductor::{Conductor, Script};
 #[doc(hidden)]
 pub use driver::{Driver, Random};
 #[doc(hidden)]
@@ -45,7 +45,7 @@ pub use levers::{Levers, Run, Trace};
 #[doc(hidden)]
 pub use outcome::Judged;
 pub(crate) use outcome::{BOOTS, HAS_LEFT, IS_DOWN};
-pub use outcome::{Beliefs, Options, Outcome};
+pub use outcome::{Beliefs, Firing, Options, Outcome};
 #[doc(hidden)]
 pub use play::Unplayed;
 pub use play::{check, is_outcome, run};

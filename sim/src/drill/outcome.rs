@@ -6,7 +6,6 @@ use std::time::Duration;
 use firedrill_world::{HostIx, Instant, Passage, Stats};
 
 use super::branch::{Branch, Change};
-use super::conductor::Firing;
 use super::trail::Mark;
 use crate::basis::Basis;
 use crate::clients::Operation;
@@ -19,6 +18,17 @@ use crate::scenario::{CHECKED, InvariantRow, Scenario, StepIx};
 pub(crate) const BOOTS: &str = "boots";
 pub(crate) const IS_DOWN: &str = "is down";
 pub(crate) const HAS_LEFT: &str = "has left";
+
+/// A step that fired.
+#[derive(Debug, Clone, Copy)]
+pub struct Firing {
+    /// Which.
+    pub step: StepIx,
+    /// When.
+    pub at: Instant,
+    /// Whether it changed anything so far.
+    pub acted: bool,
+}
 
 /// How to play a scenario.
 #[derive(Debug, Clone, Copy, Default)]

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use firedrill_world::{HostIx, Instant};
 
-use super::Test;
+use super::test::Test;
 use crate::drill::{Driver, HAS_LEFT, Judged, Options, Outcome, Random, Unplayed};
 use crate::file::{Problem, Problems, Report, Resolver, Table, Written, list};
 use crate::fuzz::Timed;

@@ -5,19 +5,20 @@
 
 mod hosts;
 mod place;
+mod test;
 
 use std::ffi::OsString;
 use std::io::Write;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Duration;
 use std::{fs, io};
 
 use anstream::AutoStream;
 
 use self::hosts::OfTest;
 pub use self::place::Place;
+pub use self::test::Test;
 use crate::command::{self, quoted};
 use crate::drill::{Driver, Options, Outcome, parting};
 use crate::exit::Exit;
@@ -33,37 +34,6 @@ use crate::systems;
 const FILE_VAR: &str = "FIREDRILL_FILE";
 /// A file that takes the standard output of the command, which the test harness writes to as well.
 const OUTPUT_VAR: &str = "FIREDRILL_OUTPUT";
-
-/// What a test says about its drills.
-#[derive(Debug, Clone)]
-#[non_exhaustive]
-pub struct Test {
-    /// Every host, with the clients.
-    pub hosts: Vec<String>,
-    /// The hosts that have to end.
-    pub clients: Vec<String>,
-    /// Other hosts that random drills never kill.
-    pub spared: Vec<String>,
-    /// The verbs that random drills draw, if not all.
-    pub faults: Option<Vec<String>>,
-    /// When faults are over.
-    pub time_limit: Duration,
-    /// Its steps and expectations, in TOML.
-    pub scenario: String,
-}
-
-impl Default for Test {
-    fn default() -> Self {
-        Self {
-            hosts: Vec::new(),
-            clients: Vec::new(),
-            spared: Vec::new(),
-            faults: None,
-            time_limit: Duration::from_secs(10),
-            scenario: String::new(),
-        }
-    }
-}
 
 /// A back end that tests use.
 pub trait Engine: Driver {

@@ -1,0 +1,34 @@
+//! What the builder of a test collects, on any back end.
+
+use std::time::Duration;
+
+/// What a test says about its drills.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Test {
+    /// Every host, with the clients.
+    pub hosts: Vec<String>,
+    /// The hosts that have to end.
+    pub clients: Vec<String>,
+    /// Other hosts that random drills never kill.
+    pub spared: Vec<String>,
+    /// The verbs that random drills draw, if not all.
+    pub faults: Option<Vec<String>>,
+    /// When faults are over.
+    pub time_limit: Duration,
+    /// Its steps and expectations, in TOML.
+    pub scenario: String,
+}
+
+impl Default for Test {
+    fn default() -> Self {
+        Self {
+            hosts: Vec::new(),
+            clients: Vec::new(),
+            spared: Vec::new(),
+            faults: None,
+            time_limit: Duration::from_secs(10),
+            scenario: String::new(),
+        }
+    }
+}
