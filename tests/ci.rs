@@ -233,6 +233,7 @@ fn words(line: &str) -> Vec<String> {
         "$folder/found" => "found".to_owned(),
         "$drills" => "--profile=gossip".to_owned(),
         "$PROFILE" => "gossip".to_owned(),
+        "$ENGINE" => "mix".to_owned(),
         other => {
             assert!(!other.contains('$'), "{line}: the test does not know what {other} stands for");
             other.to_owned()
@@ -312,6 +313,7 @@ fn the_matrix_keeps_what_it_found_and_the_last_job_judges_whatever_shards_did() 
     for job in ["shard", "merge"] {
         let profiles = &jobs[job]["strategy"]["matrix"]["profile"];
         assert_eq!(profiles, "${{ fromJSON(needs.build.outputs.profiles) }}", "{job}");
+        assert_eq!(jobs[job]["strategy"]["matrix"]["engine"], serde_json::json!(["mix", "turmoil"]), "{job}");
     }
     let merge = scripts(&workflow).into_iter().rfind(|(job, _)| job == "merge");
     let merge = merge.map(|(_, script)| script);

@@ -85,6 +85,24 @@ jobs:
           rustup toolchain install 1.95 --profile minimal
           cargo +1.95 check --workspace --locked
 
+  # Drills of turmoil tests need no Linux and no x86.
+  turmoil:
+    if: github.event_name != 'schedule'
+    strategy:
+      matrix:
+        runner: [macos-15, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - name: Rust
+        run: |
+          rustup toolchain install stable --profile minimal
+          rustup default stable
+      - run: cargo test --locked --package firedrill-turmoil
+
   # Known vulnerabilities, licences and sources of everything that is built in: deny.toml.
   dependencies:
     runs-on: ubuntu-24.04

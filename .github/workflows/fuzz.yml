@@ -15,10 +15,10 @@ on:
         description: Seeds to play, such as 0..100000; empty to derive them from the commit
         type: string
         default: ""
-      budget:
-        description: How long each shard may play
-        type: string
-        default: 20min
+      minutes:
+        description: How many minutes each shard may play; turmoil gets a quarter
+        type: number
+        default: 20
       shards:
         description: Into how many shards
         type: choice
@@ -84,6 +84,7 @@ jobs:
       fail-fast: false
       matrix:
         profile: ${{ fromJSON(needs.build.outputs.profiles) }}
+        engine: [mix, turmoil]
         shard: ${{ fromJSON(needs.build.outputs.list) }}
     steps:
       # The commit decides the seeds where none are given.
@@ -102,33 +103,35 @@ jobs:
       - uses: actions/cache@v4
         with:
           path: corpus
-          key: corpus-${{ matrix.profile }}-${{ matrix.shard }}-${{ github.run_id }}
-          restore-keys: corpus-${{ matrix.profile }}-${{ matrix.shard }}-
+          key: corpus-${{ matrix.profile }}-${{ matrix.engine }}-${{ matrix.shard }}-${{ github.run_id }}
+          restore-keys: corpus-${{ matrix.profile }}-${{ matrix.engine }}-${{ matrix.shard }}-
       - name: Play
         env:
           PROFILE: ${{ matrix.profile }}
           SEEDS: ${{ inputs.seeds }}
           SHARD: ${{ matrix.shard }}/${{ needs.build.outputs.shards }}
-          BUDGET: ${{ inputs.budget || '20min' }}
+          ENGINE: ${{ matrix.engine }}
+          MINUTES: ${{ inputs.minutes || 20 }}
         run: |
+          if [ "$ENGINE" = turmoil ]; then BUDGET="$((MINUTES * 15))s"; else BUDGET="$((MINUTES * 45))s"; fi
           if [ -n "$SEEDS" ]; then
-            firedrill fuzz --profile "$PROFILE" --seeds "$SEEDS" --shard "$SHARD" --budget "$BUDGET" --keep found --format json > report.json
+            firedrill fuzz --profile "$PROFILE" --engine "$ENGINE" --seeds "$SEEDS" --shard "$SHARD" --budget "$BUDGET" --keep found --format json > report.json
           else
             # Other seeds every night, also without a new commit.
             first=$((GITHUB_RUN_NUMBER << 32))
             SEEDS="$first..$((first + (1 << 48)))"
-            firedrill fuzz --profile "$PROFILE" --seeds "$SEEDS" --seed-from-commit --corpus corpus --until-quiet=50000 --shard "$SHARD" --budget "$BUDGET" --keep found --format json > report.json
+            firedrill fuzz --profile "$PROFILE" --engine "$ENGINE" --seeds "$SEEDS" --seed-from-commit --corpus corpus --until-quiet=50000 --shard "$SHARD" --budget "$BUDGET" --keep found --format json > report.json
           fi
       - uses: actions/upload-artifact@v4
         if: ${{ !cancelled() }}
         with:
-          name: report-${{ matrix.profile }}-${{ matrix.shard }}
+          name: report-${{ matrix.profile }}-${{ matrix.engine }}-${{ matrix.shard }}
           path: report.json
           if-no-files-found: warn
       - uses: actions/upload-artifact@v4
         if: ${{ failure() }}
         with:
-          name: found-${{ matrix.profile }}-${{ matrix.shard }}
+          name: found-${{ matrix.profile }}-${{ matrix.engine }}-${{ matrix.shard }}
           path: found
           if-no-files-found: ignore
 
@@ -158,6 +161,7 @@ jobs:
       fail-fast: false
       matrix:
         profile: ${{ fromJSON(needs.build.outputs.profiles) }}
+        engine: [mix, turmoil]
     permissions:
       contents: read
       security-events: write
@@ -176,7 +180,7 @@ jobs:
           echo "$PWD/bin" >> "$GITHUB_PATH"
       - uses: actions/download-artifact@v4
         with:
-          pattern: report-${{ matrix.profile }}-*
+          pattern: report-${{ matrix.profile }}-${{ matrix.engine }}-*
           path: reports
       - name: Convert
         # Only the last step judges, and only it writes the summary.
@@ -190,7 +194,7 @@ jobs:
       - uses: actions/upload-artifact@v4
         if: ${{ !cancelled() }}
         with:
-          name: campaign-${{ matrix.profile }}
+          name: campaign-${{ matrix.profile }}-${{ matrix.engine }}
           path: campaign.*
       - uses: github/codeql-action/upload-sarif@v3
         if: ${{ !cancelled() }}
@@ -198,7 +202,7 @@ jobs:
         continue-on-error: true
         with:
           sarif_file: campaign.sarif
-          category: fuzz-${{ matrix.profile }}
+          category: fuzz-${{ matrix.profile }}-${{ matrix.engine }}
       - name: Judge
         if: ${{ !cancelled() }}
         run: firedrill merge reports/*/report.json --format github

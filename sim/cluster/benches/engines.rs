@@ -3,7 +3,7 @@
 //! Every row is a drill as `firedrill run` plays it: digest, expectations, liveness phase and, unless the row says
 //! otherwise, all oracles; no timeline. The cluster is the one for which the targets are stated: default
 //! configuration, latency 1 to 20 ms, one increment per second. Each engine runs for about the same real time, so the
-//! slower ones simulate less. Scenario files may not use more than 16 hosts on turmoil; here it shows why.
+//! slower ones simulate less. Scenario files may not use more than 32 hosts on turmoil; here it shows why.
 //!
 //! Criterion's throughput, in elements per second, is simulated seconds per real second. The table at the end compares
 //! the engines, which criterion cannot. Each is judged by its best run, because other load on the machine only ever

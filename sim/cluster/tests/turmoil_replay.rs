@@ -14,6 +14,12 @@ use crate::turmoil_support::{A, B, C, Drill, both_ways, net};
 
 /// Every kind of fault, in thirty seconds.
 fn busy(seed: u64, tick_ms: u64) -> (u128, Vec<Mark>) {
+    let drill = busy_in_strides(seed, tick_ms, 1000);
+    (drill.seen.digest.finish(), drill.seen.digest.trail().to_vec())
+}
+
+/// The engine leaps only within a stride.
+fn busy_in_strides(seed: u64, tick_ms: u64, stride_ms: u64) -> Drill {
     let mut drill = Drill::with(4, seed, tick_ms, |_| {});
     let lossy = LinkSpec { loss_ppm: 100_000, duplicate_ppm: 50_000, reorder_ppm: 50_000, ..net() };
     let all: Vec<_> = (0..4).flat_map(|from| (0..4).map(move |to| (HostIx(from), HostIx(to)))).collect();
@@ -34,7 +40,9 @@ fn busy(seed: u64, tick_ms: u64) -> (u128, Vec<Mark>) {
     at(18, Fault::Unblock(both_ways(A, B)));
     at(20, Fault::Stop(C));
     for second in 1..30 {
-        drill.until_ms(second * 1000);
+        for strides in (0..1000 / stride_ms).rev() {
+            drill.until_ms(second * 1000 - strides * stride_ms);
+        }
         for fault in script.remove(&second).into_iter().flatten() {
             drill.apply(fault);
         }
@@ -42,7 +50,17 @@ fn busy(seed: u64, tick_ms: u64) -> (u128, Vec<Mark>) {
     }
     drill.until_ms(30_000);
     assert!(drill.seen.in_order, "steps are shown in order of time");
-    (drill.seen.digest.finish(), drill.seen.digest.trail().to_vec())
+    drill
+}
+
+#[test]
+fn leaping_over_idle_ticks_moves_no_event() {
+    for (seed, tick_ms) in [(1, 1), (2, 1), (3, 10), (4, 10)] {
+        let [leaping, ticking] =
+            [1000, tick_ms].map(|stride_ms| busy_in_strides(seed, tick_ms, stride_ms).seen);
+        assert_eq!(leaping.events, ticking.events, "seed {seed}");
+        assert_eq!(leaping.handled, ticking.handled, "seed {seed}");
+    }
 }
 
 #[test]

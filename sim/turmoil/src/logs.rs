@@ -91,7 +91,7 @@ fn hear(heard: Heard) {
 }
 
 fn is_turmoil(metadata: &Metadata<'_>) -> bool {
-    metadata.target().split("::").next() == Some("turmoil")
+    metadata.target().strip_prefix("turmoil").is_some_and(|rest| rest.is_empty() || rest.starts_with("::"))
 }
 
 struct Logs;
@@ -182,13 +182,18 @@ impl Visit for Packet {
     fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
         let ip = || format!("{value:?}").parse().ok().map(|address: SocketAddr| address.ip());
         match (field.name(), self.is_dropped) {
-            ("message", _) => {
-                self.is_dropped =
-                    ["Hold", "Drop"].iter().position(|it| *it == format!("{value:?}")).map(|it| it == 1)
-            }
+            ("message", _) => write!(self, "{value:?}").unwrap_or_default(),
             ("src", Some(_)) => self.from = ip(),
             ("dst", Some(_)) => self.to = ip(),
             _ => {}
         }
+    }
+}
+
+impl fmt::Write for Packet {
+    /// Takes the message, which is a literal and so comes in one piece.
+    fn write_str(&mut self, message: &str) -> fmt::Result {
+        self.is_dropped = matches!(message, "Hold" | "Drop").then(|| message == "Drop");
+        Ok(())
     }
 }

@@ -327,6 +327,9 @@ fn note(
     const SHOWN_BYTES: usize = 60;
     record.stats.events += 1;
     record.stats.bytes_sent += bytes.len() as u64;
+    if !record.is_kept() {
+        return;
+    }
     let bytes = if kind == "data" { record.comparable(ends, seq, bytes) } else { bytes };
     record.event(at, from, xxh3_64(kind.as_bytes()) ^ to.0 as u64, bytes, || {
         let shown = bytes[..bytes.len().min(SHOWN_BYTES)].escape_ascii();

@@ -44,6 +44,10 @@ impl Record {
         options.story || options.marks || options.trace
     }
 
+    pub(crate) const fn is_kept(&self) -> bool {
+        Self::is_wanted(self.options)
+    }
+
     pub(crate) fn digest(&self) -> u64 {
         self.digest.digest()
     }
@@ -57,7 +61,7 @@ impl Record {
         contents: &[u8],
         label: impl FnOnce() -> String,
     ) {
-        if !Self::is_wanted(self.options) {
+        if !self.is_kept() {
             return;
         }
         [at.as_micros(), host.0 as u64, kind].iter().for_each(|fact| self.digest.update(&fact.to_le_bytes()));

@@ -17,7 +17,7 @@ use firedrill_core::netting::store::{Answer, Request};
 use firedrill_core::node::Node;
 use firedrill_core::time::Instant as ClusterInstant;
 use firedrill_turmoil::panics;
-use firedrill_world::{Duration, HostClock, Instant, Passage, Seed, Source, Traffic, micros};
+use firedrill_world::{Duration, HostClock, Instant, Passage, Seed, Source, Traffic};
 
 use super::fabric::{Fabric, Place, ip_of, number};
 use super::record::Unseen;
@@ -104,15 +104,29 @@ impl TurmoilEngine {
         }
     }
 
-    /// One tick.
-    fn step(&mut self) {
+    fn has_packets(&self) -> bool {
+        let mut any = false;
+        self.sim.links(|links| any = links.flatten().next().is_some());
+        any
+    }
+
+    /// One tick, or a leap that ends by `idle_until`. Returns whether any host did something.
+    fn step(&mut self, idle_until: Instant) -> bool {
+        let (leapt, locked) = {
+            let state = &mut *self.fabric.lock();
+            let limit = state.late.iter().map(|late| late.at).fold(idle_until, Instant::min);
+            (state.idle.begin_leap(state.ticked_to, limit, state.tick), state.locked)
+        };
         let (stepped, panicked) = panics::noted(|| self.sim.step());
         if let Err(error) = stepped {
             panic!("a host of the turmoil engine failed: {error}");
         }
+        let was_busy;
         let finished: Vec<HostIx> = {
             let mut state = self.fabric.lock();
-            state.ticked_to = Instant::from_micros(micros(self.sim.elapsed()));
+            was_busy = state.locked > locked + 1;
+            state.idle.leapt += leapt;
+            state.ticked_to = Instant::ZERO.after(self.sim.elapsed() + state.idle.leapt);
             state.ask_late();
             if let Some(payload) = state.panic.take() {
                 drop(state);
@@ -133,6 +147,7 @@ impl TurmoilEngine {
         for host in finished {
             self.power_off(host, false);
         }
+        was_busy
     }
 
     /// Shows the watch what hosts did, until it says stop.
@@ -417,6 +432,8 @@ impl Engine for TurmoilEngine {
 
     /// Ends at the first tick that ends at `until` or later.
     fn run_until(&mut self, until: ClusterInstant, watch: &mut dyn Watch) -> Flow {
+        // A host can wake a task of another, which runs in the next tick; so can a packet. Only an idle tick shows that none is left.
+        let (mut is_idle, mut had_packets) = (false, self.has_packets());
         loop {
             if self.show(watch) == Flow::Stop {
                 return Flow::Stop;
@@ -424,7 +441,10 @@ impl Engine for TurmoilEngine {
             if self.now() >= until {
                 return Flow::Continue;
             }
-            self.step();
+            let was_busy = self.step(if is_idle { clocks::world_instant(until) } else { Instant::ZERO });
+            let has_packets = self.has_packets();
+            is_idle = !(was_busy || had_packets || has_packets);
+            had_packets = has_packets;
         }
     }
 

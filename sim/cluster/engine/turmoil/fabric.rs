@@ -20,11 +20,12 @@ use firedrill_core::node::Node;
 use firedrill_runtime::ClusterHandle;
 use firedrill_world::{
     Capture, Directory, Disk, DiskHealth, Duration, Fate, FaultId, FaultLog, HostClock, HostIx, Instant,
-    LinkSpec, Network, Now, Seed, Service as _, Sieve, Stats, Traffic, WallTime, micros,
+    LinkSpec, Network, Now, Seed, Service as _, Sieve, Stats, Traffic, WallTime,
 };
 use tokio::sync::{Notify, Semaphore, oneshot};
 
 use super::engine::TurmoilOptions;
+use super::idle::Idle;
 use super::pipe::{Pipe, PipeId};
 use super::record::{Record, What};
 use super::strangers::Visit;
@@ -89,6 +90,9 @@ pub(super) struct State {
     pub(super) tick: Duration,
     /// True time at the end of the last tick; within one, the host that runs knows better.
     pub(super) ticked_to: Instant,
+    pub(super) idle: Idle,
+    /// How often the lock was taken. Whatever a host does takes it, so a tick in which it was not taken was idle.
+    pub(super) locked: u64,
     /// What boots draw from.
     boots: Seed,
     pub(super) hosts: Vec<Place>,
@@ -184,6 +188,8 @@ impl Fabric {
         Self(Arc::new(Mutex::new(State {
             tick,
             ticked_to: Instant::ZERO,
+            idle: Idle::default(),
+            locked: 0,
             boots: seed.fork("hosts"),
             hosts: places.collect(),
             directory,
@@ -212,7 +218,9 @@ impl Fabric {
 
     /// Everything, for a moment. After a panic it is what the panic left.
     pub(super) fn lock(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        state.locked += 1;
+        state
     }
 
     /// Runs a future of a host's process, except while the host is paused.
@@ -267,7 +275,7 @@ impl Fabric {
         let Some(at) = at else { return std::future::pending().await };
         let wait = at.since(self.lock().now().after(early));
         if wait > Duration::ZERO {
-            tokio::time::sleep(wait).await;
+            self.sleep(wait).await;
         }
         let swallowed = self.lock().swallows(from, to);
         if swallowed {
@@ -279,7 +287,8 @@ impl Fabric {
 impl State {
     /// True time: that of the host that runs, or the end of the last tick when none does.
     pub(super) fn now(&self) -> Instant {
-        turmoil::sim_elapsed().map_or(self.ticked_to, |elapsed| Instant::from_micros(micros(elapsed)))
+        turmoil::sim_elapsed()
+            .map_or(self.ticked_to, |elapsed| Instant::ZERO.after(elapsed + self.idle.leapt))
     }
 
     /// Both clocks of a host.

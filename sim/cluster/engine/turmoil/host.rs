@@ -31,6 +31,7 @@ pub(super) async fn run(
     host: HostIx,
     sabotage: Option<&'static Sabotage>,
 ) -> turmoil::Result {
+    fabric.follow_leaps();
     let (config, seed, boot, stop) = {
         let state = fabric.lock();
         let place = &state.hosts[host.0];
@@ -62,7 +63,7 @@ pub(super) async fn run(
     fabric.lock().departed(host, boot);
     // At least once, for what the kernel's tasks take over last.
     loop {
-        tokio::time::sleep(DRAIN_STEP).await;
+        fabric.sleep(DRAIN_STEP).await;
         if fabric.lock().drained(host) {
             break;
         }
@@ -151,7 +152,7 @@ impl Store for HostDisk {
                     Some(wait) => tokio::select! {
                         biased;
                         () = changed.notified() => {}
-                        () = tokio::time::sleep(wait) => {}
+                        () = fabric.sleep(wait) => {}
                     },
                     None => changed.notified().await,
                 }
@@ -176,11 +177,11 @@ impl Ledger for HostLedger {
                 state.server.as_mut().map(|server| (now, server.departs(now, *host)))
             };
             let Some((now, (at, ticket))) = departure else { return std::future::pending().await };
-            tokio::time::sleep(at.since(now)).await;
+            fabric.sleep(at.since(now)).await;
             let heard = fabric.lock().ask_store(*host, &request, ticket);
             let Some((at, answer)) = heard else { return std::future::pending().await };
             let now = fabric.lock().now();
-            tokio::time::sleep(at.since(now)).await;
+            fabric.sleep(at.since(now)).await;
             let State { server, faults, .. } = &mut *fabric.lock();
             match server {
                 Some(server) => server.returns(ticket, at, answer, &mut |fault| faults.mark(fault)),
@@ -202,9 +203,11 @@ impl Clock for HostTime {
     }
 
     fn timer(&self, span: Duration) -> Duration {
-        let state = self.fabric.lock();
-        let deadline = state.clocks(self.host).instant.after(span);
-        state.hosts[self.host.0].clock.when(deadline).since(state.now())
+        let mut state = self.fabric.lock();
+        let (now, deadline) = (state.now(), state.clocks(self.host).instant.after(span));
+        let span = state.hosts[self.host.0].clock.when(deadline).since(now);
+        state.idle.announce(now, span);
+        span
     }
 }
 

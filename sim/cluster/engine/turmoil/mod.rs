@@ -17,8 +17,9 @@
 //! Addresses in configurations and events are the scenario's; turmoil's own are private to this module.
 //!
 //! # Time
-//! A run advances in ticks of
-//! [`TurmoilOptions::tick_ms`]. The tick length changes the trace, so a replay needs it. Within a tick, hosts run one after another. What they did is collected, sorted by time and shown to the watch when the tick ends, each step with the node as it was then. If the watch says [`super::Flow::Stop`],
+//! A run advances in ticks of [`TurmoilOptions::tick_ms`], and leaps over those in which nothing happens (`idle`). The tick length
+//! changes the trace, so a replay needs it. Within a tick, hosts run one after another. What they did is collected, sorted by time and
+//! shown to the watch when the tick ends, each step with the node as it was then. If the watch says [`super::Flow::Stop`],
 //! the rest of the tick stays unseen until the next call; reactions to what it saw happen at the end of the tick.
 //!
 //! # Where this engine differs from `event`
@@ -39,6 +40,7 @@
 mod engine;
 mod fabric;
 mod host;
+mod idle;
 mod net;
 mod pipe;
 mod record;

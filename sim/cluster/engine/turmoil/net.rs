@@ -53,6 +53,8 @@ impl Net for HostNet {
 
     /// The drill looks names up, on every engine.
     async fn look_up(&self, _name: &str) -> io::Result<Vec<SocketAddr>> {
+        // The driver asks again after a pause of its own.
+        self.fabric.lock().idle.is_unknown = true;
         Err(io::ErrorKind::Unsupported.into())
     }
 }

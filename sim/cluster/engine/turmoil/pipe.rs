@@ -404,7 +404,7 @@ async fn serve(
                 }
             }
             () = work.notified(), if writing.is_none() => {}
-            () = sleep(wait), if wait.is_some() => {}
+            () = fabric.sleep(wait.unwrap_or_default()), if wait.is_some() => {}
         }
     }
     let pipe = fabric.lock().pipes.remove(&id);
@@ -420,8 +420,4 @@ async fn write(stream: &mut (impl AsyncWrite + Unpin), frame: Option<&[u8]>) -> 
         Some(frame) => Pin::new(stream).write_all(frame).await,
         None => Ok(()),
     }
-}
-
-async fn sleep(span: Option<Duration>) {
-    tokio::time::sleep(span.unwrap_or_default()).await;
 }

@@ -60,6 +60,7 @@ pub(super) fn visits(to: HostIx, fault: FaultId, script: Script<FullNode>) -> Ve
 
 /// The strangers' machine.
 pub(super) async fn run(fabric: Fabric) -> turmoil::Result {
+    fabric.follow_leaps();
     loop {
         let (visits, wanted) = {
             let mut state = fabric.lock();
@@ -75,17 +76,18 @@ pub(super) async fn run(fabric: Fabric) -> turmoil::Result {
 impl Visit {
     async fn act(self, fabric: Fabric) {
         let begin = tokio::time::Instant::now();
-        tokio::time::sleep_until(begin + self.dial).await;
+        let sleep_until = |at: Duration| fabric.sleep(at.saturating_sub(begin.elapsed()));
+        sleep_until(self.dial).await;
         let Ok(mut stream) = connect(&fabric, self.to, false).await else { return };
         fabric.lock().faults.mark(self.fault);
         for (at, bytes) in self.sends {
-            tokio::time::sleep_until(begin + at).await;
+            sleep_until(at).await;
             if stream.write_all(&bytes).await.is_err() {
                 return;
             }
         }
         match self.close {
-            Some(at) => tokio::time::sleep_until(begin + at).await,
+            Some(at) => sleep_until(at).await,
             None => std::future::pending().await,
         }
     }

@@ -23,6 +23,7 @@ use std::time::Duration;
 
 use firedrill_core::config::Secret;
 use firedrill_core::id::{ClusterName, CounterName};
+use firedrill_core::limits::WHOLE_MAX;
 use firedrill_core::time::micros;
 
 use self::faults::Kind;
@@ -39,6 +40,8 @@ const INTERVALS_MAX: u64 = 120;
 /// Most hosts of nearly all drills, and of one in twenty before its price is looked at.
 const HOSTS_MAX: u64 = 5;
 const HOSTS_MAX_RARE: u64 = 16;
+/// On turmoil one drill in this many has so many hosts that they push deltas. It plays few drills, so their price is not looked at.
+const TURMOIL_LARGE_ONE_IN: u64 = 10;
 /// Drills up to this price are always played. One of twice the price is played half as often, and so on.
 const PRICE_FREE: u64 = 4_000;
 /// Most hosts of the drill that takes the place of one that costs too much. Nearly every failure shrinks to so few.
@@ -64,7 +67,8 @@ impl Profile for Gossip {
 
     fn draw(&self, seed: u64, venue: Venue) -> Scenario {
         let drawn = Sketch::new(seed, venue, HOSTS_MAX_RARE);
-        let is_kept = Draw::new(seed, "price").between(1, drawn.price()) <= PRICE_FREE;
+        let is_kept = venue == Venue::Turmoil && drawn.starters() > WHOLE_MAX
+            || Draw::new(seed, "price").between(1, drawn.price()) <= PRICE_FREE;
         if is_kept { drawn } else { Sketch::new(seed, venue, HOSTS_CHEAP) }.scenario()
     }
 
@@ -104,9 +108,14 @@ impl Sketch {
             4..=6 => draw.between(40, 80),
             _ => draw.between(80, INTERVALS_MAX),
         };
-        let rare = draw.one_in(20) && venue != Venue::Turmoil;
+        let (rare_one_in, fewest_rare) = if venue == Venue::Turmoil {
+            (TURMOIL_LARGE_ONE_IN, WHOLE_MAX as u64 + 1)
+        } else {
+            (20, HOSTS_MAX + 1)
+        };
+        let rare = draw.one_in(rare_one_in);
         let starters =
-            if rare { draw.between(HOSTS_MAX + 1, HOSTS_MAX_RARE) } else { draw.between(2, HOSTS_MAX) };
+            if rare { draw.between(fewest_rare, HOSTS_MAX_RARE) } else { draw.between(2, HOSTS_MAX) };
         let mut sketch = Self {
             seed,
             venue,
@@ -144,8 +153,6 @@ impl Sketch {
     /// Names, seeds, paces, clocks; now and then a host that comes later.
     fn hosts(&mut self, starters: usize) {
         let later = usize::from(self.kinds.contains(&Kind::AddNode));
-        // Turmoil takes at most five in a campaign, the latecomer among them.
-        let starters = if self.venue == Venue::Turmoil { starters.min(5 - later) } else { starters };
         let names: Vec<String> = (0..starters + later).map(|ix| made_up(ix, starters + later)).collect();
         let seeds = self.draw.pick(&[Seeds::All, Seeds::All, Seeds::First, Seeds::Ring, Seeds::Chain]);
         self.hosts = plain(&names, starters, seeds, self.push_ms, self.suspicion_ms);
@@ -411,10 +418,12 @@ mod tests {
     }
 
     #[test]
-    fn turmoil_is_given_five_hosts_at_most_and_no_verb_it_cannot_do() {
+    fn turmoil_is_given_clusters_that_push_deltas_and_no_verb_it_cannot_do() {
+        let large =
+            (0..500).filter(|seed| Gossip.draw(*seed, Venue::Turmoil).hosts.len() > WHOLE_MAX).count();
+        assert!((35..65).contains(&large), "{large} of 500");
         for seed in 0..500 {
             let scenario = Gossip.draw(seed, Venue::Turmoil);
-            assert!(scenario.hosts.len() <= 5, "seed {seed}");
             for step in &scenario.steps {
                 assert!(faults::can(step.action.verb.name, Venue::Turmoil), "seed {seed}: {:?}", step.action);
             }

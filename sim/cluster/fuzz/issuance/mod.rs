@@ -121,7 +121,7 @@ impl Sketch {
     fn new(seed: u64, venue: Venue, theme: Theme) -> Self {
         let mut draw = Draw::new(seed, theme.name());
         let fewest = if theme == Theme::Fencing { 3 } else { 2 };
-        let rare = draw.one_in(20) && venue != Venue::Turmoil;
+        let rare = draw.one_in(20);
         let hosts =
             if rare { draw.between(HOSTS_MAX + 1, HOSTS_MAX_RARE) } else { draw.between(fewest, HOSTS_MAX) };
         let hosts = usize::try_from(hosts).unwrap_or(2);
@@ -454,7 +454,11 @@ mod tests {
     }
 
     #[test]
-    fn turmoil_is_given_five_hosts_at_most() {
-        assert!((0..300).all(|seed| Issuance.draw(seed, Venue::Turmoil).hosts.len() <= 5));
+    fn turmoil_is_given_large_clusters_too() {
+        assert!(
+            (0..300)
+                .any(|seed| Issuance.draw(seed, Venue::Turmoil).hosts.len()
+                    > firedrill_core::limits::WHOLE_MAX)
+        );
     }
 }

@@ -45,8 +45,8 @@ impl Profile for Netting {
         "one writer a scope, and money: crashes, a store that is away, slow or ambiguous, lists that change"
     }
 
-    fn draw(&self, seed: u64, venue: Venue) -> Scenario {
-        Sketch::new(seed, venue, Theme::Netting).scenario(seed)
+    fn draw(&self, seed: u64, _: Venue) -> Scenario {
+        Sketch::new(seed, Theme::Netting).scenario(seed)
     }
 
     fn sometimes(&self) -> &'static [Goal] {
@@ -67,8 +67,8 @@ impl Profile for All {
         "gossip, issuance and netting on one cluster at once, with faults across them"
     }
 
-    fn draw(&self, seed: u64, venue: Venue) -> Scenario {
-        Sketch::new(seed, venue, Theme::All).scenario(seed)
+    fn draw(&self, seed: u64, _: Venue) -> Scenario {
+        Sketch::new(seed, Theme::All).scenario(seed)
     }
 
     fn sometimes(&self) -> &'static [Goal] {
@@ -110,10 +110,10 @@ struct Sketch {
 }
 
 impl Sketch {
-    fn new(seed: u64, venue: Venue, theme: Theme) -> Self {
+    fn new(seed: u64, theme: Theme) -> Self {
         let mut draw = Draw::new(seed, theme.name());
         let kinds = Kind::swarm(&mut draw, theme == Theme::All);
-        let rare = draw.one_in(20) && venue != Venue::Turmoil;
+        let rare = draw.one_in(20);
         let starters =
             if rare { draw.between(HOSTS_MAX + 1, HOSTS_MAX_RARE) } else { draw.between(2, HOSTS_MAX) };
         let starters = usize::try_from(starters).unwrap_or(2);

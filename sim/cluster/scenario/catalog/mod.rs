@@ -21,7 +21,7 @@ pub const HOSTS_MAX_EVENT: usize = 512;
 /// Most windows that were issued before a drill: a quarter of a century.
 const ISSUED_MAX: u64 = 1_000_000_000;
 /// Most hosts on turmoil, whose cost grows with the cube of their number.
-pub const HOSTS_MAX_TURMOIL: usize = 16;
+pub const HOSTS_MAX_TURMOIL: usize = 32;
 
 /// The top of a scenario file.
 pub const TOP: &[Key] = &[
