@@ -15,6 +15,11 @@ pub(crate) fn as_test<T>(line: String, unseeded: &'static str, command: impl FnO
     done
 }
 
+/// Whether the command is that of a test.
+pub(crate) fn is_test() -> bool {
+    TEST.with_borrow(Option::is_some)
+}
+
 /// What to look for when two runs of one seed differ.
 pub(crate) fn unseeded() -> &'static str {
     const USUAL: &str = "Look for randomness that does not come from `Boot::seed` (`thread_rng`, the order of a hash map), for a \

@@ -27,6 +27,9 @@ use crate::terminal::style::{BAD, FAINT, paint};
 /// How long a failure of a foreign system is shrunk in a campaign without a budget: most are as small as they get within a second.
 const SHRINKS_FOR: Duration = Duration::from_secs(60);
 
+/// How long the campaign of a test goes on once it has failed. A drill in which a client hangs can take seconds on turmoil.
+const FAILED_TEST_GOES_ON: Duration = Duration::from_secs(10);
+
 /// Plays the campaign that the arguments describe.
 pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, Halt> {
     let options = &args.campaign;
@@ -112,6 +115,7 @@ fn play(
     let (quiet, ends) = (args.campaign.quiet, args.seeds.is_some() || !args.campaign.is_open_ended());
     let mut meter = Meter::new("seeds", plan.shard.count(plan.seeds), quiet, ends);
     let (mut hangs, mut announced) = (Hangs::default(), BTreeSet::new());
+    let (is_in_a_hurry, mut failed_at) = (super::called::is_test() && plan.budget.is_none(), None);
     let mut watch = |Progress { report, running }: &Progress<'_>| {
         for Failed { seeds, identity, .. } in report.failures.iter().filter(|_| !quiet) {
             if announced.insert(identity.clone()) {
@@ -126,9 +130,11 @@ fn play(
         // A foreign node that is stuck keeps its core for good, and so would the next one.
         let has_lost_a_core =
             backend.is_foreign() && report.failures.iter().any(|failed| !failed.hung.is_empty());
+        failed_at = failed_at.or_else(|| (is_in_a_hurry && !report.failures.is_empty()).then(now));
+        let has_enough = failed_at.is_some_and(|at| at.elapsed() > FAILED_TEST_GOES_ON);
         match hangs.look(meter.elapsed(), running, backend.is_foreign()) {
             Some(seed) => Wish::Abandon { seed },
-            None if has_lost_a_core => Wish::Finish,
+            None if has_lost_a_core || has_enough => Wish::Finish,
             None => Wish::GoOn,
         }
     };

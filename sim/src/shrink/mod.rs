@@ -134,7 +134,7 @@ pub(crate) fn search<S: Driver>(
     progress: &mut dyn FnMut(u64, &Scenario),
 ) -> Result<Option<Shrunk>, Unplayed> {
     let seed = options.seed.unwrap_or(scenario.seed);
-    let mut least = Scenario { seed, campaign: None, ..scenario.clone() };
+    let least = Scenario { seed, campaign: None, ..scenario.clone() };
     let options = Options { seed: None, story: false, trace: false, ..options };
     let mut first = system.judge(&least, options, &known.map_or(stop.clone(), |_| Stop::default()))?;
     if let Some(void) = first.void.take() {
@@ -145,39 +145,54 @@ pub(crate) fn search<S: Driver>(
     else {
         return Ok(None);
     };
-    let (mut outcome, runs) = (first.outcome, Cell::new(1));
-    let play = |scenario: &Scenario| {
+    let runs = Cell::new(1);
+    let play_until = |scenario: &Scenario, stop: &Stop| {
         runs.set(runs.get() + 1);
         // What cannot be played shows nothing.
         let judged = system.judge(scenario, options, stop).ok()?;
         wanted.is(scenario, &judged).then_some(judged.outcome)
     };
+    let play = |scenario: &Scenario| play_until(scenario, stop);
     let by_itself = play(&plainer::without_steps(&least, |_| false)).is_some();
-    let mut tree = plainer::tree(least.clone(), limits.keep_nodes || S::HAS_FIXED_HOSTS, &S::vocabulary());
-    let mut goes_on = tree.simplify();
-    let mut left = limits.runs_max;
-    while goes_on && left > 0 {
-        left -= 1;
-        let candidate = tree.current();
-        let came = play(&candidate)
-            .filter(|_| by_itself || play(&plainer::without_steps(&candidate, |_| false)).is_none());
-        // A run that was stopped says nothing of its candidate.
-        if stop.is_due() {
-            break;
-        }
-        goes_on = match came {
-            Some(came) => {
-                (least, outcome) = (candidate, came);
-                tree.simplify()
+    let keep_nodes = limits.keep_nodes || S::HAS_FIXED_HOSTS;
+    let mut reduce = |mut least: Scenario, mut outcome: Outcome| {
+        let mut tree = plainer::tree(least.clone(), keep_nodes, &S::vocabulary());
+        let mut goes_on = tree.simplify();
+        let mut left = limits.runs_max;
+        while goes_on && left > 0 {
+            left -= 1;
+            let candidate = tree.current();
+            let came = play(&candidate)
+                .filter(|_| by_itself || play(&plainer::without_steps(&candidate, |_| false)).is_none());
+            // A run that was stopped says nothing of its candidate.
+            if stop.is_due() {
+                break;
             }
-            None => tree.complicate(),
-        };
-        progress(runs.get(), &least);
-    }
+            goes_on = match came {
+                Some(came) => {
+                    (least, outcome) = (candidate, came);
+                    tree.simplify()
+                }
+                None => tree.complicate(),
+            };
+            progress(runs.get(), &least);
+        }
+        (least, outcome, !goes_on)
+    };
+    // Turmoil pays for every tick in which a client hangs. So the search hardly waits, and only its result is given the whole time.
+    let hangs = S::HAS_FIXED_HOSTS && first.outcome.violation.as_ref().is_some_and(|broken| broken.liveness);
+    let waits = Duration::from_micros(first.outcome.recovers_within_us);
+    let hurried = hangs.then(|| plainer::hurried(&least, waits)).and_then(|hurried| {
+        let came = play(&hurried)?;
+        let (small, _, finished) = reduce(hurried, came);
+        let small = Scenario { settle_within: least.settle_within, ..small };
+        play_until(&small, &Stop::default()).map(|came| (small, came, finished))
+    });
+    let (mut least, mut outcome, finished) = hurried.unwrap_or_else(|| reduce(least, first.outcome));
     // A test brings its own clients, so most have no use for a smaller [clients].
     if S::HAS_FIXED_HOSTS {
         let plain = Scenario { clients: scenario.clients, ..least.clone() };
         (least, outcome) = play(&plain).map_or((least, outcome), |came| (plain, came));
     }
-    Ok(Some(Shrunk { scenario: least, outcome, runs: runs.get(), finished: !goes_on }))
+    Ok(Some(Shrunk { scenario: least, outcome, runs: runs.get(), finished }))
 }

@@ -13,8 +13,8 @@ use super::tree::{Edit, Part, Shape, Stage, Tree};
 use super::values::{Unit, visit};
 use crate::file::Form;
 use crate::scenario::{
-    Action, ClientLoad, Fact, Host, Moment, Pattern, Scenario, Start, StepIx, Subject, Target, Value, Verb,
-    Vocabulary, Window, earliest, made_up,
+    Action, ClientLoad, Fact, Host, Moment, Pattern, Scenario, Start, Step, StepIx, Subject, Target, Value,
+    Verb, Vocabulary, Window, earliest, made_up,
 };
 
 /// Beyond so many steps, pairs of them are too many to try.
@@ -40,6 +40,19 @@ pub(super) fn tree(scenario: Scenario, keep_nodes: bool, words: &Vocabulary) -> 
     let fingerprint = |scenario: &Scenario| xxh3_128(scenario.to_toml("").as_bytes());
     let stage = move |scenario: &Scenario, number| stage(scenario, number, &verbs);
     Tree::new(scenario, Shape { stage: Box::new(stage), settle: Box::new(settle), fingerprint })
+}
+
+/// A drill that ends with its last step, and then waits a small part of the time that it has to recover.
+pub(super) fn hurried(scenario: &Scenario, waits: Duration) -> Scenario {
+    let is_timed = |step: &Step| matches!(step.start, Start::At(_)) && step.every.is_none();
+    let last = moments(scenario).into_iter().rfind(|moment| *moment < scenario.time_limit);
+    let end =
+        last.filter(|_| scenario.steps.iter().all(is_timed)).map(|last| last + Duration::from_millis(1));
+    Scenario {
+        time_limit: end.unwrap_or(scenario.time_limit),
+        settle_within: Some(waits / 20),
+        ..scenario.clone()
+    }
 }
 
 /// What there is to try in a stage.

@@ -4,7 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use firedrill_turmoil::{Drill, drill};
-use turmoil::net::UdpSocket;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use turmoil::net::{TcpListener, TcpStream, UdpSocket};
 
 use crate::{fails, sleep};
 
@@ -53,6 +54,35 @@ fn a_client_that_never_ends_fails_unless_a_host_was_left_down() {
     };
     fails(&["FAIL", "client has not ended"], || waits("").run());
     fails(&["INCOMPLETE", "server is down"], || waits("[[step]]\nat = '1s'\nkill = 'all'").run());
+}
+
+#[test]
+fn shrinking_a_hang_hardly_waits_for_it() {
+    static SECONDS: AtomicU64 = AtomicU64::new(0);
+    static RUNS: AtomicU64 = AtomicU64::new(0);
+    let hangs = drill(|sim| {
+        RUNS.fetch_add(1, Ordering::Relaxed);
+        sim.host("server", || async {
+            let listener = TcpListener::bind("0.0.0.0:9000").await?;
+            loop {
+                listener.accept().await?.0.write_u8(7).await?;
+            }
+        });
+        sim.client("client", async {
+            let asks = async { TcpStream::connect("server:9000").await?.read_u8().await };
+            if asks.await.is_ok() {
+                return Ok(());
+            }
+            loop {
+                sleep(1_000).await?;
+                SECONDS.fetch_add(1, Ordering::Relaxed);
+            }
+        });
+    });
+    let hangs = hangs.builder(|builder| builder.tick_duration(std::time::Duration::from_millis(10)));
+    fails(&["client has not ended", "shrunk to"], || hangs.faults(&["kill"]).fuzz(0..3));
+    let (seconds, runs) = (SECONDS.load(Ordering::Relaxed), RUNS.load(Ordering::Relaxed));
+    assert!(runs > 20 && seconds < 15 * runs, "{runs} runs waited {seconds} s");
 }
 
 #[test]
