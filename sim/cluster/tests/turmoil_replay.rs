@@ -59,7 +59,7 @@ fn leaping_over_idle_ticks_moves_no_event() {
         let [leaping, ticking] =
             [1000, tick_ms].map(|stride_ms| busy_in_strides(seed, tick_ms, stride_ms).seen);
         assert_eq!(leaping.events, ticking.events, "seed {seed}");
-        assert_eq!(leaping.handled, ticking.handled, "seed {seed}");
+        assert!((0..4).map(HostIx).all(|host| leaping.handled(host) == ticking.handled(host)), "seed {seed}");
     }
 }
 

@@ -47,7 +47,10 @@ fn tell(context: &mut Context<'_>, args: &ExplainArgs) -> Result<Exit, Halt> {
     write!(out, "{}", story.text)?;
     out.flush()?;
     story.more.into_iter().try_for_each(|more| write!(out, "{}", more(stop).0))?;
-    let next = if played.exit() != Exit::Pass && case.recorded.is_none() {
+    let has_failed = played.exit() != Exit::Pass && case.recorded.is_none();
+    let next = if has_failed && super::called::is_test() {
+        "See it again. With --verbose it shows every line; `report` in place of `run` draws it:"
+    } else if has_failed {
         "See it again. With --verbose it shows every line; `firedrill report` with the same options draws it:"
     } else {
         "See it again:"

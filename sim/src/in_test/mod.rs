@@ -72,6 +72,7 @@ impl<D: Engine> Player<D> {
         if let Some(arguments) = player.place.arguments() {
             std::process::exit(player.be_the_command(arguments).code().into());
         }
+        player.place.await_later_drill();
         player
     }
 
@@ -249,13 +250,17 @@ fn check<D: Driver>(test: &Test) -> Result<(), String> {
         return Err(format!("`spare` names `{name}`, but the hosts of this test are {hosts}"));
     }
     let targets =
-        test.hosts.iter().filter(|name| !test.clients.contains(name) && !test.spared.contains(name));
-    let possible = Timed::possible(&D::vocabulary(), test.hosts.len(), targets.count());
+        test.hosts.iter().filter(|name| !test.clients.contains(name) && !test.spared.contains(name)).count();
+    let possible = Timed::possible(&D::vocabulary(), test.hosts.len(), targets);
     let Some(faults) = &test.faults else { return Ok(()) };
     let known = || list(possible.iter().map(|verb| verb.name));
     match faults.iter().find(|fault| possible.iter().all(|verb| verb.name != *fault)) {
         Some(fault) => {
-            Err(format!("`faults` names `{fault}`, but random drills of this test can only draw {}", known()))
+            let why = if targets > 0 { "" } else { "; every host is a client or spared" };
+            Err(format!(
+                "`faults` names `{fault}`, but random drills of this test can only draw {}{why}",
+                known()
+            ))
         }
         None if faults.is_empty() => Err(format!("`faults` names none; choose from {}", known())),
         None => Ok(()),

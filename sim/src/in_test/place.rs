@@ -1,10 +1,14 @@
 //! Which test is running: how a shell calls it again, and where its files are.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
+use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
 use crate::command::{COMMAND, quoted};
+use crate::exit::Exit;
+use crate::say::counted;
 
 /// One drill of one test.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -36,7 +40,34 @@ impl Place {
         let arguments: Vec<String> = std::env::args().collect();
         let (before, after) = arguments.split_at(arguments.iter().position(|word| *word == self.marker())?);
         // The test harness takes the command's words for names of tests, and would run one that is called `fuzz`.
-        self.test.as_ref().is_none_or(|test| before.contains(test)).then(|| after[1..].to_vec())
+        let is_meant = self.test.as_ref().is_none_or(|test| before.contains(test));
+        // `cargo test -q` appends this for the test harness. Only `run` and `fuzz` have such a flag.
+        let is_cargos = after.last().is_some_and(|last| last == "--quiet")
+            && !after.get(1).is_some_and(|verb| verb == "run" || verb == "fuzz");
+        is_meant.then(|| after[1..after.len() - usize::from(is_cargos)].to_vec())
+    }
+
+    /// If the process was asked to be the command of a later drill of this test, it fails should the test end without that drill.
+    pub(super) fn await_later_drill(&self) {
+        struct Missing(Cell<Option<String>>);
+        impl Drop for Missing {
+            fn drop(&mut self) {
+                if let Some(what) = self.0.take() {
+                    let _unheard = writeln!(std::io::stderr(), "error: {what}");
+                    std::process::exit(Exit::Invalid.code().into());
+                }
+            }
+        }
+        thread_local!(static MISSING: Missing = const { Missing(Cell::new(None)) });
+        let is_named = |test: &&String| std::env::args().any(|word| word == **test);
+        let marker = std::env::args().find(|word| word.starts_with(&format!("{COMMAND}=")));
+        if let Some((test, marker)) = self.test.as_ref().filter(is_named).zip(marker) {
+            let drills = counted(self.number, "drill");
+            let what = format!(
+                "{marker} selects nothing: {test} ended after {drills}. The first is {COMMAND}, the second {COMMAND}=2"
+            );
+            MISSING.with(|missing| missing.0.set(Some(what)));
+        }
     }
 
     fn marker(&self) -> String {

@@ -11,7 +11,7 @@ use firedrill::file::{Problem, Problems, Report, Resolver};
 use firedrill::in_test::Engine;
 use firedrill::scenario::{CHECKED, NO_PANIC, Scenario, Start, Vocabulary};
 use firedrill::stop::Stop;
-use firedrill_world::{DiskHealth, HostIx, Instant, LinkSpec, Seed, micros};
+use firedrill_world::{DiskHealth, HostIx, Instant, LinkSpec, micros};
 use turmoil::{Builder, Sim};
 
 use crate::hosts::{self, Host};
@@ -48,6 +48,20 @@ impl Setup {
         let check = (self.hosts)(&mut sim);
         (sim, check)
     }
+
+    /// Whether the user's options set a latency. The builder does not tell, but it refuses a minimum above the maximum.
+    fn sets_latency(&self) -> bool {
+        [Duration::ZERO, FOR_EVER].into_iter().any(|latency| {
+            let mut builder = Builder::new();
+            let builder = (self.builder)(builder.min_message_latency(latency).max_message_latency(latency));
+            if latency.is_zero() {
+                builder.max_message_latency(latency)
+            } else {
+                builder.min_message_latency(latency)
+            };
+            panics::caught(|| drop(builder.build())).is_err()
+        })
+    }
 }
 
 /// One turmoil test.
@@ -61,6 +75,11 @@ pub(crate) struct Turmoil {
 
 impl Turmoil {
     pub(crate) fn new(setup: Arc<Setup>) -> Self {
+        assert!(
+            !setup.sets_latency(),
+            "`builder` sets a latency, which scenario files and reports would not know of; write it as \
+             .scenario(\"[net]\\nlatency = '1ms..100ms'\")"
+        );
         let hosts = logs::listening(&Arc::from([]), false, || hosts::of(setup.build(LinkSpec::DEFAULT, 0).0));
         assert!(
             panics::are_seen(),
@@ -99,18 +118,17 @@ impl Turmoil {
         let number = options.seed.unwrap_or(scenario.seed);
         let seed = Branch::seed(options.branch, number);
         logs::listening(&hosts, wants_lines, || {
-            let (sim, check) =
-                match panics::caught(|| self.setup.build(scenario.net, Seed::from_u64(number).rng().u64())) {
-                    Ok(built) => built,
-                    Err(panic) => {
-                        let fact = format!("the setup panics at {}: {}", panic.place, panic.message);
-                        let outcome = Outcome {
-                            violation: Some(NO_PANIC.broken(Instant::ZERO, fact)),
-                            ..Outcome::blank(number)
-                        };
-                        return Ok((Judged::new(scenario, outcome, Basis::default(), ""), BTreeSet::new()));
-                    }
-                };
+            let (sim, check) = match panics::caught(|| self.setup.build(scenario.net, seed.rng().u64())) {
+                Ok(built) => built,
+                Err(panic) => {
+                    let fact = format!("the setup panics at {}: {}", panic.place, panic.message);
+                    let outcome = Outcome {
+                        violation: Some(NO_PANIC.broken(Instant::ZERO, fact)),
+                        ..Outcome::blank(number)
+                    };
+                    return Ok((Judged::new(scenario, outcome, Basis::default(), ""), BTreeSet::new()));
+                }
+            };
             let listed: Vec<&Host> = hosts.iter().collect();
             let Some(network) = Network::new(&sim, &listed, scenario.net, own_links, seed.fork("loss").rng())
             else {

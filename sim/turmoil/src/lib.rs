@@ -88,7 +88,8 @@ impl std::fmt::Debug for Drill {
 }
 
 impl Drill {
-    /// Sets options of turmoil's builder. The drill sets its seed and its duration afterwards.
+    /// Sets options of turmoil's builder. The drill sets its seed and its duration afterwards. A latency is refused:
+    /// it belongs in `[net]` of the [scenario](Self::scenario).
     pub fn builder(mut self, options: impl Fn(&mut Builder) -> &mut Builder + Send + Sync + 'static) -> Self {
         self.setup.builder = Box::new(options);
         self

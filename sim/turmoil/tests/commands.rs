@@ -59,7 +59,9 @@ fn a_finding_is_small_and_every_command_works_on_it() {
         assert!(printed.contains(says), "{line}\n{printed}");
     };
     says(printed("--drill explain"), 1, "INFO charged key=0");
-    says(printed("--drill replay"), 0, "REPRODUCED");
+    // As `cargo test -q` calls it.
+    says(&format!("{} --quiet", printed("--drill replay")), 0, "REPRODUCED");
+    says(&format!("unset IS_DEFECTIVE; {command}=2 run"), 2, "--drill=2 selects nothing");
     says(&format!("{command} run {file} --format github"), 1, "::error ");
     says(&format!("{command} shrink {file}"), 0, "[[step]]");
     says(&format!("{command} why {file} --moments 2 --futures 20"), 1, "Chance of failure");

@@ -52,7 +52,7 @@ fn a_client_that_never_ends_fails_unless_a_host_was_left_down() {
         .builder(|builder| builder.tick_duration(std::time::Duration::from_millis(100)))
         .scenario(steps)
     };
-    fails(&["FAIL", "client has not ended"], || waits("").run());
+    fails(&["FAIL: the test did not end", "client has not ended"], || waits("").run());
     fails(&["INCOMPLETE", "server is down"], || waits("[[step]]\nat = '1s'\nkill = 'all'").run());
 }
 
@@ -180,4 +180,17 @@ fn a_test_that_does_not_repeat_is_told_where_and_why() {
     fails(&["not deterministic", "client sends udp \"id ", "HashMap"], || sends(id).fuzz(0..3));
     sends(id).ignore_contents().run();
     sends(|run| format!("date: Sun, 06 Nov 1994 08:49:{run:02} GMT\r\n")).run();
+}
+
+#[test]
+fn a_latency_in_the_builder_is_refused() {
+    let latency = std::time::Duration::from_millis(50);
+    fails(&["sets a latency"], || idle().builder(move |builder| builder.min_message_latency(latency)).run());
+    fails(&["sets a latency"], || idle().builder(move |builder| builder.max_message_latency(latency)).run());
+}
+
+#[test]
+fn a_step_after_the_last_client_says_when_the_run_ended() {
+    let late = idle().scenario("[[step]]\nat = '8s'\nkill = 'server'");
+    fails(&["never fired", "the run ended at 1.0"], || late.run());
 }

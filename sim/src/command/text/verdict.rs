@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::{caret, replay};
 use crate::backend::Outcome;
 use crate::basis::Skipped;
-use crate::command::called::unseeded;
+use crate::command::called::{is_test, unseeded};
 use crate::command::played::Played;
 use crate::exit::Exit;
 use crate::outcome::{ExpectationResult, Numbers, Violation};
@@ -43,7 +43,10 @@ pub(super) fn numbers(f: &mut fmt::Formatter<'_>, played: &Played, cells: usize)
     let mut line = |label: &str, value: String| {
         writeln!(f, "{}{value}", paint(FAINT, format!("  {label:<width$}", width = INDENT - 2)))
     };
-    line("converged", convergence(numbers))?;
+    // A test is over when its clients end.
+    if !is_test() {
+        line("converged", convergence(numbers))?;
+    }
     line(
         "frames",
         format!("{} delivered, {} lost", count(numbers.frames_delivered), count(numbers.frames_lost)),
@@ -94,6 +97,13 @@ pub(super) fn remarks(f: &mut fmt::Formatter<'_>, outcome: &Outcome, cells: usiz
         let text = hanging(&format!("never fired: {step}"), 4, cells);
         writeln!(f, "  {} {text}", paint(BAD, "✗"))?;
     }
+    if is_test() && !outcome.unfired.is_empty() {
+        writeln!(
+            f,
+            "    the run ended at {}; it ends when all clients have",
+            moment(outcome.numbers.simulated_us)
+        )?;
+    }
     for (fault, _) in &outcome.ineffective {
         let text = hanging(&format!("had no effect: {fault}"), 4, cells);
         writeln!(f, "  {} {text}", paint(FAINT, "!"))?;
@@ -132,6 +142,7 @@ pub(super) fn verdict(f: &mut fmt::Formatter<'_>, played: &Played, cells: usize)
         Exit::NothingRan => "nothing failed, but a check that the file asks for did not run".to_owned(),
         Exit::Invalid => "it failed after the simulation could not do something".to_owned(),
         Exit::NotDeterministic => "two runs of one seed differ".to_owned(),
+        Exit::Liveness if is_test() => "the test did not end in time once faults were over".to_owned(),
         Exit::Liveness => "the cluster did not converge within its bound".to_owned(),
         Exit::Violated if outcome.violation.is_some() => "an invariant broke".to_owned(),
         Exit::Violated | Exit::Internal | Exit::Interrupted => {
