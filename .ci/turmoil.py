@@ -43,7 +43,7 @@ def main(firedrill: str, folder: Path) -> None:
         if played.returncode:
             sys.exit(played.returncode)
         coverage = json.loads(report.read_text())["coverage"]
-        met.update({what: coverage[table][name] for what, (table, name) in WANTED.items()})
+        met.update({what: coverage[table].get(name, 0) for what, (table, name) in WANTED.items()})
     print(f"{sum(SEEDS.values())} drills on turmoil:", ", ".join(f"{met[what]} with {what}" for what in WANTED))
     if rare := [what for what in WANTED if met[what] < DRILLS_MIN]:
         sys.exit(f"fewer than {DRILLS_MIN} drills had {' or '.join(rare)}; see what sim/cluster/fuzz draws for turmoil")

@@ -136,7 +136,7 @@ fn includes_that_are_missing_or_go_round_are_shown_where_they_stand() {
 #[test]
 fn what_an_engine_or_a_version_does_not_have_is_told_at_its_line() {
     let place = Place::new("beyond");
-    let hosts: Vec<_> = (1..=17).map(|host| format!("\"n{host}\"")).collect();
+    let hosts: Vec<_> = (1..=33).map(|host| format!("\"n{host}\"")).collect();
     place.file("many.toml", DRILL.replace("\"a\", \"b\"", &hosts.join(", ")));
     place.file("oracle.toml", format!("{DRILL}[oracles]\noff = {{ views_agre = \"it is late\" }}\n"));
     insta::assert_snapshot!(place.told(&["run many.toml --engine turmoil", "run oracle.toml"]));
