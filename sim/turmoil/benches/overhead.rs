@@ -7,7 +7,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use turmoil::net::{TcpListener, TcpStream};
 use turmoil::{Builder, Sim};
 
-const SEEDS: u64 = 100;
+const SEEDS: u64 = 25;
 
 /// Each client sends 50 requests of 1 kB, and waits this long between them.
 fn setup(sim: &mut Sim<'_>, clients: usize, pause: Duration) {
@@ -34,20 +34,21 @@ fn setup(sim: &mut Sim<'_>, clients: usize, pause: Duration) {
     }
 }
 
-/// The best of five.
-fn time(play: impl Fn()) -> Duration {
-    let once = |_| {
+/// The best of forty for each, in turns: other load on the machine only ever adds time.
+fn times(plays: [&dyn Fn(); 2]) -> [Duration; 2] {
+    let mut best = [Duration::MAX; 2];
+    for turn in (0..2).cycle().take(80) {
         let began = Instant::now();
-        play();
-        began.elapsed()
-    };
-    (0..5).map(once).min().unwrap_or_default()
+        plays[turn]();
+        best[turn] = best[turn].min(began.elapsed());
+    }
+    best
 }
 
 fn main() {
     for (clients, pause_ms) in [(1, 0), (1, 20), (5, 0), (5, 20)] {
         let pause = Duration::from_millis(pause_ms);
-        let bare = time(|| {
+        let bare = || {
             for seed in 0..SEEDS {
                 let mut builder = Builder::new();
                 builder
@@ -57,11 +58,12 @@ fn main() {
                 setup(&mut sim, clients, pause);
                 sim.run().expect("it passes");
             }
-        });
-        let drilled = time(|| {
+        };
+        let drilled = || {
             let drill = firedrill_turmoil::drill(move |sim| setup(sim, clients, pause));
             drill.scenario("[net]\nlatency = '1ms..5ms'").play_without_faults(0..SEEDS);
-        });
+        };
+        let [bare, drilled] = times([&bare, &drilled]);
         let ratio = drilled.as_secs_f64() / bare.as_secs_f64();
         println!(
             "{clients} clients, {pause_ms} ms apart: bare {bare:.1?}, drilled {drilled:.1?}, {ratio:.2} x"

@@ -3,6 +3,9 @@
 //! turmoil has no way to skip time, but each host has a paused tokio clock. A leap is one tick in which a task on every host advances
 //! that clock by many ticks. True time is turmoil's, plus what was leapt.
 //!
+//! A leap moves no event to another moment. It can reorder what one host does within a millisecond, as tokio picks its next task by
+//! how often it has looked for one.
+//!
 //! Invariant: no timer is due within a leap, as it would fire late. tokio does not tell its next timer, so whatever sleeps on a host
 //! announces it first: the driver through its injected clock, everything else through [`Fabric::sleep`].
 
