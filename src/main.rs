@@ -4,7 +4,10 @@ use std::process::ExitCode;
 
 fn main() -> ExitCode {
     #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-    let programs = firedrill::systems::programs(firedrill_host::Programs);
+    let programs = {
+        firedrill_host::restart_with_limited_stack();
+        firedrill::systems::programs(firedrill_host::Programs)
+    };
     #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
     let programs = firedrill::systems::NoPrograms;
     firedrill::command::of_backends(&[&programs, &firedrill_drills::backend::Cluster]).into()

@@ -16,5 +16,6 @@ mod released;
 mod replay;
 mod report;
 mod scenarios;
+mod surroundings;
 mod teeth;
 mod why;

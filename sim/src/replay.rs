@@ -102,6 +102,7 @@ pub fn record(scenario: String, head: &Head, outcome: Outcome) -> Artifact {
         digest: outcome.digest,
         events: outcome.trail.len() as u64,
         scenario,
+        files: outcome.files,
         schedule: outcome.schedule,
         trail: outcome.trail,
     }

@@ -1,6 +1,7 @@
 //! What a system brings to be drilled: how a node boots, its words, and what must always hold.
 
 use std::any::Any;
+use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -101,6 +102,11 @@ pub trait System: Clone + Send + Sync + 'static {
     /// Does some work of a campaign in a process of its own, and gives back what it says. Threads are enough for most systems.
     fn apart() -> Option<Apart> {
         None
+    }
+
+    /// The files of the real machine that nodes read in the last run on this thread, each with a hash of its content.
+    fn files_read() -> BTreeMap<String, String> {
+        BTreeMap::new()
     }
 
     /// How long the cluster may take to recover after the last fault, unless a file says otherwise: a minute.

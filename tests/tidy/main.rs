@@ -226,15 +226,15 @@ fn has_unsafe(file: &File) -> bool {
 }
 
 #[test]
-fn unsafe_code_has_four_files_to_itself() {
-    const HOMES: [&str; 4] = [
-        "sim/host/src/alone.rs",
-        "sim/host/src/cpu.rs",
-        "sim/host/src/space.rs",
-        "sim/host/src/space/fixed.rs",
-    ];
-    let found: Vec<String> = files(&["rs"]).into_iter().filter(has_unsafe).map(|file| file.path).collect();
-    assert_eq!(found, HOMES, "the machine of simulated programs needs `unsafe`, and nothing else does");
+fn unsafe_code_has_one_folder_to_itself() {
+    let found = files(&["rs"]).into_iter().filter(has_unsafe).map(|file| file.path);
+    let (at_home, elsewhere): (Vec<_>, Vec<_>) =
+        found.partition(|path| path.starts_with("sim/host/src/platform/"));
+    assert!(!at_home.is_empty(), "does the search still work?");
+    report(
+        &elsewhere,
+        "Running simulated programs needs `unsafe`, in sim/host/src/platform. Nothing else does.",
+    );
 }
 
 #[test]

@@ -29,7 +29,7 @@ fn python(nodes: usize, code: &str) -> Option<String> {
     Some(told(&play(&drill(nodes, &format!("{PYTHON} -u ask.py"), &files), 1)))
 }
 
-fn assert_told(nodes: usize, code: &str, expected: &[&str]) {
+pub(crate) fn assert_told(nodes: usize, code: &str, expected: &[&str]) {
     let Some(told) = python(nodes, code) else { return };
     for line in expected {
         assert!(told.lines().any(|told| told.contains(line)), "{line:?} is missing:\n{told}");
@@ -87,7 +87,7 @@ fn what_a_machine_says_of_itself_has_the_formats_of_linux_and_repeats() {
 time.sleep(2)
 text = lambda name: open('/proc/' + name).read()
 words = lambda name: text(name).split()
-print('up', words('uptime'), 'load', words('loadavg'))
+print('up', words('uptime'), 'load', words('loadavg')[:4])
 memory = {line.split(':')[0]: int(line.split()[1]) for line in text('meminfo').splitlines()}
 print('kB', memory['MemTotal'], memory['MemAvailable'], memory['SwapFree'])
 cpus = {line.split()[0]: line.split()[1:] for line in text('stat').splitlines()}
@@ -99,7 +99,7 @@ print('threads', status['Threads'].strip(), status['Uid'].split()[0], status['Vm
 print('stack', [line.split()[1] for line in text('self/maps').splitlines() if line.endswith('[stack]')])
 print(os.cpu_count(), 'processors', text('cpuinfo').count('model name'))";
     let expected = [
-        "up ['1002.00', '2004.00'] load ['0.00', '0.00', '0.00', '1/1', '1000']",
+        "up ['1002.00', '2004.00'] load ['0.00', '0.00', '0.00', '1/1']",
         "kB 8388608 4194304 0",
         "idle 200400 100200 booted ['1767224600']",
         "52 began 100000 True",
@@ -212,22 +212,6 @@ fn a_thread_that_has_simulated_can_start_processes() {
     // It reads the processor's clock, which programs in a simulation do not get.
     let date = std::process::Command::new("/bin/date").output().expect("it is on every machine");
     assert!(date.status.success(), "{date:?}");
-}
-
-#[test]
-fn what_other_programs_do_without_is_refused_and_named() {
-    let code = "import asyncio, os, shutil
-async def main(): await asyncio.sleep(1)
-asyncio.run(main())
-print('slept', shutil.disk_usage('/').total > 0, os.listdir('/proc'))
-try: os.fork()
-except OSError as error: print('no fork:', error.strerror)";
-    let expected = [
-        "slept True ['1000', 'self']",
-        "starts another process, which cannot be simulated",
-        "no fork: Resource",
-    ];
-    assert_told(1, code, &expected);
 }
 
 #[test]

@@ -22,36 +22,6 @@ fn python(code: &str) -> String {
 }
 
 #[test]
-fn a_program_that_becomes_another_one_is_told_which_to_name() {
-    let shell = refused("/bin/sh -c 'exec /bin/sleep 3'", "");
-    assert!(shell.contains("at 0 s: a becomes another program, /bin/sleep"), "{shell}");
-    assert!(shell.contains("Name that program instead"), "{shell}");
-}
-
-#[test]
-fn a_process_that_cannot_be_started_is_named_with_its_arguments() {
-    let started = |program: &str, more: &str| {
-        let told = told(&play(&drill(1, program, more), 1));
-        let line = told
-            .lines()
-            .find_map(|line| line.strip_prefix("firedrill: the program starts another process, "));
-        line.unwrap_or_else(|| panic!("{told}")).to_owned()
-    };
-    let off = "[oracles.off]\nstays_up = \"it has nothing to do\"\n";
-    assert_eq!(started("/bin/sh -c '/bin/sleep 3; true'", off), "/bin/sleep 3, which cannot be simulated");
-    if !has_python() {
-        return;
-    }
-    let python = |code: &str| started(&format!("{PYTHON} ask.py"), &format!("{}{off}", python(code)));
-    let spawn = "import os\nos.posix_spawn('/bin/uname', ['uname', '-r'], {})";
-    assert_eq!(python(spawn), "/bin/uname -r, which cannot be simulated");
-    let shell = "import os\nos.system('uname -r')";
-    assert_eq!(python(shell), "/bin/sh -c 'uname -r', which cannot be simulated");
-    // A copy that runs no other program has no name.
-    assert_eq!(python("import os\nos.fork()"), "which cannot be simulated");
-}
-
-#[test]
 #[ignore = "slow"]
 fn a_program_that_never_waits_has_no_outcome() {
     let spins = refused("/bin/sh -c 'while :; do :; done'", "");
@@ -64,17 +34,17 @@ fn a_program_that_gives_up_on_what_it_was_refused_is_not_to_blame() {
         return;
     }
     let ask = format!("{PYTHON} -u ask.py");
-    let processes = refused(&ask, &python("import subprocess\nsubprocess.run(['/bin/true'])"));
-    assert!(
-        processes.contains("a starts another process, /bin/true, which cannot be simulated"),
-        "{processes}"
-    );
-    assert!(processes.contains("[oracles.off]\n") && processes.contains("supported = "), "{processes}");
-    let call = "import ctypes\nif ctypes.CDLL(None).inotify_init1(0) < 0: exit('no news of files')";
+    let call = "import ctypes\nif ctypes.CDLL(None).ptrace(0, 0, 0, 0) < 0: exit('no debugger')";
     let told = refused(&ask, &python(call));
-    let expected = "a calls inotify_init1, which is not simulated, and then exits with code 1";
-    assert!(told.contains(expected) && told.contains("no news of files"), "{told}");
-    let late = "import ctypes, time\nctypes.CDLL(None).inotify_init1(0)\ntime.sleep(1)\nexit(1)";
+    let expected = "a calls ptrace, which is not simulated, and then exits with code 1";
+    assert!(told.contains(expected) && told.contains("no debugger"), "{told}");
+    assert!(told.contains("[oracles.off]\n") && told.contains("supported = "), "{told}");
+    // The shell fails later, for what its child was refused.
+    let of_child = refused(&format!("/bin/sh -c '{ask} || {{ sleep 2; exit 3; }}'"), &python(call));
+    assert!(of_child.contains(expected), "{of_child}");
+    let option = refused(&ask, &python("import socket\nsocket.socket().setsockopt(1, 60, 1)"));
+    assert!(option.contains("sets the socket option 60 of level 1, which is not simulated"), "{option}");
+    let late = "import ctypes, time\nctypes.CDLL(None).ptrace(0, 0, 0, 0)\ntime.sleep(1)\nexit(1)";
     let broken = play(&drill(1, &ask, &python(late)), 1).violation.expect("it gives up much later");
     assert_eq!(broken.fact, "a exits with code 1");
 }
@@ -84,7 +54,7 @@ fn the_command_says_that_it_cannot_run_the_drill_and_keeps_no_finding() {
     let folder = std::env::temp_dir().join(format!("firedrill-limits-{}", std::process::id()));
     std::fs::create_dir_all(&folder).unwrap();
     let file = folder.join("shell.toml");
-    let text = "name = \"shell\"\nabout = \"-\"\ntime_limit = \"10s\"\n[nodes]\ncount = 1\n[config]\nprogram = \"/bin/sh -c 'exec /bin/sleep 3'\"\n";
+    let text = "name = \"shell\"\nabout = \"-\"\ntime_limit = \"10s\"\n[nodes]\ncount = 1\n[config]\nprogram = \"/usr/bin/unshare --fork --ipc true\"\n";
     std::fs::write(&file, text).unwrap();
     let findings = folder.join("findings").display().to_string();
     let file = file.display().to_string();
@@ -93,19 +63,75 @@ fn the_command_says_that_it_cannot_run_the_drill_and_keeps_no_finding() {
         let args = args.into_iter().map(str::to_owned);
         let exit = command::run(&Programs, &folder, args, &mut out, &mut err);
         let err = String::from_utf8_lossy(&err);
-        assert!(exit == Exit::Invalid && err.contains("Name that program instead"), "{exit:?}: {err}");
+        assert!(exit == Exit::Invalid && err.contains("calls unshare"), "{exit:?}: {err}");
     }
     assert!(!std::path::Path::new(&findings).exists());
     std::fs::remove_dir_all(folder).unwrap();
-    let scenario = drill(1, "/bin/sh -c 'exec /bin/sleep 3'", "");
+    let scenario = drill(1, "/usr/bin/unshare --fork --ipc true", "");
     let played = fuzz::campaign(&Programs, Seeds { from: 0, to: 20 }, Some(&scenario), Limits::default());
     assert_eq!((played.refused, played.found), (Some(0), Vec::new()));
 }
 
 #[test]
-fn a_program_that_makes_calls_without_end_has_no_outcome() {
+#[ignore = "slow"]
+fn a_program_that_prints_without_end_has_no_verdict() {
+    let told = refused(&format!("/usr/bin/yes {}", "y".repeat(4000)), "");
+    assert!(told.contains("a prints more than 128 MB"), "{told}");
+}
+
+#[test]
+fn past_a_limit_of_its_machine_a_program_gets_what_linux_would_give_it() {
+    let code = "import mmap, os
+def attempt(action, *args):
+  try: return action(*args) and 'done'
+  except OSError as error: return error.strerror
+print('memory', attempt(mmap.mmap, -1, 9 << 30, mmap.MAP_PRIVATE))
+file = os.open('big', os.O_RDWR | os.O_CREAT)
+os.posix_fallocate(file, 0, os.statvfs('.').f_bfree * 4096 - 4096)
+other = os.open('other', os.O_RDWR | os.O_CREAT)
+print('disk', attempt(os.write, other, bytes(4096)), attempt(os.write, other, bytes(4096)))
+os.ftruncate(file, 0)
+print('freed', attempt(os.write, other, bytes(4096)))
+import resource, time
+resource.setrlimit(resource.RLIMIT_NPROC, (3, 3))
+print('processes', [attempt(lambda: os.fork() or time.sleep(9)) for _ in range(3)])";
+    let expected = [
+        "memory Cannot allocate memory",
+        "disk done No space left on device",
+        "freed done",
+        "processes ['done', 'done', 'Resource temporarily unavailable']",
+    ];
+    crate::calls::assert_told(1, code, &expected);
+}
+
+#[test]
+fn five_hundred_processes_live_at_once_and_some_reserve_terabytes() {
+    let code = "import mmap, os, signal, subprocess
+reader, writer = os.pipe()
+def reserve(nth):
+  reserved = mmap.mmap(-1, 2 << 40, mmap.MAP_PRIVATE | 0x4000) if nth % 20 == 0 else bytearray(1)
+  reserved[-1] = nth % 256
+  os.write(writer, b'.')
+  signal.sigwait([signal.SIGUSR1])
+  os._exit(reserved[-1] != nth % 256)
+signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGUSR1])
+forked = [os.fork() or reserve(nth) for nth in range(250)]
+started = [os.posix_spawn('/bin/sleep', ['sleep', '5'], {}) for _ in range(250)]
+os.fdopen(reader, 'rb').read(250)
+print('alive', sum(name.isdigit() for name in os.listdir('/proc')))
+for pid in forked: os.kill(pid, signal.SIGUSR1)
+print('ended', {os.wait()[1] for _ in forked + started})";
+    crate::calls::assert_told(1, code, &["alive 501", "ended {0}"]);
+}
+
+#[test]
+fn a_child_that_crashes_is_named_with_its_file() {
     if has_python() {
-        let told = refused(&format!("{PYTHON} ask.py"), &python("import os\nwhile True: os.getppid()"));
-        assert!(told.contains("system calls in a row without blocking"), "{told}");
+        let code = "import ctypes, os\nos.fork() or ctypes.string_at(8)\nos.wait()";
+        let told = told(&play(&drill(1, &format!("{PYTHON} ask.py"), &(python(code) + "ends = true")), 1));
+        assert!(
+            told.contains("] crashes: segmentation fault at address 0x8, by the instruction at libc.so.6+0x"),
+            "{told}"
+        );
     }
 }

@@ -6,11 +6,14 @@ mod examples;
 mod files;
 mod functions;
 mod limits;
+mod linux;
+mod nodes;
 mod pages;
 mod power;
 mod proof;
 mod repeat;
 mod requests;
+mod servers;
 #[path = "../../examples/shop/on_sim.rs"]
 mod shop;
 mod sockets;
@@ -73,8 +76,8 @@ fn a_program_lives_in_simulated_time_and_sees_its_own_host() {
     let ends = "[oracles.off]\nstays_up = \"it has nothing to do\"\n";
     let date = play(&drill(1, "/bin/date +%FT%T", ends), 1);
     assert!(told(&date).contains("2026-01-01T00:00:00"), "{}", told(&date));
-    let sleeps = play(&drill(1, "/bin/sh -c 'sleep 3; true'", ends), 1);
-    assert!(told(&sleeps).contains("cannot be simulated"), "a shell starts processes: {}", told(&sleeps));
+    let sleeps = play(&drill(1, "/bin/sh -c 'sleep 3; date +%T'", ends), 1);
+    assert!(told(&sleeps).contains("00:00:03\n"), "{}", told(&sleeps));
     let name = play(&drill(2, "/bin/uname -n", ends), 1);
     assert!(told(&name).contains("a\n") && told(&name).contains("b\n"), "{}", told(&name));
 }

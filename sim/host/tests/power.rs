@@ -138,7 +138,7 @@ time.sleep(100)";
     let scenario = drill(1, &format!("{PYTHON} -u ask.py"), &files);
     let found =
         |seed| told(&play(&scenario, seed)).lines().find(|line| line.contains("found")).map(str::to_owned);
-    let found: BTreeSet<_> = (0..12).map(found).collect();
+    let found: BTreeSet<_> = (0..24).map(found).collect();
     let found: Vec<_> = found.iter().flatten().map(String::as_str).collect();
     assert_eq!(found, ["found a b b", "found b b b"]);
 }

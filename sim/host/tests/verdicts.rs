@@ -254,10 +254,13 @@ fn two_causes_of_one_exit_are_two_failures_and_each_keeps_its_identity() {
 
 #[test]
 fn a_run_that_the_machine_could_not_serve_tells_its_story_and_a_pass_names_what_was_refused() {
-    let (code, out, err) =
-        call("run", &drill("forks", 1, "program = \"/bin/sh -c 'echo hello; sleep 3; true'\"\n"), "-q");
+    let (code, out, err) = call(
+        "run",
+        &drill("unshares", 1, "program = \"/bin/sh -c 'echo hello; unshare --ipc true'\"\n"),
+        "-q",
+    );
     assert!(
-        code == 2 && out.contains("hello") && out.contains("NO VERDICT") && err.contains("another process"),
+        code == 2 && out.contains("hello") && out.contains("NO VERDICT") && err.contains("calls unshare"),
         "{out}{err}"
     );
     if has_python() {

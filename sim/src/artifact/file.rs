@@ -47,6 +47,9 @@ pub struct Artifact {
     pub events: u64,
     /// The scenario file, as text.
     pub scenario: String,
+    /// The files of the recording machine that its programs read, each with a hash.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub files: BTreeMap<String, String>,
     /// The faults as they were applied.
     pub schedule: Vec<Applied>,
     /// A mark of each event.

@@ -22,6 +22,8 @@ pub struct Outcome {
     pub settings: Settings,
     /// The same for a command line, each after a space.
     pub flags: String,
+    /// In a run that is recorded: the files of this machine that it read, each with a hash.
+    pub files: std::collections::BTreeMap<String, String>,
     /// How it ended.
     pub verdict: Verdict,
     /// Why it failed, if it did.
@@ -73,6 +75,7 @@ impl Outcome {
             seed,
             settings: Settings::new(),
             flags: String::new(),
+            files: std::collections::BTreeMap::new(),
             verdict,
             failure,
             identity: None,

@@ -96,6 +96,7 @@ fn document(replayed: &Replayed) -> Value {
         "violation": outcome.violation,
         "first_different_fault": fault.map(|it| json!({ "index": it.index, "runs": [&it.one, &it.other] })),
         "first_different_event": event.map(|it| json!({ "index": it.index, "nodes": [&it.one, &it.other], "happening": it.happening })),
+        "changed_files": replayed.changed_files(),
         "failure": outcome.failure,
         "digest": outcome.digest,
     });

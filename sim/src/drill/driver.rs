@@ -2,6 +2,7 @@
 //!
 //! Every [`System`] is a driver. So is an engine that owns its hosts and its network, such as turmoil.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use firedrill_world::HostIx;
@@ -35,6 +36,11 @@ pub trait Driver: Clone + Send + Sync + 'static {
     /// As [`System::apart`].
     fn isolation() -> Option<Apart> {
         None
+    }
+
+    /// As [`System::files_read`].
+    fn files_of_last_run() -> BTreeMap<String, String> {
+        BTreeMap::new()
     }
 
     /// Reads a scenario, and checks that it can be played.
@@ -75,6 +81,10 @@ impl<S: System> Driver for S {
 
     fn isolation() -> Option<Apart> {
         S::apart()
+    }
+
+    fn files_of_last_run() -> BTreeMap<String, String> {
+        S::files_read()
     }
 
     fn read(&self, text: &str, path: &Path, resolver: &Resolver<'_>) -> Result<Scenario, Report> {

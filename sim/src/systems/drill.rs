@@ -61,6 +61,7 @@ impl<S: Driver> Drill for Loaded<S> {
         });
         Ok(Outcome {
             traced: traced.map(|seen| Box::new(seen) as _),
+            files: if play.record { S::files_of_last_run() } else { Default::default() },
             ..outcome(&self.scenario, S::ENGINE, judged)
         })
     }

@@ -39,6 +39,9 @@ pub trait Machine: Sized {
     /// host takes none.
     const KEEPS_REQUESTS: bool = false;
 
+    /// Whether it gets an [`Input::Wake`] when its wall clock is changed, to look at timers that follow that clock.
+    const HAS_WALL_TIMERS: bool = false;
+
     /// Takes one input and leaves what follows from it, due timers included.
     fn handle(&mut self, now: Now, input: Input<Self>, effects: &mut Effects<Self>);
 

@@ -11,7 +11,7 @@ use firedrill::stop::Stop;
 use firedrill::{Apart, HostIx, Words};
 
 use super::proof::{self, HOST_VAR};
-use crate::system::Programs;
+use crate::stack::system::Programs;
 
 /// The functions of one [`Sim`](super::Sim).
 #[derive(Clone)]

@@ -8,7 +8,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::process::exit;
 
-use crate::config::Config;
+use crate::stack::config::Config;
 
 /// Tells a process which host it is.
 pub(crate) const HOST_VAR: &str = "FIREDRILL_HOST";

@@ -36,6 +36,19 @@ pub(crate) struct Replayed {
 }
 
 impl Replayed {
+    /// The files that the recorded run read, and that have another content now. One that this run did not read is looked for, as it
+    /// may be missing, or the run may have ended before it.
+    pub(crate) fn changed_files(&self) -> Vec<&str> {
+        let recorded = self.recorded.iter().flat_map(|recorded| &recorded.files);
+        let has_changed = |(path, hash): &(&String, &String)| {
+            self.outcome
+                .files
+                .get(*path)
+                .map_or_else(|| !std::path::Path::new(path).exists(), |now| now != *hash)
+        };
+        recorded.filter(has_changed).map(|(path, _)| path.as_str()).collect()
+    }
+
     /// What limits the comparison with the recording, if anything does.
     pub(crate) fn note(&self) -> Option<&'static str> {
         if !self.recorded.as_ref()?.has_comparable_digests() {
@@ -196,6 +209,7 @@ fn reproduced(page: &mut Lines<'_, '_>, replayed: &Replayed) -> fmt::Result {
     failure(page, outcome)?;
     page.line("events", &count(outcome.trail.len() as u64))?;
     page.line("digest", &outcome.digest)?;
+    changed_files(page, replayed)?;
     if outcome.failure.is_none() {
         return Ok(());
     }
@@ -227,7 +241,18 @@ fn changed(page: &mut Lines<'_, '_>, replayed: &Replayed, difference: &Differenc
     failure(page, &replayed.outcome)?;
     writeln!(page.f)?;
     parted(page.f, difference, ["recorded", "now"], page.cells)?;
+    changed_files(page, replayed)?;
     page.advice(&remedies(replayed, difference))
+}
+
+fn changed_files(page: &mut Lines<'_, '_>, replayed: &Replayed) -> fmt::Result {
+    const NAMED_MAX: usize = 8;
+    let files = replayed.changed_files();
+    files.iter().take(NAMED_MAX).try_for_each(|file| page.line("differs", &crate::inert::line(file)))?;
+    match files.len().saturating_sub(NAMED_MAX) {
+        0 => Ok(()),
+        more => page.line("", &format!("and {more} more files: --format json lists them")),
+    }
 }
 
 /// Why the current run failed, with its two facts.
@@ -329,7 +354,9 @@ fn remedies(replayed: &Replayed, difference: &Difference) -> Vec<String> {
             vec!["nothing is broken; if the change of behaviour is intended, record the run again".to_owned()]
         }
     };
-    items.push(if recorded == VERSION {
+    items.push(if !replayed.changed_files().is_empty() {
+        "to see the recorded run itself, get the versions of the files that differ which it had".to_owned()
+    } else if recorded == VERSION {
         "the same version number recorded and replayed this: it was another commit, or the file was edited"
             .to_owned()
     } else {

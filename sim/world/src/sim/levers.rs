@@ -350,10 +350,12 @@ impl<M: Uses<S>, S: Service> Sim<M, S> {
         if change(&mut slot.clock, self.now) {
             slot.clock_faults.push((fault, self.now.after(felt_after)));
             // A live wake-up was computed at the old rate.
-            if slot.wake.take().is_some()
+            if (slot.wake.take().is_some() || M::HAS_WALL_TIMERS)
                 && let Some(machine) = &slot.running
             {
-                let deadline = machine.next_wake();
+                slot.is_wall_changed = M::HAS_WALL_TIMERS;
+                let at_once = M::HAS_WALL_TIMERS.then(|| slot.clock.read(self.now).instant);
+                let deadline = at_once.or_else(|| machine.next_wake());
                 self.schedule_wake(host_number(host.0), deadline);
             }
         }

@@ -73,6 +73,8 @@ struct HostSlot<M: Machine> {
     /// When the live wake-up is due, if there is one, and which of the queue's entries it is.
     wake: Option<Instant>,
     wake_generation: u32,
+    /// The next wake-up is for timers on the wall clock, which has changed: `next_wake` cannot know yet.
+    is_wall_changed: bool,
     /// The fault that holds it, while paused.
     paused: Option<FaultId>,
     backlog: VecDeque<What>,
@@ -161,6 +163,7 @@ impl<M: Uses<S>, S: Service> Sim<M, S> {
                 route: Route::default(),
                 wake: None,
                 wake_generation: 0,
+                is_wall_changed: false,
                 paused: None,
                 backlog: VecDeque::new(),
                 requests: VecDeque::new(),
@@ -382,6 +385,9 @@ impl<M: Uses<S>, S: Service> Sim<M, S> {
             return Flow::Continue;
         }
         slot.wake = None;
+        if std::mem::take(&mut slot.is_wall_changed) && slot.running.is_some() {
+            return self.dispatch(host, Input::Wake, observer);
+        }
         let deadline = slot.running.as_ref().and_then(M::next_wake);
         match deadline {
             Some(reading) if slot.clock.when(reading) <= self.now => {

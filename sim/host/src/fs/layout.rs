@@ -1,0 +1,149 @@
+//! What a new disk has in place of the real machine's devices, accounts, names and time zone.
+
+use std::os::unix::ffi::OsStrExt;
+use std::path::Path;
+
+use super::base::age;
+use super::{Body, Data, Device, Directory, FileSystem, Ino, Inode};
+
+/// The user and the group that programs run as, unless the drill asks for root.
+pub(crate) const USER: u32 = 1000;
+
+/// Programs run in `/drill/_3/_2/_1/_cwd`, wherever firedrill was called: the length of that path moves their heap. Each of these
+/// names is a second way to a real directory, from the working directory upwards, so `..` leads where it does outside.
+pub(crate) const ALIASES: [&str; 5] = ["_cwd", "_1", "_2", "_3", "drill"];
+
+const DEVICES: [(&str, Device); 7] = [
+    ("null", Device::Null),
+    ("zero", Device::Zero),
+    ("full", Device::Full),
+    ("random", Device::Random),
+    ("urandom", Device::Random),
+    ("tty", Device::Terminal),
+    ("ptmx", Device::Pseudoterminals),
+];
+const LINKS: [(&str, &str); 6] = [
+    ("/dev/fd", "/proc/self/fd"),
+    ("/dev/stdin", "/proc/self/fd/0"),
+    ("/dev/stdout", "/proc/self/fd/1"),
+    ("/dev/stderr", "/proc/self/fd/2"),
+    ("/etc/mtab", "/proc/self/mounts"),
+    ("/etc/localtime", "/usr/share/zoneinfo/Etc/UTC"),
+];
+const TEXTS: [(&str, &str); 3] = [
+    ("/etc/timezone", "Etc/UTC\n"),
+    ("/etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files\n"),
+    ("/etc/resolv.conf", "options attempts:1 timeout:1\n"),
+];
+
+impl FileSystem {
+    pub(crate) fn is_formatted(&self) -> bool {
+        !self.inodes.is_empty()
+    }
+
+    /// Sets up an empty disk for a node that runs as `owner`, with `folder` as its working directory.
+    pub(crate) fn format(&mut self, owner: u32, folder: &Path) {
+        self.owner = owner;
+        self.add(Inode::new(
+            Body::Directory(Directory::over(Some(Path::new("/").into()))),
+            0o755,
+            (owner, owner),
+            age(),
+        ));
+        self[Self::ROOT].links = 1;
+        for path in ["/proc", "/sys"] {
+            self.install(Path::new(path), Body::Generated, 0o555);
+        }
+        self.install(Path::new("/dev"), Body::Directory(Directory::default()), 0o755);
+        for (name, device) in DEVICES {
+            self.install(&Path::new("/dev").join(name), Body::Device(device), 0o666);
+        }
+        self.mount_shared_memory();
+        for (path, target) in LINKS {
+            self.install(Path::new(path), Body::Symlink(target.into()), 0o777);
+        }
+        let home = ALIASES.iter().rev().fold(String::new(), |path, name| format!("{path}/{name}"));
+        let passwd = accounts("/etc/passwd") + &format!("drill:x:{USER}:{USER}::{home}:/bin/sh\n");
+        let group = accounts("/etc/group") + &format!("drill:x:{USER}:\n");
+        for (path, text) in TEXTS.into_iter().chain([("/etc/passwd", &*passwd), ("/etc/group", &*group)]) {
+            self.install_file(Path::new(path), text);
+        }
+        let mut directory =
+            self.make_directories(&folder.canonicalize().unwrap_or_else(|_| folder.to_owned()));
+        for _ in ALIASES {
+            self.aliased.push(directory);
+            directory = self[directory].parent;
+        }
+    }
+
+    /// `/dev/shm`, as it is when the machine starts.
+    pub(crate) fn mount_shared_memory(&mut self) {
+        let path = Path::new("/dev/shm");
+        let devices = self.make_directories(Path::new("/dev"));
+        if let Some(old) = self.lookup(devices, b"shm") {
+            let names: Vec<_> =
+                self.directory(old).into_iter().flat_map(|old| old.entries.keys().cloned()).collect();
+            names.iter().for_each(|name| _ = self.set_entry(old, name, None));
+        }
+        let ino = self.install(path, Body::Directory(Directory::over(Some(path.into()))), 0o1777);
+        self[ino].is_volatile = true;
+    }
+
+    /// Puts a durable file on the disk, with the directories above it. A script is executable.
+    pub(crate) fn install_file(&mut self, path: &Path, text: &str) {
+        let ino = self.install(
+            path,
+            Body::File(Data::default()),
+            if text.starts_with("#!") { 0o755 } else { 0o644 },
+        );
+        self.edit(ino, |data, base| data.write(0, text.as_bytes(), base));
+    }
+
+    fn install(&mut self, path: &Path, body: Body, permissions: u32) -> Ino {
+        let parent = self.make_directories(path.parent().unwrap_or(path));
+        self.install_in(parent, path.file_name().unwrap_or_default().as_bytes(), body, permissions)
+    }
+
+    fn install_in(&mut self, parent: Ino, name: &[u8], body: Body, permissions: u32) -> Ino {
+        let pin = self.add(Inode::new(body, permissions, (self.owner, self.owner), age()));
+        self.set_entry(parent, name, Some(pin.ino()));
+        pin.ino()
+    }
+
+    /// The directory with a path, which is absolute or from the working directory. What is missing is made.
+    fn make_directories(&mut self, path: &Path) -> Ino {
+        const LINKS_MAX: u32 = 40;
+        let parts =
+            |path: &[u8]| path.split(|byte| *byte == b'/').rev().map(<[u8]>::to_vec).collect::<Vec<_>>();
+        let mut at = if path.is_absolute() { Self::ROOT } else { self.aliased[0] };
+        let (mut left, mut links) = (parts(path.as_os_str().as_bytes()), 0);
+        while let Some(name) = left.pop() {
+            let found = match &*name {
+                b"" | b"." => Some(at),
+                b".." => Some(self[at].parent),
+                name => self.lookup(at, name),
+            };
+            match found.map(|ino| (ino, &self[ino].body)) {
+                Some((ino, Body::Directory(_))) => at = ino,
+                Some((_, Body::Symlink(target))) if links < LINKS_MAX => {
+                    at = if target.starts_with(b"/") { Self::ROOT } else { at };
+                    left.extend(parts(target));
+                    links += 1;
+                }
+                _ => at = self.install_in(at, &name, Body::Directory(Directory::default()), 0o755),
+            }
+        }
+        at
+    }
+}
+
+/// The accounts of services in a real `passwd` or `group`, without those of people.
+fn accounts(path: &str) -> String {
+    const NOBODY: u32 = 65_534;
+    let is_of_a_service = |line: &&str| {
+        let id = line.split(':').nth(2).and_then(|id| id.parse::<u32>().ok());
+        id.is_some_and(|id| id < USER || id == NOBODY)
+    };
+    let real = std::fs::read_to_string(path).unwrap_or_default();
+    real.lines().filter(is_of_a_service).flat_map(|line| [line, "\n"]).collect()
+}

@@ -1,0 +1,177 @@
+//! `execve`, and the first process of a node.
+
+use std::os::unix::ffi::OsStrExt;
+use std::rc::Rc;
+
+use rustix::io::Errno;
+
+use super::credentials::Credentials;
+use super::process::{COMM_BYTES, INIT, Inherited, Process, Thread};
+use super::signal::Actions;
+use super::{Kernel, Launch, Place};
+use crate::abi::{Fd, PAGE, SigStack, require};
+use crate::file::device::Console;
+use crate::fs::{Body, FileSystem, Ino};
+use crate::loader::elf::{self, Elf, Problem};
+use crate::loader::{Loader, Start};
+use crate::platform::cpu::Context;
+
+/// How many scripts may be each other's interpreters.
+const SCRIPTS_MAX: usize = 5;
+/// The stack of a program with no limit, or a huge one, and the least that one gets.
+const STACK_BYTES_MAX: u64 = 1 << 30;
+const STACK_BYTES_MIN: u64 = 128 << 10;
+
+impl Kernel {
+    pub(super) fn start_first_process(&mut self, launch: &Launch, user: u32) -> Result<(), Errno> {
+        let pid = self.new_pid();
+        let inherited = Inherited {
+            group: pid,
+            session: INIT,
+            credentials: Credentials::of(user),
+            root: Place::on_disk(FileSystem::ROOT),
+            cwd: Place::Disk { ino: self.fs.aliased[0], is_aliased: true },
+            umask: 0o022,
+            limits: super::limits::initial(),
+            actions: Actions::new(),
+            executable: None,
+            image: Default::default(),
+            settings: Default::default(),
+        };
+        let space = self.memory.borrow_mut().create_space();
+        self.processes
+            .insert(pid, Box::new(Process::new(inherited, INIT, space, Rc::default(), self.clock.uptime())));
+        self.add_thread(pid, Thread::new(pid, Context::new(0, 0)));
+        self.init.main = pid;
+        self.switch_to(pid);
+
+        let null = self.resolve_path(Fd::CWD, b"/dev/null", true)?;
+        let standard = [self.open_place(null, libc::O_RDONLY)?, self.open_console(), self.open_console()];
+        standard.into_iter().enumerate().for_each(|(fd, file)| self.install_at(fd, file, 0));
+        // As it was named, so that the program does not see where firedrill was called.
+        let program = &launch.program;
+        let is_found =
+            launch.folder.join(&program.name).canonicalize().is_ok_and(|found| found == program.path());
+        let name = if is_found { program.name.as_os_str() } else { program.path().as_os_str() }.as_bytes();
+        let args = launch.args.iter().map(|arg| arg.clone().into_bytes()).collect();
+        let environment: Vec<_> =
+            launch.environment.iter().map(|(name, value)| format!("{name}={value}").into_bytes()).collect();
+        let place = self.resolve_path(Fd::CWD, name, true)?;
+        // A drill may name a file that nobody has made executable.
+        place.ino().into_iter().for_each(|ino| self.fs[ino].permissions |= 0o100);
+        self.exec(place, name, args, &environment)
+    }
+
+    pub(super) fn open_console(&mut self) -> Rc<crate::file::OpenFile> {
+        self.files.open(Rc::new(Console::default()), libc::O_RDWR)
+    }
+
+    /// The inode of a file that the current process may run, and its first bytes.
+    fn open_executable(&mut self, place: &Place) -> Result<(Ino, Vec<u8>), Errno> {
+        let ino = place.ino().ok_or(Errno::ACCESS)?;
+        require(!matches!(self.fs[ino].body, Body::Symlink(_)), Errno::LOOP)?;
+        require(matches!(self.fs[ino].body, Body::File(_)), Errno::ACCESS)?;
+        self.credentials().check(&self.fs[ino], libc::X_OK)?;
+        self.fs.real_file(ino)?;
+        Ok((ino, self.fs.peek(ino, 0, elf::HEAD_BYTES)))
+    }
+
+    fn parse_executable(&mut self, head: &[u8], name: &[u8]) -> Result<Elf, Errno> {
+        Elf::parse(head).map_err(|problem| {
+            if problem == Problem::OtherArchitecture {
+                self.note_refusal(format!("runs {}, which {problem}", String::from_utf8_lossy(name)), true);
+            }
+            Errno::NOEXEC
+        })
+    }
+
+    /// Replaces the program of the current process by the one at `place`, which was called `name`.
+    pub(crate) fn exec(
+        &mut self,
+        mut place: Place,
+        name: &[u8],
+        mut args: Vec<Vec<u8>>,
+        environment: &[Vec<u8>],
+    ) -> Result<(), Errno> {
+        args.resize(args.len().max(1), Vec::new());
+        let (mut ino, mut head) = self.open_executable(&place)?;
+        let (mut script, mut depth) = (name.to_vec(), 0);
+        while let Some(words) = elf::shebang(&head) {
+            depth += 1;
+            require(depth <= SCRIPTS_MAX, Errno::LOOP)?;
+            let interpreter = words.first().ok_or(Errno::NOEXEC)?.clone();
+            place = self.resolve_path(Fd::CWD, &interpreter, true)?;
+            (ino, head) = self.open_executable(&place)?;
+            args.splice(..1, words.into_iter().chain([std::mem::replace(&mut script, interpreter)]));
+        }
+        let program = self.parse_executable(&head, &script)?;
+        let mut linker = None;
+        if let Some(at) = &program.linker {
+            let path = self.fs.peek(ino, at.start, (at.end - at.start) as usize);
+            let found =
+                self.resolve_path(Fd::CWD, path.split(|byte| *byte == 0).next().unwrap_or_default(), true)?;
+            let (ino, head) = self.open_executable(&found)?;
+            linker = Some((ino, Elf::parse(&head).map_err(|_| Errno::LIBBAD)?));
+        }
+
+        let mut credentials = self.credentials().clone();
+        let (inode, gains) =
+            (&self.fs[ino], !self.process().settings.contains_key(&libc::PR_SET_NO_NEW_PRIVS));
+        for (ids, bit, owner) in [
+            (&mut credentials.user, libc::S_ISUID, inode.uid),
+            (&mut credentials.group, libc::S_ISGID, inode.gid),
+        ] {
+            ids.effective = if inode.permissions & bit != 0 && gains { owner } else { ids.effective };
+            ids.saved = ids.effective;
+        }
+        let start = Start {
+            program: (ino, &program),
+            linker: linker.as_ref().map(|(ino, elf)| (*ino, elf)),
+            name,
+            args: &args,
+            environment,
+            random: self.random_bytes(16),
+            ids: [
+                credentials.user.real,
+                credentials.user.effective,
+                credentials.group.real,
+                credentials.group.effective,
+            ],
+            stack_bytes: self
+                .limit(libc::RLIMIT_STACK)
+                .clamp(STACK_BYTES_MIN, STACK_BYTES_MAX)
+                .next_multiple_of(PAGE),
+        };
+        let mut memory = self.memory.borrow_mut();
+        let space = memory.create_space();
+        let image = Loader { memory: &mut memory, fs: &mut self.fs, space }.load(&start);
+        let image = image.inspect_err(|_| memory.release_space(space, &mut self.fs))?;
+        drop(memory);
+
+        self.leave_program();
+        self.current.space = space;
+        let name: Vec<u8> = name
+            .rsplit(|byte| *byte == b'/')
+            .next()
+            .unwrap_or_default()
+            .iter()
+            .copied()
+            .take(COMM_BYTES)
+            .collect();
+        let thread = self.thread_mut();
+        (thread.context, thread.signal_stack, thread.name) =
+            (Context::new(image.entry, image.stack_pointer), SigStack::default(), name.clone());
+        thread.interrupted.clear();
+        let pin = self.fs[ino].pin();
+        let process = self.process_mut();
+        (process.space, process.image, process.executable, process.name) =
+            (space, image, Some((place, pin)), name);
+        (process.credentials, process.has_execed, process.exit_signal) = (credentials, true, libc::SIGCHLD);
+        process.actions.reset_handlers();
+        self.unshare_fds();
+        for fd in self.fds_where(|_, descriptor| descriptor.closes_on_exec) {
+            self.close(fd)?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,214 @@
+//! The end of threads and processes, orphans, and when a node is over.
+//!
+//! A node has a main process, as a service has under systemd. That is the first one. If it exits with success and leaves others
+//! running, it has started a daemon, and the oldest orphan takes its place. Otherwise the node ends with it, and the rest is killed.
+
+use std::rc::Rc;
+
+use super::process::{Death, INIT, Life};
+use super::{Channel, End, Kernel};
+use crate::abi::{ANY, Pid, SigInfo, Tid};
+
+pub(super) struct Init {
+    pub(super) main: Pid,
+    /// Whether the node is over with its first process.
+    ends: bool,
+    is_stopping: bool,
+    /// How the node ends, once that is decided.
+    pub(super) end: Option<End>,
+}
+
+impl Init {
+    pub(super) const fn new(ends: bool) -> Self {
+        Self { main: 0, ends, is_stopping: false, end: None }
+    }
+}
+
+impl Kernel {
+    /// An operator stops the node: its main process gets `SIGTERM`, and when that has ended, the orphans do.
+    pub(crate) fn stop(&mut self) {
+        self.init.is_stopping = true;
+        self.terminate(self.init.main);
+    }
+
+    fn terminate(&mut self, pid: Pid) {
+        // As systemd does, for a process that is stopped.
+        let is_stopped = self.processes.get(&pid).is_some_and(|process| process.life == Life::Stopped);
+        for signal in [Some(libc::SIGTERM), is_stopped.then_some(libc::SIGCONT)].into_iter().flatten() {
+            self.signal_process(pid, SigInfo::of_process(signal, libc::SI_USER, INIT, 0, 0));
+        }
+    }
+
+    /// Removes a thread of the current process.
+    fn remove_thread(&mut self, tid: Tid) {
+        self.release_futexes(tid);
+        self.withdraw(tid);
+        self.threads.remove(&tid);
+        self.process_mut().threads.remove(&tid);
+    }
+
+    /// `exit`: the process ends with its last thread.
+    pub(crate) fn exit_thread(&mut self, code: i32) {
+        if self.process().threads.len() == 1 {
+            self.exit_process(Death::Exit(code))
+        } else {
+            self.remove_thread(self.current.tid)
+        }
+    }
+
+    /// What `execve` and `exit` have in common: the current thread is left alone, as the main one, and without memory.
+    pub(super) fn leave_program(&mut self) {
+        let (tid, pid) = (self.current.tid, self.current.pid);
+        for other in self.process().threads.clone().into_iter().filter(|other| *other != tid) {
+            self.remove_thread(other);
+        }
+        self.release_futexes(tid);
+        if tid != pid {
+            self.withdraw(tid);
+            let thread = self.threads.remove(&tid);
+            self.threads.extend(thread.map(|thread| (pid, thread)));
+            (self.process_mut().threads, self.current.tid) = ([pid].into(), pid);
+        }
+        self.memory.borrow_mut().release_space(self.current.space, &mut self.fs);
+        for timer in std::mem::take(&mut self.process_mut().posix_timers).into_values() {
+            self.timers.delete(timer);
+        }
+        if let Some(parent) = self.process_mut().vfork_parent.take() {
+            self.complete(parent, Ok(pid as u64));
+        }
+    }
+
+    /// Ends the current process.
+    pub(crate) fn exit_process(&mut self, death: Death) {
+        let pid = self.current.pid;
+        let (groups, was_orphaned) = self.groups_held_by(pid);
+        self.leave_program();
+        self.withdraw(pid);
+        self.threads.remove(&pid);
+        self.undo_semaphores(pid);
+        let process = self.process_mut();
+        (process.life, process.report, process.executable) = (Life::Zombie, Some(death.status()), None);
+        process.threads.clear();
+        let (fds, timers) = (std::mem::take(&mut process.fds), std::mem::take(&mut process.interval_timers));
+        timers.into_iter().flatten().for_each(|timer| self.timers.delete(timer));
+        if let Some(fds) = Rc::into_inner(fds) {
+            fds.borrow().iter().for_each(|(_, descriptor)| self.drop_descriptor(descriptor));
+        }
+        self.settle();
+        if let Some(trace) = &mut self.trace {
+            trace.exit(self.clock.now(), pid, &death);
+        }
+        let end = match death {
+            Death::Exit(code) => End::Exit(code & 0xff),
+            Death::Signal(signal, None) => End::Signal(signal),
+            Death::Signal(_, Some(why)) => End::Crash(why),
+        };
+        self.excuse(&end);
+        if let (End::Crash(_), true) = (&end, pid != self.init.main) {
+            self.print(format!("kernel: {}[{pid}] {end}", String::from_utf8_lossy(&self.process().name)));
+        }
+        self.give_children_away(pid);
+        self.hang_up_orphaned(
+            groups.into_iter().zip(was_orphaned).filter(|(_, was)| !was).map(|(group, _)| group),
+        );
+        self.notify(Channel::Exit(pid), ANY);
+        self.announce_death(pid);
+        if pid == self.init.main {
+            self.lose_main(end);
+        }
+        if self.processes.is_empty() {
+            self.fs.shut_down();
+            self.outbox.end = self.init.end.take();
+        }
+    }
+
+    /// Tells the parent of a zombie, and reaps it for one that never waits.
+    fn announce_death(&mut self, pid: Pid) {
+        self.tell_parent(pid);
+        let child = &self.processes[&pid];
+        let action = self.processes.get(&child.parent).map(|parent| parent.actions.get(libc::SIGCHLD));
+        if action.is_none_or(|action| {
+            child.exit_signal == libc::SIGCHLD && (action.is_ignore() || action.has(libc::SA_NOCLDWAIT))
+        }) {
+            self.processes.remove(&pid);
+        }
+    }
+
+    pub(crate) fn children_of(&self, parent: Pid) -> Vec<Pid> {
+        self.processes.iter().filter(|(_, process)| process.parent == parent).map(|(pid, _)| *pid).collect()
+    }
+
+    fn give_children_away(&mut self, pid: Pid) {
+        let mut heir = self.processes[&pid].parent;
+        while let Some(ancestor) = self.processes.get(&heir).filter(|ancestor| !ancestor.is_subreaper) {
+            heir = ancestor.parent;
+        }
+        for orphan in self.children_of(pid) {
+            let Some(child) = self.processes.get_mut(&orphan) else { continue };
+            (child.parent, child.exit_signal) = (heir, libc::SIGCHLD);
+            if child.is_zombie() {
+                self.announce_death(orphan);
+            } else if let signal @ 1.. = child.parent_death_signal {
+                self.signal_process(orphan, SigInfo::of_process(signal, libc::SI_USER, pid, 0, 0));
+            }
+        }
+    }
+
+    /// Whether no member of a process group has a parent in another group of its session, who could let it go on.
+    pub(super) fn is_orphaned(&self, group: Pid) -> bool {
+        !self.processes.values().filter(|member| member.group == group && !member.is_zombie()).any(|member| {
+            self.processes
+                .get(&member.parent)
+                .is_some_and(|parent| parent.group != group && parent.session == member.session)
+        })
+    }
+
+    /// The groups with a stopped member that the end of a process may orphan, and whether each is orphaned already.
+    fn groups_held_by(&self, pid: Pid) -> (Vec<Pid>, Vec<bool>) {
+        let is_related = |group: Pid| {
+            self.processes
+                .iter()
+                .any(|(id, member)| member.group == group && (*id == pid || member.parent == pid))
+        };
+        let stopped = self
+            .processes
+            .values()
+            .filter(|process| process.life == Life::Stopped)
+            .map(|process| process.group);
+        stopped.filter(|group| is_related(*group)).map(|group| (group, self.is_orphaned(group))).unzip()
+    }
+
+    fn hang_up_orphaned(&mut self, groups: impl Iterator<Item = Pid>) {
+        for member in groups
+            .filter(|group| self.is_orphaned(*group))
+            .flat_map(|group| self.members_of(group))
+            .collect::<Vec<_>>()
+        {
+            [libc::SIGHUP, libc::SIGCONT]
+                .into_iter()
+                .for_each(|signal| self.signal_process(member, SigInfo::of_kernel(signal)));
+        }
+    }
+
+    fn lose_main(&mut self, end: End) {
+        let orphans = self.children_of(INIT);
+        let has_daemonized = end == End::Exit(0) && !self.init.ends;
+        match orphans.iter().min_by_key(|pid| self.processes[pid].began) {
+            Some(oldest) if self.init.end.is_none() && (has_daemonized || self.init.is_stopping) => {
+                self.init.main = *oldest;
+                if self.init.is_stopping {
+                    orphans.into_iter().for_each(|orphan| self.terminate(orphan));
+                }
+            }
+            _ => self.end_node(end),
+        }
+    }
+
+    /// Kills every process. The node is over when they have ended.
+    pub(super) fn end_node(&mut self, end: End) {
+        self.init.end.get_or_insert(end);
+        for pid in self.processes.keys().copied().collect::<Vec<_>>() {
+            self.kill(pid, Death::Signal(libc::SIGKILL, None));
+        }
+    }
+}

@@ -1,0 +1,353 @@
+//! The kernel of one simulated machine: its processes and threads, on its [memory](crate::mm), [files](crate::fs) and
+//! [network](crate::net).
+//!
+//! One thread runs at a time. Clocks move only between the calls of [`Kernel::run`]. A system call that has to wait returns a
+//! [`Wait`], and is made again from the start when one of its channels is notified; [`Call`] keeps what it has done so far.
+
+mod clock;
+mod clone;
+pub(crate) mod credentials;
+mod exec;
+mod exit;
+pub(crate) mod futex;
+pub(crate) mod ipc;
+mod limits;
+mod path;
+pub(crate) mod process;
+mod procfs;
+mod scheduler;
+pub(crate) mod signal;
+mod timers;
+mod user;
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::fmt;
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use firedrill_world::{Instant, Now, Rng};
+use rustix::io::Errno;
+
+pub(crate) use self::clock::{Clock, ClockId};
+pub(crate) use self::limits::{MEMORY, PROCESSORS, REFUSED};
+pub(crate) use self::path::{Follow, Lookup, Place};
+use self::process::{Process, Thread};
+pub(crate) use self::procfs::RESIDENT;
+pub(crate) use self::scheduler::{Call, Channel, OnSignal, Wait};
+pub(crate) use self::timers::{Setting, Target, TimerId};
+use crate::abi::{ANY, IN, Pid, SigInfo, Tid};
+use crate::file::Files;
+use crate::fs::locks::{Holder, Locks};
+use crate::fs::{Disk, FileSystem, Sync};
+use crate::loader::Program;
+use crate::mm::{Memory, SpaceId};
+use crate::net::Network;
+use crate::net::packet::{Hosts, Packet};
+use crate::syscall::trace::Trace;
+
+/// How a process is started.
+#[derive(Debug, Clone)]
+pub struct Launch {
+    /// The executable file.
+    pub program: Arc<Program>,
+    /// Its arguments, beginning with its name.
+    pub args: Vec<String>,
+    /// Its environment.
+    pub environment: Vec<(String, String)>,
+    /// Where it runs.
+    pub folder: PathBuf,
+    /// What its host has on its disk.
+    pub disk: Arc<Mutex<Disk>>,
+    /// All hosts, and which of them this is.
+    pub hosts: Hosts,
+}
+
+/// How a process ended.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum End {
+    /// By itself, with this code.
+    Exit(i32),
+    /// By a signal.
+    Signal(i32),
+    /// It did what no program may do.
+    Crash(String),
+    /// It did what cannot be simulated.
+    Unsupported(String),
+}
+
+impl fmt::Display for End {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Exit(code) => write!(f, "exits with code {code}"),
+            Self::Signal(signal) => write!(f, "is ended by signal {signal}"),
+            Self::Crash(why) => write!(f, "crashes: {why}"),
+            Self::Unsupported(what) => write!(f, "is ended, as it {what}"),
+        }
+    }
+}
+
+/// Why a system call has no value.
+#[derive(Debug)]
+pub(crate) enum Error {
+    Errno(Errno),
+    Wait(Wait),
+    /// The thread has ended, or its registers are those of another place.
+    Gone,
+}
+
+impl From<Errno> for Error {
+    fn from(error: Errno) -> Self {
+        Self::Errno(error)
+    }
+}
+
+impl From<Wait> for Error {
+    fn from(wait: Wait) -> Self {
+        Self::Wait(wait)
+    }
+}
+
+pub(crate) type SysResult = Result<u64, Error>;
+
+/// What a machine leaves for the outside.
+#[derive(Debug, Default)]
+pub(crate) struct Outbox {
+    pub(crate) lines: Vec<String>,
+    /// Syncs that the disk has to do, by a number that its answer names.
+    pub(crate) syncs: Vec<u64>,
+    pub(crate) end: Option<End>,
+    /// What a program needed and cannot have here; from the second line on, what to do.
+    pub(crate) unsupported: Vec<String>,
+}
+
+/// Who runs.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Current {
+    pub(crate) tid: Tid,
+    pub(crate) pid: Pid,
+    pub(crate) space: SpaceId,
+}
+
+/// What a drill says of a node beside its command line.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Node {
+    pub(crate) user: u32,
+    /// Whether it is over with its first process, whatever that leaves running.
+    pub(crate) ends: bool,
+}
+
+pub(crate) struct Kernel {
+    pub(crate) clock: Clock,
+    pub(crate) timers: timers::Timers,
+    rng: Rng,
+    pub(crate) memory: Rc<RefCell<Memory>>,
+    pub(crate) fs: FileSystem,
+    /// Gets the file system back when this kernel ends.
+    disk: Arc<Mutex<Disk>>,
+    /// Syncs under way, each with the thread that waits and the value that it gets.
+    syncs: BTreeMap<u64, (Sync, Tid, u64)>,
+    pub(crate) locks: Locks,
+    pub(crate) net: Network,
+    pub(crate) files: Files,
+    pub(crate) ipc: ipc::Ipc,
+    pub(crate) processes: BTreeMap<Pid, Box<Process>>,
+    pub(crate) threads: BTreeMap<Tid, Box<Thread>>,
+    pub(crate) scheduler: scheduler::Scheduler,
+    pub(crate) current: Current,
+    /// The system call of the current thread.
+    pub(crate) call: Call,
+    pub(crate) hostname: Vec<u8>,
+    boot_id: [u8; 16],
+    init: exit::Init,
+    limits: limits::Usage,
+    pub(crate) trace: Option<Trace>,
+    pub(crate) outbox: Outbox,
+}
+
+impl Kernel {
+    /// Starts a machine on a disk. Returns also which names the last power loss took back.
+    pub(crate) fn boot(launch: &Launch, node: Node, mut rng: Rng, now: Now) -> (Self, Vec<String>) {
+        let mut fs = std::mem::take(&mut launch.disk.lock().unwrap_or_else(PoisonError::into_inner).fs);
+        if !fs.is_formatted() {
+            fs.format(node.user, &launch.folder);
+        }
+        let lost = fs.lose_power(&mut rng);
+        let hostname = launch.hosts.own_name().to_owned();
+        fs.install_file(Path::new("/etc/hosts"), &launch.hosts.names());
+        fs.install_file(Path::new("/etc/hostname"), &format!("{hostname}\n"));
+        fs.install_file(Path::new("/etc/machine-id"), &format!("{:032x}\n", launch.hosts.own_index() + 1));
+        if fs.last_pid == 0 {
+            // Programs seed their randomness with it, and nodes would all draw the same.
+            fs.last_pid = rng.between(1000, 8000) as Pid;
+        }
+        let clock = Clock::new(now, &mut rng);
+        fs.now = clock.wall();
+        let mut kernel = Self {
+            clock,
+            timers: timers::Timers::default(),
+            net: Network::new(launch.hosts.clone(), now.instant, &mut rng),
+            boot_id: (u128::from(rng.u64()) << 64 | u128::from(rng.u64())).to_le_bytes(),
+            rng,
+            memory: Memory::of_this_thread(),
+            fs,
+            disk: Arc::clone(&launch.disk),
+            syncs: BTreeMap::new(),
+            locks: Locks::default(),
+            files: Files::default(),
+            ipc: ipc::Ipc::default(),
+            processes: BTreeMap::new(),
+            threads: BTreeMap::new(),
+            scheduler: scheduler::Scheduler::default(),
+            current: Current::default(),
+            call: Call::default(),
+            trace: Trace::of_environment(&hostname),
+            hostname: hostname.into_bytes(),
+            init: exit::Init::new(node.ends),
+            limits: limits::Usage::default(),
+            outbox: Outbox::default(),
+        };
+        if let Err(error) = kernel.start_first_process(launch, node.user) {
+            kernel.give_up(
+                &format!("does not start: {} cannot be loaded: {error}", launch.program.path().display()),
+                "Check that it runs outside of a drill.",
+            );
+        }
+        (kernel, lost)
+    }
+
+    /// Moves the clocks. Comes before anything else that happens at this moment.
+    pub(crate) fn set_time(&mut self, now: Now) {
+        let is_stepped = self.clock.set(now);
+        (self.net.now, self.fs.now) = (now.instant, self.clock.wall());
+        if is_stepped {
+            self.follow_wall_clock();
+        }
+    }
+
+    /// Lets every thread run until it waits.
+    pub(crate) fn run(&mut self) {
+        self.net.fire_timers();
+        self.fire_timers();
+        self.settle();
+        self.run_threads();
+        if self.fs.pass_time(self.clock.now()) {
+            self.write_back_all_views();
+        }
+    }
+
+    /// When it has to run again at the latest.
+    pub(crate) fn next_wake(&self) -> Option<Instant> {
+        [self.scheduler.next_wake(), self.timers.next_wake(), self.net.next_wake(), self.fs.next_write_back()]
+            .into_iter()
+            .flatten()
+            .min()
+    }
+
+    /// Does what follows from the last change: closes files, moves packets on loopback, and wakes whom that concerns.
+    #[inline]
+    pub(crate) fn settle(&mut self) {
+        while self.files.has_released()
+            || self.net.is_busy()
+            || self.fs.events.as_ref().is_some_and(|events| !events.is_empty())
+        {
+            self.settle_once();
+        }
+    }
+
+    fn settle_once(&mut self) {
+        for (id, file) in self.files.take_released() {
+            if let Some(channel) = file.channel(self) {
+                self.files.watchers.forget(channel, id);
+            }
+            if let Some(ino) = file.place().and_then(|place| place.ino()) {
+                self.unlock(ino, Holder::Whole(id));
+                self.unlock(ino, Holder::Description(id));
+            }
+            file.release(self);
+        }
+        self.net.deliver_loopback();
+        for (socket, events) in std::mem::take(&mut self.net.events) {
+            self.notify(Channel::Socket(socket), events);
+        }
+        let events = self.fs.events.as_mut().map(std::mem::take).unwrap_or_default();
+        if !events.is_empty() {
+            self.files.inotifies.retain(|inotify| inotify.strong_count() > 0);
+            for inotify in self.files.inotifies.clone().iter().filter_map(std::rc::Weak::upgrade) {
+                events.iter().for_each(|event| inotify.hear(self, event));
+            }
+        }
+    }
+
+    /// Wakes the threads that wait for one of these events on a channel, directly or by `epoll`.
+    pub(crate) fn notify(&mut self, channel: Channel, events: u32) {
+        self.wake_waiters(channel, events);
+        for epoll in self.files.watchers.notify(channel, events) {
+            self.notify(epoll, IN);
+        }
+        if let Some(file) = self.files.signalling.get(&channel).and_then(std::rc::Weak::upgrade)
+            && events & IN != 0
+        {
+            let owner = file.owner.get();
+            let owners = if owner < 0 { self.members_of(-owner) } else { vec![owner] };
+            owners.into_iter().for_each(|pid| self.signal_process(pid, SigInfo::of_kernel(libc::SIGIO)));
+        }
+    }
+
+    /// Gives up all locks of a holder on a file.
+    pub(crate) fn unlock(&mut self, ino: crate::fs::Ino, holder: Holder) {
+        if self.locks.unlock(ino, holder, &(0..u64::MAX)) {
+            self.notify(Channel::Locks(ino), ANY);
+        }
+    }
+
+    pub(crate) fn write_back_all_views(&mut self) {
+        for file in self.fs.take_dirty_in_memory() {
+            self.write_back_views(file.ino(), 0..u64::MAX);
+        }
+    }
+
+    /// Blocks the current thread until the disk has done a sync. Then its call returns `value`.
+    pub(crate) fn wait_for_disk(&mut self, sync: Sync, value: u64) -> SysResult {
+        let number = self.files.new_id();
+        self.syncs.insert(number, (sync, self.current.tid, value));
+        self.outbox.syncs.push(number);
+        Err(Wait::uninterruptible().into())
+    }
+
+    /// The disk has answered.
+    pub(crate) fn synced(&mut self, number: u64, is_durable: bool) {
+        let Some((sync, tid, value)) = self.syncs.remove(&number) else { return };
+        if is_durable {
+            self.fs.end_sync(sync);
+        }
+        self.complete(tid, if is_durable { Ok(value) } else { Err(Errno::NOSPC) });
+    }
+
+    /// A packet arrives. What it wakes runs with the next [`Kernel::run`].
+    pub(crate) fn deliver(&mut self, packet: &Packet) {
+        self.net.deliver(packet);
+    }
+
+    pub(crate) fn random_bytes(&mut self, count: usize) -> Vec<u8> {
+        let mut bytes = vec![0; count];
+        bytes
+            .chunks_mut(8)
+            .for_each(|chunk| chunk.copy_from_slice(&self.rng.u64().to_le_bytes()[..chunk.len()]));
+        bytes
+    }
+}
+
+impl Drop for Kernel {
+    /// The power is gone, unless the programs have ended. Dirty pages join what the disk may or may not have.
+    fn drop(&mut self) {
+        if !std::thread::panicking() {
+            for process in self.processes.values().filter(|process| !process.is_zombie()) {
+                self.memory.borrow_mut().release_space(process.space, &mut self.fs);
+            }
+        }
+        self.fs.events = None;
+        self.disk.lock().unwrap_or_else(PoisonError::into_inner).fs = std::mem::take(&mut self.fs);
+    }
+}

@@ -1,0 +1,386 @@
+//! A segment: one range of addresses with one content, which one address space maps or several.
+//!
+//! A private segment has several users after `fork`. Its pages are then in one of three states:
+//!
+//! - *common*: the same for all, in place and write-protected;
+//! - *hot*: somebody wrote to it, so each user has a copy. That of the owner, who ran last, is in place and accessible;
+//! - *cold*: as hot, but not in use. The page is inaccessible, so a switch copies nothing, and the next access heats it.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::rc::Rc;
+
+use libc::{PROT_NONE, PROT_READ, PROT_WRITE};
+
+use super::SpaceId;
+use super::ranges::Ranges;
+use crate::abi::PAGE;
+use crate::fs::{Page, Pin};
+use crate::platform::memory as host;
+
+const READ_WRITE: i32 = PROT_READ | PROT_WRITE;
+/// After how many switches without a write a hot page goes cold. A fault costs as much as `FAULT_IN_COPIES` copies, so one
+/// that comes sooner than that after cooling doubles this.
+const PATIENCE_MIN: u16 = 8;
+const FAULT_IN_COPIES: u32 = 32;
+const PATIENCE_MAX: u16 = 2048;
+/// Each run of pages with one protection is a mapping to Linux, which allows 65,530 by default. So hot pages are limited, and with
+/// many cold ones the common pages between them are inaccessible too.
+const HOT_MAX: usize = 8192;
+const COLD_RUNS_MAX: usize = 2048;
+
+#[derive(Clone)]
+pub(super) enum Kind {
+    Private,
+    /// Anonymous shared memory, with a number for futexes, and the address of its first byte.
+    Shared(u64, u64),
+    /// A shared mapping of a file: the pages that are loaded, and whether each is dirty. See [`super::view`].
+    View(BTreeMap<u64, bool>),
+    /// A read-only shared mapping of a file of the real machine. It becomes a view when the file changes.
+    Direct,
+}
+
+/// What is mapped.
+#[derive(Clone)]
+pub(crate) struct MappedFile {
+    pub(crate) pin: Pin,
+    /// Of the segment's first byte.
+    pub(crate) offset: u64,
+    pub(crate) may_write: bool,
+    /// For a real mapping: the file's device and inode on the real machine, and its length.
+    pub(crate) real: Option<((u64, u64), u64)>,
+}
+
+/// What a segment is for, where programs or we can tell.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Role {
+    #[default]
+    Plain,
+    Heap,
+    Stack,
+    Vdso,
+    /// With the number of bytes in use.
+    Trampolines(u64),
+    /// A System V segment, with its identifier.
+    SystemV(i32),
+}
+
+/// A page that differs between users.
+struct Diverged {
+    /// What those see who have no copy of their own.
+    original: Rc<Page>,
+    patience: u16,
+    /// The switch at which it went cold.
+    cooled: u32,
+}
+
+impl Diverged {
+    fn from(address: u64) -> Self {
+        Self { original: page_at(address), patience: PATIENCE_MIN, cooled: 0 }
+    }
+}
+
+type Copies = BTreeMap<u64, Rc<Page>>;
+
+pub(super) struct Segment {
+    pub(super) range: Range<u64>,
+    pub(super) kind: Kind,
+    pub(super) file: Option<MappedFile>,
+    pub(super) role: Role,
+    /// The protection that the real mapping is set up for: that of the user who ran last.
+    pub(super) prot: i32,
+    /// Whether it has never been writable.
+    pub(super) is_pristine: bool,
+    /// Where the trampolines of its call sites are.
+    pub(super) trampolines: Option<u64>,
+    /// Its place in the parking area, once it has needed one, and whether it is there.
+    pub(super) parking: Option<u64>,
+    pub(super) is_parked: bool,
+    /// How often in a row it has changed places with a segment of the same range.
+    pub(super) swaps: u32,
+    /// Whether its users look at it when they begin to run.
+    pub(super) is_watched: bool,
+    users: BTreeMap<SpaceId, Copies>,
+    owner: Option<SpaceId>,
+    diverged: BTreeMap<u64, Diverged>,
+    /// Each with the number of switches since it changed.
+    hot: BTreeMap<u64, u16>,
+    is_dense: bool,
+    switches: u32,
+}
+
+fn page_at(address: u64) -> Rc<Page> {
+    let mut page = Rc::new([0; PAGE as usize]);
+    host::read(address, Rc::<Page>::make_mut(&mut page));
+    page
+}
+
+/// Joins neighbouring pages, to change them with one call.
+fn runs(pages: impl Iterator<Item = u64>) -> Ranges {
+    let mut runs = Ranges::default();
+    pages.for_each(|page| runs.insert(page..page + PAGE));
+    runs
+}
+
+impl Segment {
+    pub(super) fn new(range: Range<u64>, kind: Kind, prot: i32, user: SpaceId) -> Self {
+        Self {
+            range,
+            kind,
+            file: None,
+            role: Role::Plain,
+            prot,
+            is_pristine: prot & PROT_WRITE == 0,
+            trampolines: None,
+            parking: None,
+            is_parked: false,
+            swaps: 0,
+            is_watched: false,
+            users: BTreeMap::from([(user, Copies::new())]),
+            owner: None,
+            diverged: BTreeMap::new(),
+            hot: BTreeMap::new(),
+            is_dense: false,
+            switches: 0,
+        }
+    }
+
+    /// Where one of its addresses really is.
+    pub(super) fn host(&self, address: u64) -> u64 {
+        match self.parking {
+            Some(parking) if self.is_parked => parking + (address - self.range.start),
+            _ => address,
+        }
+    }
+
+    pub(super) fn host_range(&self, range: &Range<u64>) -> Range<u64> {
+        self.host(range.start)..self.host(range.start) + (range.end - range.start)
+    }
+
+    pub(super) fn protect(&self, range: Range<u64>, prot: i32) {
+        host::protect(self.host_range(&range), prot);
+    }
+
+    pub(super) fn users(&self) -> Vec<SpaceId> {
+        self.users.keys().copied().collect()
+    }
+
+    pub(super) fn is_exclusive(&self) -> bool {
+        self.users.len() == 1
+    }
+
+    pub(super) fn has_diverged(&self) -> bool {
+        !self.diverged.is_empty()
+    }
+
+    /// Whether writes have to be noticed.
+    pub(super) fn is_guarded(&self) -> bool {
+        matches!(self.kind, Kind::Private) && self.users.len() > 1
+    }
+
+    /// Where the real file that is mapped ends. Touching a page behind that raises `SIGBUS`.
+    pub(super) fn backed_end(&self) -> u64 {
+        let Some(MappedFile { offset, real: Some((_, length)), .. }) = &self.file else {
+            return self.range.end;
+        };
+        self.range.end.min(self.range.start + length.saturating_sub(*offset).next_multiple_of(PAGE))
+    }
+
+    /// Sets the real protection of every page from its state. No page is hot.
+    pub(super) fn apply(&self) {
+        let read_only = self.prot & !PROT_WRITE;
+        if let Kind::View(loaded) = &self.kind {
+            self.protect(self.range.clone(), PROT_NONE);
+            for (is_dirty, prot) in [(false, read_only), (true, self.prot)] {
+                let pages = loaded.iter().filter(|(_, dirty)| **dirty == is_dirty).map(|(page, _)| *page);
+                runs(pages).iter().for_each(|run| self.protect(run, prot));
+            }
+        } else if !self.is_guarded() {
+            self.protect(self.range.clone(), self.prot);
+        } else if self.is_dense || self.prot == PROT_NONE {
+            self.protect(self.range.clone(), PROT_NONE);
+        } else {
+            self.protect(self.range.clone(), read_only);
+            runs(self.diverged.keys().copied()).iter().for_each(|run| self.protect(run, PROT_NONE));
+        }
+    }
+
+    pub(super) fn set_prot(&mut self, prot: i32) {
+        if prot != self.prot {
+            self.cool_all();
+            self.prot = prot;
+            self.is_pristine &= prot & PROT_WRITE == 0;
+            self.apply();
+        }
+    }
+
+    /// `child` sees what `parent` sees now.
+    pub(super) fn add_user(&mut self, child: SpaceId, parent: SpaceId) {
+        if self.owner == Some(parent) {
+            self.save_hot();
+        }
+        let copies = self.users.get(&parent).cloned().unwrap_or_default();
+        self.users.insert(child, copies);
+        if self.users.len() == 2 && self.is_guarded() && self.prot & PROT_WRITE != 0 {
+            self.apply();
+        }
+    }
+
+    /// Returns how many users are left. A last one gets its own content in place.
+    pub(super) fn remove_user(&mut self, user: SpaceId) -> usize {
+        let was_guarded = self.is_guarded();
+        self.users.remove(&user);
+        self.owner = self.owner.filter(|owner| *owner != user);
+        if was_guarded && self.is_exclusive() && (self.has_diverged() || self.prot & PROT_WRITE != 0) {
+            self.protect(self.range.clone(), READ_WRITE);
+            let copies = self.users.values_mut().next().map(std::mem::take).unwrap_or_default();
+            for (page, Diverged { original, .. }) in std::mem::take(&mut self.diverged) {
+                if self.owner.is_none() || !self.hot.contains_key(&page) {
+                    host::write(self.host(page), &**copies.get(&page).unwrap_or(&original));
+                }
+            }
+            (self.hot, self.owner, self.is_dense) = Default::default();
+            if self.prot != READ_WRITE {
+                self.apply();
+            }
+        }
+        self.users.len()
+    }
+
+    /// Makes a page of a guarded segment accessible to `user`, who runs. Returns whether it was not.
+    pub(super) fn heat(&mut self, page: u64, user: SpaceId, is_write: bool) -> bool {
+        if self.hot.contains_key(&page) || !(is_write || self.is_dense || self.diverged.contains_key(&page)) {
+            return false;
+        }
+        if self.hot.len() >= HOT_MAX {
+            self.cool_all();
+        }
+        self.owner = Some(user);
+        self.protect(page..page + PAGE, self.prot | READ_WRITE);
+        let address = self.host(page);
+        if let Some(known) = self.diverged.get_mut(&page) {
+            let was_missed = self.switches.wrapping_sub(known.cooled) < FAULT_IN_COPIES;
+            known.patience = if was_missed { known.patience * 2 } else { known.patience / 2 }
+                .clamp(PATIENCE_MIN, PATIENCE_MAX);
+            host::write(address, &**self.users[&user].get(&page).unwrap_or(&known.original));
+        } else {
+            self.diverged.insert(page, Diverged::from(address));
+        }
+        if self.prot & PROT_WRITE == 0 {
+            self.protect(page..page + PAGE, self.prot);
+        }
+        self.hot.insert(page, 0);
+        true
+    }
+
+    /// Puts the hot pages of `user` in place.
+    pub(super) fn switch_to(&mut self, user: SpaceId) {
+        if self.hot.is_empty() || self.owner == Some(user) {
+            return;
+        }
+        self.save_hot();
+        let diverged = &self.diverged;
+        let idle: Vec<u64> = self
+            .hot
+            .extract_if(.., |page, idle| *idle >= PATIENCE_MIN && *idle >= diverged[page].patience)
+            .map(|(page, _)| page)
+            .collect();
+        self.switches = self.switches.wrapping_add(1);
+        for page in &idle {
+            self.diverged.entry(*page).and_modify(|known| known.cooled = self.switches);
+        }
+        self.freeze(idle.into_iter());
+        self.owner = Some(user);
+        let (copies, is_writable) = (&self.users[&user], self.prot & PROT_WRITE != 0);
+        for page in self.hot.keys() {
+            let copy = copies.get(page).unwrap_or_else(|| &self.diverged[page].original);
+            if is_writable {
+                host::write(self.host(*page), &**copy);
+            } else {
+                self.protect(*page..page + PAGE, READ_WRITE);
+                host::write(self.host(*page), &**copy);
+                self.protect(*page..page + PAGE, self.prot);
+            }
+        }
+    }
+
+    /// Brings the owner's copies up to date.
+    fn save_hot(&mut self) {
+        let shift = self.host(self.range.start).wrapping_sub(self.range.start);
+        let Some(copies) = self.owner.and_then(|owner| self.users.get_mut(&owner)) else { return };
+        for (page, idle) in &mut self.hot {
+            let address = page.wrapping_add(shift);
+            let copy = copies.entry(*page).or_insert_with(|| Rc::clone(&self.diverged[page].original));
+            if host::equals(address, &**copy) {
+                *idle = idle.saturating_add(1);
+            } else if let Some(own) = Rc::get_mut(copy) {
+                host::read(address, own);
+                *idle = 0;
+            } else {
+                (*copy, *idle) = (page_at(address), 0);
+            }
+        }
+    }
+
+    fn cool_all(&mut self) {
+        self.save_hot();
+        let hot = std::mem::take(&mut self.hot);
+        self.freeze(hot.into_keys());
+    }
+
+    /// Takes access away from pages that were hot, and are saved.
+    fn freeze(&mut self, pages: impl Iterator<Item = u64>) {
+        if self.is_dense || self.diverged.len() <= COLD_RUNS_MAX {
+            return runs(pages).iter().for_each(|run| self.protect(run, PROT_NONE));
+        }
+        self.is_dense = true;
+        self.hot.clear();
+        self.apply();
+    }
+
+    /// Cuts off what lies from `at` on.
+    pub(super) fn split_off(&mut self, at: u64) -> Self {
+        let mut file = self.file.clone();
+        file.iter_mut().for_each(|file| file.offset += at - self.range.start);
+        let kind = match &mut self.kind {
+            Kind::View(loaded) => Kind::View(loaded.split_off(&at)),
+            kind @ (Kind::Private | Kind::Shared(..) | Kind::Direct) => kind.clone(),
+        };
+        let range = at..std::mem::replace(&mut self.range.end, at);
+        Self {
+            range,
+            kind,
+            file,
+            parking: None,
+            users: self.users.iter_mut().map(|(user, copies)| (*user, copies.split_off(&at))).collect(),
+            diverged: self.diverged.split_off(&at),
+            hot: self.hot.split_off(&at),
+            ..*self
+        }
+    }
+
+    /// Takes over the users of a private segment with the same range, each with its own content.
+    pub(super) fn absorb(&mut self, other: &mut Self) {
+        for segment in [&mut *self, &mut *other] {
+            segment.cool_all();
+            segment.protect(segment.range.clone(), PROT_READ);
+        }
+        for page in self.range.clone().step_by(PAGE as usize) {
+            let theirs = other.diverged.remove(&page);
+            let is_common = theirs.is_none() && !self.diverged.contains_key(&page);
+            let theirs = theirs.map_or_else(|| page_at(other.host(page)), |theirs| theirs.original);
+            if is_common && host::equals(self.host(page), &*theirs) {
+                continue;
+            }
+            let ours = self.host(page);
+            self.diverged.entry(page).or_insert_with(|| Diverged::from(ours));
+            for copies in other.users.values_mut() {
+                copies.entry(page).or_insert_with(|| Rc::clone(&theirs));
+            }
+        }
+        self.users.append(&mut other.users);
+        self.is_pristine = false;
+        self.is_dense |= self.diverged.len() > COLD_RUNS_MAX;
+        self.apply();
+    }
+}

@@ -1,0 +1,80 @@
+//! One simulation at a time in a process: so every run of a seed finds the same addresses free, and programs that depend on theirs
+//! repeat. `parking_lot` for example decides by the address of a lock who gets it next.
+//!
+//! Campaigns play on all cores nevertheless, in processes of their own. These also end with what a program may have broken.
+
+use std::io::{PipeReader, Read, Write};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+static IS_TAKEN: AtomicBool = AtomicBool::new(false);
+
+/// Held by the only simulation of this process.
+pub(crate) struct Alone;
+
+impl Alone {
+    /// Waits until nobody else has it.
+    pub(crate) fn wait() -> Self {
+        while IS_TAKEN.swap(true, Ordering::Acquire) {
+            std::thread::sleep(Duration::from_micros(100));
+        }
+        Self
+    }
+}
+
+impl Drop for Alone {
+    fn drop(&mut self) {
+        IS_TAKEN.store(false, Ordering::Release);
+    }
+}
+
+/// Does some work in a copy of this process, and gives back what it says; nothing if the copy ended early.
+pub(crate) fn apart(work: &mut (dyn FnMut() -> Vec<u8> + Send)) -> Vec<u8> {
+    // While we are alone nobody else holds what the copy needs: it has no other thread to give it back.
+    let alone = Alone::wait();
+    let copy = Copy::start(&mut || {
+        // The copy is alone by nature.
+        drop(Alone);
+        // On a new thread: how Linux treats system calls of a thread is not inherited.
+        std::thread::scope(|scope| scope.spawn(&mut *work).join()).ok()
+    });
+    drop(alone);
+    copy.said()
+}
+
+/// A copy of this process that does some work.
+struct Copy {
+    process: libc::pid_t,
+    says: PipeReader,
+}
+
+impl Copy {
+    /// Starts it. Who calls this is [`Alone`].
+    fn start(work: &mut dyn FnMut() -> Option<Vec<u8>>) -> Self {
+        let (says, mut writer) = std::io::pipe().expect("a process can have a pipe");
+        // SAFETY: the copy touches nothing that another thread may have locked, and never returns from here.
+        let process = unsafe { libc::fork() };
+        assert_ne!(process, -1, "no process can be started: {}", std::io::Error::last_os_error());
+        if process == 0 {
+            // Ctrl-C reaches this copy too, which has no thread to handle it.
+            // SAFETY: the default ends the copy.
+            unsafe { libc::signal(libc::SIGINT, libc::SIG_DFL) };
+            let said = catch_unwind(AssertUnwindSafe(work)).ok().flatten();
+            let is_written = said.is_some_and(|said| writer.write_all(&said).is_ok());
+            // SAFETY: it ends the copy at once, without what the original does at its end.
+            unsafe { libc::_exit(i32::from(!is_written)) };
+        }
+        Self { process, says }
+    }
+
+    /// Waits for its end. What it said; nothing if it ended early.
+    fn said(mut self) -> Vec<u8> {
+        let mut said = Vec::new();
+        // What is missing is noticed by who reads it.
+        let _ = self.says.read_to_end(&mut said);
+        // SAFETY: it waits for the copy, and reads nothing.
+        unsafe { libc::waitpid(self.process, std::ptr::null_mut(), 0) };
+        said
+    }
+}

@@ -1,0 +1,342 @@
+//! Runs a thread of a simulated program on this thread, until it makes a system call or faults.
+//!
+//! Syscall user dispatch turns each `syscall` instruction outside our own code into a signal, whose handler comes back here. Call
+//! sites that are used often are [patched](super::patch) to jump here directly.
+//!
+//! Why this is sound: the program has a stack and a thread pointer of its own, so nothing of ours is on its stack, and all
+//! registers are saved and restored both ways. A program that writes to addresses that are not its own can break us, as a
+//! debugger's target could: a simulation is no sandbox.
+
+use std::arch::{naked_asm, x86_64};
+use std::mem::offset_of;
+
+use super::runner::{self, Anchor};
+
+// The processor's numbers for its registers.
+const RAX: usize = 0;
+const RCX: usize = 1;
+const RDX: usize = 2;
+const RSP: usize = 4;
+const RSI: usize = 6;
+const RDI: usize = 7;
+const R11: usize = 11;
+/// The registers in the order of `struct sigcontext`. The instruction pointer and the flags follow.
+const SIGCONTEXT: [usize; 16] = [8, 9, 10, 11, 12, 13, 14, 15, RDI, RSI, 5, 3, RDX, RAX, RCX, RSP];
+/// The flags that a program begins with, and has after a system call.
+pub(super) const FLAGS: u64 = 0x202;
+/// The flags that a signal handler may change: the arithmetic ones, and the direction.
+const USER_FLAGS: u64 = 0xcd5;
+/// The state that `xsave` handles for us: x87, SSE, AVX, AVX-512 and APX. AMX needs a permission that no program gets.
+const XSAVE_MASK: u32 = 0x8_00e7;
+const XSAVE_BYTES: usize = 2816;
+/// Bytes of the instruction `syscall`.
+const SYSCALL_BYTES: u64 = 2;
+
+/// What `enter` and `leave` read and write.
+#[derive(Clone, Default)]
+#[repr(C)]
+pub(super) struct Frame {
+    registers: [u64; 16],
+    rip: u64,
+    flags: u64,
+    thread_pointer: u64,
+    /// Ours, while the program runs.
+    host_stack: u64,
+    host_thread_pointer: u64,
+    vectors: u64,
+    pub(super) trap: Trap,
+}
+
+/// What our signal handler saw.
+#[derive(Clone, Copy, Default)]
+#[repr(C)]
+pub(super) struct Trap {
+    /// 0 after a patched call site.
+    pub(super) signal: i32,
+    pub(super) code: i32,
+    pub(super) address: u64,
+    pub(super) error: u64,
+    pub(super) number: u64,
+    pub(super) rip: u64,
+    pub(super) flags: u64,
+    pub(super) r11: u64,
+    /// The length of the instruction, if it reads the time stamp counter.
+    pub(super) rdtsc_bytes: u64,
+}
+
+/// Floating point and vector registers, as `xsavec` writes them.
+#[derive(Clone)]
+#[repr(C, align(64))]
+pub(crate) struct Vectors([u8; XSAVE_BYTES]);
+
+impl Vectors {
+    fn initial() -> Box<Self> {
+        let mut vectors = Box::new(Self([0; XSAVE_BYTES]));
+        // The control words of a new process. `xrstor` resets all else, as the header is empty.
+        vectors.0[..2].copy_from_slice(&0x37f_u16.to_le_bytes());
+        vectors.0[24..28].copy_from_slice(&0x1f80_u32.to_le_bytes());
+        vectors
+    }
+}
+
+/// The registers of a thread while it does not run.
+#[derive(Clone)]
+pub(crate) struct Context {
+    frame: Frame,
+    vectors: Box<Vectors>,
+}
+
+/// A system call as the program made it.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct Request {
+    pub(crate) number: u64,
+    pub(crate) args: [u64; 6],
+}
+
+/// Why a program stopped.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Stop {
+    /// With the address of the instruction, if that cost a signal.
+    Syscall(Request, Option<u64>),
+    Fault(Fault),
+    /// It reads the time stamp counter: [`Context::answer_rdtsc`].
+    Rdtsc,
+    /// Our thread has used another [`runner::TICK`] of real CPU time. Nothing that a program sees may depend on this.
+    Tick,
+}
+
+/// An instruction that the processor could not carry out.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Fault {
+    pub(crate) signal: i32,
+    /// `si_code`
+    pub(crate) code: i32,
+    pub(crate) address: u64,
+    pub(crate) instruction: u64,
+    pub(crate) is_write: bool,
+    /// The processor's number for the exception.
+    pub(crate) trap: u64,
+}
+
+impl Context {
+    pub(crate) fn new(instruction: u64, stack: u64) -> Self {
+        let mut frame = Frame { rip: instruction, flags: FLAGS, ..Frame::default() };
+        frame.registers[RSP] = stack;
+        Self { frame, vectors: Vectors::initial() }
+    }
+
+    /// Sets the result of a system call.
+    pub(crate) const fn set_result(&mut self, result: u64) {
+        self.frame.registers[RAX] = result;
+    }
+
+    /// Makes the last system call again when it runs next.
+    pub(crate) const fn restart(&mut self, number: u64) {
+        self.frame.registers[RAX] = number;
+        self.frame.rip -= SYSCALL_BYTES;
+    }
+
+    pub(crate) const fn answer_rdtsc(&mut self, ticks: u64) {
+        const RDTSCP_BYTES: u64 = 3;
+        let Frame { registers, rip, trap, .. } = &mut self.frame;
+        (registers[RAX], registers[RDX]) = (ticks & 0xffff_ffff, ticks >> 32);
+        if trap.rdtsc_bytes == RDTSCP_BYTES {
+            registers[RCX] = 0;
+        }
+        *rip += trap.rdtsc_bytes;
+    }
+
+    pub(crate) const fn thread_pointer(&self) -> u64 {
+        self.frame.thread_pointer
+    }
+
+    pub(crate) const fn set_thread_pointer(&mut self, address: u64) {
+        self.frame.thread_pointer = address;
+    }
+
+    pub(crate) const fn instruction(&self) -> u64 {
+        self.frame.rip
+    }
+
+    pub(crate) const fn stack(&self) -> u64 {
+        self.frame.registers[RSP]
+    }
+
+    pub(crate) const fn set_stack(&mut self, address: u64) {
+        self.frame.registers[RSP] = address;
+    }
+
+    /// Calls a signal handler when it runs next. Returns the vector registers of what it interrupts.
+    pub(crate) fn enter_handler(&mut self, handler: u64, args: [u64; 3], stack: u64) -> Box<Vectors> {
+        (self.frame.rip, self.frame.flags) = (handler, FLAGS);
+        let registers = &mut self.frame.registers;
+        registers[RSP] = stack;
+        (registers[RDI], registers[RSI], registers[RDX], registers[RAX]) = (args[0], args[1], args[2], 0);
+        std::mem::replace(&mut self.vectors, Vectors::initial())
+    }
+
+    /// The first fields of `struct sigcontext`.
+    pub(crate) fn sigcontext(&self) -> [u64; 18] {
+        let mut saved = [0; 18];
+        saved.iter_mut().zip(SIGCONTEXT).for_each(|(saved, ix)| *saved = self.frame.registers[ix]);
+        (saved[16], saved[17]) = (self.frame.rip, self.frame.flags);
+        saved
+    }
+
+    /// Returns from a signal handler, which may have changed the saved registers.
+    pub(crate) fn leave_handler(&mut self, saved: [u64; 18], vectors: Option<Box<Vectors>>) {
+        saved.iter().zip(SIGCONTEXT).for_each(|(saved, ix)| self.frame.registers[ix] = *saved);
+        // The jump to a non-canonical address would fault in our own code.
+        self.frame.rip = if saved[16] < super::GUESTS.end { saved[16] } else { 0 };
+        self.frame.flags = FLAGS | saved[17] & USER_FLAGS;
+        self.vectors = vectors.unwrap_or_else(Vectors::initial);
+    }
+
+    /// Runs it on this thread, for which a [`runner::Runner`] exists.
+    pub(crate) fn run(&mut self) -> Stop {
+        if runner::take_tick() {
+            return Stop::Tick;
+        }
+        self.frame.vectors = (&raw mut *self.vectors) as u64;
+        self.frame.trap.signal = 0;
+        // SAFETY: the frame is complete, the runner has set up the way back, and the vectors have the size and alignment that
+        // `xrstor` needs.
+        unsafe { enter(&raw mut self.frame) };
+        let Frame { registers, rip, flags, trap, .. } = &mut self.frame;
+        if trap.signal == 0 || trap.signal == libc::SIGSYS && trap.number == runner::ARCH_X86_64 {
+            let args = [RDI, RSI, RDX, 10, 8, 9].map(|register| registers[register]);
+            let site = (trap.signal != 0).then(|| trap.rip - SYSCALL_BYTES);
+            (*rip, *flags, registers[R11]) = (registers[RCX], FLAGS, FLAGS);
+            return Stop::Syscall(Request { number: registers[RAX], args }, site);
+        }
+        (*rip, *flags, registers[R11]) = (trap.rip, FLAGS | trap.flags & USER_FLAGS, trap.r11);
+        match trap.signal {
+            runner::TICK_SIGNAL => Stop::Tick,
+            _ if trap.rdtsc_bytes > 0 => Stop::Rdtsc,
+            signal => Stop::Fault(Fault {
+                signal,
+                code: trap.code,
+                address: trap.address,
+                instruction: trap.rip,
+                is_write: trap.error & 2 != 0,
+                trap: trap.number,
+            }),
+        }
+    }
+}
+
+/// Whether the processor has the instructions that `enter` and `leave` use.
+pub(super) fn is_supported() -> bool {
+    const FSGSBASE: u64 = 2;
+    const XSAVEC: u32 = 2;
+    // SAFETY: it only reads.
+    let features = unsafe { libc::getauxval(libc::AT_HWCAP2) };
+    features & FSGSBASE != 0 && x86_64::__cpuid_count(0xd, 1).eax & XSAVEC != 0
+}
+
+/// Puts the program's registers in place and jumps to it.
+#[unsafe(naked)]
+unsafe extern "sysv64" fn enter(frame: *mut Frame) {
+    naked_asm!(
+        "push rbx",
+        "push rbp",
+        "push r12",
+        "push r13",
+        "push r14",
+        "push r15",
+        "sub rsp, 8",
+        "stmxcsr [rsp]",
+        "fnstcw [rsp + 4]",
+        "mov [rdi + {host_stack}], rsp",
+        "rdfsbase rax",
+        "mov [rdi + {host_thread_pointer}], rax",
+        "mov gs:[{frame}], rdi",
+        "mov rax, [rdi + {rip}]",
+        "mov gs:[{next}], rax",
+        "mov rsi, [rdi + {vectors}]",
+        "mov eax, {mask}",
+        "xor edx, edx",
+        "xrstor64 [rsi]",
+        "mov rax, [rdi + {thread_pointer}]",
+        "wrfsbase rax",
+        "push qword ptr [rdi + {flags}]",
+        "popfq",
+        "mov r11, rdi",
+        "mov rax, [r11]",
+        "mov rcx, [r11 + 8]",
+        "mov rdx, [r11 + 16]",
+        "mov rbx, [r11 + 24]",
+        "mov rsp, [r11 + 32]",
+        "mov rbp, [r11 + 40]",
+        "mov rsi, [r11 + 48]",
+        "mov rdi, [r11 + 56]",
+        "mov r8, [r11 + 64]",
+        "mov r9, [r11 + 72]",
+        "mov r10, [r11 + 80]",
+        "mov r12, [r11 + 96]",
+        "mov r13, [r11 + 104]",
+        "mov r14, [r11 + 112]",
+        "mov r15, [r11 + 120]",
+        "mov r11, [r11 + 88]",
+        "jmp qword ptr gs:[{next}]",
+        host_stack = const offset_of!(Frame, host_stack),
+        host_thread_pointer = const offset_of!(Frame, host_thread_pointer),
+        thread_pointer = const offset_of!(Frame, thread_pointer),
+        vectors = const offset_of!(Frame, vectors),
+        rip = const offset_of!(Frame, rip),
+        flags = const offset_of!(Frame, flags),
+        frame = const offset_of!(Anchor, frame),
+        next = const offset_of!(Anchor, next),
+        mask = const XSAVE_MASK,
+    )
+}
+
+/// Saves the program's registers, except R11, and returns from `enter`.
+#[unsafe(naked)]
+pub(super) unsafe extern "sysv64" fn leave() {
+    naked_asm!(
+        "mov r11, gs:[{frame}]",
+        "mov qword ptr gs:[{frame}], 0",
+        "mov [r11], rax",
+        "mov [r11 + 8], rcx",
+        "mov [r11 + 16], rdx",
+        "mov [r11 + 24], rbx",
+        "mov [r11 + 32], rsp",
+        "mov [r11 + 40], rbp",
+        "mov [r11 + 48], rsi",
+        "mov [r11 + 56], rdi",
+        "mov [r11 + 64], r8",
+        "mov [r11 + 72], r9",
+        "mov [r11 + 80], r10",
+        "mov [r11 + 96], r12",
+        "mov [r11 + 104], r13",
+        "mov [r11 + 112], r14",
+        "mov [r11 + 120], r15",
+        "mov rdi, [r11 + {vectors}]",
+        "mov eax, {mask}",
+        "xor edx, edx",
+        "xsavec64 [rdi]",
+        "rdfsbase rax",
+        "mov [r11 + {thread_pointer}], rax",
+        "mov rax, [r11 + {host_thread_pointer}]",
+        "wrfsbase rax",
+        "mov rsp, [r11 + {host_stack}]",
+        "ldmxcsr [rsp]",
+        "fldcw [rsp + 4]",
+        "cld",
+        "add rsp, 8",
+        "pop r15",
+        "pop r14",
+        "pop r13",
+        "pop r12",
+        "pop rbp",
+        "pop rbx",
+        "ret",
+        host_stack = const offset_of!(Frame, host_stack),
+        host_thread_pointer = const offset_of!(Frame, host_thread_pointer),
+        thread_pointer = const offset_of!(Frame, thread_pointer),
+        vectors = const offset_of!(Frame, vectors),
+        frame = const offset_of!(Anchor, frame),
+        mask = const XSAVE_MASK,
+    )
+}

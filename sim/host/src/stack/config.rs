@@ -1,0 +1,306 @@
+//! `[config]` of a drill: which program runs on the nodes, and how clients speak with it.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::Read;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use serde::Deserialize;
+
+use crate::loader::{Program, elf};
+
+/// The keys of [`Config`], for people.
+pub(crate) const KEYS: &[(&str, &str)] = &[
+    ("program", "The command line, in which {node}, {index}, {ip}, {nodes} and {peers:PORT} are filled in."),
+    ("env", "Environment variables. The program inherits none."),
+    ("files", "Files to create in its working directory, by name."),
+    ("root", "Whether it starts as root. Otherwise it is an ordinary user, who owns all files."),
+    (
+        "ends",
+        "Whether it ends by itself, as a test does: then it has to, and with exit code 0. Random drills spare it.",
+    ),
+    (
+        "ready",
+        "A request that succeeds once it can serve: \"GET /health\", \"REDIS PING\" or \"TCP :11211 version\".",
+    ),
+    ("state", "Named requests whose responses show its state, such as its role."),
+    ("write", "How clients write {value} under {key}: \"PUT /keys/{key} {value}\"."),
+    ("read", "How clients read what is under {key}: \"GET /keys/{key}\"."),
+    ("value", "The pattern around {value} in the response to a read [default: its last number]."),
+    (
+        "refused",
+        "Texts in a response that mean that the request had no effect and never will, such as \"503\" or \"not leader\". \
+         \"not listening\" stands for a closed port.",
+    ),
+];
+
+/// How a node is set up.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Config {
+    /// The command line.
+    pub(crate) program: CommandLine,
+    /// Variables of its environment; it sees no others.
+    #[serde(default)]
+    pub(crate) env: BTreeMap<String, String>,
+    /// Files that it finds in its folder, by their names.
+    #[serde(default)]
+    pub(crate) files: BTreeMap<String, String>,
+    /// Whether it starts as root.
+    #[serde(default)]
+    pub(crate) root: bool,
+    /// Whether it ends by itself: then it has to, and with success.
+    #[serde(default)]
+    pub(crate) ends: bool,
+    /// A request that is answered with success once the program can serve.
+    pub(crate) ready: Option<Exchange>,
+    /// Requests whose answers say what the program is up to, by names for people.
+    #[serde(default)]
+    pub(crate) state: BTreeMap<String, Exchange>,
+    /// How clients write a value under a key.
+    pub(crate) write: Option<Exchange>,
+    /// How clients read what is under a key.
+    pub(crate) read: Option<Exchange>,
+    /// Where the value is in an answer; its last number when nothing is said.
+    pub(crate) value: Option<Around>,
+    /// An answer with one of these in it says that the request was not carried out, and never will be.
+    #[serde(default)]
+    pub(crate) refused: Vec<String>,
+}
+
+impl Config {
+    /// The user and the group of the first process.
+    pub(crate) const fn user(&self) -> u32 {
+        if self.root { 0 } else { crate::fs::USER }
+    }
+}
+
+/// What stands before and behind a value.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[serde(try_from = "String")]
+pub(crate) struct Around(String, String);
+
+impl TryFrom<String> for Around {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        let (before, behind) = text
+            .split_once("{value}")
+            .filter(|(before, _)| !before.is_empty())
+            .ok_or("write the pattern around {value} in a response, such as '\"value\":{value}'")?;
+        Ok(Self(before.to_owned(), behind.to_owned()))
+    }
+}
+
+impl Around {
+    /// The value in an answer.
+    pub(crate) fn find(&self, answer: &str) -> Option<u64> {
+        let Self(before, behind) = self;
+        let after = answer.split(before.as_str()).skip(1);
+        after
+            .filter_map(|rest| {
+                let digits = rest.len() - rest.trim_start_matches(|char: char| char.is_ascii_digit()).len();
+                rest[digits..].starts_with(behind.as_str()).then(|| rest[..digits].parse().ok())?
+            })
+            .next()
+    }
+}
+
+/// An executable file and its arguments.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(try_from = "String")]
+pub(crate) struct CommandLine {
+    pub(crate) program: Arc<Program>,
+    pub(crate) args: Vec<String>,
+    /// The name of the file that the line names: of a script, not of its interpreter.
+    pub(crate) name: String,
+}
+
+impl TryFrom<String> for CommandLine {
+    type Error = String;
+
+    fn try_from(line: String) -> Result<Self, String> {
+        let mut args = shlex::split(&line).ok_or("it has an unclosed quote")?;
+        let name = args.first().ok_or("it names no program")?;
+        args.iter().try_for_each(|arg| check_words(arg, &["node", "ip", "index", "nodes", "peers"]))?;
+        let mut path = find(name)?;
+        let file = path.file_name().unwrap_or_default().display().to_string();
+        if !name.contains('/') {
+            // Some programs look for their files beside themselves, and have no `PATH` here.
+            args[0] = path.display().to_string();
+        }
+        for _ in 0..SCRIPTS_MAX {
+            let Some(interpreter) = interpreter(&path)? else { break };
+            args.splice(..1, interpreter.into_iter().chain([path.display().to_string()]));
+            path = find(&args[0])?;
+        }
+        Ok(Self { program: Arc::new(Program::open(&path)?), args, name: file })
+    }
+}
+
+/// How many scripts may be each other's interpreters: as many as Linux allows.
+const SCRIPTS_MAX: usize = 4;
+
+/// What a script says runs it, with an argument at most; nothing for other files.
+fn interpreter(path: &Path) -> Result<Option<Vec<String>>, String> {
+    let mut head = Vec::new();
+    let file = File::open(path).map_err(|error| format!("{}: {error}", path.display()))?;
+    // What cannot be read is reported by who needs more of it.
+    let _ = file.take(elf::HEAD_BYTES as u64).read_to_end(&mut head);
+    let Some(words) = elf::shebang(&head) else { return Ok(None) };
+    let line = String::from_utf8_lossy(&words.join(&b' ')).into_owned();
+    let (name, argument) =
+        line.trim().split_once(' ').map_or((line.trim(), None), |(name, argument)| (name, Some(argument)));
+    Ok(Some(match argument {
+        // `env` would look in the node's `PATH`, and the drill means ours.
+        Some(program) if name.ends_with("/env") => {
+            let words = program.strip_prefix("-S").unwrap_or(program).split_whitespace().map(str::to_owned);
+            let mut words: Vec<String> = words.collect();
+            let first =
+                words.first_mut().ok_or_else(|| format!("{}: {line} names no program", path.display()))?;
+            *first = find(first)?.display().to_string();
+            words
+        }
+        _ => [name].into_iter().chain(argument).map(str::to_owned).collect(),
+    }))
+}
+
+/// A word in braces that stands for nothing would reach the program as it is.
+fn check_words(text: &str, known: &[&str]) -> Result<(), String> {
+    for part in text.split('{').skip(1) {
+        let Some((word, _)) = part.split_once('}') else { continue };
+        let name = word.split(':').next().unwrap_or(word);
+        let is_word = !name.is_empty() && name.chars().all(|char| char.is_ascii_lowercase() || char == '_');
+        if is_word && !known.contains(&name) {
+            return Err(format!(
+                "{{{word}}} is not a placeholder here; the placeholders are {{{}}}",
+                known.join("}, {")
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// Where a program lies: at its path, or in a folder of `PATH`.
+fn find(name: &str) -> Result<PathBuf, String> {
+    if name.contains('/') {
+        return Ok(name.into());
+    }
+    let folders = std::env::var_os("PATH").unwrap_or_default();
+    let mut places = std::env::split_paths(&folders).map(|folder| folder.join(name));
+    places.find(|place| place.is_file()).ok_or_else(|| {
+        format!("there is no program {name} on this machine; for one in this folder, write ./{name}")
+    })
+}
+
+/// Something that a client sends, and how it speaks.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[serde(try_from = "String")]
+pub(crate) struct Exchange {
+    /// As the file has it.
+    pub(crate) text: String,
+    /// None for the first port at which the program listens.
+    pub(crate) port: Option<u16>,
+    pub(crate) speaks: Speaks,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Speaks {
+    Http {
+        method: String,
+        path: String,
+        body: String,
+    },
+    /// A line, which is answered by a line.
+    Lines(String),
+    /// A command in the protocol of Redis.
+    Redis(Vec<String>),
+}
+
+impl TryFrom<String> for Exchange {
+    type Error = String;
+
+    /// Reads `PUT /keys/{key} {value}`, `GET :8080/health`, `REDIS :6379 SET {key} {value}` or `TCP :11211 get {key}`.
+    fn try_from(whole: String) -> Result<Self, String> {
+        const EXAMPLES: &str = "write for example \"PUT /keys/{key} {value}\", \"GET :8080/health\" or \"REDIS :6379 GET {key}\"";
+        let (method, rest) = whole.split_once(' ').ok_or(EXAMPLES)?;
+        let (target, body) = rest.split_once(' ').unwrap_or((rest, ""));
+        let (port, path) = match target.strip_prefix(':') {
+            Some(target) => {
+                let end = target.find('/').unwrap_or(target.len());
+                let port = target[..end]
+                    .parse()
+                    .map_err(|_| format!("{:?} is not a port; {EXAMPLES}", &target[..end]))?;
+                (Some(port), &target[end..])
+            }
+            None => (None, target),
+        };
+        let text = if port.is_some() && path.is_empty() { body } else { rest };
+        let speaks = match method {
+            "TCP" => Speaks::Lines(text.to_owned()),
+            "REDIS" => {
+                let words = shlex::split(text).filter(|words| !words.is_empty());
+                Speaks::Redis(words.ok_or("REDIS needs a command, with balanced quotes")?)
+            }
+            "GET" | "PUT" | "POST" | "DELETE" | "PATCH" | "HEAD" if path.starts_with('/') => {
+                Speaks::Http { method: method.to_owned(), path: path.to_owned(), body: body.to_owned() }
+            }
+            _ => return Err(EXAMPLES.to_owned()),
+        };
+        check_words(rest, &["key", "value", "length"])?;
+        Ok(Self { text: whole, port, speaks })
+    }
+}
+
+/// A node, as the texts of a configuration can speak of it.
+pub(crate) struct Place<'a> {
+    pub(crate) hosts: &'a crate::net::packet::Hosts,
+}
+
+impl Place<'_> {
+    /// Puts names and addresses into a text: `{node}`, `{ip}`, `{index}`, `{nodes}`, `{peers}`, and `{peers:PORT}` with a port
+    /// behind each name.
+    pub(crate) fn fill(&self, text: &str) -> String {
+        let mut filled = String::with_capacity(text.len());
+        let mut rest = text;
+        while let Some((before, after)) = rest.split_once('{') {
+            filled.push_str(before);
+            let known = after.split_once('}').and_then(|(word, after)| Some((self.word(word)?, after)));
+            match known {
+                Some((value, after)) => {
+                    filled.push_str(&value);
+                    rest = after;
+                }
+                None => {
+                    filled.push('{');
+                    rest = after;
+                }
+            }
+        }
+        filled + rest
+    }
+
+    fn word(&self, word: &str) -> Option<String> {
+        let (name, port) = word.split_once(':').map_or((word, None), |(name, port)| (name, Some(port)));
+        let list = |with_itself| {
+            let names = self.hosts.others(with_itself);
+            let with_port =
+                |name: &str| port.map_or_else(|| name.to_owned(), |port| format!("{name}:{port}"));
+            names.into_iter().map(with_port).collect::<Vec<_>>().join(",")
+        };
+        Some(match name {
+            "node" => self.hosts.own_name().to_owned(),
+            "ip" => self.hosts.own_address().to_string(),
+            "index" => self.hosts.own_index().to_string(),
+            "nodes" => list(true),
+            "peers" => list(false),
+            _ => return None,
+        })
+    }
+}
+
+/// The folder where programs run: that of this command, so that they find what is beside it.
+pub(crate) fn folder() -> PathBuf {
+    std::env::current_dir().unwrap_or_else(|_| Path::new("/").to_owned())
+}

@@ -1,0 +1,366 @@
+//! A simulated program as a machine of the simulator, with its clients.
+
+use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::{Arc, Mutex};
+
+use firedrill_world::{Duration, Effects, Input, Instant, Machine, Now, RequestId, Rng, WriteId, Written};
+
+use super::config::{Config, Exchange, Speaks};
+use super::visit::{Purpose, Told, Visit};
+use crate::fs::Disk;
+use crate::kernel::{End, Kernel, Launch, Node};
+use crate::net::packet::{Body, Packet, is_for_many};
+use crate::sim::proof::Proof;
+
+/// Where clients come from.
+const CLIENTS: Ipv4Addr = Ipv4Addr::new(10, 255, 0, 1);
+/// How often a program is asked whether it can serve, until it can, and from then on.
+const PROBE_EVERY: Duration = Duration::from_millis(200);
+const PROBE_READY_EVERY: Duration = Duration::from_secs(1);
+
+/// How long a machine goes on sending what its programs wrote before they ended. For one that has finished its work that is
+/// Linux's time; any other is about to be restarted.
+const LINGER_FINISHED: Duration = Duration::from_secs(100);
+const LINGER: Duration = Duration::from_secs(1);
+
+const NO_PORT: &str = "it listens on no port";
+/// What `refused` says of a program that closes its port on purpose, as some standbys do.
+const NOT_LISTENING: &str = "not listening";
+
+/// What clients ask.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Ask {
+    /// To write a value under a key.
+    Write(u64, u64),
+    /// What is under a key.
+    Read(u64),
+}
+
+/// What a program is seen to do.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Seen {
+    /// It printed a line.
+    Line(String),
+    /// The power loss before it started took back names on its disk.
+    Forgets(String),
+    /// It ended, and whether it was meant to.
+    End(End, bool),
+    /// It needed something that cannot be simulated. From the second line on, what to do.
+    Unsupported(String),
+}
+
+/// A disk, which outlives the processes of its host.
+pub type SharedDisk = Arc<Mutex<Disk>>;
+
+/// A machine with its processes.
+pub struct Host {
+    kernel: Kernel,
+    /// Once its processes have ended: when it stops waiting for its peers to get their last bytes.
+    departs_by: Option<Instant>,
+    config: Config,
+    disk: SharedDisk,
+    /// Names that the last power loss took back.
+    lost: Vec<String>,
+    /// Where all hosts are reached.
+    addresses: Vec<SocketAddr>,
+    visits: Vec<Visit>,
+    /// What it has shown of its function, if it is the host of a test.
+    proof: Option<Proof>,
+    next_client: u16,
+    is_ready: bool,
+    /// What came of the last question whether it is.
+    probed: String,
+    /// The last request of a client, if it was not carried out, and what came back; and whether the program had it.
+    unserved: Option<(String, bool)>,
+    /// The last read that it served, and its answer.
+    pub(crate) last_read: Option<String>,
+    /// What the program last said of itself, in the order of its configuration.
+    state: Vec<String>,
+    next_probe: Option<Instant>,
+    is_asked_to_stop: bool,
+    /// Whether its disk has refused what it wrote last.
+    is_refused: bool,
+}
+
+impl Host {
+    /// Starts a program. Why it cannot be started is reported as its end.
+    pub fn start(launch: Launch, config: Config, addresses: Vec<SocketAddr>, rng: Rng, now: Now) -> Self {
+        let (kernel, lost) = Kernel::boot(&launch, Node { user: config.user(), ends: config.ends }, rng, now);
+        Self {
+            next_probe: (config.ready.is_some() || !config.state.is_empty()).then_some(now.instant),
+            state: vec![String::new(); config.state.len()],
+            is_ready: config.ready.is_none(),
+            probed: String::new(),
+            unserved: None,
+            last_read: None,
+            proof: Proof::of(&config),
+            kernel,
+            departs_by: None,
+            config,
+            disk: launch.disk,
+            lost,
+            addresses,
+            visits: Vec::new(),
+            next_client: 1024,
+            is_asked_to_stop: false,
+            is_refused: false,
+        }
+    }
+
+    /// Whether the program has yet to end by itself.
+    pub(crate) const fn has_work(&self) -> bool {
+        self.config.ends && self.departs_by.is_none()
+    }
+
+    /// What the program says of itself, each answer behind the name of its request.
+    pub(crate) fn state(&self) -> String {
+        let said = self.config.state.keys().zip(&self.state).filter(|(_, said)| !said.is_empty());
+        said.map(|(name, said)| format!("{name} {said}")).collect::<Vec<_>>().join("; ")
+    }
+
+    /// Whether the program says that it can serve.
+    pub const fn is_ready(&self) -> bool {
+        self.is_ready
+    }
+
+    /// Why a fact says nothing of the program.
+    pub(crate) fn unobserved(&self, fact: &str) -> Option<&'static str> {
+        match fact {
+            "ready" if self.config.ready.is_none() => Some("[config] has no request `ready`; add one"),
+            "state" if self.config.state.is_empty() => Some("[config] has no requests in `state`; add one"),
+            "state" if self.state.iter().all(String::is_empty) => Some("no request of `state` was answered"),
+            _ => None,
+        }
+    }
+
+    /// What was asked to see whether it can serve, and what came back.
+    pub(crate) fn probed(&self) -> String {
+        let asked = self.config.ready.as_ref().map_or("", |exchange| &exchange.text);
+        format!("{asked}: {}", self.probed)
+    }
+
+    /// What it was last asked by a client and did not do, and what came back.
+    pub(crate) fn unserved(&self) -> Option<String> {
+        let waits = || self.visits.iter().rev().find(|visit| visit.is_unserved()).map(Visit::in_words);
+        match self.unserved.clone() {
+            Some((refused, true)) => Some(refused),
+            // A client that came before the program listened says less than one that is left waiting.
+            other => waits().or(other.map(|(refused, _)| refused)),
+        }
+    }
+
+    /// Whether the program had the last request that was refused, or need not have.
+    pub(crate) fn took_request(&self) -> bool {
+        self.unserved.as_ref().is_none_or(|(_, is_heard)| *is_heard)
+            || self.config.write.is_none()
+            || self.config.refused.iter().any(|refusal| refusal == NOT_LISTENING)
+    }
+
+    /// Lets the program run until it waits, and its clients with it.
+    fn run(&mut self, now: Now, effects: &mut Effects<Self>) {
+        loop {
+            self.kernel.run();
+            let packets = std::mem::take(&mut self.kernel.net.outgoing);
+            let (to_clients, to_hosts): (Vec<_>, Vec<_>) =
+                packets.into_iter().partition(|packet| packet.to.ip() == CLIENTS);
+            to_hosts.into_iter().for_each(|packet| self.send(packet, effects));
+            if to_clients.is_empty() {
+                break;
+            }
+            to_clients.iter().for_each(|packet| self.answer_client(now, packet, effects));
+        }
+        let outbox = &mut self.kernel.outbox;
+        for number in outbox.syncs.drain(..) {
+            effects.persist(WriteId(number), Arc::clone(&self.disk));
+        }
+        for line in outbox.lines.drain(..) {
+            let line = if let Some(proof) = &mut self.proof { proof.hear(line) } else { Some(line) };
+            line.into_iter().for_each(|line| effects.event(Seen::Line(line)));
+        }
+        outbox.unsupported.drain(..).for_each(|what| effects.event(Seen::Unsupported(what)));
+        if let Some(end) = outbox.end.take() {
+            // Many servers give up when their disk refuses something, and they may. They may not crash.
+            let gives_up = self.is_refused && matches!(end, End::Exit(_));
+            let is_cut_short =
+                end == End::Exit(0) && self.proof.as_ref().is_some_and(|proof| !proof.has_returned());
+            if is_cut_short && !self.is_asked_to_stop {
+                effects.event(Seen::Line(
+                    "error: the process exits before its function has returned".to_owned(),
+                ));
+            }
+            let has_finished = self.config.ends && end == End::Exit(0) && !is_cut_short;
+            // The host of a test may give up by an error, but it may never panic.
+            let has_panicked = self.proof.as_ref().is_some_and(Proof::has_panicked);
+            let was_meant = (self.is_asked_to_stop || gives_up) && !has_panicked || has_finished;
+            effects.event(Seen::End(end, was_meant));
+            self.departs_by = Some(now.instant.after(if has_finished { LINGER_FINISHED } else { LINGER }));
+            self.next_probe = None;
+        }
+        // Taken, or it would look like a timer that is due again at once.
+        let is_lingering = self.departs_by.is_some() && self.kernel.net.is_any_lingering();
+        if self.departs_by.take_if(|latest| *latest <= now.instant || !is_lingering).is_some() {
+            effects.depart();
+        }
+    }
+
+    fn send(&self, packet: Packet, effects: &mut Effects<Self>) {
+        if is_for_many(packet.to.ip()) {
+            let others = self.addresses.iter().filter(|address| address.ip() != packet.from.ip());
+            others.for_each(|address| effects.send(*address, packet.clone()));
+        } else if let Some(address) = self.addresses.iter().find(|address| address.ip() == packet.to.ip()) {
+            effects.send(*address, packet);
+        }
+    }
+
+    /// A client comes, if there is somebody to come to.
+    fn visit(&mut self, now: Now, purpose: Purpose, exchange: &Exchange) -> Result<(), Told> {
+        let server = self.kernel.net.address_for_clients(exchange.port).ok_or(Told::Refused)?;
+        self.next_client = self.next_client.checked_add(1).unwrap_or(1024);
+        let ends = ((CLIENTS, self.next_client).into(), server);
+        let (visit, packets) = Visit::begin(purpose, ends, exchange, now.instant);
+        self.visits.push(visit);
+        packets.iter().for_each(|packet| self.kernel.deliver(packet));
+        Ok(())
+    }
+
+    fn answer_client(&mut self, now: Now, packet: &Packet, effects: &mut Effects<Self>) {
+        let Body::Segment(segment) = &packet.body else { return };
+        let Some(place) = self.visits.iter().position(|visit| visit.client == packet.to) else { return };
+        let visit = &mut self.visits[place];
+        let (told, packets) = visit.take(segment, &self.config, now.instant);
+        match (visit.purpose, told) {
+            (Purpose::Write(id) | Purpose::Read(id), Some(told)) => {
+                let is_served = !matches!(told, Told::Refused | Told::Unknown);
+                self.unserved = (!is_served).then(|| (visit.in_words(), visit.is_heard()));
+                if matches!(told, Told::Value(_)) {
+                    self.last_read = Some(visit.in_words());
+                }
+                effects.respond(id, told);
+            }
+            (Purpose::Probe, Some(told)) => {
+                (self.is_ready, self.probed) = (told == Told::Done, visit.came_back());
+            }
+            (Purpose::State(place), Some(Told::Says(said))) => self.state[place] = said,
+            // Who does not answer says nothing new.
+            (Purpose::State(_), Some(_)) | (_, None) => {}
+        }
+        if self.visits[place].is_over() {
+            self.visits.remove(place);
+        }
+        packets.iter().for_each(|packet| self.kernel.deliver(packet));
+    }
+
+    fn ask(&mut self, now: Now, id: RequestId, ask: Ask, effects: &mut Effects<Self>) {
+        let (exchange, purpose, key, value) = match ask {
+            Ask::Write(key, value) => (&self.config.write, Purpose::Write(id), key, value),
+            Ask::Read(key) => (&self.config.read, Purpose::Read(id), key, 0),
+        };
+        let asked = exchange.as_ref().ok_or(Told::Refused).map(|exchange| with(exchange, key, value));
+        if let Err(told) = asked.and_then(|exchange| self.visit(now, purpose, &exchange)) {
+            self.unserved = Some((format!("was asked by a client, and {NO_PORT}"), false));
+            effects.respond(id, told);
+        }
+    }
+
+    fn probe(&mut self, now: Now) {
+        if self.next_probe.is_none_or(|due| due > now.instant) {
+            return;
+        }
+        let every = if self.is_ready { PROBE_READY_EVERY } else { PROBE_EVERY };
+        self.next_probe = Some(now.instant.after(every));
+        // An answer that is still due will not come.
+        if let Some(late) = self.visits.iter().find(|visit| visit.is_due()) {
+            (self.is_ready, self.probed) = (false, late.came_back());
+        }
+        self.visits.retain(|visit| !matches!(visit.purpose, Purpose::Probe | Purpose::State(_)));
+        if let Some(exchange) = self.config.ready.clone()
+            && self.visit(now, Purpose::Probe, &exchange).is_err()
+        {
+            (self.is_ready, self.probed) = (false, NO_PORT.to_owned());
+        }
+        for (place, exchange) in self.config.state.clone().values().enumerate() {
+            // Nobody listens yet.
+            let _ = self.visit(now, Purpose::State(place), exchange);
+        }
+    }
+}
+
+/// What a power loss took back, in words.
+fn forgotten(lost: &[String]) -> Option<String> {
+    const TOLD: usize = 3;
+    let more = lost.len().saturating_sub(TOLD);
+    let more = if more > 0 { format!(" and {more} more") } else { String::new() };
+    let first = lost.get(..TOLD).unwrap_or(lost).join(", ");
+    (!lost.is_empty()).then(|| format!("the power loss undid, as no folder was synced since: {first}{more}"))
+}
+
+/// Puts a key and a value into what a client sends.
+fn with(exchange: &Exchange, key: u64, value: u64) -> Exchange {
+    let (key, value) = (key.to_string(), value.to_string());
+    let length = value.len().to_string();
+    let fill =
+        |text: &String| text.replace("{key}", &key).replace("{value}", &value).replace("{length}", &length);
+    let speaks = match &exchange.speaks {
+        Speaks::Http { method, path, body } => {
+            Speaks::Http { method: method.clone(), path: fill(path), body: fill(body) }
+        }
+        Speaks::Lines(line) => Speaks::Lines(fill(line)),
+        Speaks::Redis(words) => Speaks::Redis(words.iter().map(fill).collect()),
+    };
+    Exchange { text: fill(&exchange.text), port: exchange.port, speaks }
+}
+
+impl Machine for Host {
+    type Message = Packet;
+    type Request = Ask;
+    type Response = Told;
+    type Record = SharedDisk;
+    type Event = Seen;
+
+    /// The machine below a stopped program still accepts connections, and what clients send.
+    const KEEPS_REQUESTS: bool = true;
+    const HAS_WALL_TIMERS: bool = true;
+
+    fn handle(&mut self, now: Now, input: Input<Self>, effects: &mut Effects<Self>) {
+        self.kernel.set_time(now);
+        match input {
+            // Whoever boots next finds the same disk, unless it is lost.
+            Input::Boot => {
+                effects.persist(WriteId(0), Arc::clone(&self.disk));
+                forgotten(&self.lost).into_iter().for_each(|lost| effects.event(Seen::Forgets(lost)));
+            }
+            Input::Deliver { message, .. } => self.kernel.deliver(&message),
+            Input::Request { id, request } => self.ask(now, id, request, effects),
+            Input::Persisted(WriteId(number), written) => {
+                self.is_refused = written != Written::Durable;
+                self.kernel.synced(number, written == Written::Durable);
+            }
+            Input::Wake => {}
+        }
+        self.probe(now);
+        self.run(now, effects);
+    }
+
+    fn next_wake(&self) -> Option<Instant> {
+        [self.kernel.next_wake(), self.next_probe, self.departs_by].into_iter().flatten().min()
+    }
+
+    fn stop(&mut self, now: Now, effects: &mut Effects<Self>) {
+        self.is_asked_to_stop = true;
+        self.kernel.set_time(now);
+        self.kernel.stop();
+        self.run(now, effects);
+    }
+
+    fn frame_bytes(packet: &Packet) -> Option<usize> {
+        Some(packet.bytes())
+    }
+
+    fn refuse(packet: &Packet) -> Option<Packet> {
+        packet.refusal()
+    }
+
+    fn absent(packet: &Packet) -> Option<Packet> {
+        packet.refusal()
+    }
+}

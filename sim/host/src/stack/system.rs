@@ -1,0 +1,207 @@
+//! Ordinary programs as a system that scenario files can drill.
+
+use std::any::Any;
+use std::collections::BTreeMap;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::sync::{Arc, Mutex};
+
+use firedrill::{About, Answer, Apart, Belief, Boot, Clients, Invariants, Note, Role, Sort, System, Words};
+
+use super::config::{Config, Place, folder};
+use super::host::{Ask, Host, Seen, SharedDisk};
+use super::last_words::LastWords;
+use super::visit::Told;
+use crate::fs::Disk;
+use crate::kernel::{End, Launch, REFUSED};
+use crate::net::packet::Hosts;
+use crate::platform::alone::{Alone, apart};
+use crate::sim::proof::HOST_VAR;
+
+/// Runs a program on every node: `[config]` says which.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Programs;
+
+impl System for Programs {
+    type Node = Host;
+    type Config = Config;
+
+    fn boot(&self, boot: Boot<'_, Self>) -> Host {
+        let ip = |address: &SocketAddr| match address.ip() {
+            IpAddr::V4(ip) => ip,
+            IpAddr::V6(_) => Ipv4Addr::UNSPECIFIED,
+        };
+        let names = boot.names.iter().cloned().zip(boot.hosts.iter().map(ip)).collect();
+        let hosts = Hosts::new(names, boot.host);
+        let place = Place { hosts: &hosts };
+        let config = boot.config.clone();
+        let disk = boot.recovered.last().cloned().unwrap_or_else(|| new_disk(&config, &place));
+        let launch = Launch {
+            program: Arc::clone(&config.program.program),
+            args: config.program.args.iter().map(|arg| place.fill(arg)).collect(),
+            environment: config.env.iter().map(|(name, value)| (name.clone(), place.fill(value))).collect(),
+            folder: folder(),
+            disk,
+            hosts: hosts.clone(),
+        };
+        Host::start(launch, config, boot.hosts.to_vec(), boot.seed.rng(), boot.now)
+    }
+
+    fn words(words: &mut Words<Self>) {
+        words.line("log", "A program printed a line with this in it.", |seen| match seen {
+            Seen::Line(line) => Some(About::Line(line.clone())),
+            Seen::End(..) | Seen::Forgets(_) | Seen::Unsupported(_) => None,
+        });
+        words.line("ends", "A program ended. The text says how: `exits with code 1`.", |seen| match seen {
+            Seen::End(end, _) => Some(About::Line(end.to_string())),
+            Seen::Line(_) | Seen::Forgets(_) | Seen::Unsupported(_) => None,
+        });
+        let forgets = "A power loss undid the creation, rename or removal of files, as their directory was not synced. The text says which: \
+             `renamed new.conf to node.conf`.";
+        words.line("forgets", forgets, |seen| match seen {
+            Seen::Forgets(names) => Some(About::Line(names.clone())),
+            Seen::Line(_) | Seen::End(..) | Seen::Unsupported(_) => None,
+        });
+        words.fact("ready", "Whether the program answers `ready` with success.", Sort::Truth, |host| {
+            Belief::Truth(host.is_ready())
+        });
+        words.fact("state", "What the program answers to the requests of `state`.", Sort::Text, |host| {
+            Belief::Text(host.state())
+        });
+    }
+
+    fn invariants(invariants: &mut Invariants<Self>) {
+        invariants.supported("supported", "the simulated machine can do what programs need", |cluster| {
+            for (host, seen) in cluster.events() {
+                if let Seen::Unsupported(what) = seen {
+                    return Err(format!("{} {what}", cluster.name(*host)));
+                }
+            }
+            Ok(())
+        });
+        let mut last_words = LastWords::default();
+        invariants.always(
+            "stays_up",
+            "a program ends only when it is asked to, or with success where it `ends`",
+            move |cluster| {
+                for (host, seen) in cluster.events() {
+                    if let Seen::Line(line) = seen {
+                        last_words.note(*host, cluster.now(), line);
+                    } else if let Seen::End(end, false) = seen {
+                        let cause = last_words.cause(*host, cluster.now());
+                        let cause = cause.map_or_else(String::new, |cause| format!(": {cause}"));
+                        return Err(format!("{} {end}{cause}", cluster.name(*host)));
+                    }
+                }
+                Ok(())
+            },
+        );
+        invariants.settled("ends", "every program that `ends` has done so", |cluster| {
+            match cluster.running().find(|(_, program)| program.has_work()) {
+                Some((host, _)) => Err(format!("{} has not ended", cluster.name(host))),
+                None => Ok(()),
+            }
+        });
+        invariants.only_for(|config| config.ends);
+        invariants.settled("ready", "every program can serve again", |cluster| {
+            match cluster.running().find(|(_, program)| !program.is_ready()) {
+                Some((host, program)) => Err(format!(
+                    "{} does not answer `ready` with success, {}",
+                    cluster.name(host),
+                    program.probed()
+                )),
+                None => Ok(()),
+            }
+        });
+        // Nobody knows whether a program can serve without the others.
+        invariants.only_for(|config| config.ready.is_some()).needs_every_node();
+    }
+
+    fn config_keys() -> &'static [(&'static str, &'static str)] {
+        super::config::KEYS
+    }
+
+    fn role(config: &Config) -> Role {
+        let mut role = Role::default();
+        // The hosts of a test share one binary, whose name changes with every build.
+        let of_test =
+            config.env.get(HOST_VAR).map(|host| host.trim_end_matches(|char: char| !char.is_alphabetic()));
+        (role.kind, role.ends) = (of_test.unwrap_or(&config.program.name).to_owned(), config.ends);
+        role.lacks = match (&config.write, &config.read) {
+            (Some(_), None) => Some("has `write` and no `read`; add it".to_owned()),
+            (None, Some(_)) => Some("has `read` and no `write`; add it".to_owned()),
+            (Some(write), Some(read)) => {
+                let needs = [("write", write, "{key}"), ("write", write, "{value}"), ("read", read, "{key}")];
+                let lacks = needs.into_iter().find(|(_, request, word)| !request.text.contains(word));
+                lacks.map(|(name, _, word)| format!("has no {word} in `{name}`; add it"))
+            }
+            (None, None) => None,
+        };
+        role
+    }
+
+    fn note(seen: &Seen) -> Option<Note> {
+        match seen {
+            Seen::End(End::Exit(0), _) => Some(Note::Finished),
+            Seen::Line(line) => Some(Note::Refused(line.strip_prefix(REFUSED)?.to_owned())),
+            Seen::End(..) | Seen::Forgets(_) | Seen::Unsupported(_) => None,
+        }
+    }
+
+    fn unobserved(host: &Host, fact: &str) -> Option<&'static str> {
+        host.unobserved(fact)
+    }
+
+    fn took_request(host: &Host) -> bool {
+        host.took_request()
+    }
+
+    fn clients() -> Option<Clients<Host>> {
+        Some(Clients::of_registers(Ask::Write, Ask::Read, |told| match told {
+            Told::Done => Answer::Written,
+            Told::Value(value) => Answer::Value(*value),
+            Told::Refused => Answer::Refused,
+            Told::Unknown | Told::Says(_) => Answer::Unknown,
+        }))
+    }
+
+    fn unserved(host: &Host) -> Option<String> {
+        host.unserved()
+    }
+
+    fn last_read(host: &Host) -> Option<String> {
+        host.last_read.clone()
+    }
+
+    /// Programs may depend on their addresses, which are the same in every run only if no other run has some.
+    fn alone() -> Box<dyn Any> {
+        crate::fs::forget_opened();
+        Box::new(Alone::wait())
+    }
+
+    fn files_read() -> BTreeMap<String, String> {
+        crate::fs::hash_opened(&folder())
+    }
+
+    fn apart() -> Option<Apart> {
+        Some(apart)
+    }
+
+    /// Whether a cluster serves without some of its nodes is not for us to know.
+    fn quorum(nodes: usize) -> usize {
+        nodes
+    }
+
+    fn serves_clients(config: &Config) -> bool {
+        config.write.is_some() && config.read.is_some()
+    }
+}
+
+/// A disk with the files that the configuration gives.
+fn new_disk(config: &Config, place: &Place<'_>) -> SharedDisk {
+    let mut disk = Disk::default();
+    disk.fs.format(config.user(), &folder());
+    for (name, text) in &config.files {
+        disk.fs.install_file(name.as_ref(), &place.fill(text));
+    }
+    Arc::new(Mutex::new(disk))
+}

@@ -1,0 +1,323 @@
+//! A client's visit to a program: one connection, one request, one answer.
+
+use std::net::SocketAddr;
+
+use firedrill_world::{Duration, Instant, RequestId};
+
+use super::config::{Config, Exchange, Speaks};
+use crate::net::packet::{Body, Packet};
+use crate::net::tcp::{Segment, Stream, Tuning};
+
+/// What a client was told.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Told {
+    /// It is done.
+    Done,
+    /// This is there.
+    Value(Option<u64>),
+    /// What a program says of itself.
+    Says(String),
+    /// It was not done, and will not be.
+    Refused,
+    /// Something went wrong, and it may have been done.
+    Unknown,
+}
+
+/// Why a client comes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    Write(RequestId),
+    Read(RequestId),
+    /// To see whether the program can serve.
+    Probe,
+    /// To hear what it says of itself, by the place of the request.
+    State(usize),
+}
+
+pub(crate) struct Visit {
+    pub(crate) purpose: Purpose,
+    pub(crate) client: SocketAddr,
+    server: SocketAddr,
+    /// What it asks, as people are shown it.
+    asked: String,
+    stream: Stream,
+    unsent: Vec<u8>,
+    answer: Vec<u8>,
+    is_http: bool,
+    is_answered: bool,
+}
+
+/// Longer than any acknowledgement waits: clients acknowledge at once.
+const SOON: Duration = Duration::from_millis(50);
+
+impl Visit {
+    /// Opens a connection; what to deliver to the program.
+    pub(crate) fn begin(
+        purpose: Purpose,
+        (client, server): (SocketAddr, SocketAddr),
+        exchange: &Exchange,
+        now: Instant,
+    ) -> (Self, Vec<Packet>) {
+        let mut segments = Vec::new();
+        let stream = Stream::connect(now, now.as_micros() as u32, Tuning::default(), &mut segments);
+        let unsent = match &exchange.speaks {
+            Speaks::Lines(line) => format!("{line}\r\n"),
+            Speaks::Redis(words) => redis(words),
+            Speaks::Http { method, path, body } => format!(
+                "{method} {path} HTTP/1.1\r\nHost: {server}\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{body}",
+                body.len()
+            ),
+        };
+        let is_http = matches!(exchange.speaks, Speaks::Http { .. });
+        let visit = Self {
+            purpose,
+            client,
+            server,
+            asked: exchange.text.clone(),
+            stream,
+            unsent: unsent.into_bytes(),
+            answer: Vec::new(),
+            is_http,
+            is_answered: false,
+        };
+        let packets = visit.packets(segments);
+        (visit, packets)
+    }
+
+    fn packets(&self, segments: Vec<Segment>) -> Vec<Packet> {
+        let packet = |segment| Packet { from: self.client, to: self.server, body: Body::Segment(segment) };
+        segments.into_iter().map(packet).collect()
+    }
+
+    /// Takes what the program sends. What the client was told, once, and what to deliver to the program.
+    pub(crate) fn take(
+        &mut self,
+        segment: &Segment,
+        config: &Config,
+        now: Instant,
+    ) -> (Option<Told>, Vec<Packet>) {
+        let mut out = Vec::new();
+        self.stream.receive(now, segment, &mut out);
+        if self.stream.is_open() && !self.unsent.is_empty() {
+            // A request fits into what a new stream takes.
+            let _ = self.stream.write(now, &std::mem::take(&mut self.unsent), &mut out);
+        }
+        let mut room = [0; 4096];
+        while let Ok(count @ 1..) = self.stream.read(&mut room, false, &mut out) {
+            self.answer.extend(&room[..count]);
+        }
+        self.stream.tick(now.after(SOON), &mut out);
+        let told = if self.is_answered { None } else { self.told(config) };
+        if told.is_some() {
+            self.is_answered = true;
+            self.stream.shut_down(now, &mut out);
+        }
+        (told, self.packets(out))
+    }
+
+    /// Whether it asks if the program can serve, and has no answer yet.
+    pub(crate) fn is_due(&self) -> bool {
+        self.purpose == Purpose::Probe && !self.is_answered
+    }
+
+    /// Whether a client waits for its answer.
+    pub(crate) fn is_unserved(&self) -> bool {
+        matches!(self.purpose, Purpose::Write(_) | Purpose::Read(_)) && !self.is_answered
+    }
+
+    /// Whether the program has the request.
+    pub(crate) const fn is_heard(&self) -> bool {
+        self.unsent.is_empty()
+    }
+
+    /// What was asked, and what came back.
+    pub(crate) fn in_words(&self) -> String {
+        format!("was asked {:?}, and {}", self.asked, self.came_back())
+    }
+
+    /// Whether nothing more will come of it.
+    pub(crate) fn is_over(&self) -> bool {
+        self.stream.is_over()
+    }
+
+    /// What came back so far, as people are shown it.
+    pub(crate) fn came_back(&self) -> String {
+        const SHOWN: usize = 100;
+        let answer = String::from_utf8_lossy(&self.answer);
+        let (head, body) = answer.split_once("\r\n\r\n").unwrap_or((&answer, ""));
+        let lines = [head.lines().next(), body.lines().next()];
+        let shown = |line: &str| format!("{:?}", line.chars().take(SHOWN).collect::<String>());
+        let lines: Vec<String> = lines.into_iter().flatten().map(shown).collect();
+        match (self.unsent.is_empty(), self.stream.has_ended()) {
+            _ if !lines.is_empty() => format!("it says {}", lines.join(" and ")),
+            (false, true) => format!("nothing listens on port {}", self.server.port()),
+            (true, true) => "it closes the connection without an answer".to_owned(),
+            (_, false) => "it says nothing".to_owned(),
+        }
+    }
+
+    /// What the answer says, once it is complete.
+    fn told(&self, config: &Config) -> Option<Told> {
+        let ended = self.stream.has_ended();
+        if ended && self.answer.is_empty() && !self.unsent.is_empty() {
+            // It never had the request.
+            return Some(Told::Refused);
+        }
+        if self.stream.has_failed() {
+            return Some(Told::Unknown);
+        }
+        let answer = if self.is_http { http(&self.answer, ended) } else { line(&self.answer) };
+        let Some((status, body)) = answer else {
+            // No more of the answer will come, and what was asked may have been done.
+            return ended.then_some(Told::Unknown);
+        };
+        // The status line of HTTP counts, and its headers do not: a date may have any number in it.
+        let first =
+            String::from_utf8_lossy(self.answer.split(|byte| *byte == b'\n').next().unwrap_or_default());
+        let is_read = matches!(self.purpose, Purpose::Read(_));
+        let is_error = status >= 300 || !self.is_http && !is_read && is_complaint(&first);
+        // A value may have the digits of a status in it.
+        let is_named = |refusal: &String| {
+            (is_error || refusal.contains(char::is_alphabetic))
+                && (first.contains(refusal) || body.contains(refusal))
+        };
+        let value = config.value.as_ref();
+        match (self.purpose, status) {
+            (Purpose::State(_), 200..300) => Some(Told::Says(body.trim().to_owned())),
+            _ if config.refused.iter().any(is_named) => Some(Told::Refused),
+            (_, 500..) => Some(Told::Unknown),
+            (_, 200..300) if is_error => Some(Told::Unknown),
+            (Purpose::Read(_), 404) => Some(Told::Value(None)),
+            // A redirect names somebody else to ask.
+            (_, 300..) => Some(Told::Refused),
+            (Purpose::Read(_), _) => {
+                Some(Told::Value(value.map_or_else(|| last_number(&body), |value| value.find(&body))))
+            }
+            (Purpose::Write(_) | Purpose::Probe | Purpose::State(_), _) => Some(Told::Done),
+        }
+    }
+}
+
+/// A command as clients of Redis send it: so many words, each behind its length.
+fn redis(words: &[String]) -> String {
+    let word = |word: &String| format!("${}\r\n{word}\r\n", word.len());
+    format!("*{}\r\n{}", words.len(), words.iter().map(word).collect::<String>())
+}
+
+/// Status and body of an answer of HTTP; nothing until it is complete.
+fn http(answer: &[u8], ended: bool) -> Option<(u16, String)> {
+    let mut headers = [httparse::EMPTY_HEADER; 64];
+    let mut response = httparse::Response::new(&mut headers);
+    let httparse::Status::Complete(head) = response.parse(answer).ok()? else { return None };
+    let header = |name: &str| {
+        let header = response.headers.iter().find(|header| header.name.eq_ignore_ascii_case(name))?;
+        std::str::from_utf8(header.value).ok()
+    };
+    let body = &answer[head..];
+    let body = if header("transfer-encoding").is_some_and(|coding| coding.contains("chunked")) {
+        unchunked(body)?
+    } else {
+        let length = header("content-length").and_then(|length| length.trim().parse().ok());
+        match length {
+            Some(length) if body.len() >= length => body[..length].to_vec(),
+            None if ended => body.to_vec(),
+            Some(_) | None => return None,
+        }
+    };
+    Some((response.code?, String::from_utf8_lossy(&body).into_owned()))
+}
+
+/// A body that comes in chunks, each behind its length; nothing until the last one is there.
+fn unchunked(mut body: &[u8]) -> Option<Vec<u8>> {
+    let mut whole = Vec::new();
+    loop {
+        let httparse::Status::Complete((start, length)) = httparse::parse_chunk_size(body).ok()? else {
+            return None;
+        };
+        let length = usize::try_from(length).ok()?;
+        if length == 0 {
+            return Some(whole);
+        }
+        whole.extend(body.get(start..start + length)?);
+        body = body.get(start + length + 2..)?;
+    }
+}
+
+/// The errors by which Redis and memcached say that they have not run a command.
+const REFUSALS: &str = "-MOVED -ASK -TRYAGAIN -CLUSTERDOWN -CROSSSLOT -READONLY -MASTERDOWN -NOREPLICAS -LOADING -BUSY -MISCONF \
+    -OOM -NOAUTH -NOPERM -DENIED -WRONGTYPE -NOSCRIPT -EXECABORT CLIENT_ERROR NOT_STORED";
+
+/// Whether a line of no known protocol reports an error. To a read it may be the way to say that nothing is there.
+fn is_complaint(line: &str) -> bool {
+    let line = line.trim_start().to_ascii_lowercase();
+    ["err", "fail"].iter().any(|word| line.starts_with(word))
+}
+
+/// An answer that is a line, as Redis and memcached give them. A value may follow a line of its own.
+fn line(answer: &[u8]) -> Option<(u16, String)> {
+    let text = std::str::from_utf8(answer).ok()?;
+    let (first, rest) = text.split_once('\n')?;
+    let next = || rest.split_once('\n').map(|(value, _)| (200, value.to_owned()));
+    match first.split_whitespace().collect::<Vec<_>>()[..] {
+        ["$-1"] => Some((404, String::new())),
+        [word, ..] if REFUSALS.split(' ').any(|refusal| refusal == word) => Some((400, String::new())),
+        // Key, flags and length. Other servers may have the value there.
+        ["VALUE", _, _, _, ..] => next(),
+        [word, ..] if word.starts_with('$') => next(),
+        // Nobody knows whether it was done.
+        [word, ..] if word.starts_with('-') || word.starts_with("ERR") || word == "SERVER_ERROR" => {
+            Some((500, String::new()))
+        }
+        _ => Some((200, first.trim_end().to_owned())),
+    }
+}
+
+/// The value that a text gives: its last number.
+fn last_number(text: &str) -> Option<u64> {
+    text.split(|char: char| !char.is_ascii_digit()).rfind(|digits| !digits.is_empty())?.parse().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn answers_are_read_once_they_are_complete() {
+        let plain = b"HTTP/1.1 200 OK\r\nContent-Length: 12\r\n\r\n{\"value\":17}";
+        assert_eq!(http(plain, false), Some((200, "{\"value\":17}".to_owned())));
+        assert_eq!(http(&plain[..plain.len() - 1], false), None);
+        let chunked = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\n17\r\n1\r\n8\r\n0\r\n\r\n";
+        assert_eq!(http(chunked, false), Some((200, "178".to_owned())));
+        let moved = b"HTTP/1.1 307 Temporary Redirect\r\nContent-Length: 0\r\n\r\n";
+        assert_eq!(http(moved, false), Some((307, String::new())));
+        let open = b"HTTP/1.0 404 Not Found\r\n\r\nnothing";
+        assert_eq!((http(open, false), http(open, true)), (None, Some((404, "nothing".to_owned()))));
+    }
+
+    #[test]
+    fn lines_are_read_as_memcached_writes_them() {
+        let status = |answer: &str| line(answer.as_bytes()).map(|(status, _)| status);
+        assert_eq!(line(b"STORED\r\n"), Some((200, "STORED".to_owned())));
+        assert_eq!((line(b"VALUE 3 0 2\r\n"), status("NOT_STORED\r\n")), (None, Some(400)));
+        assert_eq!(line(b"VALUE 3 0 2\r\n17\r\nEND\r\n"), Some((200, "17\r".to_owned())));
+        assert_eq!(line(b"VALUE 17\n"), Some((200, "VALUE 17".to_owned())));
+        let errors = ["ERROR\r\n", "CLIENT_ERROR bad data chunk\r\n", "SERVER_ERROR out of memory\r\n"];
+        assert_eq!(errors.map(status), [Some(500), Some(400), Some(500)]);
+    }
+
+    #[test]
+    fn lines_are_read_as_redis_writes_them() {
+        assert_eq!(line(b"+OK\r\n"), Some((200, "+OK".to_owned())));
+        assert_eq!(line(b"$2\r\n17\r\n"), Some((200, "17\r".to_owned())));
+        assert_eq!((line(b"$2\r\n"), line(b"$-1\r\n")), (None, Some((404, String::new()))));
+        assert_eq!(line(b"-READONLY You can't write\r\n"), Some((400, String::new())));
+        assert_eq!(line(b"-ERR timeout\r\n"), Some((500, String::new())), "it may have been done");
+        let around = crate::stack::config::Around::try_from("\"value\":\"{value}\"".to_owned()).unwrap();
+        let answer = "{\"node\":{\"value\":\"x\",\"value\":\"17\",\"createdIndex\":9}}";
+        assert_eq!((around.find(answer), around.find("{\"value\":17}")), (Some(17), None));
+        assert_eq!(
+            (last_number("17\r"), last_number("{\"key\":\"3\",\"value\":17}"), last_number("-")),
+            (Some(17), Some(17), None)
+        );
+    }
+}

@@ -1,0 +1,113 @@
+//! System calls: [one table](table) of their arguments, handlers and support, from which the reference page and the [trace] follow.
+//!
+//! No call, flag or option succeeds without its effect, unless its row says why no program can tell.
+
+mod attributes;
+mod descriptors;
+mod io;
+mod ipc;
+mod memory;
+mod messages;
+mod names;
+mod poll;
+mod process;
+mod settings;
+mod signals;
+mod sockets;
+mod table;
+mod time;
+pub(crate) mod trace;
+
+use std::sync::OnceLock;
+
+use rustix::io::Errno;
+
+use self::trace::Show;
+use crate::kernel::{Kernel, SysResult};
+
+/// How far a call is simulated.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Support {
+    Full,
+    /// With what differs from Linux, or is refused.
+    Partial(&'static str),
+    /// It succeeds and does nothing; with why no program can tell.
+    Inert(&'static str),
+    /// `EPERM`, as for any ordinary user. Root is refused.
+    Privileged,
+    /// `ENOSYS`, as on an older Linux. Every library that tries it knows another way.
+    Absent,
+    /// `ENOSYS`. Programs probe for it and most do without, so the story names it only if one gives up.
+    Optional,
+    /// `ENOSYS`, and the story says so.
+    Refused,
+}
+
+struct Syscall {
+    number: i64,
+    /// With `SYS_` in front.
+    constant: &'static str,
+    args: &'static [Show],
+    support: Support,
+    handler: Option<fn(&mut Kernel, [u64; 6]) -> SysResult>,
+}
+
+impl Syscall {
+    fn name(&self) -> &'static str {
+        &self.constant["SYS_".len()..]
+    }
+}
+
+fn all() -> impl Iterator<Item = &'static Syscall> {
+    table::PARTS.iter().copied().flatten()
+}
+
+fn find(number: u64) -> Option<&'static Syscall> {
+    static BY_NUMBER: OnceLock<Vec<Option<&'static Syscall>>> = OnceLock::new();
+    let by_number =
+        BY_NUMBER.get_or_init(|| (0..512).map(|number| all().find(|call| call.number == number)).collect());
+    *by_number.get(number as usize)?
+}
+
+/// Whether a call does nothing but look at a clock or let others run.
+pub(crate) const fn only_looks(number: u64) -> bool {
+    use libc::{SYS_clock_gettime, SYS_getrusage, SYS_gettimeofday, SYS_sched_yield, SYS_time, SYS_times};
+    #[expect(non_upper_case_globals, reason = "Linux's names")]
+    {
+        matches!(
+            number.cast_signed(),
+            SYS_clock_gettime | SYS_gettimeofday | SYS_time | SYS_times | SYS_getrusage | SYS_sched_yield
+        )
+    }
+}
+
+/// Carries out the call of the current thread.
+pub(crate) fn dispatch(k: &mut Kernel) -> SysResult {
+    if k.trace.is_some() { trace::traced(k, carry_out) } else { carry_out(k) }
+}
+
+fn carry_out(k: &mut Kernel) -> SysResult {
+    let request = k.call.request;
+    let Some(call) = find(request.number) else {
+        return Err(k.refuse(&format!("calls system call {}", request.number.cast_signed()), Errno::NOSYS));
+    };
+    match (call.handler, call.support) {
+        (Some(handler), _) => handler(k, request.args),
+        (None, Support::Privileged) if !k.credentials().is_root() => Err(Errno::PERM.into()),
+        (None, Support::Privileged) => Err(k.refuse(&format!("calls {}", call.name()), Errno::PERM)),
+        (None, Support::Absent) => Err(Errno::NOSYS.into()),
+        (None, Support::Optional) => {
+            k.note_refusal(format!("calls {}, which is not simulated", call.name()), false);
+            Err(Errno::NOSYS.into())
+        }
+        (None, _) => Err(k.refuse(&format!("calls {}", call.name()), Errno::NOSYS)),
+    }
+}
+
+/// The value of a call that has none.
+fn done(result: Result<(), Errno>) -> SysResult {
+    result.map(|()| 0).map_err(Into::into)
+}
+
+#[cfg(test)]
+mod reference;

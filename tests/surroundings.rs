@@ -1,0 +1,99 @@
+//! A drill of programs does not depend on where and how the command is called. What it does depend on, a finding records.
+#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#![expect(clippy::unwrap_used, reason = "a panic fails the test")]
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use serde_json::Value;
+
+/// Prints what a program can see of its machine, its heap included, and writes more files than a low limit lets us keep open.
+const LOOKS: &str = r#"
+name = "looks"
+about = "-"
+time_limit = "1s"
+nodes.count = 1
+
+[config]
+program = "sh looks.sh"
+ends = true
+files.given = "-"
+"#;
+const SCRIPT: &str = "pwd -P; id; umask; date; ulimit -n; ulimit -s; stat -c '%n %a %Y %i %s' . given looks.sh
+grep -e heap -e stack /proc/$$/maps; ls ../*/looks.sh | wc -l; for n in $(seq 300); do echo $n >$n; done; ls | wc -l";
+
+fn folder(name: &str) -> PathBuf {
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("surroundings").join(name);
+    let _absent = fs::remove_dir_all(&folder);
+    fs::create_dir_all(&folder).unwrap();
+    folder
+}
+
+/// What a shell line prints in a folder. `firedrill` is the command there.
+fn shell(folder: &Path, line: &str) -> String {
+    let line = format!("firedrill() {{ \"$0\" \"$@\"; }}; {line}");
+    let mut shell = Command::new("sh");
+    let output =
+        shell.args(["-c", &line, env!("CARGO_BIN_EXE_firedrill")]).current_dir(folder).output().unwrap();
+    String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned()
+}
+
+fn json(folder: &Path, line: &str) -> Value {
+    let printed = shell(folder, &format!("{line} --format json"));
+    serde_json::from_str(&printed).unwrap_or_else(|_| panic!("{line}: {printed}"))
+}
+
+#[test]
+fn a_run_is_the_same_in_any_folder_and_with_any_limits() {
+    let play = |name: &str, before: &str| {
+        let folder = folder(name);
+        fs::write(folder.join("drill.toml"), LOOKS).unwrap();
+        let run = json(
+            &folder,
+            &format!("{before}; cat >looks.sh <<'END'\n{SCRIPT}\nEND\nfiredrill run drill.toml"),
+        );
+        assert_eq!(run["exit_code"], 0, "{run}");
+        (run["timeline"].clone(), run["digest"].clone())
+    };
+    let plain = play("one/plain", "umask 022");
+    assert!(plain.0.to_string().contains("\"303\""), "{}", plain.0);
+    let limits = "umask 002; ulimit -n 64; ulimit -s $(ulimit -Hs); export TZ=Asia/Tokyo TMPDIR=/none";
+    assert_eq!(play("a much/deeper and/longer path", limits), plain);
+}
+
+#[test]
+fn replay_names_the_files_that_differ_from_those_of_the_finding() {
+    let folder = folder("finding");
+    let drill = "name = 'ends'\nabout = '-'\ntime_limit = '1s'\nnodes.count = 1\nconfig.program = 'cat setting other'";
+    for (name, text) in [("drill.toml", drill), ("setting", "old\n"), ("other", "same\n")] {
+        fs::write(folder.join(name), text).unwrap();
+    }
+    shell(&folder, "firedrill fuzz drill.toml --seeds 0 --keep found");
+    assert_eq!(json(&folder, "firedrill replay found/*.json")["changed_files"], serde_json::json!([]));
+    for change in ["echo new >setting", "rm setting"] {
+        let replayed = json(&folder, &format!("{change}; firedrill replay found/*.json"));
+        assert_eq!(replayed["changed_files"], serde_json::json!(["setting"]), "{replayed}");
+        let page = shell(&folder, "firedrill replay found/*.json");
+        assert!(page.lines().any(|line| line.split_whitespace().eq(["differs", "setting"])), "{page}");
+    }
+}
+
+#[test]
+fn the_trace_shows_the_calls_of_every_process_and_changes_nothing() {
+    let folder = folder("trace");
+    let drill = "name = 'pipes'\nabout = '-'\ntime_limit = '1s'\nnodes.count = 1\nconfig = { program = \"sh -c 'echo hi | cat'\", ends = true }";
+    fs::write(folder.join("drill.toml"), drill).unwrap();
+    let [plain, traced] = ["", "export FIREDRILL_STRACE=calls.txt;"]
+        .map(|before| json(&folder, &format!("{before} firedrill run drill.toml")));
+    assert_eq!(plain["digest"], traced["digest"]);
+    let trace = fs::read_to_string(folder.join("calls.txt")).unwrap();
+    for call in [
+        r#"cat", ["cat"], 0x"#,
+        r#"] write(1, "hi\n", 3) = 3"#,
+        r#"] read(0, "hi\n", "#,
+        "] +++ exited with 0 +++",
+    ] {
+        assert!(trace.contains(call), "{call} is not in\n{trace}");
+    }
+}
