@@ -97,3 +97,20 @@ fn the_trace_shows_the_calls_of_every_process_and_changes_nothing() {
         assert!(trace.contains(call), "{call} is not in\n{trace}");
     }
 }
+
+#[test]
+#[ignore = "slow"]
+fn a_thread_that_keeps_others_from_running_is_named_beside_the_story() {
+    let folder = folder("computes");
+    let drill = r#"name = 'computes'
+about = '-'
+time_limit = '1s'
+nodes.count = 1
+config.program = "sh -c 'sleep 1 & echo waiting; while :; do :; done'""#;
+    fs::write(folder.join("drill.toml"), drill).unwrap();
+    // Until the warning: the drill itself would go on for ten seconds.
+    let printed = shell(&folder, "ulimit -t 3; firedrill run drill.toml");
+    let warning =
+        printed.lines().find(|line| line.starts_with("warning: a thread of a has computed for 1 s"));
+    assert!(warning.is_some_and(|line| line.ends_with("last line: \"waiting\"")), "{printed}");
+}

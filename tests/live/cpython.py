@@ -3,7 +3,7 @@
     python3 tests/live/cpython.py FIREDRILL [MODULE...]
 
 Needs Debian's libpython3.11-testsuite. No test resource is enabled, and tests that would reach beyond loopback are
-left out. Fails below 98 %, or if a test fails without a word from firedrill and is not known to.
+left out. Fails below 98 %, or if a test fails without a word from firedrill.
 """
 
 import argparse
@@ -21,8 +21,6 @@ MODULES = [
     *(f"test_{name}" for name in ("signal", "time", "mmap", "fcntl", "epoll", "poll", "select", "selectors")),
     *(f"test_asyncio.test_{name}" for name in ("streams", "sock_lowlevel", "server", "sendfile", "locks", "timeouts")),
 ]
-# Simulated time stands still while a thread computes, and this one computes until another thread wakes up.
-KNOWN_SILENT = {"test.test_threading.InterruptMainTests.test_can_interrupt_tight_loops"}
 SHARE_MIN = 0.98
 NOBODY = 65534
 PYTHON = ["/usr/bin/python3", "-B", "runner.py"]
@@ -87,14 +85,14 @@ def drill(firedrill: str, module: str, names: list[str], folder: Path) -> dict[s
     (folder / "first.toml").write_text(DRILL.format(name="first", program="/bin/true"))
     (folder / "tests.toml").write_text(DRILL.format(name="tests", program=" ".join([*PYTHON, module, "names.json"])))
     command = [firedrill, "run", "first.toml", "tests.toml", "--format", "json"]
-    printed = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False).stdout
+    done = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
     results: dict[str, str] = {}
     name = names[0]
-    for event in json.loads(printed.splitlines()[1])["timeline"]:
+    for event in json.loads(done.stdout.splitlines()[1])["timeline"]:
         text = event["text"]
         if text.startswith("@ began "):
             name = text.split()[2]
-            results[name] = "silent"
+            results[name] = "refused" if f'last line: "{text}"' in done.stderr else "silent"
         elif text.startswith("@ passed "):
             results[name] = "passed"
         elif text.startswith(("firedrill: ", "is ended, as it")) and results.get(name) != "passed":
@@ -130,8 +128,7 @@ def main() -> None:
     for name, result in others.items():
         print(result, name)
     print(f"{len(results) - len(others)} of {len(results)} pass")
-    silent = {name for name, result in others.items() if result == "silent"} - KNOWN_SILENT
-    sys.exit(bool(silent) or len(others) > (1 - SHARE_MIN) * len(results))
+    sys.exit("silent" in others.values() or len(others) > (1 - SHARE_MIN) * len(results))
 
 
 if __name__ == "__main__":

@@ -319,3 +319,48 @@ signal.alarm(3)
 print('left', libc.sleep(10), 's')";
     assert_told(1, code, &["read -1 after 2 s", "left 7 s"]);
 }
+
+#[test]
+fn a_timer_that_is_set_to_the_past_fires_and_does_not_stop_time() {
+    let code = "import ctypes, os, struct, time
+libc = ctypes.CDLL(None)
+timer = libc.timerfd_create(1, 0)
+time.sleep(1)
+libc.timerfd_settime(timer, 1, struct.pack('4q', 0, 0, 1, 0), None)
+print('fired', os.read(timer, 8)[0])
+import socket
+server = socket.create_server(('', 9000))
+client = socket.create_connection(('localhost', 9000))
+time.sleep(2)
+client.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, 1)
+client.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+time.sleep(1)";
+    if has_python() {
+        let files = format!("files.'ask.py' = '''{code}'''\nends = true");
+        let outcome = play(&drill(1, &format!("{PYTHON} ask.py"), &files), 1);
+        assert!(outcome.failure().is_none() && told(&outcome).contains("fired 1"), "{:?}", outcome.violation);
+    }
+}
+
+#[test]
+fn the_random_device_of_cpp_follows_the_seed() {
+    let code = "import ctypes
+library, device = ctypes.CDLL('libstdc++.so.6'), ctypes.create_string_buffer(5000)
+token = ctypes.create_string_buffer(b'default')
+string = (ctypes.c_size_t * 4)(ctypes.addressof(token), 7)
+library._ZNSt13random_device7_M_initERKNSt7__cxx1112basic_stringIcSt11char_traitsIcESaIcEEE(device, string)
+drawn = [library._ZNSt13random_device9_M_getvalEv(device) for _ in range(20)]
+print(len(set(drawn)), 'numbers', drawn)";
+    let Some(first) = python(1, code) else { return };
+    assert!(first.contains("20 numbers"), "{first}");
+    assert_eq!(python(1, code), Some(first));
+}
+
+#[test]
+fn a_loop_that_sleeps_for_microseconds_wakes_as_often_as_timer_slack_lets_it() {
+    let code = "import time
+end, wakes = time.monotonic() + 0.1, 0
+while time.monotonic() < end: wakes += time.sleep(1e-6) is None
+print('wakes', round(wakes, -2))";
+    assert_told(1, code, &["wakes 2000"]);
+}

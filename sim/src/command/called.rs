@@ -24,7 +24,7 @@ pub(crate) fn is_test() -> bool {
 pub(crate) fn unseeded() -> &'static str {
     const USUAL: &str = "Look for randomness that does not come from `Boot::seed` (`thread_rng`, the order of a hash map), for a \
         clock other than the `Now` that a node is given (`SystemTime::now`, `Instant::now`), and for what runs share, such as a \
-        `static`. In a program, the instruction RDRAND draws real randomness: C++ has it behind `std::random_device`. In the cluster \
+        `static`. In a program, the instruction RDRAND draws real randomness: statically linked C++ has it behind `std::random_device`. In the cluster \
         that comes with firedrill it is our bug: please report it.";
     TEST.with_borrow(|test| test.as_ref().map_or(USUAL, |(_, unseeded)| unseeded))
 }

@@ -30,7 +30,7 @@ impl fmt::Display for Parting {
             "not deterministic: two runs of seed {seed} diverge at {}\n  one    {one}\n  other  {other}\n\
              Look for randomness that does not come from `Boot::seed` (`thread_rng`, the order of a hash map), for a \
              clock other than the `Now` that a node is given (`SystemTime::now`, `Instant::now`), and for what runs share, such as a \
-             `static`. In a program, the instruction RDRAND draws real randomness: C++ has it behind `std::random_device`.",
+             `static`. In a program, the instruction RDRAND draws real randomness: statically linked C++ has it behind `std::random_device`.",
             time(at.since(Instant::ZERO))
         )
     }

@@ -4,6 +4,7 @@
 //! on. If something fails then, the run has no verdict, and the message names what was refused.
 
 use std::collections::BTreeMap;
+use std::io::Write as _;
 use std::sync::OnceLock;
 
 use firedrill_world::Duration;
@@ -25,6 +26,8 @@ const OUTPUT_BYTES_MAX: usize = 128 << 20;
 const TASKS_MAX: u64 = 4096;
 /// Real CPU time that a thread may use between two system calls.
 const COMPUTING_MAX: Duration = Duration::from_secs(10);
+/// From here on, it matters that no other thread runs meanwhile.
+const COMPUTING_LONG: Duration = Duration::from_secs(1);
 /// A program that gives up because it was refused something does so at once.
 const AT_ONCE: Duration = Duration::from_millis(100);
 /// How often the story names one refusal.
@@ -57,6 +60,7 @@ pub(super) struct Usage {
     reported: BTreeMap<String, (u32, usize)>,
     /// Why the node has to end.
     given_up: Option<String>,
+    has_warned: bool,
 }
 
 impl Usage {
@@ -129,6 +133,9 @@ impl Kernel {
     /// The current thread has computed for so many [ticks](runner::TICK). Returns whether it may go on.
     pub(super) fn watch_real_resources(&mut self, ticks: u32) -> bool {
         static INSTALLED: OnceLock<u64> = OnceLock::new();
+        if runner::TICK * ticks == COMPUTING_LONG && self.threads.len() > 1 {
+            self.warn_of_computing();
+        }
         if runner::TICK * ticks > COMPUTING_MAX {
             let at = self.describe_code(self.thread().context.instruction());
             self.give_up(
@@ -145,6 +152,22 @@ impl Kernel {
             );
         }
         !self.limits.has_given_up()
+    }
+
+    /// Not in the story, since real time must not decide a digest.
+    fn warn_of_computing(&mut self) {
+        if std::mem::replace(&mut self.limits.has_warned, true) {
+            return;
+        }
+        let (node, at) = (self.net.hosts.own_name(), self.describe_code(self.thread().context.instruction()));
+        // Nobody is left to tell if standard error is closed.
+        let _ = writeln!(
+            std::io::stderr(),
+            "warning: a thread of {node} has computed for {} s without a system call, last at {at}. Meanwhile its clocks stand \
+             still and no other thread runs: if it waits for one, let it yield. The node's last line: {:?}",
+            COMPUTING_LONG.as_secs(),
+            self.limits.last_words,
+        );
     }
 
     /// `RLIMIT_CPU`

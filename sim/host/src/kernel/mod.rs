@@ -237,12 +237,14 @@ impl Kernel {
         }
     }
 
-    /// When it has to run again at the latest.
+    /// When it has to run again at the latest. Never now: the simulator would take a timer that a program has set to the past for
+    /// one that stops time.
     pub(crate) fn next_wake(&self) -> Option<Instant> {
         [self.scheduler.next_wake(), self.timers.next_wake(), self.net.next_wake(), self.fs.next_write_back()]
             .into_iter()
             .flatten()
             .min()
+            .map(|due| due.max(Clock::after(self.clock.now(), 1)))
     }
 
     /// Does what follows from the last change: closes files, moves packets on loopback, and wakes whom that concerns.

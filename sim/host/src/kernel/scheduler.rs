@@ -29,6 +29,9 @@ const SLICE: i64 = 1000;
 const PAUSE_MIN: Duration = Duration::from_micros(10);
 const PAUSE_MAX: Duration = Duration::from_millis(1);
 const IDLE_PAUSE_MAX: Duration = Duration::from_millis(10);
+/// Short waits end together, as Linux's timer slack has them do. A loop that sleeps for a microsecond would look like a livelock.
+const SHORT_WAIT: Duration = Duration::from_millis(1);
+const TIMER_SLACK_US: u64 = 50;
 
 /// What a thread can wait for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -223,7 +226,11 @@ impl Kernel {
             .into_iter()
             .map(|(channel, events)| self.scheduler.enlist(tid, channel, events))
             .collect();
-        let until = until.filter(|until| *until != Instant::FAR_FUTURE);
+        let slack = |until: Instant| {
+            let is_short = until.since(self.clock.now()) < SHORT_WAIT;
+            if is_short { Instant::from_micros(until.as_micros().next_multiple_of(TIMER_SLACK_US)) } else { until }
+        };
+        let until = until.filter(|until| *until != Instant::FAR_FUTURE).map(slack);
         self.scheduler.timeouts.extend(until.map(|until| (until, tid)));
         self.thread_mut().state =
             State::Waiting { tickets, until, is_interruptible: on_signal != OnSignal::Wait };

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::ops::Range;
 
-use object::read::elf::{FileHeader, ProgramHeader};
+use object::read::elf::{FileHeader, ProgramHeader, SectionHeader, Sym};
 use object::{LittleEndian, elf};
 
 use crate::abi::{PAGE, when};
@@ -107,6 +107,21 @@ impl Elf {
         );
         Ok(parsed)
     }
+}
+
+/// The offsets in a library's file of a function that it exports.
+pub(crate) fn exported(file: &[u8], name: &[u8]) -> Option<Range<u64>> {
+    let endian = LittleEndian;
+    let sections = elf::FileHeader64::<LittleEndian>::parse(file).ok()?.sections(endian, file).ok()?;
+    let symbols = sections.symbols(endian, file, elf::SHT_DYNSYM).ok()?;
+    let (index, symbol) =
+        symbols.enumerate().find(|(_, symbol)| symbols.symbol_name(endian, symbol) == Ok(name))?;
+    let section = sections.section(symbols.symbol_section(endian, symbol, index).ok()??).ok()?;
+    let start = symbol
+        .st_value(endian)
+        .checked_sub(section.sh_addr(endian))?
+        .checked_add(section.sh_offset(endian))?;
+    Some(start..start.checked_add(symbol.st_size(endian))?)
 }
 
 /// The interpreter that a script names, and its one argument, if it has that. Empty for a script that names none.

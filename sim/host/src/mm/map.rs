@@ -133,7 +133,11 @@ impl Memory {
             None if is_shared => Backing::View(file),
             None => Backing::Copy(file),
         };
-        self.map(space, placement, length, prot, backing, fs)
+        let start = self.map(space, placement, length, prot, backing, fs)?;
+        if prot & libc::PROT_EXEC != 0 && !is_shared {
+            self.seed_random_device(space, start, fs);
+        }
+        Ok(start)
     }
 
     fn place(&self, space: SpaceId, placement: Placement, length: u64) -> Result<u64, Errno> {

@@ -117,6 +117,8 @@ pub(crate) struct Memory {
     /// The space whose segments are all in place.
     active: Option<SpaceId>,
     shared_objects: u64,
+    /// Where real files have the function that [`Self::seed_random_device`] replaces.
+    random_devices: BTreeMap<(u64, u64), Option<Range<u64>>>,
     _runner: Runner,
 }
 
@@ -142,6 +144,7 @@ impl Memory {
             views: BTreeMap::new(),
             active: None,
             shared_objects: 0,
+            random_devices: BTreeMap::new(),
             _runner: Runner::new(),
         }));
         OF_THIS_THREAD.set(Rc::downgrade(&memory));

@@ -1,13 +1,14 @@
-//! Patches the call sites that a process uses often.
+//! Patches the call sites that a process uses often, and the random device of C++.
 //!
 //! Code is patched in place, for all who map it. Its trampolines are a segment near it, which all of them map too.
 
 use libc::{PROT_EXEC, PROT_READ, PROT_WRITE};
 
-use super::segment::{Kind, Role};
+use super::segment::{Kind, Role, Segment};
 use super::{Backing, Memory, Placement, SegmentId, SpaceId};
 use crate::abi::PAGE;
 use crate::fs::FileSystem;
+use crate::loader::elf;
 use crate::platform::{GUESTS, memory as host, patch};
 
 /// How many signals a site may cost before it is patched. A patch costs as much as five.
@@ -15,6 +16,8 @@ const SIGNALS_BEFORE_PATCH: u32 = 8;
 const TRAMPOLINE_BYTES: u64 = 2 * PAGE;
 /// How far a trampoline may be from its code: half the reach of a jump.
 const REACH: u64 = 1 << 30;
+/// `std::random_device::_M_getval()`
+const RANDOM_DEVICE: &[u8] = b"_ZNSt13random_device9_M_getvalEv";
 
 impl Memory {
     /// A system call came by a signal. Where no patch fits, it goes on doing so.
@@ -24,6 +27,26 @@ impl Memory {
         if *signals == SIGNALS_BEFORE_PATCH {
             self.patch(space, site, number, fs);
         }
+    }
+
+    /// Code was mapped. `std::random_device` would take real randomness from the processor, by an instruction that cannot be
+    /// trapped. Searching code for that instruction is not safe, as its bytes also occur inside others.
+    pub(super) fn seed_random_device(
+        &mut self,
+        space: SpaceId,
+        start: u64,
+        fs: &mut FileSystem,
+    ) -> Option<()> {
+        let id = self.mapping(space, start)?.1.segment;
+        let Segment { range, file, .. } = &self.segments[id];
+        let file = file.as_ref().filter(|file| fs[file.pin.ino()].name.starts_with(b"libstdc++.so"))?;
+        let (real, length) = file.real?;
+        let find = || elf::exported(&fs.peek(file.pin.ino(), 0, length as usize), RANDOM_DEVICE);
+        let function = self.random_devices.entry(real).or_insert_with(find).clone()?;
+        let at = range.start.checked_add(function.start.checked_sub(file.offset)?)?;
+        let room = (function.end - function.start).min(range.end.checked_sub(at)?);
+        (room >= patch::RANDOM_FUNCTION.len() as u64)
+            .then(|| self.write_code(id, &[(at, patch::RANDOM_FUNCTION.to_vec())]))
     }
 
     fn patch(&mut self, space: SpaceId, site: u64, number: u64, fs: &mut FileSystem) -> Option<()> {

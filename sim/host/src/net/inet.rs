@@ -6,8 +6,8 @@ use std::ops::Range;
 use firedrill_world::Instant;
 use rustix::io::Errno;
 
-use super::packet::{Body, Packet, is_for_many};
-use super::tcp::{Flag, Segment, Stream};
+use super::packet::{Body, Flag, Packet, Segment, is_for_many};
+use super::tcp::Stream;
 use super::{Listener, Network, Protocol, Received, Socket, SocketId, Target};
 use crate::abi::{ANY, ERR, HUP, IN, OUT, RDHUP, require, when};
 

@@ -6,8 +6,6 @@ use std::sync::Arc;
 
 use firedrill_world::HostIx;
 
-use super::tcp::{Flag, Segment};
-
 /// What crosses the network.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Packet {
@@ -23,6 +21,41 @@ pub(crate) enum Body {
     Datagram(Arc<[u8]>, Marks),
     /// Nobody is at the port that a datagram went to.
     Refusal,
+}
+
+/// What one end of a stream tells the other.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Segment {
+    /// Tells the streams apart that had the same two addresses, as initial sequence numbers do.
+    pub(crate) stream: u32,
+    /// The place of `data` in the stream.
+    pub(crate) at: u64,
+    pub(crate) data: Arc<[u8]>,
+    /// The stream ends behind `data`.
+    pub(crate) ends: bool,
+    /// Everything before this has arrived; the end of the stream counts as one byte.
+    pub(crate) has: Option<u64>,
+    /// What comes before this may be sent.
+    pub(crate) takes: u64,
+    pub(crate) flag: Flag,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Flag {
+    None,
+    /// Opens a stream, or answers that; an answer says what it `has`.
+    Open,
+    /// Asks for an answer.
+    Probe,
+    /// There is no such stream, or no more.
+    Reset,
+}
+
+impl Segment {
+    /// The answer to somebody who speaks of a stream that does not exist.
+    pub(crate) fn reset(stream: u32) -> Self {
+        Self { stream, at: 0, data: Arc::default(), ends: false, has: None, takes: 0, flag: Flag::Reset }
+    }
 }
 
 /// What the header of a datagram says beside its addresses.

@@ -24,6 +24,14 @@ const PADDINGS: [&[u8]; 7] = [
     &[0xcc; 8],
 ];
 
+/// A function that returns four bytes of `getrandom`.
+pub(crate) const RANDOM_FUNCTION: &[u8] = &[
+    0x50, 0x48, 0x89, 0xe7, // push rax; mov rdi, rsp
+    0xbe, 4, 0, 0, 0, 0x31, 0xd2, // mov esi, 4; xor edx, edx
+    0xb8, 0x3e, 1, 0, 0, 0x0f, 0x05, // mov eax, SYS_getrandom; syscall
+    0x8b, 0x04, 0x24, 0x59, 0xc3, // mov eax, [rsp]; pop rcx; ret
+];
+
 /// What to write where.
 pub(crate) struct Patch {
     pub(crate) trampoline: Vec<u8>,

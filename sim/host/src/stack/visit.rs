@@ -5,8 +5,8 @@ use std::net::SocketAddr;
 use firedrill_world::{Duration, Instant, RequestId};
 
 use super::config::{Config, Exchange, Speaks};
-use crate::net::packet::{Body, Packet};
-use crate::net::tcp::{Segment, Stream, Tuning};
+use crate::net::packet::{Body, Packet, Segment};
+use crate::net::tcp::{Stream, Tuning};
 
 /// What a client was told.
 #[derive(Debug, Clone, PartialEq, Eq)]
