@@ -106,7 +106,7 @@ fn a_thread_that_keeps_others_from_running_is_named_beside_the_story() {
 about = '-'
 time_limit = '1s'
 nodes.count = 1
-config.program = "sh -c 'sleep 1 & echo waiting; while :; do :; done'""#;
+config.program = "sh -c 'sleep 1 & echo waiting; while :; do n=$((n + 1)); done'""#;
     fs::write(folder.join("drill.toml"), drill).unwrap();
     // Until the warning: the drill itself would go on for ten seconds.
     let printed = shell(&folder, "ulimit -t 3; firedrill run drill.toml");

@@ -57,8 +57,8 @@ fn check(row: &str) {
 #[test]
 #[ignore = "slow"]
 fn the_published_answers_are_given_and_the_failures_go_away_without_the_steps_that_they_name() {
-    let rows: Vec<&str> =
-        include_str!("../docs/performance.md").lines().filter(|line| line.starts_with("| `")).collect();
+    let (_, answers) = include_str!("../docs/performance.md").split_once("### Answers").expect("it has them");
+    let rows: Vec<&str> = answers.lines().filter(|line| line.starts_with("| `")).collect();
     assert!(rows.len() >= 30);
     let most = if std::env::var_os("FIREDRILL_TEST_NIGHTLY").is_some() { rows.len() } else { 3 };
     rows.into_iter().take(most).for_each(check);

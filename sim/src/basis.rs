@@ -23,6 +23,9 @@ pub struct Basis {
     pub skipped: Vec<Skipped>,
     /// What programs asked of the simulated machine in vain.
     pub refused_calls: Vec<String>,
+    /// How a failed run ends with a kinder setting, such as the file system ext4, where that may matter.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub with_setting: Option<String>,
 }
 
 /// A check that did not run.
@@ -43,6 +46,12 @@ impl Basis {
         self.skipped.push(Skipped { check: check.to_owned(), why: why.into(), required: false });
     }
 
+    pub(crate) fn skip_once(&mut self, check: &str, why: String) {
+        if self.skipped.iter().all(|skipped| skipped.why != why) {
+            self.skip(check, why);
+        }
+    }
+
     /// Notes a check that the file asks for, and that did not run.
     pub fn miss(&mut self, check: &str, why: String) {
         self.checked.retain(|checked| checked != check);
@@ -55,7 +64,8 @@ impl Basis {
         let skipped =
             self.skipped.iter().map(|Skipped { check, why, .. }| ("skipped", format!("{check}: {why}")));
         let refused = self.refused_calls.iter().map(|call| ("refused", call.clone()));
-        checked.into_iter().chain(skipped).chain(refused).collect()
+        let with = self.with_setting.clone().map(|with| ("with", with));
+        checked.into_iter().chain(skipped).chain(refused).chain(with).collect()
     }
 
     /// The first such check.

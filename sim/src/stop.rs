@@ -10,6 +10,7 @@ use crate::exit::Exit;
 
 /// How soon a flag follows its deadline, or the flag of its parent.
 const POLL_EVERY: Duration = Duration::from_millis(20);
+const TURNS_A_LOOK: u64 = 32;
 
 /// A second Ctrl-C ends the process at once.
 static INTERRUPTED: LazyLock<Arc<AtomicBool>> = LazyLock::new(|| {
@@ -67,6 +68,11 @@ impl Stop {
     /// Whether it is time to stop.
     pub fn is_due(&self) -> bool {
         self.flag.load(Ordering::Relaxed) || self.deadline.is_some_and(|deadline| now() >= deadline)
+    }
+
+    /// The same for every turn of a loop. Reading the clock costs a signal while programs run, so most turns do not.
+    pub(crate) fn is_due_at_turn(&self, turn: u64) -> bool {
+        if turn.is_multiple_of(TURNS_A_LOOK) { self.is_due() } else { self.flag.load(Ordering::Relaxed) }
     }
 
     /// A flag that is set soon after that.

@@ -6,13 +6,13 @@ use std::fmt::Debug;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use firedrill_world::{HostIx, Instant, Machine, Now, Seed, Sim, Source};
+use firedrill_world::{FaultId, HostIx, Instant, Machine, Now, Seed, Sim, Source};
 use serde::de::DeserializeOwned;
 
 use crate::clients::Clients;
 use crate::file::Table;
 use crate::scenario::{
-    ANSWERS, ANSWERS_CLIENTS, Args, BOOTS, Belief, CHECKED, CONVERGES, EXITS, EventRow, FactRow,
+    ANSWERS, ANSWERS_CLIENTS, Action, Args, BOOTS, Belief, CHECKED, CONVERGES, EXITS, EventRow, FactRow,
     InvariantRow, LINEARIZABLE, MessageRow, STAYS_UP, Scenario, SettingRow, Severe, Sort, SymbolRow, Verb,
     Vocabulary,
 };
@@ -104,6 +104,16 @@ pub trait System: Clone + Send + Sync + 'static {
         None
     }
 
+    /// Copies this process in the middle of a run, if all of the system is in its memory. Runs then share their beginnings.
+    #[doc(hidden)]
+    fn in_a_copy() -> Option<InACopy> {
+        None
+    }
+
+    /// A fault of [`Words::fault`] begins in a node, or without an action it ends. The node is woken next.
+    #[doc(hidden)]
+    fn suffer(_node: &mut Self::Node, _fault: FaultId, _action: Option<&Action>) {}
+
     /// The files of the real machine that nodes read in the last run on this thread, each with a hash of its content.
     fn files_read() -> BTreeMap<String, String> {
         BTreeMap::new()
@@ -135,7 +145,15 @@ pub enum Note {
     Finished,
     /// The simulation refused the node this call.
     Refused(String),
+    /// The simulation did what this line of `[config]` may rule out. A failure is tried with it too.
+    Strict(&'static str),
+    /// The node ends, and a fault excuses that from this invariant.
+    Excused(&'static str),
 }
+
+/// See [`System::in_a_copy`].
+#[doc(hidden)]
+pub type InACopy = fn(&mut dyn FnMut() -> Vec<u8>) -> Vec<u8>;
 
 /// See [`System::apart`].
 pub type Apart = fn(&mut (dyn FnMut() -> Vec<u8> + Send)) -> Vec<u8>;
@@ -290,6 +308,12 @@ impl<S: System> Words<S> {
         self.vocabulary.verbs.push(verb);
         self.requests.push((verb.name, request));
         self
+    }
+
+    /// A verb whose fault lives inside the nodes it names: see [`System::suffer`].
+    #[doc(hidden)]
+    pub fn fault(&mut self, verb: &'static Verb) {
+        self.vocabulary.verbs.push(verb);
     }
 
     /// What files can say.

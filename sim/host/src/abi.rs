@@ -110,7 +110,11 @@ structures! {
 
 impl Timespec {
     pub(crate) fn of(time: Nanos) -> Self {
-        Self { seconds: time.div_euclid(SECOND) as i64, nanos: time.rem_euclid(SECOND) as i64 }
+        // Dividing 128 bits is slow, and only times after the year 2554 need it.
+        match u64::try_from(time) {
+            Ok(time) => Self { seconds: (time / SECOND as u64) as i64, nanos: (time % SECOND as u64) as i64 },
+            Err(_) => Self { seconds: time.div_euclid(SECOND) as i64, nanos: time.rem_euclid(SECOND) as i64 },
+        }
     }
 
     pub(crate) fn to_nanos(self) -> Result<Nanos, Errno> {

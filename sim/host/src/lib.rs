@@ -16,6 +16,7 @@
 mod abi;
 mod file;
 mod fs;
+mod id_map;
 mod kernel;
 mod loader;
 mod mm;

@@ -222,8 +222,7 @@ fn a_server_may_give_up_on_a_full_disk_and_may_not_crash() {
 file = open('log', 'w')
 while True:
   time.sleep(0.1)
-  print('-', file=file, flush=True)
-  try: os.fsync(file)
+  try: print('-', file=file, flush=True)
   except OSError: {ends}"
         )
     };
@@ -357,10 +356,48 @@ print(len(set(drawn)), 'numbers', drawn)";
 }
 
 #[test]
-fn a_loop_that_sleeps_for_microseconds_wakes_as_often_as_timer_slack_lets_it() {
-    let code = "import time
-end, wakes = time.monotonic() + 0.1, 0
-while time.monotonic() < end: wakes += time.sleep(1e-6) is None
-print('wakes', round(wakes, -2))";
-    assert_told(1, code, &["wakes 2000"]);
+fn a_thread_that_spins_lets_the_one_run_that_it_waits_for_and_the_run_repeats() {
+    let code = "import ctypes, threading, time
+libc, lock = ctypes.CDLL(None), ctypes.c_int()
+libc.pthread_spin_init(ctypes.byref(lock), 0)
+libc.pthread_spin_lock(ctypes.byref(lock))
+threading.Timer(0.1, libc.pthread_spin_unlock, [ctypes.byref(lock)]).start()
+libc.pthread_spin_lock(ctypes.byref(lock))
+print('locked at', time.monotonic())";
+    let Some(first) = python(1, code) else { return };
+    assert!(first.contains("locked at 1000.1"), "{first}");
+    assert_eq!(python(1, code), Some(first));
+}
+
+#[test]
+fn proc_lists_tcp_sockets() {
+    let code = "import socket
+server = socket.create_server(('127.0.0.1', 0x1234))
+client = socket.create_connection(('127.0.0.1', 0x1234))
+for row in open('/proc/net/tcp'): print(*row.split()[1:4:2])";
+    assert_told(1, code, &["0100007F:1234 0A", "0100007F:1234 01"]);
+}
+
+#[test]
+fn a_power_loss_empties_run_and_root_can_keep_its_capabilities() {
+    let script = "ls /run/left /var/left; touch /run/left /var/left; sync
+setpriv --reuid 7 --regid 8 --clear-groups id; exec sleep 100";
+    let config = format!("root = true\nfiles.'s.sh' = '''{script}'''\n[[step]]\nat = '1s'\nrestart = 'a'\n");
+    let told = told(&play(&drill(1, "sh s.sh", &config), 1));
+    let count = |text: &str| told.lines().filter(|line| line.contains(text)).count();
+    let (run, var) = (count("cannot access '/run/left'"), count("cannot access '/var/left'"));
+    assert_eq!((run, var, count("uid=7(lp) gid=8(mail)")), (2, 1, 2), "{told}");
+}
+
+#[test]
+fn a_thread_that_only_dozes_oversleeps_by_less_than_a_millisecond() {
+    let code = "import os, time
+def longest(between):
+  spans = []
+  for _ in range(50):
+    began = time.monotonic(); between(); time.sleep(0.00002); spans.append(time.monotonic() - began)
+  return round(max(spans) * 1e6)
+time.sleep(1)
+print('busy', longest(os.getppid), 'dozing', longest(int))";
+    assert_told(1, code, &["busy 50 dozing 800"]);
 }

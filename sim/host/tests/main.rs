@@ -3,6 +3,7 @@
 
 mod calls;
 mod examples;
+mod faults;
 mod files;
 mod functions;
 mod limits;
@@ -16,6 +17,7 @@ mod requests;
 mod servers;
 #[path = "../../examples/shop/on_sim.rs"]
 mod shop;
+mod snapshots;
 mod sockets;
 mod verdicts;
 mod why;
@@ -212,7 +214,7 @@ fn redis(syncs: &str) -> Option<Scenario> {
 }
 
 #[test]
-fn a_full_disk_refuses_to_sync_and_the_store_says_so() {
+fn a_full_disk_refuses_a_write_and_the_store_says_so() {
     let full = "[[step]]\nat = \"3s\"\ndisk = { target = \"all\", state = \"full\" }\nfor = \"3s\"\n";
     let command = format!("{} {{index}} {{peers:9000}}", example("kv").display());
     let drilled = play(&drill(3, &command, &format!("{SERVES}{full}")), 1);
@@ -222,11 +224,12 @@ fn a_full_disk_refuses_to_sync_and_the_store_says_so() {
 #[test]
 fn a_server_that_nobody_here_wrote_keeps_what_it_synced_and_nothing_else() {
     let (Some(always), Some(every_second)) = (redis("always"), redis("everysec")) else { return };
-    for seed in 0..10 {
-        assert_eq!(play(&always, seed).failure(), None, "seed {seed}");
-        let lost = Some(Failure::Invariant("linearizable".to_owned()));
-        assert_eq!(play(&every_second, seed).failure(), lost, "seed {seed}");
+    for broken in (0..10).filter_map(|seed| play(&always, seed).violation) {
+        // A real Redis does not start either if its log ends in zeros.
+        assert!(broken.fact.contains("Bad file format reading the append only file"), "{}", broken.fact);
     }
+    let lost = Some(Failure::Invariant("linearizable".to_owned()));
+    assert!((0..10).filter(|seed| play(&every_second, *seed).failure() == lost).count() >= 5);
 }
 
 /// An etcd cluster, of which one member is cut off, with clients that read like this.

@@ -187,7 +187,7 @@ waits = {
   'timer': timer,
   'relative': lambda: libc.clock_nanosleep(0, 0, struct.pack('qq', 8, 0), None),
 }
-for name in waits: threading.Thread(target=lambda name=name: [waits[name](), print(me, name, round(time.monotonic()) - 1000)]).start()";
+for name in waits: threading.Thread(target=lambda name=name: [waits[name](), os.write(1, f'{me} {name} {round(time.monotonic()) - 1000}\\n'.encode())]).start()";
     let Some(told) =
         pair(code, "ends = true\n[[step]]\nat = '1s'\nclock_step = { target = 'a', by = '+5s' }")
     else {

@@ -43,9 +43,13 @@ pub(crate) fn found(told: &str) -> String {
 
 /// After a power loss, a program `looks` at something and finds one of these, and each of them with some seed.
 fn finds(first: &str, looks: &str, expected: &[&str]) {
-    let seeds = if expected.len() > 1 { 16 } else { 4 };
-    let after = |seed| found(&power_loss(seed, first, &format!("print('found', {looks})")));
-    let all: BTreeSet<_> = (0..if has_python() { seeds } else { return }).map(after).collect();
+    let mut all = BTreeSet::new();
+    for seed in 0..if has_python() { 100 } else { return } {
+        all.insert(found(&power_loss(seed, first, &format!("print('found', {looks})"))));
+        if seed >= 6 && all.len() >= expected.len() {
+            break;
+        }
+    }
     assert!(all.iter().eq(expected), "{first}: {all:?}");
 }
 
@@ -57,12 +61,15 @@ fn a_power_loss_takes_back_names_whose_folder_was_not_synced() {
     let renames = "write('new', 'new'); write('tmp', 'newer'); os.rename('tmp', 'file')";
     finds(renames, &["newer new", "old -", "old new"]);
     finds(&format!("{renames}; sync()"), &["newer new"]);
-    finds(&format!("{renames}; os.mkdir('other'); sync('other')"), &["newer new"]);
+    finds(&format!("os.mkdir('other'); {renames}; sync('other')"), &["newer new", "old -", "old new"]);
     finds(&format!("{renames}; os.sync()"), &["newer new"]);
     finds("os.unlink('file')", &["- -", "old -"]);
     finds("os.unlink('file'); sync()", &["- -"]);
-    finds("open('file', 'w').write('unsynced')", &[" -", "old -", "unsynced -"]);
-    let undone = "the power loss undid, as no folder was synced since: removed file";
+    finds(
+        "open('file', 'w').write('unsynced')",
+        &[" -", &format!("{} -", "\\u{0}".repeat(8)), "old -", "unsynced -"],
+    );
+    let undone = "the power loss undid, as their directory was not synced: removed file";
     let seeds = if has_python() { 4 } else { 0 };
     let told = (0..seeds).map(|seed| power_loss(seed, "os.unlink('file')", "print('found', read('file'))"));
     assert!(told.into_iter().all(|told| told.contains(undone) == (found(&told) == "old")));
@@ -84,9 +91,13 @@ fn a_power_loss_takes_back_what_was_written_and_not_synced() {
     let opened = |how: &str, then: &str| format!("log = os.open('file', os.{how}); {then}");
     // Whoever only writes loses that, too.
     finds(&opened("O_WRONLY", "os.write(log, b'new')"), "read('file')", &["new", "old"]);
-    // What a file had before it was emptied comes back, and nothing that was never written.
+    // What a file had before it was emptied comes back, and zeros where it has grown without its data.
     let emptied = "os.write(log, b'er'); os.ftruncate(log, 0)";
-    finds(&opened("O_WRONLY | os.O_APPEND", emptied), "read('file')", &["", "old", "older"]);
+    finds(
+        &opened("O_WRONLY | os.O_APPEND", emptied),
+        "read('file')",
+        &["", "old", "old\\u{0}\\u{0}", "older"],
+    );
     // A write that is durable at once says nothing of others.
     let both = "os.write(log, b'g'); os.pwrite(os.open('file', os.O_WRONLY | os.O_SYNC), b'y', 2)";
     finds(&opened("O_WRONLY", both), "read('file')", &["gly", "oly"]);
@@ -106,8 +117,16 @@ fn a_sync_makes_durable_what_was_there_when_it_began() {
   other.join()"
         )
     };
-    finds(&meanwhile("os.write(log, b' one')", "os.fsync(log)"), "read('file')", &["older", "older one"]);
-    finds(&meanwhile("os.write(log, b' one')", "os.sync()"), "read('file')", &["older", "older one"]);
+    finds(
+        &meanwhile("os.write(log, b' one')", "os.fsync(log)"),
+        "read('file')",
+        &["older", "older one", "older\\u{0}\\u{0}\\u{0}\\u{0}"],
+    );
+    finds(
+        &meanwhile("os.write(log, b' one')", "os.sync()"),
+        "read('file')",
+        &["older", "older one", "older\\u{0}\\u{0}\\u{0}\\u{0}"],
+    );
     finds(&meanwhile("os.mkdir('made')", "sync()"), "os.path.exists('made')", &["False", "True"]);
 }
 

@@ -36,7 +36,7 @@ def answer(line):
 server = socket.create_server(("", 9000))
 while True:
     with server.accept()[0] as client:
-        try: client.sendall(answer(client.recv(99).decode()).encode() + b"\r\n")
+        try: client.sendall(answer(client.makefile(newline="").readline()).encode() + b"\r\n")
         except (OSError, ValueError): pass
 "#;
 
@@ -243,7 +243,10 @@ fn two_causes_of_one_exit_are_two_failures_and_each_keeps_its_identity() {
         let small = Path::new(failed["file"].as_str().unwrap());
         let run = json("run", small, "");
         assert_eq!(run["identity"], failed["identity"]);
-        assert!(run["last_lines"][0].as_str().unwrap().starts_with("error: "), "{run}");
+        assert!(
+            run["last_lines"].as_array().unwrap().last().unwrap().as_str().unwrap().starts_with("error: "),
+            "{run}"
+        );
         let text = fs::read_to_string(small).unwrap();
         for (fails, code) in [(failed["identity"].to_string(), 0), (format!("\"stays_up: {other}\""), 1)] {
             fs::write(small, format!("fails = {fails}\n{text}")).unwrap();
@@ -380,5 +383,94 @@ fn a_program_that_needs_io_uring_is_not_blamed() {
         );
         let (code, _, err) = call("run", &drill("io-uring", 1, &needs), "-q");
         assert!(code == 2 && err.contains("io_uring_setup"), "{err}");
+    }
+}
+
+#[test]
+fn a_node_that_ignores_stop_is_named() {
+    let stop = "[[step]]\nat = \"1s\"\nstop = \"a\"\n";
+    let deaf = "program = \"sh -c 'trap : TERM; while :; do sleep 1; done'\"\n";
+    ends("ignores-stop", 1, &format!("{deaf}{stop}"), 0, "a was asked to stop, and did not end");
+    let run = ends("stops", 1, &format!("program = \"sleep 1000\"\n{stop}"), 0, "stays_up");
+    assert!(!run["basis"].to_string().contains("did not end"), "{}", run["basis"]);
+}
+
+#[test]
+fn a_refused_call_excuses_no_failure_of_a_program_that_went_on_without_it() {
+    if !has_python() {
+        return;
+    }
+    let gives_up = |between: &str| {
+        format!(
+            "program = \"{PYTHON} -Sc 'import ctypes, socket; ctypes.CDLL(None).syscall(425, 8, 0); {between} raise SystemExit(1)'\"\n"
+        )
+    };
+    ends("goes-on", 1, &gives_up("socket.socket().listen();"), 1, "stays_up");
+    assert_eq!(call("run", &drill("needs-it", 1, &gives_up("")), "").0, 2);
+    let diagnoses = format!("program = \"{PYTHON} -Sc 'import socket; socket.socket(16, 3, 4)'\"\n");
+    let (code, out, err) = call("run", &drill("diagnoses", 1, &diagnoses), "");
+    assert!(code == 2 && err.contains("netlink"), "{out}{err}");
+}
+
+#[test]
+fn a_failure_after_a_power_loss_says_whether_ext4_has_it_too() {
+    // It syncs so much of what it writes, and then demands all of it back.
+    let server = |synced: &str| {
+        format!(
+            "program = 'sh s.sh'\nfiles.'s.sh' = '''\nif [ -e booted ]; then grep -q kept data/log || exit 1\n\
+             else mkdir data; touch booted; sync; echo kept >data/log; sync {synced}; fi; exec sleep 99'''\n{}",
+            power_loss("a")
+        )
+    };
+    for (name, synced, says) in [("name", "data/log", "passes"), ("data", "data", "fails in the same way")] {
+        let file = drill(&format!("unsynced-{name}"), 1, &server(synced));
+        let mut runs = (0..20).map(|seed| json("run", &file, &format!("--seed {seed}")));
+        let told = format!("file_system = \"ext4\" in [config], this seed {says}");
+        assert!(runs.any(|run| run["exit_code"] == 1 && run["basis"]["with_setting"] == told), "{name}");
+    }
+}
+
+#[test]
+fn a_fault_excuses_an_exit_for_ten_seconds_and_the_verdict_says_so() {
+    let ends_after = |seconds: u32| {
+        format!(
+            "program = \"sh -c 'sleep 2; echo x >file; sleep {seconds}; exit 1'\"\n\
+             [[step]]\nat = '1s'\ndisk = {{ target = 'a', state = 'full' }}\nfor = '2s'\n"
+        )
+    };
+    for (seconds, code, says) in [(9, 0, "a gave up after a fault"), (11, 1, "stays_up on sh")] {
+        let file = drill(&format!("gives-up-{seconds}"), 1, &ends_after(seconds));
+        let text = fs::read_to_string(&file).unwrap();
+        let longer =
+            text.lines().map(|line| if line.starts_with("time_limit") { "time_limit = '20s'" } else { line });
+        fs::write(&file, longer.collect::<Vec<_>>().join("\n")).unwrap();
+        let run = json("run", &file, "");
+        assert!(
+            run["exit_code"] == code && format!("{} {}", run["identity"], run["basis"]).contains(says),
+            "{run}"
+        );
+    }
+}
+
+#[test]
+fn the_last_words_of_an_earlier_boot_are_no_cause() {
+    let script = "program = \"sh -c '[ -e booted ] && echo refuses to start && exit 1; touch booted; sync; sleep 0.9; echo fatal; sleep 9'\"\n";
+    ends("earlier-boot", 1, &format!("{script}[[step]]\nat = '1s'\nrestart = 'a'\n"), 1, "refuses to start");
+}
+
+#[test]
+fn a_fault_that_names_nothing_is_told_also_among_many_runs() {
+    let step = |action: &str| {
+        format!("program = \"sh -c 'echo x >wal; sleep 99; :'\"\n[[step]]\nat = '1s'\n{action}\n")
+    };
+    let file = drill("no-such-process", 1, &step("crash = { target = 'a', process = 'slep' }"));
+    assert!(call("run", &file, "").1.contains("no process is called slep; there are: sh, sleep"));
+    assert!(call("run", &file, "--seeds 0..2").1.contains("had no effect with seed 1: crash a, only slep"));
+    for (name, action) in [
+        ("process-by-path", "crash = { target = 'a', process = '/bin/sleep' }"),
+        ("file-by-path", "corrupt_file = { target = 'a', file = './wal' }"),
+    ] {
+        let run = json("run", &drill(name, 1, &step(action)), "");
+        assert_eq!(run["ineffective_faults"], serde_json::json!([]), "{name}");
     }
 }

@@ -14,6 +14,9 @@ use crate::system::Apart;
 /// A process of its own is worth its start only for several seeds.
 const SEEDS_APART: u64 = 8;
 
+/// See [`Draws::tester`].
+pub type Tester<'a, D> = Box<dyn FnMut(u64, &D, bool, &Stop) -> Result<Tested, Halt> + 'a>;
+
 /// The random drills of a back end.
 pub trait Draws: Drills + Send + Sync {
     /// The report of a campaign of them that has not begun.
@@ -24,6 +27,11 @@ pub trait Draws: Drills + Send + Sync {
     /// # Errors
     /// Why it has no outcome.
     fn test(&self, seed: u64, drill: &Self::Drill, for_corpus: bool, stop: &Stop) -> Result<Tested, Halt>;
+
+    /// The same for one drill after the other, which may share their beginnings.
+    fn tester(&self) -> Tester<'_, Self::Drill> {
+        Box::new(|seed, drill, for_corpus, stop| self.test(seed, drill, for_corpus, stop))
+    }
 
     /// The drill, to be looked at, and where it runs.
     fn open(&self, drill: Self::Drill) -> (Arc<dyn Drill>, &'static str);
@@ -112,19 +120,14 @@ where
         let turns: Vec<_> = batch.iter().map(|(place, _)| corpus.turn(*place)).collect();
         let drills: Vec<_> = batch.iter().map(|(place, seed)| corpus.drill(draws, *place, *seed)).collect();
         let play = || {
-            let mut all: Vec<Tested> = Vec::new();
+            let (mut all, mut test): (Vec<Tested>, _) = (Vec::new(), draws.tester());
             for (&(place, seed), drill) in batch.iter().zip(&drills) {
                 let is_file = corpus.file(place).is_some();
                 let has_failed = all.last().is_some_and(|tested| tested.failure.is_some());
                 if fail_fast && has_failed || !is_file && stops.begin.is_due() {
                     break;
                 }
-                match draws.test(
-                    seed,
-                    drill,
-                    corpus.is_on(),
-                    if is_file { &stops.all } else { &stops.finish },
-                ) {
+                match test(seed, drill, corpus.is_on(), if is_file { &stops.all } else { &stops.finish }) {
                     Ok(tested) => all.push(tested),
                     Err(Halt::Stopped(_)) => break,
                     Err(halt) => return Err(halt.reasons().join("; ")),

@@ -13,7 +13,7 @@ mod tested;
 
 pub use self::finding::{Finding, look};
 pub(crate) use self::finding::{name, origin};
-pub use self::generator::{Draws, Generator, Steered, Stops};
+pub use self::generator::{Draws, Generator, Steered, Stops, Tester};
 pub use self::kept::Kept;
 pub use self::page::page;
 pub use self::play::{Job, Plan, Progress, Wish, play};

@@ -171,6 +171,12 @@ impl<'b> Teller<'_, 'b> {
                             seeds.from
                         )?;
                     }
+                    // A mistyped name would pass for ever.
+                    for (fault, _) in played.outcome.ineffective.iter().filter(|_| passed) {
+                        let seed = all_pass
+                            .map_or_else(String::new, |_| format!(" with seed {}", played.outcome.seed));
+                        writeln!(out, "    {} had no effect{seed}: {fault}", paint(FAINT, "!"))?;
+                    }
                     if !passed || self.alone {
                         write!(out, "{}", page(if passed { Detail::Basis } else { Detail::Verdict }))?;
                     }

@@ -120,13 +120,16 @@ impl Variation {
 
     pub(super) fn leaves_out(&self, step: StepIx, action: &Action, now: Instant) -> bool {
         // A `heal` or a `restart` may be what saves a future.
-        let is_fault = || action.verb.lasts() || action.is("kill") || action.is("stop");
+        let is_fault = || action.verb.lasts() || crate::fuzz::GOES_DOWN.contains(&action.verb.name);
         self.plan(step) == Plan::LeaveOut || (self.until.is_some_and(|until| now > until) && is_fault())
     }
 
     /// Takes note that a step does not act.
     pub(super) fn leave_out(&mut self, step: StepIx, action: &Action, cast: Cast) {
         self.changes.insert((step, Change::LeftOut));
+        if action.is("crash") {
+            self.spared.extend(action.args.named());
+        }
         let Act::Does(faults) = action.verb.act else { return };
         for fault in &faults(&action.args, cast) {
             if let Fault::Kill(host) | Fault::Stop(host) = fault {

@@ -119,13 +119,7 @@ impl<'s, L: Levers> Conductor<'s, L> {
 
     /// Puts on the agenda what the file gives a time for.
     pub fn begin(&mut self) {
-        for (ix, step) in self.script.steps.iter().enumerate() {
-            match &step.start {
-                Start::At(at) => self.schedule(StepIx(ix), Instant::ZERO.after(*at), None),
-                Start::AfterEvent(..) if ix == 0 => self.levers.arm(StepIx(0)),
-                Start::AfterEvent(..) | Start::AfterStep(..) => {}
-            }
-        }
+        self.begin_steps(0);
         for (ix, expect) in self.script.expects.iter().enumerate() {
             match expect.from {
                 None => self.open(ix, Instant::ZERO),
@@ -141,6 +135,34 @@ impl<'s, L: Levers> Conductor<'s, L> {
             }
             if let Window::By(by) = expect.window {
                 self.expect_by(ix, Instant::ZERO.after(by));
+            }
+        }
+    }
+
+    /// Goes on with another script, which begins with the same `common` steps. None of the others has had an influence so far.
+    pub(super) fn adopt(
+        &mut self,
+        script: Script<'s, L::Event, L::Fact>,
+        common: usize,
+        branch: Option<Branch>,
+    ) {
+        self.seeds = seeds(&script, &self.seed);
+        self.progress.resize(script.steps.len(), Progress::default());
+        self.script = script;
+        let due = self.agenda.take_steps().into_iter().filter(|(step, ..)| step.0 < common);
+        due.for_each(|(step, at, there)| self.schedule(step, at, there));
+        self.begin_steps(common);
+        branch
+            .into_iter()
+            .for_each(|branch| self.agenda.enter(branch.at, Place::Branch, Due::Branch(branch)));
+    }
+
+    fn begin_steps(&mut self, first: usize) {
+        for (ix, step) in self.script.steps.iter().enumerate().skip(first) {
+            match &step.start {
+                Start::At(at) => self.schedule(StepIx(ix), Instant::ZERO.after(*at), None),
+                Start::AfterEvent(..) if ix == 0 => self.levers.arm(StepIx(0)),
+                Start::AfterEvent(..) | Start::AfterStep(..) => {}
             }
         }
     }

@@ -4,11 +4,13 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::time::Duration;
 
 use firedrill_world::HostIx;
 
 use super::outcome::{Judged, Options};
 use super::play::{Unplayed, check, judge, roles};
+use super::snapshot::{self, Snapshot};
 use crate::file::{Report, Resolver};
 use crate::fuzz::{drawn, spare};
 use crate::scenario::{Scenario, Vocabulary};
@@ -55,6 +57,17 @@ pub trait Driver: Clone + Send + Sync + 'static {
     /// Why there is no outcome. A drill that fails has one.
     fn judge(&self, scenario: &Scenario, options: Options, stop: &Stop) -> Result<Judged, Unplayed>;
 
+    /// Plays a scenario up to a moment, if runs can go on from copies of that.
+    fn snapshot(
+        &self,
+        _scenario: &Scenario,
+        _options: Options,
+        _at: Duration,
+        _stop: &Stop,
+    ) -> Option<Box<dyn Snapshot>> {
+        None
+    }
+
     /// The hosts that random drills must not end.
     fn spared(&self, scenario: &Scenario) -> Vec<HostIx>;
 
@@ -94,6 +107,16 @@ impl<S: System> Driver for S {
 
     fn judge(&self, scenario: &Scenario, options: Options, stop: &Stop) -> Result<Judged, Unplayed> {
         judge(self, scenario, options, stop)
+    }
+
+    fn snapshot(
+        &self,
+        scenario: &Scenario,
+        options: Options,
+        at: Duration,
+        stop: &Stop,
+    ) -> Option<Box<dyn Snapshot>> {
+        snapshot::take(self, scenario, options, at, stop)
     }
 
     fn spared(&self, scenario: &Scenario) -> Vec<HostIx> {

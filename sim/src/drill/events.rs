@@ -16,7 +16,7 @@ use crate::system::About;
 /// The events of one run.
 #[non_exhaustive]
 pub struct Events<'s> {
-    scenario: &'s Scenario,
+    pub(super) scenario: &'s Scenario,
     keeps_story: bool,
     /// The steps that wait for an event.
     pub armed: Vec<StepIx>,

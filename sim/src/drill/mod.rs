@@ -17,9 +17,12 @@ mod levers;
 mod nodes;
 mod outcome;
 mod play;
+mod player;
 mod repeat;
 mod settings;
+mod shared_boot;
 mod simulated;
+mod snapshot;
 mod standing;
 mod targets;
 #[cfg(test)]
@@ -49,8 +52,13 @@ pub use outcome::{Beliefs, Firing, Options, Outcome};
 #[doc(hidden)]
 pub use play::Unplayed;
 pub use play::{check, is_outcome, run};
+pub(crate) use player::Player;
 pub(crate) use repeat::parting;
 pub use repeat::{Parting, run_twice};
+pub(crate) use shared_boot::{SEEDS_A_BOOT, SHARED_BOOT, shared_boot};
+#[doc(hidden)]
+pub use snapshot::Snapshot;
+pub(crate) use snapshot::{alike_until, first_influence};
 pub use standing::{Standing, Token};
 pub use targets::Hosts;
 pub use trail::Mark;

@@ -112,6 +112,8 @@ pub struct Judged {
     pub void: Option<Report>,
     /// What each mark was, in words, where the driver knows more than its trigger.
     pub labels: Vec<String>,
+    /// See [`Note::Strict`](crate::Note::Strict).
+    pub(crate) kinder: Option<&'static str>,
 }
 
 impl Judged {
@@ -135,6 +137,7 @@ impl Judged {
             events: BTreeSet::new(),
             void: None,
             labels: Vec::new(),
+            kinder: None,
         }
     }
 

@@ -5,13 +5,14 @@ use std::cell::{Cell, RefCell};
 use std::panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind};
 use std::time::Duration;
 
-use firedrill_world::{HostIx, Instant};
+use firedrill_world::{HostIx, Instant, Seed};
 
 use super::branch::Branch;
 use super::conductor::{Conductor, Script};
 use super::levers::{Levers, Run};
 use super::outcome::{Judged, Options, Outcome, Phases};
 use super::settings::Settings;
+use super::shared_boot::{SEEDS_A_BOOT, shared_boot};
 use super::simulated::{DISK, Simulated, judged};
 use crate::file::{Problems, Report};
 use crate::outcome::{EntryKind, Violation};
@@ -72,39 +73,110 @@ pub(super) fn judge<S: System>(
     options: Options,
     stop: &Stop,
 ) -> Result<Judged, Unplayed> {
-    let settings = Settings::new(scenario).map_err(Unplayed::Invalid)?;
-    let _alone = S::alone();
-    let options = Options { inputs_max: options.inputs_max.or(Some(inputs_max::<S>(scenario))), ..options };
     let words = Words::of_system();
-    let seed = Branch::seed(options.branch, options.seed.unwrap_or(scenario.seed));
-    let began = caught(|| Simulated::new(system, scenario, settings, &words, &seed, options, stop));
-    let cluster = match began {
-        Ok(cluster) => cluster,
-        // Nodes boot when a run begins.
-        Err(panic) => {
-            return Ok(Judged::of(
-                scenario,
-                Outcome { violation: Some(*panic), ..Outcome::blank(options.seed.unwrap_or(scenario.seed)) },
-            ));
+    match Playing::begin(system, scenario, &words, options, stop, false)? {
+        Ok(playing) => playing.finish(),
+        Err(panic) => Ok(Judged::of(
+            scenario,
+            Outcome { violation: Some(*panic), ..Outcome::blank(options.seed.unwrap_or(scenario.seed)) },
+        )),
+    }
+}
+
+/// A run that has begun.
+pub(super) struct Playing<'s, S: System> {
+    conductor: Conductor<'s, Simulated<'s, S>>,
+    scenario: &'s Scenario,
+    /// What all draws come from, and the seed that the run goes by.
+    seed: (Seed, u64),
+    /// Last, so that the nodes are gone before another run begins.
+    _alone: Box<dyn Any>,
+}
+
+/// With a limit on inputs, unless there is one.
+fn limited<S: System>(options: Options, scenario: &Scenario) -> Options {
+    Options { inputs_max: options.inputs_max.or(Some(inputs_max::<S>(scenario))), ..options }
+}
+
+/// Only programs have a [`shared_boot`]. To another system the key may mean anything.
+fn parts_at<S: System>(scenario: &Scenario) -> Option<Instant> {
+    S::in_a_copy().and(shared_boot(scenario)).map(|until| Instant::ZERO.after(until))
+}
+
+impl<'s, S: System> Playing<'s, S> {
+    /// Boots the nodes, of which one may panic. A run that `may_branch` can be given another future later on.
+    pub(super) fn begin(
+        system: &S,
+        scenario: &'s Scenario,
+        words: &'s Words<S>,
+        options: Options,
+        stop: &'s Stop,
+        may_branch: bool,
+    ) -> Result<Result<Self, Box<Violation>>, Unplayed> {
+        let settings = Settings::new(scenario).map_err(Unplayed::Invalid)?;
+        let _alone = S::alone();
+        let (own, is_shared) = (options.seed.unwrap_or(scenario.seed), parts_at::<S>(scenario).is_some());
+        let mut seed = Branch::seed(options.branch, if is_shared { own - own % SEEDS_A_BOOT } else { own });
+        if options.branch.is_none() && (is_shared || may_branch) {
+            seed = seed.branchable();
         }
-    };
-    let mut conductor =
-        Conductor::new(Script::of(scenario, DISK), &seed.fork("drill"), cluster).branching(options.branch);
-    let mut phases = Phases { within: recovers_within::<S>(scenario), ..Phases::default() };
-    if let Err(panic) = caught(|| play(&mut conductor, scenario, &mut phases)) {
-        conductor.levers.panicked(*panic);
+        let options = limited::<S>(options, scenario);
+        Ok(caught(|| {
+            let cluster = Simulated::new(system, scenario, settings, words, &seed, options, stop);
+            let mut conductor = Conductor::new(Script::of(scenario, DISK), &seed.fork("drill"), cluster)
+                .branching(options.branch);
+            conductor.begin();
+            conductor.levers.admit_clients(&mut conductor.agenda);
+            conductor
+        })
+        .map(|conductor| Self { conductor, scenario, seed: (seed, own), _alone }))
     }
-    // Settings that steps brought in another order than the file's may not go together.
-    let problems = std::mem::take(&mut conductor.levers.settings.problems);
-    problems.finish(&scenario.files, Some(())).map_err(Unplayed::Invalid)?;
-    if conductor.levers.is_stopped {
-        return Err(Unplayed::Stopped(conductor.levers.now()));
+
+    /// Plays what comes before a moment of the drill. Returns whether the run goes on.
+    pub(super) fn hold_at(&mut self, at: Instant) -> bool {
+        caught(|| self.run_to(at)).is_ok_and(|run| run.is_continue())
     }
-    let unsupported = conductor.levers.unsupported.clone();
-    let mut judged = judged(conductor, &phases);
-    let fails = judged.outcome.failure().is_some() && !judged.outcome.is_as_told(scenario);
-    judged.void = unsupported.filter(|_| fails).map(|lack| no_outcome(scenario, judged.outcome.seed, &lack));
-    Ok(judged)
+
+    /// Goes on as the run of another scenario, which has been the same so far, and begins with the same `common` steps.
+    pub(super) fn adopt(&mut self, scenario: &'s Scenario, common: usize, options: Options, stop: &'s Stop) {
+        (self.scenario, self.seed.1) = (scenario, options.seed.unwrap_or(scenario.seed));
+        self.conductor.levers.adopt(scenario, limited::<S>(options, scenario), stop);
+        self.conductor.adopt(Script::of(scenario, DISK), common, options.branch);
+    }
+
+    fn run_to(&mut self, until: Instant) -> Run {
+        if let Some(parting) = parts_at::<S>(self.scenario).filter(|parting| *parting < until) {
+            self.conductor.run_to(parting)?;
+            self.seed.0.part(self.seed.1);
+        }
+        self.conductor.run_to(until)
+    }
+
+    /// Plays the rest, and judges the run.
+    pub(super) fn finish(mut self) -> Result<Judged, Unplayed> {
+        let scenario = self.scenario;
+        let mut phases = Phases { within: recovers_within::<S>(scenario), ..Phases::default() };
+        let played = caught(|| {
+            self.run_to(Instant::ZERO.after(scenario.time_limit))?;
+            after_the_drill(&mut self.conductor, &mut phases)
+        });
+        let cluster = &mut self.conductor.levers;
+        if let Err(panic) = played {
+            cluster.panicked(*panic);
+        }
+        // Settings that steps brought in another order than the file's may not go together.
+        let problems = std::mem::take(&mut cluster.settings.problems);
+        problems.finish(&scenario.files, Some(())).map_err(Unplayed::Invalid)?;
+        if cluster.is_stopped {
+            return Err(Unplayed::Stopped(cluster.now()));
+        }
+        let unsupported = cluster.unsupported.clone();
+        let mut judged = judged(self.conductor, &phases);
+        let fails = judged.outcome.failure().is_some() && !judged.outcome.is_as_told(scenario);
+        judged.void =
+            unsupported.filter(|_| fails).map(|lack| no_outcome(scenario, judged.outcome.seed, &lack));
+        Ok(judged)
+    }
 }
 
 /// Why a run that failed says nothing of the system.
@@ -156,15 +228,11 @@ fn inputs_max<S: System>(scenario: &Scenario) -> u64 {
     (scenario.time_limit + within * 2).as_secs().max(1) * scenario.hosts.len() as u64 * A_SECOND
 }
 
-/// The drill, then the recovery. Breaks when an invariant does.
-fn play<'s, S: System>(
+/// The recovery. Breaks when an invariant does.
+fn after_the_drill<'s, S: System>(
     conductor: &mut Conductor<'s, Simulated<'s, S>>,
-    scenario: &Scenario,
     phases: &mut Phases,
 ) -> Run {
-    conductor.begin();
-    conductor.levers.admit_clients(&mut conductor.agenda);
-    conductor.run_to(Instant::ZERO.after(scenario.time_limit))?;
     conductor.end_drill();
     conductor.levers.admit_clients(&mut conductor.agenda);
     let cluster = &mut conductor.levers;

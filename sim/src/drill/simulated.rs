@@ -32,10 +32,13 @@ use crate::scenario::{
 use crate::stop::Stop;
 use crate::system::{About, Boot, Cluster, Invariant, Invariants, System, When, Words, judges};
 
+mod at_boot;
 mod basis;
 mod clients;
+mod inside;
 mod judged;
 
+use self::at_boot::AtBoot;
 pub(super) use self::judged::judged;
 
 /// A good disk. A write takes longer than a message, as on most machines, so a process can die after one and before the other.
@@ -84,6 +87,9 @@ pub(super) struct Simulated<'s, S: System> {
     basis: Basis,
     /// Who has done its work.
     finished: BTreeSet<HostIx>,
+    at_boot: AtBoot,
+    /// See [`Note::Strict`](crate::Note::Strict).
+    kinder: Option<&'static str>,
     stop: &'s Stop,
     /// Whether that has ended the run.
     pub(super) is_stopped: bool,
@@ -108,9 +114,11 @@ impl<'s, S: System> Simulated<'s, S> {
         let (system, addresses) = (system.clone(), Arc::<[_]>::from_iter(hosts.iter().map(|host| host.addr)));
         let configs = Arc::clone(&settings.configs);
         let names: Vec<String> = scenario.hosts.iter().map(|host| host.name.clone()).collect();
+        let at_boot = AtBoot::default();
+        let faults = at_boot.clone();
         let boot = move |boot: firedrill_world::Boot<'_, <S::Node as Machine>::Record>| {
             let config = &configs.lock().unwrap_or_else(PoisonError::into_inner)[boot.host.0];
-            system.boot(Boot {
+            let mut node = system.boot(Boot {
                 host: boot.host,
                 boot: boot.boot,
                 hosts: &addresses,
@@ -121,7 +129,9 @@ impl<'s, S: System> Simulated<'s, S> {
                 config,
                 recovered: boot.recovered,
                 written_ago: boot.written_ago,
-            })
+            });
+            faults.hand_to::<S>(boot.host, &mut node);
+            node
         };
         let servers = settings.all.iter().filter(|(_, config)| S::serves_clients(config));
         let servers: BTreeSet<usize> = servers.map(|(host, _)| host.0).collect();
@@ -175,9 +185,16 @@ impl<'s, S: System> Simulated<'s, S> {
             basis: Basis::default(),
             finished: BTreeSet::new(),
             events: Events::new(scenario, options.story),
+            at_boot,
+            kinder: None,
             stop,
             is_stopped: false,
         }
+    }
+
+    /// Goes on as the run of another scenario, which has been the same so far.
+    pub(super) fn adopt(&mut self, scenario: &'s Scenario, options: Options, stop: &'s Stop) {
+        (self.scenario, self.events.scenario, self.options, self.stop) = (scenario, scenario, options, stop);
     }
 
     /// Takes note of what happened since the last look.
@@ -356,7 +373,7 @@ impl<S: System> Levers for Simulated<'_, S> {
 
     fn look(&mut self, _agenda: &mut Agenda<Turn>) -> Run {
         self.take_note();
-        self.is_stopped = self.stop.is_due();
+        self.is_stopped |= self.stop.is_due_at_turn(self.watch.inputs);
         let is_over =
             self.is_stopped || self.events.violation.is_some() || !self.settings.problems.is_empty();
         if is_over { Run::Break(()) } else { Run::Continue(()) }
@@ -399,6 +416,7 @@ impl<S: System> Levers for Simulated<'_, S> {
     fn apply(&mut self, fault: Fault, _agenda: &mut Agenda<Turn>) -> Trace {
         if let Fault::Start { host, .. } = fault {
             self.booted[host.0] = true;
+            self.note_unstopped(host);
             self.stopping.remove(&host);
         } else if let Fault::Stop(host) = fault {
             self.stopping.insert(host);
@@ -408,12 +426,16 @@ impl<S: System> Levers for Simulated<'_, S> {
     }
 
     /// Asks nodes something by a verb of the system's own. Whether anybody was there to be asked.
-    fn own(&mut self, action: &Action, _token: Token, _agenda: &mut Agenda<Turn>) -> Vec<Trace> {
+    fn own(&mut self, action: &Action, token: Token, _agenda: &mut Agenda<Turn>) -> Vec<Trace> {
         let asked = self.words.requests.iter().find(|(name, _)| *name == action.verb.name);
-        let Some((_, request)) = asked else { return Vec::new() };
+        let Some((_, request)) = asked else { return self.begin_inside(action, token) };
         let args = &action.args;
         let ask = |host| self.sim.request(host, request(args), &mut self.watch).is_some();
         args.named().map(ask).map(Trace::Acted).collect()
+    }
+
+    fn end_own(&mut self, token: Token) {
+        self.end_inside(token);
     }
 
     fn carry_out(&mut self, Turn { client, round }: Turn, agenda: &mut Agenda<Turn>) {

@@ -1,4 +1,4 @@
-//! Drills drawn from seeds.
+//! Faults drawn from seeds.
 //!
 //! What a drill does is drawn from the rows of the verbs, by the kinds of their keys. So a new verb is fuzzed from the day on
 //! which it has a row. What is drawn is an ordinary scenario: a failure is written as a file, and replays after the generator
@@ -7,22 +7,39 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use firedrill_world::{HostIx, LinkSpec, Rng, Seed};
+use firedrill_world::{HostIx, Rng, Seed};
 
 use crate::file::{Form, Key, Span, Table};
 use crate::scenario::{
-    ANSWERS, Act, Action, CHECKED, ClientLoad, Host, Pattern, Scenario, SettingRow, Severe, Start, Step,
-    Subject, Target, Value, Verb, Vocabulary, made_up,
+    ANSWERS, Act, Action, Pattern, Scenario, SettingRow, Severe, Start, Step, Subject, Target, Value, Verb,
+    Vocabulary,
 };
 
-/// Fewest and most hosts of a drawn drill.
-const HOSTS: (u64, u64) = (2, 6);
 /// Fewest and most faults, those that bring a node back aside.
 const FAULTS: (u64, u64) = (1, 5);
-/// Shortest and longest drill, in milliseconds.
-const LASTS_MS: (u64, u64) = (20_000, 60_000);
+/// The same for programs, beside those [whose turn it is](super::programs).
+const FAULTS_OF_PROGRAMS: (u64, u64) = (1, 3);
 /// Between the start and the first fault, and no more than a quarter of the drill: a cluster that has never been whole fails for reasons of its own.
 const CALM_MS: u64 = 5_000;
+
+/// Faults that a healthy machine does not have. `survives` in `[config]` asks for them.
+const SEVERE: [&str; 3] = ["disk_error", "corrupt_file", "truncate_file"];
+/// The verbs after which a node is down.
+pub(crate) const GOES_DOWN: [&str; 3] = ["kill", "stop", "crash"];
+
+pub(super) fn is_for_programs(words: &Vocabulary) -> bool {
+    words.verb("fail_sync").is_some()
+}
+
+/// Whether a node may give up after this verb, as many do when their disk fails.
+pub(super) fn may_give_up(verb: &str) -> bool {
+    ["disk", "fail_sync", "dns_failure"].contains(&verb) || SEVERE.contains(&verb)
+}
+
+/// Whether a node may be down after it.
+pub(super) fn fells(verb: &str) -> bool {
+    GOES_DOWN.contains(&verb) || may_give_up(verb)
+}
 
 /// Words for hosts that are not drawn by themselves: for one host there are names, and the others have a place of their own.
 const NOT_DRAWN: [&str; 4] = ["any", "down", "next", "there"];
@@ -34,6 +51,7 @@ pub(super) fn is_drawn(verb: &Verb, words: &Vocabulary) -> bool {
         "restart" | "add_node" => false,
         "corrupt_frames" => survives(Severe::CorruptMessages),
         "replay_frames" => survives(Severe::ReplayedMessages),
+        name if SEVERE.contains(&name) && is_for_programs(words) => false,
         _ => !matches!(verb.act, Act::Ends(_)),
     }
 }
@@ -42,58 +60,22 @@ pub(super) fn is_drawn(verb: &Verb, words: &Vocabulary) -> bool {
 fn is_mild(key: &str, value: &str, words: &Vocabulary) -> bool {
     match (key, value) {
         ("lose_disk", _) => words.survives.contains(&Severe::LostDisk),
+        ("port", _) => !is_for_programs(words),
         ("state", "unsynced") => words.survives.contains(&Severe::UnsyncedDisk),
         _ => true,
     }
-}
-
-/// The drill of a seed. `like` gives it everything but its seed, steps and expectations.
-///
-/// Its faults may keep a check from running. That is not the system's fault, so it does not fail the drill.
-pub fn draw(seed: u64, words: &Vocabulary, like: Option<&Scenario>) -> Scenario {
-    let mut scenario = drawn(seed, words, like);
-    if words.invariants.iter().any(|row| row.name == CHECKED.name) {
-        scenario.off.entry(CHECKED.name.to_owned()).or_insert_with(|| "the faults are random".to_owned());
-    }
-    scenario
-}
-
-/// The same for a campaign, which counts the drills that missed a check.
-pub(crate) fn drawn(seed: u64, words: &Vocabulary, like: Option<&Scenario>) -> Scenario {
-    let mut draw = Draw { rng: Seed::from_u64(seed).fork("fuzz").rng(), words };
-    let mut scenario = like.cloned().unwrap_or_else(|| {
-        let many = usize::try_from(draw.between(HOSTS)).unwrap_or(2);
-        let host = |n| Host { name: made_up(n, many), from_start: true, wall_offset_us: 0 };
-        blank((0..many).map(host).collect())
-    });
-    scenario.name = format!("seed-{seed}");
-    scenario.about = format!("Drawn from seed {seed}.");
-    (scenario.seed, scenario.steps, scenario.expects) = (seed, Vec::new(), Vec::new());
-    (scenario.fails, scenario.campaign) = (None, None);
-    let limit_ms = match like {
-        Some(like) => u64::try_from(like.time_limit.as_millis()).unwrap_or(u64::MAX),
-        None => draw.between(LASTS_MS),
-    };
-    scenario.time_limit = Duration::from_millis(limit_ms);
-    let mut planned = draw.faults(scenario.hosts.len(), limit_ms);
-    let mut settings = Draw { rng: Seed::from_u64(seed).fork("settings").rng(), words };
-    planned.extend(settings.differ(&mut scenario).map(|(at_ms, restart)| (at_ms, None, restart)));
-    scenario.steps = in_order(planned);
-    // The first step has its moment: an event that it waited for would come before the cluster is whole.
-    scenario.steps.iter_mut().skip(1).for_each(|step| draw.aim(step));
-    end_in_time(&mut scenario);
-    if let Some(restart) = words.verb("restart").filter(|_| may_end_below_quorum(&scenario, words)) {
-        let again = Action::new(restart).with("target", Target::DOWN);
-        scenario.steps.push(at(Duration::from_millis(limit_ms - 1), again));
-    }
-    scenario
 }
 
 /// The steps of a seed for a scenario of another back end: faults of these verbs, each at a fixed moment.
 #[doc(hidden)]
 pub fn faults<E>(seed: u64, words: &Vocabulary, hosts: usize, time_limit: Duration) -> Vec<Step<E>> {
     let mut draw = Draw { rng: Seed::from_u64(seed).fork("fuzz").rng(), words };
-    in_order(draw.faults(hosts, u64::try_from(time_limit.as_millis()).unwrap_or(u64::MAX)))
+    let limit_ms = u64::try_from(time_limit.as_millis()).unwrap_or(u64::MAX);
+    in_order(draw.faults(hosts, (calm_ms(limit_ms), limit_ms)))
+}
+
+pub(super) fn calm_ms(limit_ms: u64) -> u64 {
+    CALM_MS.min(limit_ms / 4)
 }
 
 /// When a fault begins and how long it lasts, in milliseconds, and what it does.
@@ -122,21 +104,6 @@ pub(super) fn at<E>(moment: Duration, action: Action) -> Step<E> {
     }
 }
 
-/// Shortens the waits and faults that cannot be over by the time limit. No file may have those, and a finding has to be a file.
-fn end_in_time(scenario: &mut Scenario) {
-    let mut left = scenario.time_limit;
-    for step in &mut scenario.steps {
-        match &mut step.start {
-            Start::At(at) => left = scenario.time_limit.saturating_sub(*at),
-            Start::AfterEvent(_, wait) | Start::AfterStep(_, wait) => {
-                *wait = (*wait).min(left.saturating_sub(Duration::from_millis(1)));
-                left -= *wait;
-            }
-        }
-        step.lasts = step.lasts.map(|lasts| lasts.min(left));
-    }
-}
-
 /// Whether so many nodes may be down in the end that the cluster owes nobody anything. Such a drill shows little.
 pub(crate) fn may_end_below_quorum(scenario: &Scenario, words: &Vocabulary) -> bool {
     let hosts = scenario.hosts.len();
@@ -144,7 +111,7 @@ pub(crate) fn may_end_below_quorum(scenario: &Scenario, words: &Vocabulary) -> b
     let back = scenario.steps.iter().rposition(|step| is_all(step) && matches!(step.start, Start::At(_)));
     let (mut down, mut by_role) = (BTreeSet::new(), 0);
     for (place, step) in scenario.steps.iter().enumerate() {
-        let goes_down = step.action.is("kill") || step.action.is("stop");
+        let goes_down = GOES_DOWN.contains(&step.action.verb.name);
         // Nobody knows when an event comes.
         let is_last = Some(place) > back || !matches!(step.start, Start::At(_));
         if goes_down && is_last {
@@ -157,28 +124,6 @@ pub(crate) fn may_end_below_quorum(scenario: &Scenario, words: &Vocabulary) -> b
         }
     }
     hosts.saturating_sub(down.len() + by_role) < (words.quorum)(hosts)
-}
-
-/// A scenario in which nothing happens.
-fn blank(hosts: Vec<Host>) -> Scenario {
-    Scenario {
-        name: String::new(),
-        about: String::new(),
-        seed: 1,
-        time_limit: Duration::from_secs(10),
-        hosts,
-        net: LinkSpec::DEFAULT,
-        clients: ClientLoad::USUAL,
-        config: Table::default(),
-        config_for: std::collections::BTreeMap::new(),
-        steps: Vec::new(),
-        expects: Vec::new(),
-        off: std::collections::BTreeMap::new(),
-        settle_within: None,
-        fails: None,
-        campaign: None,
-        files: Vec::new(),
-    }
 }
 
 /// A generator's randomness.
@@ -207,8 +152,7 @@ impl Draw<'_> {
         Duration::from_millis(self.rng.between(scale, scale * 9))
     }
 
-    fn faults(&mut self, hosts: usize, limit_ms: u64) -> Vec<Planned> {
-        let calm_ms = CALM_MS.min(limit_ms / 4);
+    pub(super) fn faults(&mut self, hosts: usize, (calm_ms, limit_ms): (u64, u64)) -> Vec<Planned> {
         let mut verbs: Vec<&'static Verb> =
             self.words.verbs.iter().copied().filter(|verb| is_drawn(verb, self.words)).collect();
         if hosts == 1 {
@@ -217,13 +161,13 @@ impl Draw<'_> {
         }
         let (kill, restart) = (self.words.verb("kill"), self.words.verb("restart"));
         let mut planned = Vec::new();
-        for _ in 0..self.between(FAULTS) {
+        for _ in 0..self.between(if is_for_programs(self.words) { FAULTS_OF_PROGRAMS } else { FAULTS }) {
             // Power losses are what most systems get wrong.
             let verb = kill.filter(|_| self.one_in(3).is_some()).unwrap_or_else(|| self.one_of(&verbs));
             let at_ms = self.between((calm_ms, limit_ms - limit_ms / 10));
             let lasts_ms = self.between((1, limit_ms - at_ms));
             let action = self.action(verb, hosts);
-            let goes_down = ["kill", "stop"].contains(&verb.name);
+            let goes_down = GOES_DOWN.contains(&verb.name);
             // Three of four nodes that go down come back.
             if let Some(restart) = restart.filter(|_| goes_down && self.one_in(4) != Some(())) {
                 let again = self.action(restart, hosts).with("target", Target::DOWN);
@@ -257,7 +201,7 @@ impl Draw<'_> {
 
     /// Settings differ while a change is rolled out: in one drill of four a host has one of its own, and in half of those a
     /// restart brings another.
-    fn differ(&mut self, scenario: &mut Scenario) -> Option<(u64, Action)> {
+    pub(super) fn differ(&mut self, scenario: &mut Scenario) -> Option<(u64, Action)> {
         let settings: Vec<&SettingRow> = self.words.settings.iter().collect();
         if settings.is_empty() || self.one_in(4).is_none() {
             return None;
@@ -278,7 +222,7 @@ impl Draw<'_> {
 
     /// The moments that matter are those at which something happens: one step in three waits for an event, and half of those
     /// strike there. A power loss matters most right after an answer.
-    fn aim(&mut self, step: &mut Step) {
+    pub(super) fn aim(&mut self, step: &mut Step) {
         if self.words.events.is_empty() || self.one_in(3).is_none() {
             return;
         }
@@ -352,7 +296,7 @@ impl Draw<'_> {
         })
     }
 
-    fn host(&mut self, hosts: usize) -> HostIx {
+    pub(super) fn host(&mut self, hosts: usize) -> HostIx {
         HostIx(usize::try_from(self.between((0, hosts as u64 - 1))).unwrap_or(0))
     }
 }

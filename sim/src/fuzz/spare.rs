@@ -5,11 +5,8 @@ use std::time::Duration;
 
 use firedrill_world::{HostIx, Seed};
 
-use super::draw::at;
+use super::draw::{at, fells, may_give_up};
 use crate::scenario::{Action, Scenario, Start, Target, Vocabulary};
-
-/// The verbs after which a program may be gone. Many give up when their disk refuses a write.
-const FELLS: [&str; 3] = ["kill", "stop", "disk"];
 
 /// Aims the faults that end a program away from the `spared` hosts. Targets become names, so that the drill is still a file.
 pub(crate) fn spare(drill: &mut Scenario, spared: &[HostIx], words: &Vocabulary) {
@@ -23,7 +20,9 @@ pub(crate) fn spare(drill: &mut Scenario, spared: &[HostIx], words: &Vocabulary)
     };
     if spared.is_empty() {
         let is_back = drill.steps.last().is_some_and(|step| step.start == last(Target::DOWN).start);
-        if (words.quorum)(hosts) == hosts && !is_back && drill.steps.iter().any(|step| step.action.is("disk"))
+        if (words.quorum)(hosts) == hosts
+            && !is_back
+            && drill.steps.iter().any(|step| may_give_up(step.action.verb.name))
         {
             drill.steps.push(last(Target::DOWN));
         }
@@ -35,8 +34,7 @@ pub(crate) fn spare(drill: &mut Scenario, spared: &[HostIx], words: &Vocabulary)
     let (mut down, mut unsure) = (BTreeSet::new(), BTreeSet::new());
     drill.steps.retain_mut(|step| {
         let verb = step.action.verb.name;
-        let Some(target) =
-            step.action.args.targets_mut().next().filter(|_| verb == "restart" || FELLS.contains(&verb))
+        let Some(target) = step.action.args.targets_mut().next().filter(|_| verb == "restart" || fells(verb))
         else {
             return true;
         };

@@ -6,13 +6,11 @@ use std::time::Duration;
 
 use firedrill_world::{HostIx, Passage, Seed};
 
-use super::draw::{Draw, Planned, in_order, is_drawn};
+use super::draw::{Draw, Planned, fells, in_order, is_drawn};
 use crate::scenario::{Action, Scenario, Target, Verb, Vocabulary};
 
 /// Fewest and most faults, not counting restarts.
 const FAULTS: (u64, u64) = (1, 4);
-/// Verbs after which a host may be down.
-const FELLS: [&str; 3] = ["kill", "stop", "disk"];
 
 /// What the drills of one campaign are drawn from.
 pub(crate) struct Timed {
@@ -55,7 +53,7 @@ impl Timed {
             delay_ms += lasts_ms;
             let action = draw.action(verb, self.like.hosts.len());
             let action = self.aim(action, packet, &mut draw);
-            if let Some(restart) = self.words.verb("restart").filter(|_| FELLS.contains(&verb.name)) {
+            if let Some(restart) = self.words.verb("restart").filter(|_| fells(verb.name)) {
                 let target = Target::Hosts(action.args.hosts("target").to_vec());
                 planned.push((at_ms + lasts_ms + 1, None, Action::new(restart).with("target", target)));
             }

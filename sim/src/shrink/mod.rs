@@ -14,10 +14,10 @@ pub(crate) use self::plainer::without_steps;
 pub use self::search::Search;
 pub use self::tree::{Edit, Part, Shape, Stage, Tree};
 use std::cell::Cell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::drill::{self, Driver, Judged, Options, Outcome, Unplayed};
+use crate::drill::{self, Driver, Judged, Options, Outcome, Player, Unplayed, alike_until};
 use crate::file::Report;
 use crate::outcome::{ExpectationResult, Failure};
 use crate::scenario::{Expect, Fact, Scenario};
@@ -153,42 +153,57 @@ pub(crate) fn search<S: Driver>(
         wanted.is(scenario, &judged).then_some(judged.outcome)
     };
     let play = |scenario: &Scenario| play_until(scenario, stop);
-    let by_itself = play(&plainer::without_steps(&least, |_| false)).is_some();
     let keep_nodes = limits.keep_nodes || S::HAS_FIXED_HOSTS;
-    let mut reduce = |mut least: Scenario, mut outcome: Outcome| {
+    let mut reduce = |mut least: Scenario| {
+        let (mut player, mut known) = (Player::new(system), BTreeMap::new());
+        // Whether it fails. Drills without their steps come up again and again.
+        let mut fails = |candidate: &Scenario, least: &Scenario| {
+            *known.entry(candidate.to_toml("")).or_insert_with(|| {
+                runs.set(runs.get() + 1);
+                let tell = |judged| wanted.is(candidate, &judged);
+                player.play(candidate, (options, stop), alike_until(candidate, least), tell).unwrap_or(false)
+            })
+        };
+        let calm = |scenario: &Scenario| plainer::without_steps(scenario, |_| false);
+        let by_itself = fails(&calm(&least), &least);
         let mut tree = plainer::tree(least.clone(), keep_nodes, &S::vocabulary());
         let mut goes_on = tree.simplify();
         let mut left = limits.runs_max;
         while goes_on && left > 0 {
             left -= 1;
             let candidate = tree.current();
-            let came = play(&candidate)
-                .filter(|_| by_itself || play(&plainer::without_steps(&candidate, |_| false)).is_none());
+            let is_kept = fails(&candidate, &least) && (by_itself || !fails(&calm(&candidate), &candidate));
             // A run that was stopped says nothing of its candidate.
             if stop.is_due() {
                 break;
             }
-            goes_on = match came {
-                Some(came) => {
-                    (least, outcome) = (candidate, came);
-                    tree.simplify()
-                }
-                None => tree.complicate(),
+            goes_on = if is_kept {
+                least = candidate;
+                tree.simplify()
+            } else {
+                tree.complicate()
             };
             progress(runs.get(), &least);
         }
-        (least, outcome, !goes_on)
+        (least, !goes_on)
     };
     // Turmoil pays for every tick in which a client hangs. So the search hardly waits, and only its result is given the whole time.
     let hangs = S::HAS_FIXED_HOSTS && first.outcome.violation.as_ref().is_some_and(|broken| broken.liveness);
     let waits = Duration::from_micros(first.outcome.recovers_within_us);
     let hurried = hangs.then(|| plainer::hurried(&least, waits)).and_then(|hurried| {
-        let came = play(&hurried)?;
-        let (small, _, finished) = reduce(hurried, came);
+        play(&hurried)?;
+        let (small, finished) = reduce(hurried);
         let small = Scenario { settle_within: least.settle_within, ..small };
         play_until(&small, &Stop::default()).map(|came| (small, came, finished))
     });
-    let (mut least, mut outcome, finished) = hurried.unwrap_or_else(|| reduce(least, first.outcome));
+    let (mut least, mut outcome, finished) = hurried.unwrap_or_else(|| {
+        let (small, finished) = reduce(least.clone());
+        match play_until(&small, &Stop::default()) {
+            Some(came) => (small, came, finished),
+            // It does not repeat.
+            None => (least, first.outcome, false),
+        }
+    });
     // A test brings its own clients, so most have no use for a smaller [clients].
     if S::HAS_FIXED_HOSTS {
         let plain = Scenario { clients: scenario.clients, ..least.clone() };

@@ -11,6 +11,7 @@ use xxhash_rust::xxh3::xxh3_128;
 use super::numbers::TIMES;
 use super::tree::{Edit, Part, Shape, Stage, Tree};
 use super::values::{Unit, visit};
+use crate::drill::SHARED_BOOT;
 use crate::file::Form;
 use crate::scenario::{
     Action, ClientLoad, Fact, Host, Moment, Pattern, Scenario, Start, Step, StepIx, Subject, Target, Value,
@@ -93,6 +94,9 @@ fn simpler(scenario: &Scenario, verbs: &[&'static Verb]) -> Vec<Edit<Scenario>> 
         Box::new(|scenario| scenario.clients.count = scenario.clients.count.min(1)),
         Box::new(|scenario| scenario.clients.count = scenario.clients.count.min(2)),
     ];
+    if scenario.config.get(SHARED_BOOT).is_some() {
+        edits.push(Box::new(|scenario| scenario.config.entries.retain(|entry| entry.key != SHARED_BOOT)));
+    }
     for host in scenario.config_for.clone().into_keys() {
         edits.push(Box::new(move |scenario| drop(scenario.config_for.remove(&host))));
     }

@@ -9,7 +9,7 @@ use super::drill::Loaded;
 use super::list::list;
 use crate::backend::{Backend, Drill, Halt, Listing, Request, Settings, Source, Topic, names_program};
 use crate::campaign::{Generator, Steered};
-use crate::drill::Driver;
+use crate::drill::{Driver, SHARED_BOOT};
 use crate::file::Table;
 use crate::results::Rule;
 use crate::scenario::Scenario;
@@ -80,9 +80,12 @@ impl<S: Driver> Backend for Systems<S> {
         for file in request.corpus {
             let mut drill = self.read(file, request.settings)?;
             // The campaign is about today's program and settings, not about those of the night that kept the file.
-            if let Some(Scenario { config, off, files, .. }) =
+            if let Some(Scenario { mut config, off, files, .. }) =
                 like.clone().filter(|_| steer::is_generated(&file.path))
             {
+                // That is a part of its luck.
+                config.entries.retain(|entry| entry.key != SHARED_BOOT);
+                config.entries.extend(drill.config.get(SHARED_BOOT).cloned());
                 drill = Scenario { config, off, files, ..drill };
             }
             files.push((file.path.clone(), drill));

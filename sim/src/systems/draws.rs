@@ -7,8 +7,8 @@ use firedrill_world::HostIx;
 
 use super::drill::Loaded;
 use crate::backend::{Drill, Halt};
-use crate::campaign::{Coverage, Draws, Kept, Reach, Report, Tested};
-use crate::drill::{Driver, Judged, Options, Random, words};
+use crate::campaign::{Coverage, Draws, Kept, Reach, Report, Tested, Tester};
+use crate::drill::{Driver, Judged, Options, Player, Random, first_influence, shared_boot, words};
 use crate::fuzz::{may_end_below_quorum, spare};
 use crate::outcome::Failure;
 use crate::scenario::{CHECKED, Demands, Fact, Pattern, Scenario, Vocabulary};
@@ -36,6 +36,47 @@ impl<S: Driver> RandomDrills<S> {
         let spared = like.as_ref().map(|like| system.spared(like)).unwrap_or_default();
         let random = system.random(like.as_ref());
         Self { system, backend, like, kept, spared, words: S::vocabulary(), random }
+    }
+
+    fn prepared(&self, drill: &Scenario, for_corpus: bool) -> (Scenario, Options) {
+        let options = if for_corpus { Options::TOLD } else { Options::default() };
+        (Scenario { expects: self.kept.with_goals(&drill.expects), ..drill.clone() }, options)
+    }
+
+    fn tested(&self, seed: u64, drill: &Scenario, for_corpus: bool, mut judged: Judged) -> Tested {
+        let goals = self.kept.take_goals(&mut judged.outcome.expectations);
+        let Judged { outcome, basis, identity, void, events, .. } = judged;
+        // A step that waits for an event in vain, and a check that could not run, are nobody's fault.
+        let is_a_finding =
+            |failure: &Failure| *failure != Failure::StepNeverFired && failure.to_string() != CHECKED.name;
+        let failure = outcome.failure().filter(is_a_finding);
+        let verb = |firing: &crate::drill::Firing| drill.steps[firing.step.0].action.verb.name;
+        let names =
+            |names: std::collections::BTreeSet<&'static str>| names.into_iter().map(Into::into).collect();
+        let acted: Vec<_> = outcome.firings.iter().filter(|firing| firing.acted).copied().collect();
+        let pairs = steer::pairs(&drill.steps, &acted, steer::NEAR);
+        Tested {
+            seed,
+            venue: S::ENGINE.into(),
+            identity: identity.unwrap_or_default(),
+            liveness: outcome.violation.as_ref().is_some_and(|broken| broken.liveness),
+            void: void.filter(|_| failure.is_some()).map(|void| crate::command::render(&void)),
+            events: outcome.stats.events,
+            expected: 0,
+            simulated_us: outcome.end.as_micros(),
+            reach: Reach {
+                events: names(events),
+                verbs: names(outcome.firings.iter().map(verb).collect()),
+                effective: names(acted.iter().map(verb).collect()),
+                traces: Vec::new(),
+                pairs: pairs.into_iter().map(|(first, second)| format!("{first}, {second}").into()).collect(),
+            },
+            goals,
+            reached: (for_corpus && outcome.failure().is_none() && self.can_be_a_file(drill))
+                .then(|| reached(drill, &outcome)),
+            basis,
+            failure,
+        }
     }
 
     /// Whether the reader accepts it. A variation may not get past it.
@@ -97,41 +138,18 @@ impl<S: Driver> Draws for RandomDrills<S> {
     }
 
     fn test(&self, seed: u64, drill: &Scenario, for_corpus: bool, stop: &Stop) -> Result<Tested, Halt> {
-        let options = if for_corpus { Options::TOLD } else { Options::default() };
-        let with_goals = Scenario { expects: self.kept.with_goals(&drill.expects), ..drill.clone() };
-        let mut judged = self.system.judge(&with_goals, options, stop)?;
-        let goals = self.kept.take_goals(&mut judged.outcome.expectations);
-        let Judged { outcome, basis, identity, void, events, .. } = judged;
-        // A step that waits for an event in vain, and a check that could not run, are nobody's fault.
-        let is_a_finding =
-            |failure: &Failure| *failure != Failure::StepNeverFired && failure.to_string() != CHECKED.name;
-        let failure = outcome.failure().filter(is_a_finding);
-        let verb = |firing: &crate::drill::Firing| drill.steps[firing.step.0].action.verb.name;
-        let names =
-            |names: std::collections::BTreeSet<&'static str>| names.into_iter().map(Into::into).collect();
-        let acted: Vec<_> = outcome.firings.iter().filter(|firing| firing.acted).copied().collect();
-        let pairs = steer::pairs(&drill.steps, &acted, steer::NEAR);
-        Ok(Tested {
-            seed,
-            venue: S::ENGINE.into(),
-            identity: identity.unwrap_or_default(),
-            liveness: outcome.violation.as_ref().is_some_and(|broken| broken.liveness),
-            void: void.filter(|_| failure.is_some()).map(|void| crate::command::render(&void)),
-            events: outcome.stats.events,
-            expected: 0,
-            simulated_us: outcome.end.as_micros(),
-            reach: Reach {
-                events: names(events),
-                verbs: names(outcome.firings.iter().map(verb).collect()),
-                effective: names(acted.iter().map(verb).collect()),
-                traces: Vec::new(),
-                pairs: pairs.into_iter().map(|(first, second)| format!("{first}, {second}").into()).collect(),
-            },
-            goals,
-            reached: (for_corpus && outcome.failure().is_none() && self.can_be_a_file(drill))
-                .then(|| reached(drill, &outcome)),
-            basis,
-            failure,
+        let (with_goals, options) = self.prepared(drill, for_corpus);
+        Ok(self.tested(seed, drill, for_corpus, self.system.judge(&with_goals, options, stop)?))
+    }
+
+    fn tester(&self) -> Tester<'_, Scenario> {
+        let mut player = Player::new(&self.system);
+        Box::new(move |seed, drill, for_corpus, stop| {
+            let (with_goals, options) = self.prepared(drill, for_corpus);
+            let booted = shared_boot(drill).unwrap_or_default().min(first_influence(drill, 0));
+            Ok(player.play(&with_goals, (options, stop), booted, |judged| {
+                self.tested(seed, drill, for_corpus, judged)
+            })?)
         })
     }
 

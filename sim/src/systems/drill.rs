@@ -1,14 +1,16 @@
 //! A scenario of a system, as the command plays, explains and shrinks it.
 
 use std::sync::Arc;
+use std::time::Duration;
 
-use firedrill_world::micros;
+use firedrill_world::{Instant, micros};
 
+use super::kinder::with_kinder_setting;
 use super::outcome::{head, outcome};
 use super::story;
 use crate::backend::{Drill, Ended, Halt, Head, Outcome, Play, Shrink, Shrunk, Size, Story, Traced};
 use crate::clients::{Call, Operation};
-use crate::drill::{self, Branch, Driver, Judged, Options, Unplayed, words};
+use crate::drill::{self, Branch, Driver, Judged, Options, Player, Unplayed, words};
 use crate::page::trace::Trace;
 use crate::page::{self, Drawing, Legend};
 use crate::say::seconds;
@@ -59,18 +61,21 @@ impl<S: Driver> Drill for Loaded<S> {
             drill: self.clone(),
             run: judged.outcome.clone(),
         });
-        Ok(Outcome {
-            traced: traced.map(|seen| Box::new(seen) as _),
-            files: if play.record { S::files_of_last_run() } else { Default::default() },
-            ..outcome(&self.scenario, S::ENGINE, judged)
-        })
+        let files = if play.record { S::files_of_last_run() } else { Default::default() };
+        let kinder = with_kinder_setting(&self.system, &self.scenario, &judged, &play.stop);
+        let mut outcome = outcome(&self.scenario, S::ENGINE, judged);
+        outcome.basis.with_setting = kinder;
+        Ok(Outcome { traced: traced.map(|seen| Box::new(seen) as _), files, ..outcome })
     }
 
     fn explain(&self, play: &Play) -> Result<(Outcome, Story), Halt> {
         let judged =
             self.system.judge(&self.scenario, Options { seed: play.seed, ..Options::TOLD }, &play.stop)?;
         let story = story::story(self.system.clone(), Arc::clone(&self.scenario), &judged);
-        Ok((outcome(&self.scenario, S::ENGINE, judged), story))
+        let kinder = with_kinder_setting(&self.system, &self.scenario, &judged, &play.stop);
+        let mut outcome = outcome(&self.scenario, S::ENGINE, judged);
+        outcome.basis.with_setting = kinder;
+        Ok((outcome, story))
     }
 
     fn shrink(&self, shrink: Shrink<'_>) -> Result<Option<Shrunk>, Halt> {
@@ -100,6 +105,14 @@ impl<S: Driver> Drill for Loaded<S> {
                 broken.fact
             )
         });
+        // Only programs have such settings.
+        let again =
+            S::isolation().and_then(|_| self.system.judge(&small, Options::default(), &Stop::default()).ok());
+        if let Some(kinder) =
+            again.and_then(|judged| with_kinder_setting(&self.system, &small, &judged, &Stop::default()))
+        {
+            comment.push_str(&format!("With {kinder}.\n"));
+        }
         comment.push_str(&format!("Run: {}", shrink.command));
         let ended = match (shrunk.finished, shrink.stop.is_due()) {
             (true, _) => Ended::Minimal,
@@ -193,15 +206,30 @@ impl<S: Driver> Replay for Futures<'_, S> {
     }
 
     fn play(&self, branch: Branch, story: bool) -> Option<Run> {
-        let options = Options {
-            seed: Some(self.seed),
-            story,
-            trace: story,
-            branch: Some(branch),
-            ..Options::default()
+        self.play_all(&[branch], story, &self.stop, &|run| run).pop()?
+    }
+
+    fn play_all(
+        &self,
+        branches: &[Branch],
+        story: bool,
+        stop: &Stop,
+        trim: &dyn Fn(Run) -> Run,
+    ) -> Vec<Option<Run>> {
+        let mut player = Player::new(self.system);
+        let play = |branch: &Branch| {
+            let options = Options {
+                seed: Some(self.seed),
+                story,
+                trace: story,
+                branch: Some(*branch),
+                ..Options::default()
+            };
+            let keep = if branches.len() > 1 { branch.at.since(Instant::ZERO) } else { Duration::ZERO };
+            let tell = |Judged { outcome, void, .. }| void.is_none().then(|| trim(self.run(&outcome, story)));
+            (!stop.is_due()).then(|| player.play(self.scenario, (options, &self.stop), keep, tell))?.ok()?
         };
-        let Judged { outcome, void, .. } = self.system.judge(self.scenario, options, &self.stop).ok()?;
-        void.is_none().then(|| self.run(&outcome, story))
+        branches.iter().map(play).collect()
     }
 
     fn apart(&self) -> Option<Apart> {

@@ -3,6 +3,7 @@
 mod backend;
 mod draws;
 mod drill;
+mod kinder;
 mod list;
 mod outcome;
 mod story;

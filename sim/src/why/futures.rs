@@ -1,7 +1,4 @@
 //! Plays futures on every core, and remembers how each ended.
-//!
-//! Absent: kept states. Each future is replayed from the start, which works for every system. Half of a future lies before its
-//! moment on average, so a kept state would at best halve the time.
 
 use std::collections::BTreeMap;
 use std::sync::mpsc::{RecvTimeoutError, channel};
@@ -22,6 +19,18 @@ pub trait Replay: Sync {
 
     /// Plays one future, [with its story](Run::with_story) if that is asked for. `None` if the run says nothing of the system.
     fn play(&self, branch: Branch, story: bool) -> Option<Run>;
+
+    /// The same for several futures of one moment, each trimmed at once.
+    #[doc(hidden)]
+    fn play_all(
+        &self,
+        branches: &[Branch],
+        story: bool,
+        stop: &Stop,
+        trim: &dyn Fn(Run) -> Run,
+    ) -> Vec<Option<Run>> {
+        branches.iter().map(|branch| (!stop.is_due()).then(|| self.play(*branch, story))?.map(trim)).collect()
+    }
 
     /// As [`System::apart`](crate::System::apart).
     fn apart(&self) -> Option<Apart> {
@@ -146,12 +155,11 @@ fn play_part(
     branches: &[Branch],
     story: Option<u64>,
 ) -> Vec<Option<Run>> {
-    let play = |branch: &Branch| {
-        let mut run = (!stop.is_due()).then(|| drill.play(*branch, story.is_some()))??;
+    let trim = |mut run: Run| {
         run.trim(story.unwrap_or(0), symptom.at_us);
-        Some(run)
+        run
     };
-    let play_all = || branches.iter().map(play).collect::<Vec<_>>();
+    let play_all = || drill.play_all(branches, story.is_some(), stop, &trim);
     let Some(apart) = drill.apart().filter(|_| !stop.is_due()) else { return play_all() };
     let said = apart(&mut || serde_json::to_vec(&play_all()).unwrap_or_default());
     // A process that ended early has said nothing.

@@ -7,7 +7,7 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use crate::disk::{WriteId, Written};
+use crate::disk::{DiskHealth, WriteId, Written};
 use crate::fault_log::FaultId;
 use crate::host::HostIx;
 use crate::rng::Seed;
@@ -41,6 +41,14 @@ pub trait Machine: Sized {
 
     /// Whether it gets an [`Input::Wake`] when its wall clock is changed, to look at timers that follow that clock.
     const HAS_WALL_TIMERS: bool = false;
+
+    /// Whether it models a full disk and one that lies by itself. It [hears](Self::disk_changed) of them, and its writes succeed.
+    #[doc(hidden)]
+    const HAS_FILE_SYSTEM: bool = false;
+
+    /// How its disk is from now on, and by which fault. An [`Input::Wake`] follows.
+    #[doc(hidden)]
+    fn disk_changed(&mut self, _health: DiskHealth, _fault: Option<FaultId>) {}
 
     /// Takes one input and leaves what follows from it, due timers included.
     fn handle(&mut self, now: Now, input: Input<Self>, effects: &mut Effects<Self>);
@@ -186,6 +194,7 @@ pub struct Effects<M: Machine> {
     pub(crate) sends: Vec<(To, M::Message)>,
     pub(crate) writes: Vec<(WriteId, M::Record)>,
     pub(crate) swallowed: Vec<(FaultId, SocketAddr, M::Message)>,
+    pub(crate) felt: Vec<FaultId>,
     pub(crate) responses: Vec<(RequestId, M::Response)>,
     pub(crate) events: Vec<M::Event>,
     pub(crate) departed: bool,
@@ -199,6 +208,7 @@ impl<M: Machine> Default for Effects<M> {
             sends: Vec::new(),
             writes: Vec::new(),
             swallowed: Vec::new(),
+            felt: Vec::new(),
             responses: Vec::new(),
             events: Vec::new(),
             departed: false,
@@ -243,6 +253,12 @@ impl<M: Machine> Effects<M> {
     /// The process ends by itself, after everything else left here is carried out.
     pub fn depart(&mut self) {
         self.departed = true;
+    }
+
+    /// A fault that lives inside the machine has had an effect.
+    #[doc(hidden)]
+    pub fn feel(&mut self, fault: FaultId) {
+        self.felt.push(fault);
     }
 
     /// A fault that lives inside the machine swallowed a frame on its way to this address.

@@ -21,7 +21,20 @@ pub struct Seed {
 }
 
 /// What draws are mixed with once their seed has branched. All its forks and generators share it.
-type Salt = Option<Arc<OnceLock<u64>>>;
+type Salt = Option<Arc<Salts>>;
+
+#[derive(Debug, Default, PartialEq, Eq)]
+struct Salts {
+    /// Of a seed that has shared the beginning of its run with others.
+    own: OnceLock<u64>,
+    future: OnceLock<u64>,
+}
+
+impl Salts {
+    fn iter(&self) -> impl Iterator<Item = &u64> {
+        self.own.get().into_iter().chain(self.future.get())
+    }
+}
 
 impl std::fmt::Debug for Seed {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -38,10 +51,8 @@ impl Seed {
     /// Its 32 bytes, to seed a generator of another kind. They differ once the seed has branched, but a generator that was made
     /// before that goes on as it was.
     pub fn to_bytes(&self) -> [u8; 32] {
-        self.salt
-            .as_deref()
-            .and_then(OnceLock::get)
-            .map_or(self.bytes, |salt| self.fork_index("branch", *salt).bytes)
+        let salts = self.salt.iter().flat_map(|salts| salts.iter());
+        salts.fold(self.bytes, |bytes, salt| Self::from_bytes(bytes).fork_index("branch", *salt).bytes)
     }
 
     /// A seed from a number: the number is what people paste.
@@ -59,7 +70,15 @@ impl Seed {
     /// first call counts.
     pub fn branch(&self, future: u64) {
         if let Some(salt) = &self.salt {
-            salt.get_or_init(|| mix(future));
+            salt.future.get_or_init(|| mix(future));
+        }
+    }
+
+    /// The same for the run of seed `number`, which has been that of this seed so far. It can still branch.
+    #[doc(hidden)]
+    pub fn part(&self, number: u64) {
+        if let Some(salt) = &self.salt {
+            salt.own.get_or_init(|| mix(!number));
         }
     }
 
@@ -100,7 +119,7 @@ impl Rng {
     /// A number over the whole range.
     pub fn u64(&mut self) -> u64 {
         let draw = self.stream.next_u64();
-        self.salt.as_deref().and_then(OnceLock::get).map_or(draw, |salt| mix(draw ^ salt))
+        self.salt.as_deref().map_or(draw, |salts| salts.iter().fold(draw, |draw, salt| mix(draw ^ salt)))
     }
 
     /// A number in `low..=high`. `low` itself when the range is empty.

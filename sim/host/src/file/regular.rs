@@ -7,7 +7,7 @@ use rustix::io::Errno;
 
 use super::{File, OpenFile, Style};
 use crate::abi::{SigInfo, require};
-use crate::fs::{Ino, Name, Pin};
+use crate::fs::{FileSystem, Ino, Name, Pin};
 use crate::kernel::{Kernel, Place};
 
 /// Moves an offset as `lseek` does.
@@ -28,11 +28,20 @@ pub(crate) struct Regular {
     place: Place,
     pub(crate) offset: Cell<u64>,
     is_writer: bool,
+    /// How many failed syncs of the file it knows of. Linux reports one once to each file that was open then.
+    failed_syncs: Cell<u32>,
 }
 
 impl Regular {
-    pub(crate) const fn new(pin: Pin, place: Place, is_writer: bool) -> Self {
-        Self { pin, place, offset: Cell::new(0), is_writer }
+    pub(crate) fn new(pin: Pin, place: Place, is_writer: bool, fs: &FileSystem) -> Self {
+        let failed_syncs = Cell::new(fs[pin.ino()].failed_syncs);
+        Self { pin, place, offset: Cell::new(0), is_writer, failed_syncs }
+    }
+
+    /// Whether a sync of its file has failed since it was last told so.
+    pub(crate) fn take_failure(&self, fs: &FileSystem) -> bool {
+        let failed = fs[self.pin.ino()].failed_syncs;
+        self.failed_syncs.replace(failed) != failed
     }
 }
 
@@ -62,6 +71,7 @@ impl Kernel {
         if new_length > length.max(self.limit(libc::RLIMIT_FSIZE)) {
             return Err(self.exceed_file_size());
         }
+        self.check_write(ino)?;
         if self.fs[ino].is_mapped {
             let resized = if new_length == length { 0..0 } else { new_length.min(length)..u64::MAX };
             for offsets in [offsets, resized].into_iter().filter(|offsets| !offsets.is_empty()) {
@@ -89,6 +99,7 @@ impl File for Regular {
 
     fn read(&self, k: &mut Kernel, file: &OpenFile, room: usize, at: Option<u64>) -> Result<Vec<u8>, Errno> {
         let (ino, from) = (self.pin.ino(), at.unwrap_or(self.offset.get()));
+        k.check_read(ino)?;
         k.write_back_views(ino, from..from.saturating_add(room as u64));
         let bytes = k.fs.read(ino, from, room);
         if at.is_none() {
@@ -109,7 +120,7 @@ impl File for Regular {
         if room == 0 {
             return Err(k.exceed_file_size());
         }
-        let data = &data[..data.len().min(room as usize)];
+        let data = &data[..k.room_on_disk(ino, from, room.min(data.len() as u64))? as usize];
         let end = from.saturating_add(data.len() as u64);
         k.prepare_change(ino, from..end, length.max(end))?;
         k.fs.write(ino, from, data)?;

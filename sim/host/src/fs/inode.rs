@@ -97,6 +97,7 @@ pub(crate) struct Inode {
     pub(crate) is_mapped: bool,
     /// Whether it lives in memory only, as on tmpfs.
     pub(crate) is_volatile: bool,
+    pub(crate) failed_syncs: u32,
     /// How many directory entries lead to it.
     pub(crate) links: u32,
     /// Where it was linked last.
@@ -121,6 +122,7 @@ impl Inode {
             seals: None,
             is_mapped: false,
             is_volatile: false,
+            failed_syncs: 0,
             links: 0,
             parent: Ino::default(),
             name: Name::new(),

@@ -1,21 +1,20 @@
-//! What is not durable yet, and how a power loss takes it back.
+//! What is not durable yet. Every change is noted with what was there before, so that a [power loss](loss) can take it back.
 //!
-//! Every change is noted with what was there before. A sync makes durable what had changed when it began, and nothing that comes
-//! while the disk works. Of the rest, a power loss keeps the first changes of each file, and the first changes of names, as the
-//! journals of ext4 and XFS keep their order.
-//!
-//! The sync of any directory makes all earlier changes of names durable. The sync of a file does not, not even its own name. POSIX
-//! promises no more, and `man 2 fsync` tells programs to sync the directory too. Today's ext4, XFS and Btrfs do keep the name of a
-//! new file that was synced: we are stricter, because a program that trusts in this loses its files elsewhere.
+//! A sync makes durable what had changed when it began, and nothing that comes while the disk works. The sync of a file does not
+//! make its name durable: `man 2 fsync` tells programs to sync the directory too. The sync of a directory makes its entries durable,
+//! and those that lead to it, as every file system of Linux does.
+
+mod loss;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
 
-use firedrill_world::{Duration, Instant, Rng};
+use firedrill_world::{Duration, Instant};
 
-use super::data::{Pages, blocks};
+pub(crate) use self::loss::{Loss, Promises};
+use super::data::Pages;
 use super::{FileSystem, Ino, Name, Pin};
-use crate::abi::PAGE;
+use crate::abi::{Nanos, PAGE};
 
 /// What is older, the machine has written by itself, as ext4 does with names. Linux takes longer for data, but a server that
 /// relies on that loses newer data too.
@@ -31,8 +30,25 @@ type Moment = u64;
 pub(crate) enum Sync {
     File(Ino, Moment),
     Parts(Vec<Part>),
-    Names(Moment),
+    Directory(Ino, Moment),
     Everything(Moment),
+}
+
+impl Sync {
+    pub(crate) fn ino(&self) -> Option<Ino> {
+        match self {
+            Self::File(ino, _) | Self::Directory(ino, _) => Some(*ino),
+            Self::Parts(parts) => parts.first().map(|part| part.ino),
+            Self::Everything(_) => None,
+        }
+    }
+
+    fn began(&self) -> Moment {
+        match self {
+            Self::File(_, began) | Self::Directory(_, began) | Self::Everything(began) => *began,
+            Self::Parts(parts) => parts.first().map_or(0, |part| part.began),
+        }
+    }
 }
 
 /// What was in part of a file when a sync of that part began.
@@ -73,6 +89,8 @@ struct Unsynced {
     changes: VecDeque<Change>,
     /// Parts that are durable whatever is undone.
     parts: Vec<Part>,
+    /// When it was last renamed over another file.
+    replaced_at: Option<Moment>,
 }
 
 impl Unsynced {
@@ -92,7 +110,18 @@ struct NameChange {
     moment: Moment,
     /// Directories, names, and what they led to.
     entries: Vec<(Ino, Name, Option<Pin>)>,
+    /// What the last entry leads to now.
+    linked: Option<Ino>,
+    /// Such a change keeps its order with all others. Otherwise a directory could end up inside itself.
+    moves_directory: bool,
     told: String,
+}
+
+impl NameChange {
+    fn directories(&self) -> impl Iterator<Item = Ino> {
+        let (first, last) = (self.entries[0].0, self.entries[self.entries.len() - 1].0);
+        std::iter::once(first).chain((last != first).then_some(last))
+    }
 }
 
 #[derive(Default)]
@@ -105,20 +134,19 @@ pub(super) struct Journal {
     write_backs: VecDeque<(Instant, Moment)>,
     /// Files that have dirty pages in views.
     dirty_in_memory: BTreeSet<Ino>,
+    /// Up to where ext4 would have made names durable.
+    committed: Moment,
+    /// Whether the disk writes nothing for now, and the syncs that it has reported all the same.
+    is_held_back: bool,
+    postponed: Vec<Sync>,
+    /// The wall clock when the last programs ended. The machine has run on since.
+    ended_at: Option<Nanos>,
 }
 
 impl Journal {
     const fn tick(&mut self) -> Moment {
         self.next += 1;
         self.next - 1
-    }
-
-    pub(super) fn note_names(&mut self, entries: Vec<(Ino, Name, Option<Pin>)>, told: String) {
-        let moment = self.tick();
-        self.names.push_back(NameChange { moment, entries, told });
-        if self.names.len() > NAME_CHANGES_MAX {
-            self.names.pop_front();
-        }
     }
 
     fn note(&mut self, ino: Ino, change: Change) {
@@ -150,6 +178,21 @@ impl Journal {
         while self.names.pop_front_if(|change| change.moment < until).is_some() {}
     }
 
+    /// Makes the changes of a directory durable, those that made its `lineage`, and what they build on.
+    fn keep_directory(&mut self, lineage: &[Ino], until: Moment) {
+        let (mut needed, mut needs_all) = (BTreeSet::from([lineage[0]]), false);
+        let mut kept = BTreeSet::new();
+        for change in self.names.iter().rev().filter(|change| change.moment < until) {
+            needs_all |= change.moves_directory;
+            let leads_there = change.linked.is_some_and(|linked| lineage.contains(&linked));
+            if needs_all || leads_there || change.directories().any(|directory| needed.contains(&directory)) {
+                needed.extend(change.directories());
+                kept.insert(change.moment);
+            }
+        }
+        self.names.retain(|change| !kept.contains(&change.moment));
+    }
+
     fn keep_part(&mut self, part: Part) {
         let ino = part.ino;
         let Some(file) = self.files.get_mut(&ino) else { return };
@@ -169,6 +212,26 @@ impl Journal {
 }
 
 impl FileSystem {
+    /// Entries have changed, of which the last leads to `linked` now.
+    pub(super) fn note_names(
+        &mut self,
+        entries: Vec<(Ino, Name, Option<Pin>)>,
+        linked: Option<Ino>,
+        told: String,
+    ) {
+        let (moment, (first, last)) = (self.journal.tick(), (&entries[0], &entries[entries.len() - 1]));
+        let is_directory = |pin: &Option<Pin>| pin.as_ref().is_some_and(|pin| self[pin.ino()].is_directory());
+        let moves_directory = first.0 != last.0 && (is_directory(&first.2) || is_directory(&last.2));
+        let journal = &mut self.journal;
+        if let Some(file) = linked.filter(|_| last.2.is_some()).and_then(|ino| journal.files.get_mut(&ino)) {
+            file.replaced_at = Some(moment);
+        }
+        journal.names.push_back(NameChange { moment, entries, linked, moves_directory, told });
+        if journal.names.len() > NAME_CHANGES_MAX {
+            journal.names.pop_front();
+        }
+    }
+
     pub(super) fn overwrite(&mut self, ino: Ino, at: u64, bytes: &[u8]) {
         self.note_change(ino, at..at + bytes.len() as u64, bytes.len(), |fs| {
             fs.edit(ino, |data, base| data.write(at, bytes, base));
@@ -216,13 +279,21 @@ impl FileSystem {
     }
 
     /// What `fsync` of an inode has to wait for; `None` if that is durable already.
-    pub(crate) fn begin_sync(&self, ino: Ino) -> Option<Sync> {
+    pub(crate) fn begin_sync(&mut self, ino: Ino) -> Option<Sync> {
         let Journal { next, files, names, .. } = &self.journal;
-        if self[ino].is_directory() {
-            (!names.is_empty() && !self[ino].is_volatile).then_some(Sync::Names(*next))
+        let sync = if self[ino].is_directory() {
+            (!names.is_empty() && !self[ino].is_volatile).then_some(Sync::Directory(ino, *next))
         } else {
             files.contains_key(&ino).then_some(Sync::File(ino, *next))
+        };
+        // An empty file has nothing to sync but its name.
+        if sync.is_none()
+            && names.iter().any(|change| change.linked == Some(ino))
+            && !self.journal.is_held_back
+        {
+            self.journal.committed = self.journal.next;
         }
+        sync
     }
 
     pub(crate) const fn begin_sync_of_everything(&self) -> Sync {
@@ -256,10 +327,15 @@ impl FileSystem {
 
     /// The disk has done a sync.
     pub(crate) fn end_sync(&mut self, sync: Sync) {
+        self.journal.committed = self.journal.committed.max(sync.began());
         match sync {
             Sync::File(ino, began) => self.journal.keep_file(ino, began),
             Sync::Parts(parts) => parts.into_iter().for_each(|part| self.journal.keep_part(part)),
-            Sync::Names(began) => self.journal.keep_names(began),
+            Sync::Directory(ino, began) => {
+                let parent = |ino: &Ino| (*ino != Self::ROOT).then(|| self[*ino].parent);
+                let lineage: Vec<Ino> = std::iter::successors(Some(ino), parent).collect();
+                self.journal.keep_directory(&lineage, began);
+            }
             Sync::Everything(began) => {
                 self.journal.keep_files(began);
                 self.journal.keep_names(began);
@@ -267,9 +343,35 @@ impl FileSystem {
         }
     }
 
+    /// The disk could not do a sync. Returns how many sectors are lost.
+    pub(crate) fn fail_sync(&mut self, sync: &Sync) -> usize {
+        let Sync::File(ino, began) = *sync else { return 0 };
+        self[ino].failed_syncs += 1;
+        self.drop_pages(ino, began)
+    }
+
+    /// The disk has reported a sync, and does it when it no longer [holds back](Self::hold_back).
+    pub(crate) fn postpone_sync(&mut self, sync: Sync) {
+        self.journal.postponed.push(sync);
+    }
+
+    pub(crate) fn hold_back(&mut self, is_held_back: bool) {
+        self.journal.is_held_back = is_held_back;
+        if !is_held_back {
+            std::mem::take(&mut self.journal.postponed).into_iter().for_each(|sync| self.end_sync(sync));
+        }
+    }
+
+    pub(super) fn make_durable(&mut self, ino: Ino) {
+        self.journal.keep_file(ino, Moment::MAX);
+    }
+
     /// Makes durable what changed long enough before `now`. Returns whether it is time to write back the views too.
     pub(crate) fn pass_time(&mut self, now: Instant) -> bool {
         let (journal, mut due) = (&mut self.journal, None);
+        if journal.is_held_back {
+            return false;
+        }
         while let Some((_, moment)) =
             journal.write_backs.pop_front_if(|(since, _)| now.since(*since) >= WRITE_BACK)
         {
@@ -287,49 +389,35 @@ impl FileSystem {
 
     /// When [`Self::pass_time`] has to be called at the latest. A machine that is busy comes by before.
     pub(crate) fn next_write_back(&self) -> Option<Instant> {
-        self.journal.write_backs.back().map(|(since, _)| since.after(WRITE_BACK))
+        self.journal
+            .write_backs
+            .back()
+            .filter(|_| !self.journal.is_held_back)
+            .map(|(since, _)| since.after(WRITE_BACK))
     }
 
-    /// The machine runs on when its programs have ended, and writes everything in time.
-    pub(crate) fn shut_down(&mut self) {
-        (self.journal, self.is_shut_down) = (Journal::default(), true);
+    /// The programs have ended, and the machine runs on.
+    pub(crate) const fn shut_down(&mut self) {
+        self.journal.ended_at = Some(self.now);
     }
 
-    /// Undoes some of what is not durable. Returns the changes of names that are lost, the oldest first.
-    pub(crate) fn lose_power(&mut self, rng: &mut Rng) -> Vec<String> {
-        if !std::mem::take(&mut self.is_shut_down) {
-            self.mount_shared_memory();
+    /// Programs start. Returns what is lost, if the power was gone. Otherwise the machine has written back what is old enough.
+    pub(crate) fn start(&mut self, promises: Promises, rng: &mut firedrill_world::Rng) -> Loss {
+        match self.journal.ended_at.take() {
+            Some(then) if (0..WRITE_BACK.as_nanos() as Nanos).contains(&(self.now - then)) => {
+                // They are times of another boot's clock.
+                self.journal.write_backs.clear();
+            }
+            Some(_) => self.journal = Journal::default(),
+            None if std::mem::replace(&mut self.has_started, true) => {
+                let loss = self.lose_power(promises, rng);
+                self.mount_volatile();
+                return loss;
+            }
+            None => {}
         }
-        let Journal { files, mut names, .. } = std::mem::take(&mut self.journal);
-        for (ino, Unsynced { mut changes, parts }) in files {
-            let lost = changes.split_off(reached(changes.len(), rng));
-            let Some(first) = lost.front().map(|change| change.moment) else { continue };
-            self.edit(ino, |data, base| {
-                for mut change in lost.into_iter().rev() {
-                    data.set_length(change.length);
-                    data.allocated.insert(blocks(0..change.real_length));
-                    change.pages.keys().for_each(|offset| data.allocated.insert(*offset..offset + PAGE));
-                    data.real_length = change.real_length;
-                    data.pages.append(&mut change.pages);
-                    data.write(change.written.start, &change.bytes, base);
-                }
-                parts
-                    .iter()
-                    .filter(|part| part.began > first)
-                    .for_each(|part| data.write(part.at, &part.bytes, base));
-            });
-        }
-        let lost = names.split_off(reached(names.len(), rng));
-        for (parent, name, old) in lost.iter().rev().flat_map(|change| change.entries.iter().rev()) {
-            self.set_entry(*parent, name, old.as_ref().map(Pin::ino));
-        }
-        lost.into_iter().map(|change| change.told).collect()
+        Loss::default()
     }
-}
-
-/// How many of so many changes have reached a disk that lost power.
-fn reached(changes: usize, rng: &mut Rng) -> usize {
-    if changes > 0 && rng.chance_ppm(500_000) { rng.between(0, changes as u64) as usize } else { 0 }
 }
 
 #[cfg(test)]

@@ -51,6 +51,13 @@ impl FileSystem {
             age(),
         ));
         self[Self::ROOT].links = 1;
+        // First, so that the working directory is on the disk even if it lies below what is mounted next.
+        let mut directory =
+            self.make_directories(&folder.canonicalize().unwrap_or_else(|_| folder.to_owned()));
+        for _ in ALIASES {
+            self.aliased.push(directory);
+            directory = self[directory].parent;
+        }
         for path in ["/proc", "/sys"] {
             self.install(Path::new(path), Body::Generated, 0o555);
         }
@@ -58,7 +65,7 @@ impl FileSystem {
         for (name, device) in DEVICES {
             self.install(&Path::new("/dev").join(name), Body::Device(device), 0o666);
         }
-        self.mount_shared_memory();
+        self.mount_volatile();
         for (path, target) in LINKS {
             self.install(Path::new(path), Body::Symlink(target.into()), 0o777);
         }
@@ -68,35 +75,36 @@ impl FileSystem {
         for (path, text) in TEXTS.into_iter().chain([("/etc/passwd", &*passwd), ("/etc/group", &*group)]) {
             self.install_file(Path::new(path), text);
         }
-        let mut directory =
-            self.make_directories(&folder.canonicalize().unwrap_or_else(|_| folder.to_owned()));
-        for _ in ALIASES {
-            self.aliased.push(directory);
-            directory = self[directory].parent;
-        }
     }
 
-    /// `/dev/shm`, as it is when the machine starts.
-    pub(crate) fn mount_shared_memory(&mut self) {
-        let path = Path::new("/dev/shm");
-        let devices = self.make_directories(Path::new("/dev"));
-        if let Some(old) = self.lookup(devices, b"shm") {
-            let names: Vec<_> =
-                self.directory(old).into_iter().flat_map(|old| old.entries.keys().cloned()).collect();
-            names.iter().for_each(|name| _ = self.set_entry(old, name, None));
+    /// `/dev/shm` and `/run`, as they are when the machine starts.
+    pub(super) fn mount_volatile(&mut self) {
+        for (parent, name, permissions) in [("/dev", "shm", 0o1777), ("/", "run", 0o755)] {
+            let directory = self.make_directories(Path::new(parent));
+            if let Some(old) = self.lookup(directory, name.as_bytes()).filter(|old| self[*old].is_volatile) {
+                let names: Vec<_> =
+                    self.directory(old).into_iter().flat_map(|old| old.entries.keys().cloned()).collect();
+                names.iter().for_each(|name| _ = self.set_entry(old, name, None));
+            }
+            let path = Path::new(parent).join(name);
+            let ino = self.install(
+                &path,
+                Body::Directory(Directory::over(Some(path.as_path().into()))),
+                permissions,
+            );
+            self[ino].is_volatile = true;
         }
-        let ino = self.install(path, Body::Directory(Directory::over(Some(path.into()))), 0o1777);
-        self[ino].is_volatile = true;
     }
 
     /// Puts a durable file on the disk, with the directories above it. A script is executable.
-    pub(crate) fn install_file(&mut self, path: &Path, text: &str) {
+    pub(crate) fn install_file(&mut self, path: &Path, text: &str) -> Ino {
         let ino = self.install(
             path,
             Body::File(Data::default()),
             if text.starts_with("#!") { 0o755 } else { 0o644 },
         );
         self.edit(ino, |data, base| data.write(0, text.as_bytes(), base));
+        ino
     }
 
     fn install(&mut self, path: &Path, body: Body, permissions: u32) -> Ino {

@@ -4,6 +4,7 @@
 //! the [journal], so that a power loss can take it back.
 
 mod base;
+mod damage;
 mod data;
 mod inode;
 mod journal;
@@ -25,7 +26,7 @@ pub(crate) use self::base::{forget_opened, hash_opened};
 pub(crate) use self::data::{Data, Page};
 pub(crate) use self::inode::{Body, Device, Directory, Ino, Inode, Name, Pin};
 use self::journal::Journal;
-pub(crate) use self::journal::Sync;
+pub(crate) use self::journal::{Loss, Promises, Sync};
 pub(crate) use self::layout::{ALIASES, USER};
 use crate::abi::{Nanos, PAGE, Stat, require};
 
@@ -89,8 +90,9 @@ pub(crate) struct FileSystem {
     pub(crate) now: Nanos,
     /// The last process ID of the machine, so that no boot finds its own in a stale pid file.
     pub(crate) last_pid: i32,
-    /// Whether the last programs have ended, and not lost power.
-    pub(crate) is_shut_down: bool,
+    has_started: bool,
+    /// Whether a drill has damaged a file.
+    pub(crate) is_damaged: bool,
     /// `Some` while somebody watches.
     pub(crate) events: Option<Vec<Event>>,
     last_cookie: u32,
@@ -220,7 +222,7 @@ impl FileSystem {
             old.into_iter().chain(*new).for_each(|ino| self[ino].ctime = self.now);
         }
         if !self[entries[0].0].is_volatile {
-            self.journal.note_names(undo, told);
+            self.note_names(undo, entries[entries.len() - 1].2, told);
         }
     }
 
@@ -372,6 +374,12 @@ impl FileSystem {
             data.allocated.remove(whole);
         });
         self.touch(ino);
+    }
+
+    /// How many bytes from an offset on have blocks.
+    pub(crate) fn allocated_from(&self, ino: Ino, at: u64) -> u64 {
+        let extent = self.data(ino).and_then(|data| data.allocated.at_or_after(at));
+        extent.filter(|extent| extent.start <= at).map_or(0, |extent| extent.end - at)
     }
 
     /// `SEEK_DATA` and `SEEK_HOLE`

@@ -62,7 +62,7 @@ impl Clock {
 
     /// So long after a moment, rounded up to the simulator's microseconds.
     pub(crate) fn after(from: Instant, span: Nanos) -> Instant {
-        let micros = u64::try_from((span.max(0) + 999) / 1000).unwrap_or(u64::MAX);
+        let micros = u64::try_from(span.max(0)).map_or(u64::MAX, |span| span.div_ceil(1000));
         Instant::from_micros(from.as_micros().saturating_add(micros))
     }
 
@@ -91,6 +91,14 @@ impl Clock {
             [self.wall(), self.uptime()].map(Timespec::of).map(|time| [time.seconds, time.nanos]);
         [wall, uptime, [-1; 2], [-1; 2], uptime, wall, uptime, uptime]
     }
+}
+
+/// Compiles to a few comparisons, which `flatten().min()` does not.
+#[inline]
+pub(crate) fn earliest<const N: usize>(moments: [Option<Instant>; N]) -> Option<Instant> {
+    let first =
+        moments.iter().fold(Instant::FAR_FUTURE, |first, at| first.min(at.unwrap_or(Instant::FAR_FUTURE)));
+    (first != Instant::FAR_FUTURE).then_some(first)
 }
 
 impl Kernel {

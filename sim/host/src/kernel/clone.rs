@@ -124,7 +124,7 @@ impl Kernel {
     }
 
     pub(super) fn add_thread(&mut self, tid: Pid, thread: Thread) {
-        self.processes.entry(thread.pid).and_modify(|process| _ = process.threads.insert(tid));
+        self.processes.get_mut(&thread.pid).into_iter().for_each(|process| _ = process.threads.insert(tid));
         self.threads.insert(tid, Box::new(thread));
         self.make_ready(tid);
     }

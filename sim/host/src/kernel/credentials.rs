@@ -1,6 +1,6 @@
 //! Users and groups, and what they may do.
 //!
-//! Absent: capabilities apart from the user. Root has all, and others have none.
+//! Absent: single capabilities. A process has all of them, or none.
 
 use rustix::io::Errno;
 
@@ -60,15 +60,24 @@ pub(crate) struct Credentials {
     pub(crate) user: Ids,
     pub(crate) group: Ids,
     pub(crate) groups: Vec<u32>,
+    /// Whether root's capabilities stay permitted for another user, by `PR_SET_KEEPCAPS`, and whether they are effective again.
+    pub(crate) keeps_capabilities: bool,
+    pub(crate) uses_capabilities: bool,
 }
 
 impl Credentials {
     pub(super) fn of(user: u32) -> Self {
-        Self { user: Ids::all(user), group: Ids::all(user), groups: vec![user] }
+        Self {
+            user: Ids::all(user),
+            group: Ids::all(user),
+            groups: vec![user],
+            keeps_capabilities: false,
+            uses_capabilities: false,
+        }
     }
 
     pub(crate) const fn is_root(&self) -> bool {
-        self.user.effective == 0
+        self.user.effective == 0 || self.uses_capabilities
     }
 
     pub(crate) fn is_in(&self, group: u32) -> bool {

@@ -66,10 +66,13 @@ impl Kernel {
         if tid != pid {
             self.withdraw(tid);
             let thread = self.threads.remove(&tid);
-            self.threads.extend(thread.map(|thread| (pid, thread)));
+            thread.into_iter().for_each(|thread| self.threads.insert(pid, thread));
             (self.process_mut().threads, self.current.tid) = ([pid].into(), pid);
         }
         self.memory.borrow_mut().release_space(self.current.space, &mut self.fs);
+        let process = self.process_mut();
+        (process.credentials.keeps_capabilities, process.credentials.uses_capabilities) = (false, false);
+        process.settings.remove(&libc::PR_SET_KEEPCAPS);
         for timer in std::mem::take(&mut self.process_mut().posix_timers).into_values() {
             self.timers.delete(timer);
         }
@@ -105,7 +108,7 @@ impl Kernel {
         };
         self.excuse(&end);
         if let (End::Crash(_), true) = (&end, pid != self.init.main) {
-            self.print(format!("kernel: {}[{pid}] {end}", String::from_utf8_lossy(&self.process().name)));
+            self.log(&format!("{}[{pid}] {end}", String::from_utf8_lossy(&self.process().name)));
         }
         self.give_children_away(pid);
         self.hang_up_orphaned(

@@ -28,6 +28,7 @@ const TASKS_MAX: u64 = 4096;
 const COMPUTING_MAX: Duration = Duration::from_secs(10);
 /// From here on, it matters that no other thread runs meanwhile.
 const COMPUTING_LONG: Duration = Duration::from_secs(1);
+const LOOK_EVERY: Duration = Duration::from_millis(100);
 /// A program that gives up because it was refused something does so at once.
 const AT_ONCE: Duration = Duration::from_millis(100);
 /// How often the story names one refusal.
@@ -61,7 +62,13 @@ pub(super) struct Usage {
     /// Why the node has to end.
     given_up: Option<String>,
     has_warned: bool,
+    /// The real CPU time of the last look at real resources.
+    looked_at: Duration,
 }
+
+/// The real CPU time of the first tick since a thread's last system call.
+#[derive(Default)]
+pub(super) struct Computing(Option<Duration>);
 
 impl Usage {
     pub(super) const fn has_given_up(&self) -> bool {
@@ -130,17 +137,25 @@ impl Kernel {
         }
     }
 
-    /// The current thread has computed for so many [ticks](runner::TICK). Returns whether it may go on.
-    pub(super) fn watch_real_resources(&mut self, ticks: u32) -> bool {
+    /// A tick has interrupted the current thread. Returns whether it may go on.
+    pub(super) fn watch_real_resources(&mut self, Computing(since): &mut Computing) -> bool {
         static INSTALLED: OnceLock<u64> = OnceLock::new();
-        if runner::TICK * ticks == COMPUTING_LONG && self.threads.len() > 1 {
+        let now = runner::cpu_time();
+        let computed = now - *since.get_or_insert(now);
+        // The clock of a snapshot's copy begins anew.
+        if now.abs_diff(self.limits.looked_at) < LOOK_EVERY {
+            return true;
+        }
+        self.limits.looked_at = now;
+        if computed > COMPUTING_LONG && self.threads.len() > 1 {
             self.warn_of_computing();
         }
-        if runner::TICK * ticks > COMPUTING_MAX {
+        if computed > COMPUTING_MAX {
             let at = self.describe_code(self.thread().context.instruction());
             self.give_up(
                 &format!("has computed for {} s without a system call, last at {at}", COMPUTING_MAX.as_secs()),
-                "Give it less to do. If it should not be busy, it hangs: a debugger shows what is at that address.",
+                "Give it less to do. If it should not be busy, it hangs: a debugger shows what is at that address. If it spins for a \
+                 lock, try `preempt = false` in [config].",
             );
         }
         let nodes = std::rc::Rc::strong_count(&self.memory) as u64;

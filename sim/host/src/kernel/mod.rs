@@ -9,6 +9,7 @@ mod clone;
 pub(crate) mod credentials;
 mod exec;
 mod exit;
+mod faults;
 pub(crate) mod futex;
 pub(crate) mod ipc;
 mod limits;
@@ -17,6 +18,7 @@ pub(crate) mod process;
 mod procfs;
 mod scheduler;
 pub(crate) mod signal;
+mod sync;
 mod timers;
 mod user;
 
@@ -27,10 +29,11 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use firedrill_world::{Instant, Now, Rng};
+use firedrill_world::{FaultId, Instant, Now, Rng};
 use rustix::io::Errno;
 
-pub(crate) use self::clock::{Clock, ClockId};
+pub(crate) use self::clock::{Clock, ClockId, earliest};
+pub(crate) use self::faults::{Ailment, Blow, KERNEL_SAYS, Victim};
 pub(crate) use self::limits::{MEMORY, PROCESSORS, REFUSED};
 pub(crate) use self::path::{Follow, Lookup, Place};
 use self::process::{Process, Thread};
@@ -40,11 +43,12 @@ pub(crate) use self::timers::{Setting, Target, TimerId};
 use crate::abi::{ANY, IN, Pid, SigInfo, Tid};
 use crate::file::Files;
 use crate::fs::locks::{Holder, Locks};
-use crate::fs::{Disk, FileSystem, Sync};
+use crate::fs::{Disk, FileSystem, Loss, Promises};
+use crate::id_map::IdMap;
 use crate::loader::Program;
 use crate::mm::{Memory, SpaceId};
 use crate::net::Network;
-use crate::net::packet::{Hosts, Packet};
+use crate::net::packet::Hosts;
 use crate::syscall::trace::Trace;
 
 /// How a process is started.
@@ -118,8 +122,17 @@ pub(crate) struct Outbox {
     /// Syncs that the disk has to do, by a number that its answer names.
     pub(crate) syncs: Vec<u64>,
     pub(crate) end: Option<End>,
+    /// Faults that have had an effect.
+    pub(crate) felt: Vec<FaultId>,
     /// What a program needed and cannot have here; from the second line on, what to do.
     pub(crate) unsupported: Vec<String>,
+}
+
+impl Outbox {
+    pub(crate) const fn is_empty(&self) -> bool {
+        let Self { lines, syncs, end, felt, unsupported } = self;
+        lines.is_empty() && syncs.is_empty() && end.is_none() && felt.is_empty() && unsupported.is_empty()
+    }
 }
 
 /// Who runs.
@@ -136,6 +149,8 @@ pub(crate) struct Node {
     pub(crate) user: u32,
     /// Whether it is over with its first process, whatever that leaves running.
     pub(crate) ends: bool,
+    pub(crate) promises: Promises,
+    pub(crate) preempts: bool,
 }
 
 pub(crate) struct Kernel {
@@ -146,14 +161,15 @@ pub(crate) struct Kernel {
     pub(crate) fs: FileSystem,
     /// Gets the file system back when this kernel ends.
     disk: Arc<Mutex<Disk>>,
-    /// Syncs under way, each with the thread that waits and the value that it gets.
-    syncs: BTreeMap<u64, (Sync, Tid, u64)>,
+    syncs: BTreeMap<u64, sync::Syncing>,
+    faults: faults::Faults,
+    promises: Promises,
     pub(crate) locks: Locks,
     pub(crate) net: Network,
     pub(crate) files: Files,
     pub(crate) ipc: ipc::Ipc,
-    pub(crate) processes: BTreeMap<Pid, Box<Process>>,
-    pub(crate) threads: BTreeMap<Tid, Box<Thread>>,
+    pub(crate) processes: IdMap<Pid, Process>,
+    pub(crate) threads: IdMap<Tid, Thread>,
     pub(crate) scheduler: scheduler::Scheduler,
     pub(crate) current: Current,
     /// The system call of the current thread.
@@ -167,39 +183,40 @@ pub(crate) struct Kernel {
 }
 
 impl Kernel {
-    /// Starts a machine on a disk. Returns also which names the last power loss took back.
-    pub(crate) fn boot(launch: &Launch, node: Node, mut rng: Rng, now: Now) -> (Self, Vec<String>) {
+    /// Starts a machine on a disk. Returns also what the last power loss took back.
+    pub(crate) fn boot(launch: &Launch, node: Node, mut rng: Rng, now: Now) -> (Self, Loss) {
         let mut fs = std::mem::take(&mut launch.disk.lock().unwrap_or_else(PoisonError::into_inner).fs);
         if !fs.is_formatted() {
             fs.format(node.user, &launch.folder);
         }
-        let lost = fs.lose_power(&mut rng);
+        let clock = Clock::new(now, &mut rng);
+        fs.now = clock.wall();
+        let lost = fs.start(node.promises, &mut rng);
         let hostname = launch.hosts.own_name().to_owned();
-        fs.install_file(Path::new("/etc/hosts"), &launch.hosts.names());
         fs.install_file(Path::new("/etc/hostname"), &format!("{hostname}\n"));
         fs.install_file(Path::new("/etc/machine-id"), &format!("{:032x}\n", launch.hosts.own_index() + 1));
         if fs.last_pid == 0 {
             // Programs seed their randomness with it, and nodes would all draw the same.
             fs.last_pid = rng.between(1000, 8000) as Pid;
         }
-        let clock = Clock::new(now, &mut rng);
-        fs.now = clock.wall();
         let mut kernel = Self {
             clock,
             timers: timers::Timers::default(),
             net: Network::new(launch.hosts.clone(), now.instant, &mut rng),
             boot_id: (u128::from(rng.u64()) << 64 | u128::from(rng.u64())).to_le_bytes(),
+            scheduler: scheduler::Scheduler::new(node.preempts, &mut rng),
             rng,
             memory: Memory::of_this_thread(),
             fs,
             disk: Arc::clone(&launch.disk),
             syncs: BTreeMap::new(),
+            faults: faults::Faults::default(),
+            promises: node.promises,
             locks: Locks::default(),
             files: Files::default(),
             ipc: ipc::Ipc::default(),
-            processes: BTreeMap::new(),
-            threads: BTreeMap::new(),
-            scheduler: scheduler::Scheduler::default(),
+            processes: IdMap::new(),
+            threads: IdMap::new(),
             current: Current::default(),
             call: Call::default(),
             trace: Trace::of_environment(&hostname),
@@ -208,6 +225,7 @@ impl Kernel {
             limits: limits::Usage::default(),
             outbox: Outbox::default(),
         };
+        kernel.install_names();
         if let Err(error) = kernel.start_first_process(launch, node.user) {
             kernel.give_up(
                 &format!("does not start: {} cannot be loaded: {error}", launch.program.path().display()),
@@ -228,6 +246,9 @@ impl Kernel {
 
     /// Lets every thread run until it waits.
     pub(crate) fn run(&mut self) {
+        while let Some(packet) = self.faults.arrivals.take_due(self.clock.now()) {
+            self.net.deliver(&packet);
+        }
         self.net.fire_timers();
         self.fire_timers();
         self.settle();
@@ -240,11 +261,14 @@ impl Kernel {
     /// When it has to run again at the latest. Never now: the simulator would take a timer that a program has set to the past for
     /// one that stops time.
     pub(crate) fn next_wake(&self) -> Option<Instant> {
-        [self.scheduler.next_wake(), self.timers.next_wake(), self.net.next_wake(), self.fs.next_write_back()]
-            .into_iter()
-            .flatten()
-            .min()
-            .map(|due| due.max(Clock::after(self.clock.now(), 1)))
+        earliest([
+            self.scheduler.next_wake(),
+            self.timers.next_wake(),
+            self.net.next_wake(),
+            self.fs.next_write_back(),
+            self.faults.arrivals.next_wake(),
+        ])
+        .map(|due| due.max(Clock::after(self.clock.now(), 1)))
     }
 
     /// Does what follows from the last change: closes files, moves packets on loopback, and wakes whom that concerns.
@@ -270,7 +294,7 @@ impl Kernel {
             file.release(self);
         }
         self.net.deliver_loopback();
-        for (socket, events) in std::mem::take(&mut self.net.events) {
+        while let Some((socket, events)) = self.net.events.pop_front() {
             self.notify(Channel::Socket(socket), events);
         }
         let events = self.fs.events.as_mut().map(std::mem::take).unwrap_or_default();
@@ -288,8 +312,8 @@ impl Kernel {
         for epoll in self.files.watchers.notify(channel, events) {
             self.notify(epoll, IN);
         }
-        if let Some(file) = self.files.signalling.get(&channel).and_then(std::rc::Weak::upgrade)
-            && events & IN != 0
+        if events & IN != 0
+            && let Some(file) = self.files.signalling.get(&channel).and_then(std::rc::Weak::upgrade)
         {
             let owner = file.owner.get();
             let owners = if owner < 0 { self.members_of(-owner) } else { vec![owner] };
@@ -302,34 +326,6 @@ impl Kernel {
         if self.locks.unlock(ino, holder, &(0..u64::MAX)) {
             self.notify(Channel::Locks(ino), ANY);
         }
-    }
-
-    pub(crate) fn write_back_all_views(&mut self) {
-        for file in self.fs.take_dirty_in_memory() {
-            self.write_back_views(file.ino(), 0..u64::MAX);
-        }
-    }
-
-    /// Blocks the current thread until the disk has done a sync. Then its call returns `value`.
-    pub(crate) fn wait_for_disk(&mut self, sync: Sync, value: u64) -> SysResult {
-        let number = self.files.new_id();
-        self.syncs.insert(number, (sync, self.current.tid, value));
-        self.outbox.syncs.push(number);
-        Err(Wait::uninterruptible().into())
-    }
-
-    /// The disk has answered.
-    pub(crate) fn synced(&mut self, number: u64, is_durable: bool) {
-        let Some((sync, tid, value)) = self.syncs.remove(&number) else { return };
-        if is_durable {
-            self.fs.end_sync(sync);
-        }
-        self.complete(tid, if is_durable { Ok(value) } else { Err(Errno::NOSPC) });
-    }
-
-    /// A packet arrives. What it wakes runs with the next [`Kernel::run`].
-    pub(crate) fn deliver(&mut self, packet: &Packet) {
-        self.net.deliver(packet);
     }
 
     pub(crate) fn random_bytes(&mut self, count: usize) -> Vec<u8> {

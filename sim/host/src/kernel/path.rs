@@ -366,7 +366,7 @@ impl Kernel {
             (libc::S_IFREG, Some(pin), _) => {
                 self.fs.real_file(pin.ino())?;
                 self.fs.report(pin.ino(), libc::IN_OPEN);
-                Rc::new(Regular::new(pin, place, writes))
+                Rc::new(Regular::new(pin, place, writes, &self.fs))
             }
             (libc::S_IFIFO, Some(pin), _) => {
                 let known = self.files.fifos.get(&pin.ino()).and_then(std::rc::Weak::upgrade);

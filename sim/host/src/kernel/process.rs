@@ -181,6 +181,8 @@ pub(crate) struct Thread {
     /// The system call that it waits in.
     pub(crate) call: Option<Call>,
     pub(super) slice: Slice,
+    pub(super) is_starving: bool,
+    pub(super) last_call: Option<u64>,
     pub(crate) scheduling: Scheduling,
     pub(crate) cpu_time: Nanos,
     pub(crate) pending: Pending,
@@ -203,6 +205,8 @@ impl Thread {
             state: State::Running,
             call: None,
             slice: Slice::NEW,
+            is_starving: false,
+            last_call: None,
             scheduling: Scheduling {
                 nice: 0,
                 policy: libc::SCHED_OTHER,
@@ -241,14 +245,11 @@ impl Kernel {
     pub(crate) fn find_process(&mut self, pid: Pid) -> Result<(Pid, &mut Process), Errno> {
         let pid =
             if pid == 0 { self.current.pid } else { self.threads.get(&pid).map_or(pid, |thread| thread.pid) };
-        self.processes.get_mut(&pid).map(|process| (pid, &mut **process)).ok_or(Errno::SRCH)
+        self.processes.get_mut(&pid).map(|process| (pid, process)).ok_or(Errno::SRCH)
     }
 
     pub(crate) fn find_thread(&mut self, tid: Tid) -> Result<&mut Thread, Errno> {
-        self.threads
-            .get_mut(if tid == 0 { &self.current.tid } else { &tid })
-            .map(|thread| &mut **thread)
-            .ok_or(Errno::SRCH)
+        self.threads.get_mut(if tid == 0 { &self.current.tid } else { &tid }).ok_or(Errno::SRCH)
     }
 
     pub(crate) fn members_of(&self, group: Pid) -> Vec<Pid> {
@@ -261,6 +262,7 @@ impl Kernel {
     }
 
     /// The file behind a descriptor, even if it was opened with `O_PATH`.
+    #[inline]
     pub(crate) fn any_file(&self, fd: Fd) -> Result<Rc<OpenFile>, Errno> {
         match &self.call.held {
             Some((held, file)) if *held == fd => Ok(Rc::clone(file)),

@@ -15,8 +15,7 @@ use crate::mm::{Region, Role};
 
 /// What a process is said to have resident at most.
 pub(crate) const RESIDENT: u64 = 64 << 20;
-const MOUNTS: &str =
-    "/dev/sda1 / ext4 rw,relatime 0 0\nproc /proc proc rw 0 0\ntmpfs /dev/shm tmpfs rw 0 0\n";
+const MOUNTS: &str = "/dev/sda1 / ext4 rw,relatime 0 0\nproc /proc proc rw 0 0\ntmpfs /dev/shm tmpfs rw 0 0\ntmpfs /run tmpfs rw 0 0\n";
 
 const CONSTANTS: &[(&str, &str)] = &[
     ("/proc/filesystems", "\text4\nnodev\tproc\nnodev\ttmpfs\n"),
@@ -41,10 +40,12 @@ const CONSTANTS: &[(&str, &str)] = &[
     ("/sys/devices/system/cpu/possible", "0-1\n"),
     ("/sys/devices/system/cpu/present", "0-1\n"),
 ];
-const OF_MACHINE: [&str; 8] = [
+const OF_MACHINE: [&str; 10] = [
     "/proc/cpuinfo",
     "/proc/loadavg",
     "/proc/meminfo",
+    "/proc/net/tcp",
+    "/proc/net/tcp6",
     "/proc/stat",
     "/proc/sys/kernel/hostname",
     "/proc/sys/kernel/random/boot_id",
@@ -162,7 +163,7 @@ impl Kernel {
             process.fds.borrow_mut().get(Fd(fd.parse().ok()?)).map(|descriptor| Rc::clone(&descriptor.file))
         };
         fn of<'k>(k: &'k Kernel, path: &str) -> Option<&'k Process> {
-            k.subject(path).map(|(pid, ..)| &*k.processes[&pid])
+            k.subject(path).map(|(pid, ..)| &k.processes[&pid])
         }
         Some(match rest.split('/').collect::<Vec<_>>()[..] {
             [""] => Node::Directory(|_, _| {
@@ -232,8 +233,8 @@ impl Kernel {
 
     pub(crate) fn rename_thread(&mut self, tid: Tid, name: &[u8]) {
         let name = name[..name.len().min(COMM_BYTES)].to_vec();
-        self.processes.entry(tid).and_modify(|process| process.name.clone_from(&name));
-        self.threads.entry(tid).and_modify(|thread| thread.name = name);
+        self.processes.get_mut(&tid).into_iter().for_each(|process| process.name.clone_from(&name));
+        self.threads.get_mut(&tid).into_iter().for_each(|thread| thread.name.clone_from(&name));
     }
 
     fn about_machine(&mut self, path: &str) -> Option<String> {
@@ -243,6 +244,8 @@ impl Kernel {
             format!("{}-{}-4{}-8{}-{}\n", &hex[..8], &hex[8..12], &hex[13..16], &hex[17..20], &hex[20..])
         };
         Some(match path {
+            "/proc/net/tcp" => self.net.list_tcp(libc::AF_INET),
+            "/proc/net/tcp6" => self.net.list_tcp(libc::AF_INET6),
             "/proc/sys/kernel/hostname" => format!("{}\n", String::from_utf8_lossy(&self.hostname)),
             "/proc/sys/kernel/random/uuid" => uuid(&self.random_bytes(16)),
             "/proc/sys/kernel/random/boot_id" => uuid(&self.boot_id),
@@ -297,7 +300,7 @@ impl Kernel {
     }
 
     fn about_process(&self, pid: Pid, tid: Tid, name: &str) -> String {
-        let (process, thread) = (&*self.processes[&pid], self.threads.get(&tid));
+        let (process, thread) = (&self.processes[&pid], self.threads.get(&tid));
         let comm = String::from_utf8_lossy(thread.map_or(&process.name, |thread| &thread.name));
         let ((mapped, resident), (ignored, caught)) = (self.memory_of(process), process.actions.sets());
         let state = match (process.life, thread.map(|thread| &thread.state)) {
@@ -317,7 +320,7 @@ impl Kernel {
             "children" => self.children_of(pid).iter().map(|child| format!("{child} ")).collect(),
             "io" => "rchar wchar syscr syscw read_bytes write_bytes cancelled_write_bytes".split(' ').map(|name| format!("{name}: 0\n")).collect(),
             "mounts" => MOUNTS.to_owned(),
-            "mountinfo" => "1 0 8:1 / / rw,relatime - ext4 /dev/sda1 rw\n2 1 0:22 / /proc rw - proc proc rw\n3 1 0:23 / /dev/shm rw - tmpfs tmpfs rw\n".to_owned(),
+            "mountinfo" => "1 0 8:1 / / rw,relatime - ext4 /dev/sda1 rw\n2 1 0:22 / /proc rw - proc proc rw\n3 1 0:23 / /dev/shm rw - tmpfs tmpfs rw\n4 1 0:23 / /run rw - tmpfs tmpfs rw\n".to_owned(),
             "oom_score_adj" => format!("{}\n", process.settings.get(&Inherited::OOM_SCORE_ADJ).map_or(0, |score| score.cast_signed())),
             "limits" => {
                 let shown = |limit: u64| if limit == u64::MAX { "unlimited".to_owned() } else { limit.to_string() };

@@ -1,8 +1,8 @@
 //! Who runs next, who waits for what, and the loop that runs a thread.
 //!
-//! The seed picks among the threads that are ready, and each runs until it waits. Computing takes no time, so a thread that never
+//! The seed picks among the threads that are ready, and may preempt one after any system call. Computing takes no time, so a thread that never
 //! waits would stop the clocks. After a slice of system calls or looks at a clock it is therefore paused, and the pause counts as its
-//! CPU time.
+//! CPU time. So is a thread that [spins](crate::platform::spin) without a system call.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -10,6 +10,7 @@ use std::rc::Rc;
 use firedrill_world::{Duration, Instant, Rng};
 use rustix::io::Errno;
 
+use super::limits::Computing;
 use super::process::{Life, State};
 use super::{Current, Error, Kernel, TimerId};
 use crate::abi::{ANY, Fd, Nanos, Pid, Tid};
@@ -29,9 +30,20 @@ const SLICE: i64 = 1000;
 const PAUSE_MIN: Duration = Duration::from_micros(10);
 const PAUSE_MAX: Duration = Duration::from_millis(1);
 const IDLE_PAUSE_MAX: Duration = Duration::from_millis(10);
+/// After how many calls at most a thread is preempted, if another is ready. Each boot draws one of these: some races need a switch
+/// in a certain place, others a long run without one.
+const TURNS_MAX: [u64; 3] = [4, 16, 64];
+/// After so many ticks without a system call, a thread is searched for a cycle of so many instructions. A single step costs as much
+/// as ten thousand instructions.
+const PROBES: [(u32, u32); 3] = [(2, 192), (8, 768), (32, 3072)];
+/// The bytes below and above the stack pointer in which a loop may keep its counter.
+const FRAME: (u64, usize) = (128, 2048);
 /// Short waits end together, as Linux's timer slack has them do. A loop that sleeps for a microsecond would look like a livelock.
 const SHORT_WAIT: Duration = Duration::from_millis(1);
 const TIMER_SLACK_US: u64 = 50;
+/// For a thread that does nothing but wait briefly, as Go's `sysmon` does, the slack doubles from the first of these waits in a row
+/// to the last. It stays below the tick of a Linux without high-resolution timers.
+const DOZING: (u32, u32) = (3, 7);
 
 /// What a thread can wait for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -118,6 +130,11 @@ pub(crate) struct Slice {
     pause: Duration,
     is_paused: bool,
     has_worked: bool,
+    calls: u32,
+    /// Short waits in a row, with no other call between them.
+    short_waits: u32,
+    /// The single steps in which it was just found to spin.
+    spin_steps: u32,
 }
 
 impl Slice {
@@ -127,6 +144,9 @@ impl Slice {
         pause: Duration::ZERO,
         is_paused: false,
         has_worked: false,
+        calls: 0,
+        short_waits: 0,
+        spin_steps: 0,
     };
 
     fn renew(&mut self, now: Instant, rng: &mut Rng) {
@@ -138,7 +158,23 @@ impl Slice {
         } else {
             (Duration::ZERO, 0)
         };
-        *self = Self { began: now, pause, budget: SLICE - less, ..Self::NEW };
+        *self = Self {
+            began: now,
+            pause,
+            budget: SLICE - less,
+            spin_steps: self.spin_steps,
+            short_waits: self.short_waits,
+            ..Self::NEW
+        };
+    }
+
+    /// When a wait really ends.
+    fn add_slack(&mut self, now: Instant, until: Option<Instant>) -> Option<Instant> {
+        let is_short = until.is_some_and(|until| until.since(now) < SHORT_WAIT);
+        self.short_waits = if is_short && self.calls == 1 { DOZING.1.min(self.short_waits + 1) } else { 0 };
+        let slack = if is_short { TIMER_SLACK_US << self.short_waits.saturating_sub(DOZING.0) } else { 1 };
+        let until = until.filter(|until| *until != Instant::FAR_FUTURE)?;
+        Some(Instant::from_micros(until.as_micros().next_multiple_of(slack)))
     }
 }
 
@@ -151,16 +187,36 @@ pub(crate) struct Scheduler {
     timeouts: BTreeSet<(Instant, Tid)>,
     /// The current thread lets others go first.
     is_yielding: bool,
+    /// `None` if threads run until they wait.
+    turn_max: Option<u64>,
+    /// The calls that are left of the current turn.
+    turn: u64,
 }
 
 impl Scheduler {
+    pub(super) fn new(preempts: bool, rng: &mut Rng) -> Self {
+        let turn_max = TURNS_MAX[rng.between(0, TURNS_MAX.len() as u64 - 1) as usize];
+        Self { turn_max: preempts.then_some(turn_max), ..Self::default() }
+    }
+
+    /// Counts a call. Returns whether the current thread has had its turn.
+    fn preempts(&mut self, rng: &mut Rng) -> bool {
+        let Some(turn_max) = self.turn_max.filter(|_| !self.ready.is_empty()) else { return false };
+        if self.turn == 0 {
+            self.turn = rng.between(1, turn_max);
+        }
+        self.turn -= 1;
+        self.turn == 0
+    }
+
     pub(super) fn next_wake(&self) -> Option<Instant> {
         self.timeouts.first().map(|(at, _)| *at)
     }
 
     /// The threads that wait for one of these events, in their order.
     pub(crate) fn waiters(&self, channel: Channel, events: u32) -> impl Iterator<Item = Tid> {
-        let waiters = self.waiters.range((channel, 0)..=(channel, u64::MAX));
+        let waiters =
+            self.waiters.range((channel, 0)..).take_while(move |((theirs, _), _)| *theirs == channel);
         waiters.filter(move |(_, (_, wanted))| wanted & events != 0).map(|(_, (tid, _))| *tid)
     }
 
@@ -188,7 +244,7 @@ impl Kernel {
     pub(super) fn make_ready(&mut self, tid: Tid) {
         self.withdraw(tid);
         if let Some(thread) = self.threads.get_mut(&tid) {
-            thread.state = State::Ready;
+            (thread.state, thread.is_starving) = (State::Ready, false);
             self.scheduler.ready.push(tid);
         }
     }
@@ -220,17 +276,14 @@ impl Kernel {
         }
     }
 
-    fn block(&mut self, Wait { channels, until, on_signal }: Wait) {
+    pub(super) fn block(&mut self, Wait { channels, until, on_signal }: Wait) {
         let tid = self.current.tid;
         let tickets = channels
             .into_iter()
             .map(|(channel, events)| self.scheduler.enlist(tid, channel, events))
             .collect();
-        let slack = |until: Instant| {
-            let is_short = until.since(self.clock.now()) < SHORT_WAIT;
-            if is_short { Instant::from_micros(until.as_micros().next_multiple_of(TIMER_SLACK_US)) } else { until }
-        };
-        let until = until.filter(|until| *until != Instant::FAR_FUTURE).map(slack);
+        let now = self.clock.now();
+        let until = self.thread_mut().slice.add_slack(now, until);
         self.scheduler.timeouts.extend(until.map(|until| (until, tid)));
         self.thread_mut().state =
             State::Waiting { tickets, until, is_interruptible: on_signal != OnSignal::Wait };
@@ -285,7 +338,8 @@ impl Kernel {
             return false;
         }
         if let Some(call) = self.thread_mut().call.take() {
-            return self.execute(call);
+            self.call = call;
+            return self.execute();
         }
         if self.deliverable_signals() != 0 {
             return self.deliver_signal();
@@ -301,25 +355,31 @@ impl Kernel {
             self.make_ready(self.current.tid);
             return false;
         }
-        match self.enter() {
-            Some(request) => self.execute(Call { request, began: self.clock.now(), ..Call::default() }),
-            None => true,
+        if self.starves() {
+            return false;
         }
+        let Some(request) = self.enter() else { return true };
+        self.call = Call { request, began: self.clock.now(), ..Call::default() };
+        self.execute()
     }
 
     /// Runs the program's own code until it needs the kernel. Returns its system call, if it is one.
     fn enter(&mut self) -> Option<Request> {
         let Current { tid, space, .. } = self.current;
-        let mut ticks = 0;
+        let (mut ticks, mut computing, mut last_cycle) = (0, Computing::default(), None);
+        let mut steps = std::mem::take(&mut self.thread_mut().slice.spin_steps);
         loop {
             self.memory.borrow_mut().activate(space);
             let thread = self.threads.get_mut(&tid)?;
             runner::set_budget(thread.slice.budget);
-            let stop = thread.context.run();
+            let probed = std::mem::take(&mut steps);
+            let stop = thread.context.run(probed);
             thread.slice.budget = runner::budget();
             match stop {
                 Stop::Syscall(request, site) => {
+                    thread.last_call = Some(request.number);
                     thread.slice.budget -= 1;
+                    thread.slice.calls += 1;
                     thread.slice.has_worked |= !syscall::only_looks(request.number);
                     if let Some(site) = site {
                         self.memory.borrow_mut().note_site(space, site, request.number, &mut self.fs);
@@ -336,26 +396,57 @@ impl Kernel {
                 Stop::Fault(_) => return None,
                 Stop::Tick => {
                     ticks += 1;
-                    if !self.watch_real_resources(ticks) {
+                    if !self.watch_real_resources(&mut computing) {
                         return None;
+                    }
+                    let probe = PROBES.iter().find(|(after, _)| *after == ticks && self.threads.len() > 1);
+                    (steps, last_cycle) = (probe.map_or(0, |(_, steps)| *steps), None);
+                }
+                Stop::Cycle => {
+                    let thread = self.thread();
+                    let (registers, budget) = (thread.context.state(), thread.slice.budget);
+                    let frame = thread.context.stack().saturating_sub(FRAME.0);
+                    let frame = [FRAME.1, FRAME.1 / 8]
+                        .into_iter()
+                        .find_map(|bytes| self.read_array::<u8>(frame, bytes).ok());
+                    let state = (registers, budget, frame);
+                    match last_cycle.take() {
+                        None => (steps, last_cycle) = (probed, Some(state)),
+                        Some(before) if before == state => {
+                            let slice = &mut self.thread_mut().slice;
+                            (slice.budget, slice.spin_steps) = (0, probed);
+                            return None;
+                        }
+                        Some(_) => {}
                     }
                 }
             }
         }
     }
 
-    fn execute(&mut self, call: Call) -> bool {
-        self.call = call;
+    /// Carries out [`Kernel::call`].
+    fn execute(&mut self) -> bool {
         let result = syscall::dispatch(self);
-        let call = Call { is_retry: true, ..std::mem::take(&mut self.call) };
+        let number = self.call.request.number;
         let result = match result {
             Ok(value) => Ok(value),
             Err(Error::Errno(error)) => Err(error),
-            Err(Error::Gone) => return self.threads.contains_key(&self.current.tid),
-            Err(Error::Wait(wait)) => return self.wait(call, wait),
+            Err(Error::Gone) => {
+                self.call.held = None;
+                return self.threads.contains_key(&self.current.tid);
+            }
+            Err(Error::Wait(wait)) => {
+                let call = Call { is_retry: true, ..std::mem::take(&mut self.call) };
+                return self.wait(call, wait);
+            }
         };
+        self.call.held = None;
         self.thread_mut().context.set_result(to_register(result));
         self.restore_signal_mask();
+        if self.process().refused.is_some() && result.is_ok() && syscall::is_work(number) {
+            self.process_mut().refused = None;
+        }
+        self.scheduler.is_yielding |= self.scheduler.preempts(&mut self.rng);
         true
     }
 

@@ -216,7 +216,7 @@ impl Kernel {
                 }
             }
             None => {
-                self.processes.entry(pid).and_modify(|process| process.pending.add(info));
+                self.processes.get_mut(&pid).into_iter().for_each(|process| process.pending.add(info));
                 self.hand_signals_on(pid);
             }
         }
@@ -255,7 +255,7 @@ impl Kernel {
         let Some(process) = self.processes.get_mut(&pid) else { return };
         process.pending.discard(set);
         for tid in &process.threads {
-            self.threads.entry(*tid).and_modify(|thread| thread.pending.discard(set));
+            self.threads.get_mut(tid).into_iter().for_each(|thread| thread.pending.discard(set));
         }
     }
 

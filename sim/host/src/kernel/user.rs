@@ -123,10 +123,13 @@ impl Kernel {
 
 /// The parts of buffers that hold `most` bytes after the first `skipped`.
 fn window(iovecs: &[Iovec], mut skipped: u64, mut most: u64) -> impl Iterator<Item = Iovec> {
-    iovecs.iter().map(move |Iovec { base, length }| {
-        let passed = skipped.min(*length);
-        let length = (length - passed).min(most);
-        (skipped, most) = (skipped - passed, most - length);
-        Iovec { base: base.wrapping_add(passed), length }
-    })
+    iovecs.iter().map(
+        #[inline(always)]
+        move |Iovec { base, length }| {
+            let passed = skipped.min(*length);
+            let length = (length - passed).min(most);
+            (skipped, most) = (skipped - passed, most - length);
+            Iovec { base: base.wrapping_add(passed), length }
+        },
+    )
 }

@@ -267,9 +267,9 @@ impl Memory {
     }
 
     /// The mapping of an address, with its start.
+    #[inline]
     pub(super) fn mapping(&self, space: SpaceId, at: u64) -> Option<(u64, Mapping)> {
-        let (start, mapping) = self.spaces[space.0].mappings.range(..=at).next_back()?;
-        (at < mapping.end).then_some((*start, *mapping))
+        self.spaces[space.0].mappings.at(at)
     }
 
     /// Makes `at` the border of two segments, for all who use the one there.

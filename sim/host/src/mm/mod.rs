@@ -16,7 +16,7 @@ mod segment;
 mod sites;
 mod view;
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::rc::{Rc, Weak};
@@ -51,9 +51,47 @@ struct Mapping {
     inherit: Inherit,
 }
 
+/// By their first addresses.
+#[derive(Clone, Default)]
+struct Mappings {
+    all: BTreeMap<u64, Mapping>,
+    /// The two that were last found: most arguments of system calls point into a stack or a heap.
+    recent: [Cell<Option<(u64, Mapping)>>; 2],
+}
+
+impl Mappings {
+    #[inline]
+    fn at(&self, at: u64) -> Option<(u64, Mapping)> {
+        let mut recent = self.recent.iter().filter_map(Cell::get);
+        recent.find(|(start, mapping)| (*start..mapping.end).contains(&at)).or_else(|| self.search(at))
+    }
+
+    #[inline(never)]
+    fn search(&self, at: u64) -> Option<(u64, Mapping)> {
+        let (start, mapping) = self.all.range(..=at).next_back().filter(|(_, mapping)| at < mapping.end)?;
+        self.recent[1].set(self.recent[0].replace(Some((*start, *mapping))));
+        Some((*start, *mapping))
+    }
+}
+
+impl std::ops::Deref for Mappings {
+    type Target = BTreeMap<u64, Mapping>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.all
+    }
+}
+
+impl std::ops::DerefMut for Mappings {
+    fn deref_mut(&mut self) -> &mut Self::Target {
+        self.recent = Default::default();
+        &mut self.all
+    }
+}
+
 #[derive(Clone, Default)]
 struct Space {
-    mappings: BTreeMap<u64, Mapping>,
+    mappings: Mappings,
     /// Segments that may not be in place when it begins to run, by their first addresses.
     watched: BTreeSet<u64>,
     /// New mappings go below this address.
@@ -194,7 +232,7 @@ impl Memory {
             return;
         }
         let mut unused = Ranges::default();
-        for mapping in self.spaces.remove(space.0).mappings.into_values() {
+        for mapping in self.spaces.remove(space.0).mappings.all.into_values() {
             unused.insert(self.leave(mapping.segment, space, fs));
         }
         unused.iter().for_each(host::unmap);
@@ -209,8 +247,12 @@ impl Memory {
         }
     }
 
+    #[inline(never)]
     fn switch_to(&mut self, space: SpaceId) {
         self.active = Some(space);
+        if self.spaces[space.0].watched.is_empty() {
+            return;
+        }
         let mut watched = std::mem::take(&mut self.spaces[space.0].watched);
         watched.retain(|start| {
             let Some(&Mapping { mut segment, prot, .. }) = self.spaces[space.0].mappings.get(start) else {

@@ -293,7 +293,7 @@ impl Network {
         id: SocketId,
         action: impl FnOnce(&mut Stream, Instant, &mut Vec<Segment>) -> T,
     ) -> Option<T> {
-        let (now, mut out) = (self.now, Vec::new());
+        let (now, mut out) = (self.now, std::mem::take(&mut self.segments));
         let Protocol::Tcp(tcp) = &mut self[id].protocol else { return None };
         let (stream, from, to) = (tcp.stream.as_mut()?, tcp.ends.local?, tcp.ends.peer?);
         let result = action(stream, now, &mut out);
@@ -305,7 +305,8 @@ impl Network {
             before.map(|before| self.timers.remove(&(before, id)));
             self.timers.extend(due.map(|due| (due, id)));
         }
-        out.into_iter().for_each(|segment| self.launch(Packet { from, to, body: Body::Segment(segment) }));
+        out.drain(..).for_each(|segment| self.launch(Packet { from, to, body: Body::Segment(segment) }));
+        self.segments = out;
         if is_over && self.streams.get(&(from, to)) == Some(&id) {
             self.streams.remove(&(from, to));
         }
@@ -320,8 +321,13 @@ impl Network {
     }
 
     pub(super) fn receive_tcp(&mut self, id: SocketId, room: usize, peeks: bool) -> Result<Received, Errno> {
-        let mut data = vec![0; room.min(self.unread(id).max(1))];
-        let count = match self.with_stream(id, |stream, _, out| stream.read(&mut data, peeks, out)) {
+        // Most programs read until they are told this.
+        if room > 0 && self.tcp(id).stream.as_ref().is_some_and(Stream::awaits_data) {
+            return Err(Errno::AGAIN);
+        }
+        let (mut data, mut spare) = (vec![0; room.min(self.unread(id))], [0]);
+        let into = if data.is_empty() { &mut spare[..room.min(1)] } else { &mut data[..] };
+        let count = match self.with_stream(id, |stream, _, out| stream.read(into, peeks, out)) {
             Some(Err(Errno::AGAIN)) if self.poll(id) & RDHUP != 0 => 0,
             read => read.ok_or(Errno::NOTCONN)??,
         };
@@ -383,6 +389,61 @@ impl Network {
         self.streams.values().any(|id| self.is_lingering(*id))
     }
 
+    /// The open connections that leave this machine, each by its own end and the peer's.
+    pub(crate) fn connections(&self, port: Option<u16>) -> impl Iterator<Item = (SocketAddr, SocketAddr)> {
+        let is_open = |id: SocketId| matches!(&self[id].protocol, Protocol::Tcp(Tcp { stream: Some(stream), .. }) if stream.is_open());
+        let open = self.streams.iter().filter(move |(_, id)| is_open(**id)).map(|(ends, _)| *ends);
+        open.filter(move |(own, peer)| {
+            !self.hosts.is_own(peer.ip()) && port.is_none_or(|port| [own.port(), peer.port()].contains(&port))
+        })
+    }
+
+    /// Resets one of them, as a firewall would.
+    pub(crate) fn break_off(&mut self, ends: (SocketAddr, SocketAddr), tells_peer: bool) {
+        self.change_stream(self.streams[&ends], |stream, now, out| {
+            // Otherwise the peer would soon send again what has arrived, and find out.
+            stream.say(out);
+            let reset = Segment::reset(stream.id());
+            stream.receive(now, &reset, out);
+            out.extend(tells_peer.then_some(reset));
+        });
+    }
+
+    /// `/proc/net/tcp` or `/proc/net/tcp6`.
+    pub(crate) fn list_tcp(&self, domain: i32) -> String {
+        let hex = |address: SocketAddr| {
+            let bytes = match address.ip() {
+                IpAddr::V4(ip) if domain == libc::AF_INET => ip.octets().to_vec(),
+                IpAddr::V4(ip) => ip.to_ipv6_mapped().octets().to_vec(),
+                IpAddr::V6(ip) => ip.octets().to_vec(),
+            };
+            let digits = bytes.chunks(4).flat_map(|word| word.iter().rev()).map(|byte| format!("{byte:02X}"));
+            format!("{}:{:04X}", digits.collect::<String>(), address.port())
+        };
+        let row = |id: &SocketId| {
+            let socket = &self[*id];
+            let Protocol::Tcp(tcp) = &socket.protocol else { return None };
+            let stream = tcp.stream.as_ref().filter(|stream| !stream.is_over());
+            // LISTEN, SYN_SENT, ESTABLISHED, FIN_WAIT2, CLOSE_WAIT and LAST_ACK
+            let state = match stream.map(|stream| (stream.is_open(), stream.is_shut(), stream.has_ended())) {
+                None => tcp.listener.as_ref().map(|_| 0x0a)?,
+                Some((false, ..)) => 0x02,
+                Some((_, false, false)) => 0x01,
+                Some((_, true, false)) => 0x05,
+                Some((_, false, true)) => 0x08,
+                Some((_, true, true)) => 0x09,
+            };
+            let (local, peer) = (hex(tcp.ends.local?), hex(tcp.ends.peer.unwrap_or_else(|| socket.any(0))));
+            let queues = format!("{:08X}:{:08X}", self.unsent(*id), self.unread(*id));
+            (socket.domain == domain)
+                .then(|| format!("{local} {peer} {state:02X} {queues} 00:00000000 00000000 0 0 {} 1", id.0))
+        };
+        let rows =
+            self.sockets.keys().filter_map(row).enumerate().map(|(slot, row)| format!("{slot:4}: {row}\n"));
+        let head = "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode\n";
+        rows.fold(head.to_owned(), |text, row| text + &row)
+    }
+
     pub(super) fn deliver_segment(&mut self, packet: &Packet, segment: &Segment) {
         let asks = segment.flag == Flag::Open && segment.has.is_none();
         if let Some(id) = self.streams.get(&(packet.to, packet.from)).copied() {
@@ -441,7 +502,7 @@ impl Network {
         match self.sockets.get_mut(&listener).map(|socket| &mut socket.protocol) {
             Some(Protocol::Tcp(Tcp { listener: Some(queue), .. })) => {
                 queue.waiting.push_back(id);
-                self.events.push((listener, IN));
+                self.events.push_back((listener, IN));
             }
             _ => self.reset(id),
         }

@@ -4,6 +4,7 @@
 //! no time.
 
 mod address;
+pub(crate) mod arrivals;
 mod inet;
 pub(crate) mod netlink;
 mod options;
@@ -28,6 +29,7 @@ use self::unix::Unix;
 pub(crate) use self::unix::UnixKey;
 use crate::abi::{IN, OUT, Ucred, when};
 use crate::file::OpenFile;
+use crate::id_map::IdMap;
 
 /// `net.core.somaxconn`
 pub(crate) const BACKLOG_MAX: usize = 4096;
@@ -100,10 +102,10 @@ pub(crate) struct Network {
     pub(crate) hosts: Hosts,
     pub(crate) now: Instant,
     /// Sockets that something has happened to, with the events of `poll` that it may concern.
-    pub(crate) events: Vec<(SocketId, u32)>,
+    pub(crate) events: VecDeque<(SocketId, u32)>,
     /// For other hosts, and for clients.
     pub(crate) outgoing: Vec<Packet>,
-    sockets: BTreeMap<SocketId, Box<Socket>>,
+    sockets: IdMap<SocketId, Socket>,
     last_id: u64,
     /// Who has each port, of streams and of datagrams.
     bound: BTreeMap<(i32, u16), Vec<SocketId>>,
@@ -111,6 +113,8 @@ pub(crate) struct Network {
     streams: BTreeMap<(SocketAddr, SocketAddr), SocketId>,
     unix_names: BTreeMap<UnixKey, SocketId>,
     loopback: VecDeque<Packet>,
+    /// Empty between calls, and kept for its allocation.
+    segments: Vec<packet::Segment>,
     timers: BTreeSet<(Instant, SocketId)>,
     /// Both begin anywhere, so that a boot is not taken for the one before.
     last_port: u16,
@@ -136,14 +140,15 @@ impl Network {
         Self {
             hosts,
             now,
-            events: Vec::new(),
+            events: VecDeque::new(),
             outgoing: Vec::new(),
-            sockets: BTreeMap::new(),
+            sockets: IdMap::new(),
             last_id: 0,
             bound: BTreeMap::new(),
             streams: BTreeMap::new(),
             unix_names: BTreeMap::new(),
             loopback: VecDeque::new(),
+            segments: Vec::new(),
             timers: BTreeSet::new(),
             last_port: rng.between(inet::EPHEMERAL.start.into(), inet::EPHEMERAL.end.into()) as u16,
             last_stream: rng.u64() as u32,
@@ -222,7 +227,7 @@ impl Network {
         let waiting = listener.as_mut().ok_or(Errno::INVAL)?.waiting.pop_front();
         let accepted = waiting.ok_or(if *is_read_shut { Errno::INVAL } else { Errno::AGAIN })?;
         // Those who wait for room in the backlog.
-        self.events.push((id, OUT));
+        self.events.push_back((id, OUT));
         Ok(accepted)
     }
 
@@ -256,7 +261,7 @@ impl Network {
                 // The answer names the socket's port.
                 request.get_mut(12..16).ok_or(Errno::INVAL)?.copy_from_slice(&port.to_le_bytes());
                 answers.push_back(netlink::answer(&request, own).ok_or(Errno::PERM)?);
-                self.events.push((id, IN));
+                self.events.push_back((id, IN));
                 Ok(data.len())
             }
         }
@@ -278,7 +283,7 @@ impl Network {
     }
 
     pub(crate) fn shutdown(&mut self, id: SocketId, reading: bool, writing: bool) -> Result<(), Errno> {
-        self.events.push((id, crate::abi::ANY));
+        self.events.push_back((id, crate::abi::ANY));
         match self[id].protocol {
             Protocol::Tcp(_) => self.shutdown_tcp(id, reading, writing),
             Protocol::Udp(_) => self.shutdown_udp(id, reading, writing),

@@ -137,10 +137,10 @@ impl Hosts {
         self.is_own(address) || self.names.iter().any(|(_, known)| *known == address)
     }
 
-    /// As `/etc/hosts` has them.
-    pub(crate) fn names(&self) -> String {
+    /// As `/etc/hosts` has them: all, or only its own.
+    pub(crate) fn names(&self, with_others: bool) -> String {
         let mut text = "127.0.0.1 localhost\n".to_owned();
-        for (name, address) in &*self.names {
+        for (name, address) in self.names.iter().filter(|(name, _)| with_others || name == self.own_name()) {
             // Writing to a string never fails.
             let _ = writeln!(text, "{address} {name}");
         }

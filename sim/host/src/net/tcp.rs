@@ -11,6 +11,7 @@ use firedrill_world::{Duration, Instant};
 use rustix::io::Errno;
 
 use super::packet::{Flag, Segment};
+use crate::kernel::earliest;
 
 /// Bytes that each end keeps for its program, and for the network.
 pub(crate) const BUFFER: usize = 256 * 1024;
@@ -217,6 +218,10 @@ impl Stream {
         !self.incoming.is_empty() || self.has_ended()
     }
 
+    pub(crate) fn awaits_data(&self) -> bool {
+        self.incoming.is_empty() && !self.has_ended() && !self.is_read_shut
+    }
+
     pub(crate) fn is_writable(&self) -> bool {
         self.has_failed() || self.is_open() && self.outgoing.len() < self.tuning.send_buffer
     }
@@ -397,10 +402,7 @@ impl Stream {
 
     /// When [`Stream::tick`] has something to do.
     pub(crate) fn due(&self) -> Option<Instant> {
-        [self.owes, self.resends, self.asks.filter(|_| self.is_open()), self.gives_up()]
-            .into_iter()
-            .flatten()
-            .min()
+        earliest([self.owes, self.resends, self.asks.filter(|_| self.is_open()), self.gives_up()])
             .filter(|_| !self.has_failed())
     }
 
@@ -507,7 +509,10 @@ impl Stream {
             return None;
         }
         let is_next = segment.at == self.arrived;
-        if end > self.arrived && end <= self.takes() {
+        if is_next && end <= self.takes() {
+            self.incoming.extend(&segment.data[..]);
+            self.arrived = end;
+        } else if end > self.arrived && end <= self.takes() {
             self.early.insert(segment.at, Arc::clone(&segment.data));
         }
         while let Some(first) = self.early.first_entry().filter(|first| *first.key() <= self.arrived) {
@@ -549,7 +554,7 @@ impl Stream {
     }
 
     /// Says what has arrived.
-    fn say(&mut self, out: &mut Vec<Segment>) {
+    pub(super) fn say(&mut self, out: &mut Vec<Segment>) {
         let segment = self.segment(self.sent, 0, false);
         out.push(segment);
     }

@@ -133,7 +133,7 @@ impl Network {
         let is_member =
             |socket: &Socket| matches!(&socket.protocol, Protocol::Udp(udp) if udp.groups.contains(&to.ip()));
         // Once one socket has joined a group, all at the port hear it, unless they ask not to.
-        let has_joined = to.ip().is_multicast() && self.sockets.values().any(|socket| is_member(socket));
+        let has_joined = to.ip().is_multicast() && self.sockets.values().any(is_member);
         let takes = |id: &SocketId| {
             let socket = &self[*id];
             let is_in_group = !to.ip().is_multicast()
@@ -155,7 +155,7 @@ impl Network {
             if udp.charged <= room {
                 udp.charged += data.len() + OVERHEAD;
                 udp.inbox.push_back((from, (to, marks), Arc::clone(data)));
-                self.events.push((id, IN));
+                self.events.push_back((id, IN));
             }
         }
     }
@@ -168,7 +168,7 @@ impl Network {
         let told = self.bound_to(libc::SOCK_DGRAM, packet.to.port()).find(is_told);
         if let Some(id) = told {
             self[id].error = Some(Errno::CONNREFUSED);
-            self.events.push((id, ERR));
+            self.events.push_back((id, ERR));
         }
     }
 }

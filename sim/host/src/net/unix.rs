@@ -206,7 +206,7 @@ impl Network {
             from,
             control: control.clone(),
         });
-        self.events.push((to, IN));
+        self.events.push_back((to, IN));
         Ok(count)
     }
 
@@ -276,7 +276,7 @@ impl Network {
         if let Some(peer) = self.live_peer(id).filter(|_| self[id].kind != libc::SOCK_DGRAM) {
             self[peer].is_read_shut |= writing;
             self.unix(peer).is_write_shut |= reading;
-            self.events.push((peer, ANY));
+            self.events.push_back((peer, ANY));
         }
     }
 

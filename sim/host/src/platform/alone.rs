@@ -43,6 +43,15 @@ pub(crate) fn apart(work: &mut (dyn FnMut() -> Vec<u8> + Send)) -> Vec<u8> {
     copy.said()
 }
 
+/// The same while a simulation is under way on this thread, which is [`Alone`]. The copy has all its memory: a snapshot.
+pub(crate) fn in_a_copy(work: &mut dyn FnMut() -> Vec<u8>) -> Vec<u8> {
+    let copy = Copy::start(&mut || {
+        let _runner = super::runner::Runner::after_fork();
+        Some(work())
+    });
+    copy.said()
+}
+
 /// A copy of this process that does some work.
 struct Copy {
     process: libc::pid_t,
@@ -53,6 +62,7 @@ impl Copy {
     /// Starts it. Who calls this is [`Alone`].
     fn start(work: &mut dyn FnMut() -> Option<Vec<u8>>) -> Self {
         let (says, mut writer) = std::io::pipe().expect("a process can have a pipe");
+        let original = std::process::id();
         // SAFETY: the copy touches nothing that another thread may have locked, and never returns from here.
         let process = unsafe { libc::fork() };
         assert_ne!(process, -1, "no process can be started: {}", std::io::Error::last_os_error());
@@ -60,7 +70,11 @@ impl Copy {
             // Ctrl-C reaches this copy too, which has no thread to handle it.
             // SAFETY: the default ends the copy.
             unsafe { libc::signal(libc::SIGINT, libc::SIG_DFL) };
-            let said = catch_unwind(AssertUnwindSafe(work)).ok().flatten();
+            // It ends with the thread that waits for it, also if that is gone already.
+            let is_wanted =
+                rustix::process::set_parent_process_death_signal(Some(rustix::process::Signal::KILL)).is_ok()
+                    && std::os::unix::process::parent_id() == original;
+            let said = is_wanted.then(|| catch_unwind(AssertUnwindSafe(work)).ok()).flatten().flatten();
             let is_written = said.is_some_and(|said| writer.write_all(&said).is_ok());
             // SAFETY: it ends the copy at once, without what the original does at its end.
             unsafe { libc::_exit(i32::from(!is_written)) };

@@ -7,10 +7,11 @@
 //! registers are saved and restored both ways. A program that writes to addresses that are not its own can break us, as a
 //! debugger's target could: a simulation is no sandbox.
 
-use std::arch::{naked_asm, x86_64};
+use std::arch::{asm, naked_asm, x86_64};
 use std::mem::offset_of;
 
 use super::runner::{self, Anchor};
+use super::spin::TRAP_FLAG;
 
 // The processor's numbers for its registers.
 const RAX: usize = 0;
@@ -25,10 +26,19 @@ const SIGCONTEXT: [usize; 16] = [8, 9, 10, 11, 12, 13, 14, 15, RDI, RSI, 5, 3, R
 /// The flags that a program begins with, and has after a system call.
 pub(super) const FLAGS: u64 = 0x202;
 /// The flags that a signal handler may change: the arithmetic ones, and the direction.
-const USER_FLAGS: u64 = 0xcd5;
+pub(super) const USER_FLAGS: u64 = 0xcd5;
 /// The state that `xsave` handles for us: x87, SSE, AVX, AVX-512 and APX. AMX needs a permission that no program gets.
 const XSAVE_MASK: u32 = 0x8_00e7;
 const XSAVE_BYTES: usize = 2816;
+/// The bit of SSE in that mask. If no other state is in use, plain moves fill the same area, in a third of the time.
+const SSE: u32 = 2;
+/// Offsets in that area.
+const MXCSR: usize = 24;
+const XMM: usize = 160;
+const XSTATE_BV: usize = 512;
+/// The control words of a new process, which Rust relies on.
+const FCW_DEFAULT: u16 = 0x37f;
+const MXCSR_DEFAULT: u32 = 0x1f80;
 /// Bytes of the instruction `syscall`.
 const SYSCALL_BYTES: u64 = 2;
 
@@ -72,9 +82,9 @@ pub(crate) struct Vectors([u8; XSAVE_BYTES]);
 impl Vectors {
     fn initial() -> Box<Self> {
         let mut vectors = Box::new(Self([0; XSAVE_BYTES]));
-        // The control words of a new process. `xrstor` resets all else, as the header is empty.
-        vectors.0[..2].copy_from_slice(&0x37f_u16.to_le_bytes());
-        vectors.0[24..28].copy_from_slice(&0x1f80_u32.to_le_bytes());
+        // `xrstor` resets all else, as the header is empty.
+        vectors.0[..2].copy_from_slice(&FCW_DEFAULT.to_le_bytes());
+        vectors.0[MXCSR..][..4].copy_from_slice(&MXCSR_DEFAULT.to_le_bytes());
         vectors
     }
 }
@@ -101,8 +111,10 @@ pub(crate) enum Stop {
     Fault(Fault),
     /// It reads the time stamp counter: [`Context::answer_rdtsc`].
     Rdtsc,
-    /// Our thread has used another [`runner::TICK`] of real CPU time. Nothing that a program sees may depend on this.
+    /// Our thread has used some more milliseconds of real CPU time. Nothing that a program sees may depend on this.
     Tick,
+    /// Its registers [repeat](super::spin).
+    Cycle,
 }
 
 /// An instruction that the processor could not carry out.
@@ -192,16 +204,39 @@ impl Context {
         self.vectors = vectors.unwrap_or_else(Vectors::initial);
     }
 
-    /// Runs it on this thread, for which a [`runner::Runner`] exists.
-    pub(crate) fn run(&mut self) -> Stop {
-        if runner::take_tick() {
+    /// All its registers, to compare them.
+    pub(crate) fn state(&self) -> ([u64; 18], Vec<u8>) {
+        (self.sigcontext(), self.vectors.0.to_vec())
+    }
+
+    /// Runs it on this thread, for which a [`runner::Runner`] exists. It begins with so many single `steps`.
+    #[inline]
+    pub(crate) fn run(&mut self, steps: u32) -> Stop {
+        if steps > 0 {
+            runner::probe(steps);
+            self.frame.flags |= TRAP_FLAG;
+        } else if runner::take_tick() {
             return Stop::Tick;
         }
         self.frame.vectors = (&raw mut *self.vectors) as u64;
         self.frame.trap.signal = 0;
         // SAFETY: the frame is complete, the runner has set up the way back, and the vectors have the size and alignment that
         // `xrstor` needs.
-        unsafe { enter(&raw mut self.frame) };
+        unsafe {
+            // Not `call`: the program would return to where the processor does not expect it, at every level of its stack.
+            asm!(
+                "lea rax, [rip + 2f]",
+                "push rax",
+                "jmp {enter}",
+                "2:",
+                enter = sym enter,
+                in("rdi") &raw mut self.frame,
+                clobber_abi("sysv64"),
+            );
+        }
+        if steps > 0 {
+            runner::probe(0);
+        }
         let Frame { registers, rip, flags, trap, .. } = &mut self.frame;
         if trap.signal == 0 || trap.signal == libc::SIGSYS && trap.number == runner::ARCH_X86_64 {
             let args = [RDI, RSI, RDX, 10, 8, 9].map(|register| registers[register]);
@@ -212,6 +247,7 @@ impl Context {
         (*rip, *flags, registers[R11]) = (trap.rip, FLAGS | trap.flags & USER_FLAGS, trap.r11);
         match trap.signal {
             runner::TICK_SIGNAL => Stop::Tick,
+            libc::SIGTRAP if trap.code == libc::TRAP_TRACE => Stop::Cycle,
             _ if trap.rdtsc_bytes > 0 => Stop::Rdtsc,
             signal => Stop::Fault(Fault {
                 signal,
@@ -228,10 +264,10 @@ impl Context {
 /// Whether the processor has the instructions that `enter` and `leave` use.
 pub(super) fn is_supported() -> bool {
     const FSGSBASE: u64 = 2;
-    const XSAVEC: u32 = 2;
+    const XSAVEC_AND_XINUSE: u32 = 6;
     // SAFETY: it only reads.
     let features = unsafe { libc::getauxval(libc::AT_HWCAP2) };
-    features & FSGSBASE != 0 && x86_64::__cpuid_count(0xd, 1).eax & XSAVEC != 0
+    features & FSGSBASE != 0 && x86_64::__cpuid_count(0xd, 1).eax & XSAVEC_AND_XINUSE == XSAVEC_AND_XINUSE
 }
 
 /// Puts the program's registers in place and jumps to it.
@@ -244,9 +280,8 @@ unsafe extern "sysv64" fn enter(frame: *mut Frame) {
         "push r13",
         "push r14",
         "push r15",
-        "sub rsp, 8",
-        "stmxcsr [rsp]",
-        "fnstcw [rsp + 4]",
+        "push {mxcsr_default}",
+        "mov word ptr [rsp + 4], {fcw_default}",
         "mov [rdi + {host_stack}], rsp",
         "rdfsbase rax",
         "mov [rdi + {host_thread_pointer}], rax",
@@ -254,13 +289,34 @@ unsafe extern "sysv64" fn enter(frame: *mut Frame) {
         "mov rax, [rdi + {rip}]",
         "mov gs:[{next}], rax",
         "mov rsi, [rdi + {vectors}]",
+        "mov ecx, 1",
+        "xgetbv",
+        "and eax, {mask} & ~{sse}",
+        "or eax, [rsi + {xstate_bv}]",
+        "cmp eax, {sse}",
+        "jne 2f",
+        ".irp n, 0,1,2,3,4,5,6,7,8,9,10,11,12,13,14,15",
+        "movaps xmm\\n, [rsi + {xmm} + 16 * \\n]",
+        ".endr",
+        "ldmxcsr [rsi + {mxcsr}]",
+        "jmp 3f",
+        "2:",
         "mov eax, {mask}",
         "xor edx, edx",
         "xrstor64 [rsi]",
+        "3:",
         "mov rax, [rdi + {thread_pointer}]",
         "wrfsbase rax",
+        // `popfq` is slow, and adding 1 to 0 leaves the usual flags too.
+        "xor eax, eax",
+        "cmp qword ptr [rdi + {flags}], {usual_flags}",
+        "je 4f",
         "push qword ptr [rdi + {flags}]",
         "popfq",
+        "jmp 5f",
+        "4:",
+        "add eax, 1",
+        "5:",
         "mov r11, rdi",
         "mov rax, [r11]",
         "mov rcx, [r11 + 8]",
@@ -285,9 +341,16 @@ unsafe extern "sysv64" fn enter(frame: *mut Frame) {
         vectors = const offset_of!(Frame, vectors),
         rip = const offset_of!(Frame, rip),
         flags = const offset_of!(Frame, flags),
+        usual_flags = const FLAGS,
+        mxcsr_default = const MXCSR_DEFAULT,
+        fcw_default = const FCW_DEFAULT,
         frame = const offset_of!(Anchor, frame),
         next = const offset_of!(Anchor, next),
         mask = const XSAVE_MASK,
+        sse = const SSE,
+        mxcsr = const MXCSR,
+        xmm = const XMM,
+        xstate_bv = const XSTATE_BV,
     )
 }
 
@@ -313,16 +376,28 @@ pub(super) unsafe extern "sysv64" fn leave() {
         "mov [r11 + 112], r14",
         "mov [r11 + 120], r15",
         "mov rdi, [r11 + {vectors}]",
+        "mov rsp, [r11 + {host_stack}]",
+        "mov ecx, 1",
+        "xgetbv",
+        "test eax, {mask} & ~{sse}",
+        "jnz 2f",
+        ".irp n, 0,1,2,3,4,5,6,7,8,9,10,11,12,13,14,15",
+        "movaps [rdi + {xmm} + 16 * \\n], xmm\\n",
+        ".endr",
+        "stmxcsr [rdi + {mxcsr}]",
+        "mov qword ptr [rdi + {xstate_bv}], {sse}",
+        "jmp 3f",
+        "2:",
         "mov eax, {mask}",
         "xor edx, edx",
         "xsavec64 [rdi]",
+        "fldcw [rsp + 4]",
+        "3:",
         "rdfsbase rax",
         "mov [r11 + {thread_pointer}], rax",
         "mov rax, [r11 + {host_thread_pointer}]",
         "wrfsbase rax",
-        "mov rsp, [r11 + {host_stack}]",
         "ldmxcsr [rsp]",
-        "fldcw [rsp + 4]",
         "cld",
         "add rsp, 8",
         "pop r15",
@@ -331,12 +406,17 @@ pub(super) unsafe extern "sysv64" fn leave() {
         "pop r12",
         "pop rbp",
         "pop rbx",
-        "ret",
+        "pop rax",
+        "jmp rax",
         host_stack = const offset_of!(Frame, host_stack),
         host_thread_pointer = const offset_of!(Frame, host_thread_pointer),
         thread_pointer = const offset_of!(Frame, thread_pointer),
         vectors = const offset_of!(Frame, vectors),
         frame = const offset_of!(Anchor, frame),
         mask = const XSAVE_MASK,
+        sse = const SSE,
+        mxcsr = const MXCSR,
+        xmm = const XMM,
+        xstate_bv = const XSTATE_BV,
     )
 }

@@ -7,6 +7,7 @@ pub(crate) mod cpu;
 pub(crate) mod memory;
 pub(crate) mod patch;
 pub(crate) mod runner;
+pub(crate) mod spin;
 
 use std::ops::Range;
 use std::os::unix::process::CommandExt;

@@ -9,9 +9,10 @@ use std::time::Duration;
 
 use super::GUESTS;
 use super::cpu::{self, Frame, Trap};
+use super::spin::{Next, Probe, Registers, TRAP_FLAG};
 
 /// How much real CPU time passes between two [ticks](cpu::Stop::Tick).
-pub(crate) const TICK: Duration = Duration::from_millis(100);
+const TICK: Duration = Duration::from_millis(4);
 pub(super) const TICK_SIGNAL: i32 = libc::SIGVTALRM;
 /// `AUDIT_ARCH_X86_64`: `int 0x80` is dispatched too, and has other numbers.
 pub(super) const ARCH_X86_64: u64 = 0xc000_003e;
@@ -34,6 +35,7 @@ pub(super) struct Anchor {
     pub(super) budget: i64,
     pub(super) clocks: Clocks,
     has_tick: bool,
+    probe: Probe,
     /// Whether `rdtsc` shows the real counter: our own code has needed it since programs last ran.
     is_tsc_real: bool,
 }
@@ -62,6 +64,12 @@ impl Runner {
             libc::timer_settime(timer, 0, &raw const times, std::ptr::null_mut());
         }
         Self { timer, _on_this_thread: PhantomData }
+    }
+
+    /// The child of a `fork` has neither the timer nor the dispatch of system calls.
+    pub(super) fn after_fork() -> Self {
+        dispatch().expect("the parent had it");
+        Self::new()
     }
 }
 
@@ -104,6 +112,20 @@ pub(crate) fn budget() -> i64 {
     unsafe { (*anchor()).budget }
 }
 
+/// Has the next thread take so many single steps at most, in search of a cycle.
+pub(super) fn probe(steps: u32) {
+    // SAFETY: as in `show_clocks`.
+    unsafe { (*anchor()).probe = Probe::of(steps) };
+}
+
+/// The real CPU time of this thread.
+pub(crate) fn cpu_time() -> Duration {
+    let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
+    // SAFETY: it writes to a local.
+    unsafe { libc::clock_gettime(libc::CLOCK_THREAD_CPUTIME_ID, &raw mut time) };
+    Duration::new(time.tv_sec.cast_unsigned(), time.tv_nsec as u32)
+}
+
 /// Whether a tick came while our own code ran.
 pub(super) fn take_tick() -> bool {
     // SAFETY: the anchor lives for ever. The signal handler sets the flag, hence volatile.
@@ -134,6 +156,7 @@ fn prepare_thread() -> *mut Anchor {
         budget: 0,
         clocks: Clocks::default(),
         has_tick: false,
+        probe: Probe::default(),
         is_tsc_real: true,
     }));
     let stack = Box::leak(vec![0_u8; HANDLER_STACK_BYTES].into_boxed_slice());
@@ -169,6 +192,29 @@ extern "C" fn on_signal(signal: i32, info: *mut libc::siginfo_t, context: *mut l
         let is_forbidden = signal == libc::SIGSEGV && code == libc::SI_KERNEL;
         let rdtsc_bytes = if is_forbidden { rdtsc_bytes(rip as *const u8) } else { 0 };
         let is_our_code = rip >= GUESTS.end;
+        let (flags, is_step) = (register(libc::REG_EFL), signal == libc::SIGTRAP && code == libc::TRAP_TRACE);
+        if is_step && !anchor.is_null() {
+            let probe = &mut (*anchor).probe;
+            let next = if !probe.is_on() || rip == (*anchor).leave {
+                Next::Run
+            } else if is_our_code {
+                // On the way into the program.
+                Next::Step
+            } else {
+                let mut now: Registers = std::array::from_fn(|ix| registers[ix].cast_unsigned());
+                now[libc::REG_EFL as usize] &= cpu::USER_FLAGS;
+                probe.step(&now)
+            };
+            if next == Next::Run {
+                registers[libc::REG_EFL as usize] = (flags & !TRAP_FLAG).cast_signed();
+            }
+            if next != Next::Stop {
+                return;
+            }
+        } else if signal == TICK_SIGNAL && flags & TRAP_FLAG != 0 {
+            return;
+        }
+        let register = |name: i32| registers[name as usize].cast_unsigned();
         if is_our_code && (signal == TICK_SIGNAL || rdtsc_bytes > 0) && !anchor.is_null() {
             if signal == TICK_SIGNAL {
                 (*anchor).has_tick = true;
@@ -190,7 +236,7 @@ extern "C" fn on_signal(signal: i32, info: *mut libc::siginfo_t, context: *mut l
             error: register(libc::REG_ERR),
             number: register(libc::REG_TRAPNO),
             rip,
-            flags: register(libc::REG_EFL),
+            flags,
             r11: register(libc::REG_R11),
             rdtsc_bytes,
         };

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 
+use crate::fs::Promises;
 use crate::loader::{Program, elf};
 
 /// The keys of [`Config`], for people.
@@ -19,6 +20,20 @@ pub(crate) const KEYS: &[(&str, &str)] = &[
     (
         "ends",
         "Whether it ends by itself, as a test does: then it has to, and with exit code 0. Random drills spare it.",
+    ),
+    (
+        "file_system",
+        "What survives a power loss: what \"posix\" promises, or what \"ext4\" keeps [default: posix].",
+    ),
+    ("preempt", "Whether threads switch at any system call, and not only when they wait [default: true]."),
+    (
+        "survives",
+        "Faults of a broken disk that random drills draw too: \"unsynced\", \"disk_error\", \"corrupt_file\", \"truncate_file\".",
+    ),
+    (
+        "shared_boot",
+        "Up to this moment, eight neighbouring seeds run as the first of them, so `fuzz` boots once for all. It sets this by itself \
+         unless a program `ends`; \"0s\" turns that off.",
     ),
     (
         "ready",
@@ -53,6 +68,14 @@ pub struct Config {
     /// Whether it ends by itself: then it has to, and with success.
     #[serde(default)]
     pub(crate) ends: bool,
+    #[serde(default)]
+    pub(crate) file_system: Promises,
+    pub(crate) preempt: Option<bool>,
+    /// The testbed reads these two from the file. Here they are checked.
+    #[serde(default, rename = "survives")]
+    _survives: Vec<Survived>,
+    #[serde(rename = "shared_boot")]
+    _shared_boot: Option<Moment>,
     /// A request that is answered with success once the program can serve.
     pub(crate) ready: Option<Exchange>,
     /// Requests whose answers say what the program is up to, by names for people.
@@ -73,6 +96,27 @@ impl Config {
     /// The user and the group of the first process.
     pub(crate) const fn user(&self) -> u32 {
         if self.root { 0 } else { crate::fs::USER }
+    }
+}
+
+#[derive(Debug, Clone, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Survived {
+    Unsynced,
+    DiskError,
+    CorruptFile,
+    TruncateFile,
+}
+
+#[derive(Debug, Clone, Deserialize)]
+#[serde(try_from = "String")]
+struct Moment;
+
+impl TryFrom<String> for Moment {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        firedrill::file::values::duration(&text).map(|_| Self)
     }
 }
 
@@ -184,6 +228,9 @@ fn check_words(text: &str, known: &[&str]) -> Result<(), String> {
 
 /// Where a program lies: at its path, or in a folder of `PATH`.
 fn find(name: &str) -> Result<PathBuf, String> {
+    if let Some((variable, _)) = name.split_once('=').filter(|_| !Path::new(name).exists()) {
+        return Err(format!("no shell reads this line; set {variable} in `env`, or write sh -c '…'"));
+    }
     if name.contains('/') {
         return Ok(name.into());
     }

@@ -3,12 +3,16 @@
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::{Arc, Mutex};
 
-use firedrill_world::{Duration, Effects, Input, Instant, Machine, Now, RequestId, Rng, WriteId, Written};
+use firedrill::scenario::Action;
+use firedrill_world::{
+    DiskHealth, Duration, Effects, FaultId, Input, Instant, Machine, Now, RequestId, Rng, WriteId,
+};
 
 use super::config::{Config, Exchange, Speaks};
+use super::faults::Order;
 use super::visit::{Purpose, Told, Visit};
-use crate::fs::Disk;
-use crate::kernel::{End, Kernel, Launch, Node};
+use crate::fs::{Disk, Loss};
+use crate::kernel::{End, KERNEL_SAYS, Kernel, Launch, Node, earliest};
 use crate::net::packet::{Body, Packet, is_for_many};
 use crate::sim::proof::Proof;
 
@@ -23,6 +27,9 @@ const PROBE_READY_EVERY: Duration = Duration::from_secs(1);
 const LINGER_FINISHED: Duration = Duration::from_secs(100);
 const LINGER: Duration = Duration::from_secs(1);
 
+/// Begins what the kernel says of the data that a power loss took.
+pub(super) const UNSYNCED_LOST: &str = "after the power loss, ";
+pub(super) const GIVES_UP: &str = "it gives up, as it may after that fault";
 const NO_PORT: &str = "it listens on no port";
 /// What `refused` says of a program that closes its port on purpose, as some standbys do.
 const NOT_LISTENING: &str = "not listening";
@@ -59,8 +66,10 @@ pub struct Host {
     departs_by: Option<Instant>,
     config: Config,
     disk: SharedDisk,
-    /// Names that the last power loss took back.
-    lost: Vec<String>,
+    /// What the last power loss took back, until the boot has told it.
+    lost: Option<Loss>,
+    /// What the drill has done to it since it last ran.
+    orders: Vec<(FaultId, Order)>,
     /// Where all hosts are reached.
     addresses: Vec<SocketAddr>,
     visits: Vec<Visit>,
@@ -78,14 +87,14 @@ pub struct Host {
     state: Vec<String>,
     next_probe: Option<Instant>,
     is_asked_to_stop: bool,
-    /// Whether its disk has refused what it wrote last.
-    is_refused: bool,
 }
 
 impl Host {
     /// Starts a program. Why it cannot be started is reported as its end.
     pub fn start(launch: Launch, config: Config, addresses: Vec<SocketAddr>, rng: Rng, now: Now) -> Self {
-        let (kernel, lost) = Kernel::boot(&launch, Node { user: config.user(), ends: config.ends }, rng, now);
+        let preempts = config.preempt.unwrap_or(true);
+        let node = Node { user: config.user(), ends: config.ends, promises: config.file_system, preempts };
+        let (kernel, lost) = Kernel::boot(&launch, node, rng, now);
         Self {
             next_probe: (config.ready.is_some() || !config.state.is_empty()).then_some(now.instant),
             state: vec![String::new(); config.state.len()],
@@ -98,12 +107,42 @@ impl Host {
             departs_by: None,
             config,
             disk: launch.disk,
-            lost,
+            lost: Some(lost),
+            orders: Vec::new(),
             addresses,
             visits: Vec::new(),
             next_client: 1024,
             is_asked_to_stop: false,
-            is_refused: false,
+        }
+    }
+
+    /// A fault of [`super::faults`] begins, or it ends.
+    pub(crate) fn suffer(&mut self, id: FaultId, action: Option<&Action>) {
+        self.orders.push((id, action.map_or(Order::End, Order::of)));
+    }
+
+    /// Comes before every input.
+    fn catch_up(&mut self, now: Now, effects: &mut Effects<Self>) {
+        self.kernel.set_time(now);
+        if self.lost.is_none() && self.orders.is_empty() {
+            return;
+        }
+        let lost = self.lost.take();
+        if let Some(Loss { names, files }) = &lost {
+            let forgets = |names| {
+                Seen::Forgets(format!("the power loss undid, as their directory was not synced: {names}"))
+            };
+            first_few(names, ", ").map(forgets).into_iter().for_each(|forgets| effects.event(forgets));
+            first_few(files, "; ")
+                .iter()
+                .for_each(|files| self.kernel.log(&format!("{UNSYNCED_LOST}{files}")));
+        }
+        for (id, order) in std::mem::take(&mut self.orders) {
+            match order {
+                Order::Strike(blow) => self.kernel.strike(id, &blow),
+                Order::Begin(ailment) => self.kernel.begin_ailment(id, ailment, lost.is_some()),
+                Order::End => self.kernel.end_ailment(id),
+            }
         }
     }
 
@@ -160,27 +199,49 @@ impl Host {
     fn run(&mut self, now: Now, effects: &mut Effects<Self>) {
         loop {
             self.kernel.run();
-            let packets = std::mem::take(&mut self.kernel.net.outgoing);
-            let (to_clients, to_hosts): (Vec<_>, Vec<_>) =
-                packets.into_iter().partition(|packet| packet.to.ip() == CLIENTS);
-            to_hosts.into_iter().for_each(|packet| self.send(packet, effects));
+            let mut to_clients = Vec::new();
+            for packet in self.kernel.net.outgoing.drain(..) {
+                if packet.to.ip() == CLIENTS {
+                    to_clients.push(packet)
+                } else {
+                    send(packet, &self.addresses, effects)
+                }
+            }
             if to_clients.is_empty() {
                 break;
             }
             to_clients.iter().for_each(|packet| self.answer_client(now, packet, effects));
         }
+        if !self.kernel.outbox.is_empty() {
+            self.empty_outbox(now, effects);
+        }
+        // Taken, or it would look like a timer that is due again at once.
+        let is_lingering = self.departs_by.is_some() && self.kernel.net.is_any_lingering();
+        if self.departs_by.take_if(|latest| *latest <= now.instant || !is_lingering).is_some() {
+            effects.depart();
+        }
+    }
+
+    fn empty_outbox(&mut self, now: Now, effects: &mut Effects<Self>) {
         let outbox = &mut self.kernel.outbox;
         for number in outbox.syncs.drain(..) {
             effects.persist(WriteId(number), Arc::clone(&self.disk));
         }
+        outbox.felt.drain(..).for_each(|fault| effects.feel(fault));
         for line in outbox.lines.drain(..) {
             let line = if let Some(proof) = &mut self.proof { proof.hear(line) } else { Some(line) };
             line.into_iter().for_each(|line| effects.event(Seen::Line(line)));
         }
         outbox.unsupported.drain(..).for_each(|what| effects.event(Seen::Unsupported(what)));
         if let Some(end) = outbox.end.take() {
-            // Many servers give up when their disk refuses something, and they may. They may not crash.
-            let gives_up = self.is_refused && matches!(end, End::Exit(_));
+            let gives_up = self.kernel.is_excused(&end);
+            if gives_up
+                && !self.is_asked_to_stop
+                && end != End::Signal(libc::SIGKILL)
+                && !(self.config.ends && end == End::Exit(0))
+            {
+                effects.event(Seen::Line(format!("{KERNEL_SAYS}{GIVES_UP}")));
+            }
             let is_cut_short =
                 end == End::Exit(0) && self.proof.as_ref().is_some_and(|proof| !proof.has_returned());
             if is_cut_short && !self.is_asked_to_stop {
@@ -195,20 +256,6 @@ impl Host {
             effects.event(Seen::End(end, was_meant));
             self.departs_by = Some(now.instant.after(if has_finished { LINGER_FINISHED } else { LINGER }));
             self.next_probe = None;
-        }
-        // Taken, or it would look like a timer that is due again at once.
-        let is_lingering = self.departs_by.is_some() && self.kernel.net.is_any_lingering();
-        if self.departs_by.take_if(|latest| *latest <= now.instant || !is_lingering).is_some() {
-            effects.depart();
-        }
-    }
-
-    fn send(&self, packet: Packet, effects: &mut Effects<Self>) {
-        if is_for_many(packet.to.ip()) {
-            let others = self.addresses.iter().filter(|address| address.ip() != packet.from.ip());
-            others.for_each(|address| effects.send(*address, packet.clone()));
-        } else if let Some(address) = self.addresses.iter().find(|address| address.ip() == packet.to.ip()) {
-            effects.send(*address, packet);
         }
     }
 
@@ -285,13 +332,20 @@ impl Host {
     }
 }
 
-/// What a power loss took back, in words.
-fn forgotten(lost: &[String]) -> Option<String> {
+fn send(packet: Packet, addresses: &[SocketAddr], effects: &mut Effects<Host>) {
+    if is_for_many(packet.to.ip()) {
+        let others = addresses.iter().filter(|address| address.ip() != packet.from.ip());
+        others.for_each(|address| effects.send(*address, packet.clone()));
+    } else if let Some(address) = addresses.iter().find(|address| address.ip() == packet.to.ip()) {
+        effects.send(*address, packet);
+    }
+}
+
+fn first_few(lost: &[String], separator: &str) -> Option<String> {
     const TOLD: usize = 3;
     let more = lost.len().saturating_sub(TOLD);
     let more = if more > 0 { format!(" and {more} more") } else { String::new() };
-    let first = lost.get(..TOLD).unwrap_or(lost).join(", ");
-    (!lost.is_empty()).then(|| format!("the power loss undid, as no folder was synced since: {first}{more}"))
+    (!lost.is_empty()).then(|| lost.get(..TOLD).unwrap_or(lost).join(separator) + &more)
 }
 
 /// Puts a key and a value into what a client sends.
@@ -320,21 +374,16 @@ impl Machine for Host {
     /// The machine below a stopped program still accepts connections, and what clients send.
     const KEEPS_REQUESTS: bool = true;
     const HAS_WALL_TIMERS: bool = true;
+    const HAS_FILE_SYSTEM: bool = true;
 
     fn handle(&mut self, now: Now, input: Input<Self>, effects: &mut Effects<Self>) {
-        self.kernel.set_time(now);
+        self.catch_up(now, effects);
         match input {
             // Whoever boots next finds the same disk, unless it is lost.
-            Input::Boot => {
-                effects.persist(WriteId(0), Arc::clone(&self.disk));
-                forgotten(&self.lost).into_iter().for_each(|lost| effects.event(Seen::Forgets(lost)));
-            }
+            Input::Boot => effects.persist(WriteId(0), Arc::clone(&self.disk)),
             Input::Deliver { message, .. } => self.kernel.deliver(&message),
             Input::Request { id, request } => self.ask(now, id, request, effects),
-            Input::Persisted(WriteId(number), written) => {
-                self.is_refused = written != Written::Durable;
-                self.kernel.synced(number, written == Written::Durable);
-            }
+            Input::Persisted(WriteId(number), _) => self.kernel.synced(number),
             Input::Wake => {}
         }
         self.probe(now);
@@ -342,14 +391,18 @@ impl Machine for Host {
     }
 
     fn next_wake(&self) -> Option<Instant> {
-        [self.kernel.next_wake(), self.next_probe, self.departs_by].into_iter().flatten().min()
+        earliest([self.kernel.next_wake(), self.next_probe, self.departs_by])
     }
 
     fn stop(&mut self, now: Now, effects: &mut Effects<Self>) {
         self.is_asked_to_stop = true;
-        self.kernel.set_time(now);
+        self.catch_up(now, effects);
         self.kernel.stop();
         self.run(now, effects);
+    }
+
+    fn disk_changed(&mut self, health: DiskHealth, fault: Option<FaultId>) {
+        self.kernel.set_disk_health(health, fault);
     }
 
     fn frame_bytes(packet: &Packet) -> Option<usize> {

@@ -8,8 +8,10 @@ use firedrill_world::{Duration, HostIx, Instant};
 const LINES_MAX: usize = 64;
 /// An earlier line is about something else.
 const AT_ONCE: Duration = Duration::from_secs(1);
-/// What a line with a cause has in it, the surest first.
-const ALARMS: [&[&str]; 2] = [&["panic", "fatal", "exception", "assert"], &["error", "fail"]];
+/// What a line with a cause has in it, the surest first, and among how many last lines. Servers also start with lines of the
+/// second kind.
+const ALARMS: [(&[&str], usize); 2] =
+    [(&["panic", "fatal", "exception", "assert"], LINES_MAX), (&["error", "fail"], 6)];
 
 /// The last lines of each host, with their moments.
 #[derive(Debug, Default)]
@@ -24,15 +26,21 @@ impl LastWords {
         lines.push_back((at, line.to_owned()));
     }
 
-    /// The last line that sounds like a cause, or else the last that was printed at this very moment.
-    pub(crate) fn cause(&self, host: HostIx, now: Instant) -> Option<String> {
+    /// The last line that sounds like a cause, or else the last that was printed at this very moment. Earlier boots do not count.
+    pub(crate) fn cause(&self, host: HostIx, now: Instant, uptime: Duration) -> Option<String> {
         let all = self.0.get(&host)?;
-        let recent = all.iter().filter(|(at, line)| now.since(*at) <= AT_ONCE && !line.trim().is_empty());
-        let lines: Vec<&(Instant, String)> = recent.collect();
-        let alarmed = |words: &[&str]| {
+        let recent =
+            all.iter().filter(|(at, line)| now.since(*at) <= AT_ONCE.min(uptime) && !line.trim().is_empty());
+        let mut lines: Vec<&(Instant, String)> = recent.collect();
+        while lines.len() > 1 && lines.pop_if(|(_, line)| is_farewell(line)).is_some() {}
+        let alarmed = |(words, last): (&[&str], usize)| {
             // Stack traces indent their frames, which name functions such as `panic_fmt`.
-            lines.iter().rposition(|(_, line)| {
-                !line.starts_with([' ', '\t']) && words.iter().any(|word| line.to_lowercase().contains(word))
+            let own = lines.iter().enumerate().rev().filter(|(_, (_, line))| !line.starts_with([' ', '\t']));
+            own.take(last).find_map(|(place, (_, line))| {
+                let line = line.to_lowercase();
+                let first = words.iter().filter_map(|word| line.find(word)).min()?;
+                // A warning tells of what may fail.
+                (!line[..first].contains("warn")).then_some(place)
             })
         };
         let place =
@@ -44,6 +52,14 @@ impl LastWords {
     }
 }
 
+/// Whether a line says only that the program ends, as `[ERROR] Aborting` does.
+fn is_farewell(line: &str) -> bool {
+    let words: Vec<&str> =
+        line.split(|char: char| !char.is_alphabetic()).filter(|word| word.len() > 2).collect();
+    let ends = |word: &&str| ["aborting", "exiting", "terminating"].contains(&word.to_lowercase().as_str());
+    words.len() <= 3 && words.last().is_some_and(ends)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -51,7 +67,7 @@ mod tests {
     fn cause(printed: &str, ago: Duration) -> Option<String> {
         let mut words = LastWords::default();
         printed.lines().for_each(|line| words.note(HostIx(0), Instant::ZERO, line));
-        words.cause(HostIx(0), Instant::ZERO.after(ago))
+        words.cause(HostIx(0), Instant::ZERO.after(ago), ago)
     }
 
     #[test]
@@ -66,7 +82,10 @@ mod tests {
                 "thread 'main' panicked at src/kv.rs:9:5: torn record",
             ),
             ("panic: nil map\n\ngoroutine 1 [running]:\nmain.onError()\n\t/kv.go:9", "panic: nil map"),
-            ("listening\nBad file format", "Bad file format"),
+            ("# WARNING a save may fail\nBad file format", "Bad file format"),
+            ("failed to detect a route\n1\n2\n3\n4\n5\nalready bootstrapped", "already bootstrapped"),
+            ("error: too many warnings\nbye", "error: too many warnings"),
+            ("[ERROR] unknown option\n[ERROR] Aborting", "[ERROR] unknown option"),
         ] {
             assert_eq!(cause(printed, Duration::ZERO).as_deref(), Some(found));
         }

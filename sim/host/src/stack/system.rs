@@ -5,17 +5,27 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::{Arc, Mutex};
 
+use firedrill::scenario::Action;
+use firedrill::system::InACopy;
 use firedrill::{About, Answer, Apart, Belief, Boot, Clients, Invariants, Note, Role, Sort, System, Words};
+use firedrill_world::{FaultId, Instant};
 
 use super::config::{Config, Place, folder};
-use super::host::{Ask, Host, Seen, SharedDisk};
+use super::host::{Ask, GIVES_UP, Host, Seen, SharedDisk, UNSYNCED_LOST};
 use super::last_words::LastWords;
 use super::visit::Told;
 use crate::fs::Disk;
-use crate::kernel::{End, Launch, REFUSED};
+use crate::kernel::{End, KERNEL_SAYS, Launch, REFUSED};
 use crate::net::packet::Hosts;
-use crate::platform::alone::{Alone, apart};
+use crate::platform::alone::{Alone, apart, in_a_copy};
 use crate::sim::proof::HOST_VAR;
+
+const BY_POSIX: Note = Note::Strict("file_system = \"ext4\"");
+
+/// Whether the kernel tells of something that users may put down to the file system.
+fn is_about_storage(said: &str) -> bool {
+    said.starts_with(UNSYNCED_LOST) || said.ends_with("ENOSPC") || said.starts_with("a sync of ")
+}
 
 /// Runs a program on every node: `[config]` says which.
 #[derive(Debug, Clone, Copy, Default)]
@@ -47,6 +57,7 @@ impl System for Programs {
     }
 
     fn words(words: &mut Words<Self>) {
+        super::faults::VERBS.iter().for_each(|verb| words.fault(verb));
         words.line("log", "A program printed a line with this in it.", |seen| match seen {
             Seen::Line(line) => Some(About::Line(line.clone())),
             Seen::End(..) | Seen::Forgets(_) | Seen::Unsupported(_) => None,
@@ -85,9 +96,12 @@ impl System for Programs {
             move |cluster| {
                 for (host, seen) in cluster.events() {
                     if let Seen::Line(line) = seen {
-                        last_words.note(*host, cluster.now(), line);
+                        if !line.starts_with(KERNEL_SAYS) || line.contains("crashes") {
+                            last_words.note(*host, cluster.now(), line);
+                        }
                     } else if let Seen::End(end, false) = seen {
-                        let cause = last_words.cause(*host, cluster.now());
+                        let uptime = cluster.clock(*host).instant.since(Instant::ZERO);
+                        let cause = last_words.cause(*host, cluster.now(), uptime);
                         let cause = cause.map_or_else(String::new, |cause| format!(": {cause}"));
                         return Err(format!("{} {end}{cause}", cluster.name(*host)));
                     }
@@ -142,8 +156,15 @@ impl System for Programs {
     fn note(seen: &Seen) -> Option<Note> {
         match seen {
             Seen::End(End::Exit(0), _) => Some(Note::Finished),
+            Seen::Line(line) if line.strip_prefix(KERNEL_SAYS) == Some(GIVES_UP) => {
+                Some(Note::Excused("stays_up"))
+            }
+            Seen::Forgets(_) => Some(BY_POSIX),
+            Seen::Line(line) if line.strip_prefix(KERNEL_SAYS).is_some_and(is_about_storage) => {
+                Some(BY_POSIX)
+            }
             Seen::Line(line) => Some(Note::Refused(line.strip_prefix(REFUSED)?.to_owned())),
-            Seen::End(..) | Seen::Forgets(_) | Seen::Unsupported(_) => None,
+            Seen::End(..) | Seen::Unsupported(_) => None,
         }
     }
 
@@ -184,6 +205,14 @@ impl System for Programs {
 
     fn apart() -> Option<Apart> {
         Some(apart)
+    }
+
+    fn in_a_copy() -> Option<InACopy> {
+        Some(in_a_copy)
+    }
+
+    fn suffer(host: &mut Host, fault: FaultId, action: Option<&Action>) {
+        host.suffer(fault, action);
     }
 
     /// Whether a cluster serves without some of its nodes is not for us to know.

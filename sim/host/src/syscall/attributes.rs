@@ -95,7 +95,7 @@ pub(super) fn statfs(k: &mut Kernel, subject: Subject, into: Addr) -> SysResult 
         Some(Some(_)) => libc::EXT4_SUPER_MAGIC,
         _ => libc::PROC_SUPER_MAGIC,
     };
-    let (blocks, free) = (DISK_BYTES / PAGE, k.fs.free_bytes() / PAGE);
+    let (blocks, free) = (DISK_BYTES / PAGE, k.free_bytes() / PAGE);
     let sizes =
         Statfs { blocks, bfree: free, bavail: free, files: blocks / 4, ffree: free / 4, ..Statfs::default() };
     let flags = HAS_FLAGS | libc::ST_RELATIME;

@@ -308,17 +308,23 @@ pub(super) fn fallocate(k: &mut Kernel, fd: Fd, mode: i32, at: i64, length: i64)
         k.fs.punch_hole(ino, range.clone());
     }
     if !punches {
+        require(
+            k.room_on_disk(ino, range.start, length.cast_unsigned())? == length.cast_unsigned(),
+            Errno::NOSPC,
+        )?;
         k.fs.allocate(ino, range)?;
     }
     done(k.fs.set_length(ino, new_length))
 }
 
 pub(super) fn fsync(k: &mut Kernel, fd: Fd) -> SysResult {
-    let ino = k
-        .file(fd)?
+    let file = k.file(fd)?;
+    let ino = file
         .ino()
         .filter(|ino| matches!(k.fs[*ino].kind(), libc::S_IFREG | libc::S_IFDIR))
         .ok_or(Errno::INVAL)?;
+    require(!file.as_kind::<Regular>().is_some_and(|file| file.take_failure(&k.fs)), Errno::IO)?;
+    k.call.held = Some((fd, file));
     k.write_back_views(ino, 0..u64::MAX);
     k.fs.begin_sync(ino).map_or(Ok(0), |sync| k.wait_for_disk(sync, 0))
 }

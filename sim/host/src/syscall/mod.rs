@@ -69,6 +69,10 @@ fn find(number: u64) -> Option<&'static Syscall> {
     *by_number.get(number as usize)?
 }
 
+pub(crate) fn name(number: u64) -> &'static str {
+    find(number).map_or("an unknown call", Syscall::name)
+}
+
 /// Whether a call does nothing but look at a clock or let others run.
 pub(crate) const fn only_looks(number: u64) -> bool {
     use libc::{SYS_clock_gettime, SYS_getrusage, SYS_gettimeofday, SYS_sched_yield, SYS_time, SYS_times};
@@ -79,6 +83,12 @@ pub(crate) const fn only_looks(number: u64) -> bool {
             SYS_clock_gettime | SYS_gettimeofday | SYS_time | SYS_times | SYS_getrusage | SYS_sched_yield
         )
     }
+}
+
+/// Whether a call shows that a program has got over what it was refused: nobody does this only to give up.
+pub(crate) fn is_work(number: u64) -> bool {
+    use libc::{SYS_fallocate, SYS_fdatasync, SYS_fsync, SYS_listen, SYS_pwrite64};
+    [SYS_listen, SYS_pwrite64, SYS_fallocate, SYS_fsync, SYS_fdatasync].contains(&number.cast_signed())
 }
 
 /// Carries out the call of the current thread.

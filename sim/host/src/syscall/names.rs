@@ -22,10 +22,11 @@ fn lookup(k: &mut Kernel, (at, path): (Fd, Addr)) -> Result<Lookup, Errno> {
 }
 
 /// A directory whose entries the current process may change.
-fn changeable(k: &Kernel, directory: &Place) -> Result<Ino, Errno> {
+fn changeable(k: &mut Kernel, directory: &Place) -> Result<Ino, Errno> {
     let ino = directory.ino().ok_or(Errno::ACCESS)?;
     require(k.fs[ino].links > 0, Errno::NOENT)?;
-    k.credentials().check(&k.fs[ino], W_OK | X_OK).map(|()| ino)
+    k.credentials().check(&k.fs[ino], W_OK | X_OK)?;
+    k.check_write(ino).map(|()| ino)
 }
 
 /// A new inode that is to be linked into a directory.
@@ -50,6 +51,9 @@ pub(super) fn create(k: &mut Kernel, lookup: &Lookup, body: Body, mode: u32) -> 
     require(lookup.found.is_none(), Errno::EXIST)?;
     require(!lookup.wants_directory || matches!(body, Body::Directory(_)), Errno::NOENT)?;
     let parent = changeable(k, &lookup.parent)?;
+    if matches!(body, Body::Directory(_)) {
+        k.check_room_for_directory(parent)?;
+    }
     let pin = new_inode(k, parent, body, mode);
     k.fs.link(parent, &lookup.name, pin.ino());
     Ok(lookup.parent.with(pin.ino()))
@@ -168,7 +172,7 @@ pub(super) fn linkat(k: &mut Kernel, old: (Fd, Addr), new: (Fd, Addr), flags: i3
 }
 
 /// The directory and the inode of an entry that the current process may remove.
-fn removable(k: &Kernel, lookup: &Lookup) -> Result<(Ino, Ino), Errno> {
+fn removable(k: &mut Kernel, lookup: &Lookup) -> Result<(Ino, Ino), Errno> {
     let found = lookup.found.as_ref().ok_or(Errno::NOENT)?;
     let (parent, own) = (changeable(k, &lookup.parent)?, k.credentials());
     // An alias, `/proc` and `/dev/shm` are mount points.

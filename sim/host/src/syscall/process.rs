@@ -117,7 +117,7 @@ fn wait(
         _ => has(libc::WEXITED),
     };
     let Some((pid, child, status)) =
-        children.find_map(|(pid, child)| Some((*pid, child, child.report.filter(is_wanted)?)))
+        { children }.find_map(|(pid, child)| Some((*pid, child, child.report.filter(is_wanted)?)))
     else {
         return if has(libc::WNOHANG) {
             Ok(None)

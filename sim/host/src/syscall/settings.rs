@@ -66,9 +66,9 @@ fn capabilities(k: &mut Kernel, header: Addr) -> Result<[u32; 6], Errno> {
         k.write(header, &CAPABILITY_VERSION)?;
         return Err(Errno::INVAL);
     }
-    let user = k.find_process(pid.cast_signed())?.1.credentials.user;
-    let (effective, permitted) =
-        (when(user.effective == 0, u32::MAX), when(user.to_array().contains(&0), u32::MAX));
+    let own = &k.find_process(pid.cast_signed())?.1.credentials;
+    let is_permitted = own.user.to_array().contains(&0) || own.keeps_capabilities;
+    let (effective, permitted) = (when(own.is_root(), u32::MAX), when(is_permitted, u32::MAX));
     Ok([effective, permitted, 0, effective & 0x1ff, permitted & 0x1ff, 0])
 }
 
@@ -85,6 +85,14 @@ pub(super) fn capset(k: &mut Kernel, header: Addr, at: Addr) -> SysResult {
     match k.read::<[u32; 6]>(at)? {
         wanted if wanted == own => Ok(0),
         _ if own == [0; 6] => Err(Errno::PERM.into()),
+        [effective @ (0 | u32::MAX), permitted @ (0 | u32::MAX), 0, ..]
+            if effective <= permitted && !k.credentials().user.to_array().contains(&0) =>
+        {
+            let credentials = &mut k.process_mut().credentials;
+            (credentials.uses_capabilities, credentials.keeps_capabilities) =
+                (effective != 0, permitted != 0);
+            Ok(0)
+        }
         _ => Err(k.refuse("changes its capabilities", Errno::PERM)),
     }
 }
@@ -131,6 +139,9 @@ pub(super) fn prctl(k: &mut Kernel, option: i32, argument: u64) -> SysResult {
             },
             Errno::INVAL,
         )?;
+        if set == libc::PR_SET_KEEPCAPS && k.credentials().user.to_array().contains(&0) {
+            k.process_mut().credentials.keeps_capabilities = argument == 1;
+        }
         k.process_mut().settings.insert(set, argument);
         return Ok(0);
     }

@@ -43,6 +43,13 @@ fn create(k: &mut Kernel, domain: i32, kind: i32, protocol: i32) -> Result<(Sock
 }
 
 pub(super) fn socket(k: &mut Kernel, domain: i32, kind: i32, protocol: i32) -> SysResult {
+    if domain == libc::AF_NETLINK && protocol != libc::NETLINK_ROUTE {
+        // As a kernel without that module, which most programs are prepared for.
+        k.note_refusal(
+            format!("opens a netlink socket of protocol {protocol}, which is not simulated"),
+            false,
+        );
+    }
     let (_, file) = create(k, domain, kind, protocol)?;
     k.install(file, kind)
 }

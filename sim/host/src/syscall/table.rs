@@ -326,7 +326,7 @@ const PROCESSES: &[Syscall] = simulated! { k;
     SYS_setrlimit(resource: Uint, new: Ptr) LIMITS => settings::prlimit(k, 0, resource, new, 0);
     SYS_prlimit64(pid: Int, resource: Uint, new: Ptr, old: Ptr) LIMITS => settings::prlimit(k, pid, resource, new, old);
     SYS_prctl(option: Int, argument: Ptr)
-        Partial("Names, the parent's death, subreapers and `no_new_privs` work. Options for dumps, debuggers and huge pages read back. The rest is refused.")
+        Partial("Names, the parent's death, subreapers, `keep_caps` and `no_new_privs` work. Options for dumps, debuggers, huge pages and timer slack read back. The rest is refused.")
         => settings::prctl(k, option, argument);
     SYS_personality(persona: Uint) Inert("It reads back. Addresses are never random.") => settings::personality(k, persona);
     SYS_sched_yield() Full => { k.yield_now(); Ok(0) };

@@ -6,6 +6,7 @@ import multiprocessing
 import os
 import resource
 import struct
+import threading
 import time
 
 from probe import attempt, call, case, checked, in_child, is_asleep, libc, spawn, tell, until, wait
@@ -156,3 +157,35 @@ def system_v():
     for room, kind in (1, 0), (9, -2), (9, 2), (9, 2), (9, 0):
         tell(call(70, queue, state, room, kind, 0o4000), state[0])
     tell(call(71, queue, 0, 0), attempt(os.getsid, 1 << 30))
+
+
+# Loads registers from rdi, yields a hundred times, and stores them at rdi + 48. With esi, AVX and x87 are among them.
+KEEPS_REGISTERS = (
+    "85f6 7409 c5fe6f3f dd4728 eb04"  # if esi: vmovdqu ymm7, [rdi]; fld [rdi + 40]
+    "f30f6f3f"  # else: movdqu xmm7, [rdi]
+    "0fae5c24f8 0fae5720"  # stmxcsr [rsp - 8]; ldmxcsr [rdi + 32]
+    "41b864000000 b818000000 0f05 41ffc8 75f4"  # sched_yield, counted in r8d
+    "85f6 740d c5fe7f7f30 dd5f58 c5f877 eb05"  # if esi: vmovdqu [rdi + 48], ymm7; fstp [rdi + 88]; vzeroupper
+    "f30f7f7f30"  # else: movdqu [rdi + 48], xmm7
+    "0fae5f50 0fae5424f8 c3"  # stmxcsr [rdi + 80]; ldmxcsr [rsp - 8]; ret
+)
+
+
+@case
+def threads_keep_their_vector_registers():
+    code = anonymous(PAGE, prot=7)
+    put(code, bytes.fromhex(KEEPS_REGISTERS))
+    function = ctypes.CFUNCTYPE(None, ctypes.c_char_p, ctypes.c_int)(code)
+    rounding = [0x1F80 | mode << 13 for mode in range(4)]
+    areas = [struct.pack("32sI4xd", bytes([1 + n]) * 32, mxcsr, n + 0.5) for n, mxcsr in enumerate(rounding)]
+    areas = [ctypes.create_string_buffer(area, 96) for area in areas]
+    together = threading.Barrier(len(areas))
+    threads = [
+        threading.Thread(target=lambda *args: (together.wait(), function(*args)), args=(area, n % 2))
+        for n, area in enumerate(areas)
+    ]
+    for step in threading.Thread.start, threading.Thread.join:
+        for thread in threads:
+            step(thread)
+    for area in areas:
+        tell(area.raw[48:].hex())

@@ -6,6 +6,7 @@ use firedrill_world::{HostIx, HostState};
 
 use super::Simulated;
 use crate::clients::{Call, Operation};
+use crate::drill::shared_boot::shared_boot;
 use crate::outcome::Violation;
 use crate::scenario::{
     ANSWERS_CLIENTS, CHECKED, CONVERGES, Claim, ClientLoad, Fact, LINEARIZABLE, NO_PANIC, STAYS_UP, Scenario,
@@ -51,8 +52,22 @@ impl<S: System> Simulated<'_, S> {
                         self.basis.refused_calls.push(call);
                     }
                 }
+                Some(Note::Strict(setting)) => self.kinder = Some(setting),
+                Some(Note::Excused(check)) => {
+                    let why =
+                        format!("{} gave up after a fault, which is allowed", self.scenario.name_of(*host));
+                    self.basis.skip_once(check, why);
+                }
                 Some(Note::Finished) | None => {}
             }
+        }
+    }
+
+    /// A node that does not end when it is asked to has not shown that it can.
+    pub(super) fn note_unstopped(&mut self, host: HostIx) {
+        if self.stopping.contains(&host) && self.sim.state(host) != HostState::Down {
+            let why = format!("{} was asked to stop, and did not end", self.scenario.name_of(host));
+            self.basis.skip_once("stop", why);
         }
     }
 
@@ -101,6 +116,10 @@ impl<S: System> Simulated<'_, S> {
         }
         if self.events.violation.is_some() {
             return;
+        }
+        (0..self.booted.len()).for_each(|host| self.note_unstopped(HostIx(host)));
+        if S::in_a_copy().and(shared_boot(self.scenario)) == Some(self.scenario.time_limit) {
+            self.basis.skip("seeds", "`shared_boot` lasts as long as the drill, so eight seeds give one run");
         }
         self.miss_unfinished();
         self.miss_unasked();

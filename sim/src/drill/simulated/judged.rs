@@ -38,5 +38,6 @@ pub(in crate::drill) fn judged<S: System>(
     };
     // A check that is missed is nobody's fault.
     let kind = if outcome.failure().is_some() { &kind } else { "" };
-    Judged { culprit, events: cluster.events.kinds, ..Judged::new(scenario, outcome, cluster.basis, kind) }
+    let (events, kinder) = (cluster.events.kinds, cluster.kinder);
+    Judged { culprit, events, kinder, ..Judged::new(scenario, outcome, cluster.basis, kind) }
 }

@@ -280,11 +280,30 @@ impl<M: Uses<S>, S: Service> Sim<M, S> {
     }
 
     /// Changes how a host's disk treats writes.
-    fn set_disk(&mut self, host: HostIx, health: DiskHealth, fault: FaultId) {
+    fn set_disk(&mut self, host: HostIx, mut health: DiskHealth, fault: FaultId) {
+        if M::HAS_FILE_SYSTEM {
+            self.hosts.get_mut(host.0).into_iter().for_each(|slot| slot.health = (health, Some(fault)));
+            self.change_machine(host, |machine| machine.disk_changed(health, Some(fault)));
+            if let DiskHealth::Full(latency) | DiskHealth::Unsynced(latency) = health {
+                health = DiskHealth::Answers(latency);
+            }
+        }
         let Some(slot) = self.hosts.get_mut(host.0) else { return };
         for at in slot.disk.set_health(self.now, health, Some(fault)) {
             self.queue.push(at, host_number(host.0), What::Persisted(slot.boot));
         }
+    }
+
+    /// Does something to a machine from outside, and wakes it. False when the host is down.
+    #[doc(hidden)]
+    pub fn change_machine(&mut self, host: HostIx, change: impl FnOnce(&mut M)) -> bool {
+        let Some(slot) = self.hosts.get_mut(host.0) else { return false };
+        let Some(machine) = &mut slot.running else { return false };
+        change(machine);
+        (slot.wake, slot.must_wake) = (None, true);
+        let at_once = slot.clock.read(self.now).instant;
+        self.schedule_wake(host_number(host.0), Some(at_once));
+        true
     }
 
     /// Replaces the disk of a host that is down by an empty one. True when there was anything on it.
@@ -353,7 +372,7 @@ impl<M: Uses<S>, S: Service> Sim<M, S> {
             if (slot.wake.take().is_some() || M::HAS_WALL_TIMERS)
                 && let Some(machine) = &slot.running
             {
-                slot.is_wall_changed = M::HAS_WALL_TIMERS;
+                slot.must_wake |= M::HAS_WALL_TIMERS;
                 let at_once = M::HAS_WALL_TIMERS.then(|| slot.clock.read(self.now).instant);
                 let deadline = at_once.or_else(|| machine.next_wake());
                 self.schedule_wake(host_number(host.0), deadline);

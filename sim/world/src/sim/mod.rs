@@ -30,7 +30,7 @@ use self::under_way::{Answer, Asked, Packet};
 use crate::capture::Capture;
 use crate::clock::HostClock;
 use crate::directory::{Directory, Route};
-use crate::disk::Disk;
+use crate::disk::{Disk, DiskHealth};
 use crate::fault_log::{FaultId, FaultLog};
 use crate::host::{HostIx, HostSpec, HostState};
 use crate::machine::{Boot, Effects, Input, Machine, RequestId, Source, Trigger};
@@ -73,8 +73,10 @@ struct HostSlot<M: Machine> {
     /// When the live wake-up is due, if there is one, and which of the queue's entries it is.
     wake: Option<Instant>,
     wake_generation: u32,
-    /// The next wake-up is for timers on the wall clock, which has changed: `next_wake` cannot know yet.
-    is_wall_changed: bool,
+    /// The next wake-up is for a change from outside, of which `next_wake` cannot know yet.
+    must_wake: bool,
+    /// What a machine with a file system is told of its disk.
+    health: (DiskHealth, Option<FaultId>),
     /// The fault that holds it, while paused.
     paused: Option<FaultId>,
     backlog: VecDeque<What>,
@@ -163,7 +165,8 @@ impl<M: Uses<S>, S: Service> Sim<M, S> {
                 route: Route::default(),
                 wake: None,
                 wake_generation: 0,
-                is_wall_changed: false,
+                must_wake: false,
+                health: (spec.disk, None),
                 paused: None,
                 backlog: VecDeque::new(),
                 requests: VecDeque::new(),
@@ -305,6 +308,9 @@ impl<M: Uses<S>, S: Service> Sim<M, S> {
             recovered: slot.disk.durable(),
             written_ago: slot.disk.written().and_then(|then| slot.clock.uptime(self.now).since(then)),
         }));
+        if let Some(machine) = slot.running.as_mut().filter(|_| M::HAS_FILE_SYSTEM) {
+            machine.disk_changed(slot.health.0, slot.health.1);
+        }
         slot.boot
     }
 
@@ -385,7 +391,7 @@ impl<M: Uses<S>, S: Service> Sim<M, S> {
             return Flow::Continue;
         }
         slot.wake = None;
-        if std::mem::take(&mut slot.is_wall_changed) && slot.running.is_some() {
+        if std::mem::take(&mut slot.must_wake) && slot.running.is_some() {
             return self.dispatch(host, Input::Wake, observer);
         }
         let deadline = slot.running.as_ref().and_then(M::next_wake);
@@ -532,6 +538,9 @@ impl<M: Uses<S>, S: Service> Sim<M, S> {
         }
         if !self.effects.writes.is_empty() {
             self.write_left(host);
+        }
+        if M::HAS_FILE_SYSTEM {
+            self.effects.felt.drain(..).for_each(|fault| self.faults.mark(fault));
         }
         let flow = self.report(index, now, (trigger, stuck), observer);
         if self.effects.departed {

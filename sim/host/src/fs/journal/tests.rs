@@ -1,4 +1,4 @@
-//! A power loss leaves what was there at some moment since the last sync.
+//! A power loss leaves of each directory and each sector what was there at some moment since the last sync.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use firedrill_world::{Rng, Seed};
 
-use crate::fs::{Body, Data, Directory, FileSystem, Ino, Inode, Name};
+use crate::fs::{Body, Data, Directory, FileSystem, Ino, Inode, Name, Promises};
 
 /// A disk over a real directory with `a/a` and `b`, and that directory.
 fn over_real_files(real: &Path) -> (FileSystem, Ino) {
@@ -60,7 +60,7 @@ fn change_a_name(fs: &mut FileSystem, top: Ino, rng: &mut Rng) {
 }
 
 #[test]
-fn names_are_as_at_some_moment_since_a_directory_was_synced() {
+fn on_ext4_all_names_are_as_at_one_moment_since_a_directory_was_synced() {
     let (real, mut went_back) = (real_files("names"), 0);
     for seed in 0..200 {
         let (mut rng, (mut fs, top)) = (Seed::from_u64(seed).rng(), over_real_files(&real));
@@ -74,7 +74,7 @@ fn names_are_as_at_some_moment_since_a_directory_was_synced() {
             fs.sweep();
             moments.push(tree(&mut fs, top));
         }
-        fs.lose_power(&mut rng);
+        fs.lose_power(Promises::Ext4, &mut rng);
         fs.sweep();
         let found = tree(&mut fs, top);
         assert!(moments.contains(&found), "seed {seed}: {found:?} is none of {moments:?}");
@@ -85,8 +85,71 @@ fn names_are_as_at_some_moment_since_a_directory_was_synced() {
 }
 
 #[test]
-fn bytes_are_as_at_some_moment_since_the_file_was_synced() {
-    let (real, mut went_back) = (real_files("bytes"), 0);
+fn each_directory_is_as_at_some_moment_since_it_was_synced() {
+    let (real, mut reordered) = (real_files("directories"), 0);
+    for seed in 0..400 {
+        let (mut rng, (mut fs, top)) = (Seed::from_u64(seed).rng(), over_real_files(&real));
+        let mut trees = vec![tree(&mut fs, top)];
+        let mut moments: BTreeMap<Ino, Vec<Vec<(Name, Ino)>>> = BTreeMap::new();
+        for _ in 0..rng.between(2, 20) {
+            let directories: Vec<Ino> =
+                tree(&mut fs, top).into_values().chain([top]).filter(|ino| fs[*ino].is_directory()).collect();
+            directories.iter().for_each(|ino| moments.entry(*ino).or_default().push(fs.list(*ino)));
+            let synced = directories[rng.between(0, directories.len() as u64 - 1) as usize];
+            if let Some(sync) = fs.begin_sync(synced).filter(|_| rng.chance_ppm(200_000)) {
+                fs.end_sync(sync);
+                moments.insert(synced, vec![fs.list(synced)]);
+            }
+            change_a_name(&mut fs, top, &mut rng);
+            trees.push(tree(&mut fs, top));
+        }
+        moments.iter_mut().for_each(|(ino, moments)| moments.push(fs.list(*ino)));
+        fs.lose_power(Promises::Posix, &mut rng);
+        for (ino, moments) in moments {
+            assert!(moments.contains(&fs.list(ino)), "seed {seed}");
+        }
+        reordered += u32::from(!trees.contains(&tree(&mut fs, top)));
+    }
+    assert!(reordered > 5, "{reordered}");
+    fs::remove_dir_all(real).unwrap();
+}
+
+#[test]
+fn only_posix_leaves_holes_in_what_was_appended() {
+    let real = real_files("holes");
+    let has_hole = |promises, seed| {
+        let (mut fs, top) = over_real_files(&real);
+        let file = fs.lookup(top, b"b").unwrap();
+        (0..3).for_each(|_| fs.write(file, fs.length(file), &[1; 3000]).unwrap());
+        fs.lose_power(promises, &mut Seed::from_u64(seed).rng());
+        fs.peek(file, 0, usize::MAX).contains(&0)
+    };
+    assert!((0..10).any(|seed| has_hole(Promises::Posix, seed)));
+    assert!(!(0..100).any(|seed| has_hole(Promises::Ext4, seed)));
+    fs::remove_dir_all(real).unwrap();
+}
+
+#[test]
+fn only_posix_replaces_a_file_without_its_data() {
+    let real = real_files("replaced");
+    let is_empty = |promises, seed| {
+        let (mut fs, top) = over_real_files(&real);
+        let new = fs.add(Inode::new(Body::File(Data::default()), 0o644, (0, 0), 0));
+        fs.link(top, b"new", new.ino());
+        fs.write(new.ino(), 0, b"new").unwrap();
+        fs.rename((top, b"new"), (top, b"b"), false);
+        fs.lose_power(promises, &mut Seed::from_u64(seed).rng());
+        let found = fs.lookup(top, b"b").unwrap();
+        fs.length(found) == 0
+    };
+    assert!((0..20).any(|seed| is_empty(Promises::Posix, seed)));
+    assert!(!(0..100).any(|seed| is_empty(Promises::Ext4, seed)));
+    fs::remove_dir_all(real).unwrap();
+}
+
+#[test]
+fn each_sector_is_as_at_some_moment_since_the_file_was_synced() {
+    let (real, mut went_back, mut torn) = (real_files("bytes"), 0, 0);
     for seed in 0..400 {
         let (mut rng, (mut fs, top)) = (Seed::from_u64(seed).rng(), over_real_files(&real));
         let file = fs.lookup(top, b"b").unwrap();
@@ -113,11 +176,20 @@ fn bytes_are_as_at_some_moment_since_the_file_was_synced() {
             assert!(fs.peek(file, 0, usize::MAX) == model, "seed {seed}, step {step}");
             moments.push(model);
         }
-        fs.lose_power(&mut rng);
+        fs.lose_power(if seed % 2 == 0 { Promises::Posix } else { Promises::Ext4 }, &mut rng);
         let found = fs.peek(file, 0, usize::MAX);
-        assert!(moments.contains(&found), "seed {seed}");
+        for (nth, sector) in found.chunks(512).enumerate() {
+            let was = |moment: &Vec<u8>| {
+                (0..sector.len()).all(|at| moment.get(nth * 512 + at).unwrap_or(&0) == &sector[at])
+            };
+            // On ext4 a sector may have its end from an append, and its beginning from before an overwrite.
+            assert!(moments.iter().any(was) || seed % 2 == 1, "seed {seed}, sector {nth}");
+        }
+        assert!(found.len() >= moments.iter().map(Vec::len).min().unwrap(), "seed {seed}");
+        assert!(moments.len() > 1 || found == moments[0], "seed {seed}");
+        torn += u32::from(!moments.contains(&found));
         went_back += u32::from(moments.last() != Some(&found));
     }
-    assert!(went_back > 120, "{went_back}");
+    assert!(went_back > 120 && torn > 40, "{went_back} {torn}");
     fs::remove_dir_all(real).unwrap();
 }

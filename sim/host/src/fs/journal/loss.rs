@@ -1,0 +1,233 @@
+//! What a power loss, or a sync that fails, leaves of the changes that are not durable.
+//!
+//! POSIX promises nothing of them. A file keeps any of its lengths, each sector any of its contents, and each directory the first
+//! changes of its names. ext4 keeps more. Both draw the same numbers, so a run differs only where ext4 rules a loss out.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use firedrill_world::{Rng, Seed};
+use serde::Deserialize;
+
+use super::{Change, Journal, Moment, NameChange, Part, Unsynced};
+use crate::abi::PAGE;
+use crate::fs::base::Base;
+use crate::fs::data::blocks;
+use crate::fs::{Data, FileSystem, Ino, Pin};
+
+/// What a disk writes as a whole.
+const SECTOR: u64 = 512;
+
+/// What a program may rely on after a power loss.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Promises {
+    #[default]
+    Posix,
+    /// With `data=ordered` and `auto_da_alloc`, its defaults: names keep their order, and every sync commits them. A file grows
+    /// only over data that was written, and replaces another only with its data.
+    Ext4,
+}
+
+/// What a power loss took back, in words.
+#[derive(Debug, Default)]
+pub(crate) struct Loss {
+    /// Changes of names, the oldest first.
+    pub(crate) names: Vec<String>,
+    pub(crate) files: Vec<String>,
+}
+
+impl Change {
+    const fn shortens(&self) -> bool {
+        self.written.start == self.written.end && self.written.start < self.length
+    }
+
+    fn sectors(&self) -> std::ops::Range<u64> {
+        if self.written.is_empty() {
+            0..0
+        } else {
+            self.written.start / SECTOR..self.written.end.div_ceil(SECTOR)
+        }
+    }
+
+    fn undo(mut self, data: &mut Data, base: &mut Base) {
+        data.set_length(self.length);
+        data.allocated.insert(blocks(0..self.real_length));
+        self.pages.keys().for_each(|offset| data.allocated.insert(*offset..offset + PAGE));
+        data.real_length = self.real_length;
+        data.pages.append(&mut self.pages);
+        data.write(self.written.start, &self.bytes, base);
+    }
+}
+
+/// Takes single sectors back through `changes`, as long as `is_lost` says so, except for those that are `written`. Where the file
+/// has grown they become zeros, if it `has_holes`. Returns how many differ.
+fn revert_sectors(
+    (data, base): (&mut Data, &mut Base),
+    changes: &[Change],
+    mut written: BTreeSet<u64>,
+    has_holes: bool,
+    mut is_lost: impl FnMut() -> bool,
+) -> usize {
+    let mut reverted = BTreeSet::new();
+    // What a truncation has cut off does not come back by sectors.
+    for change in changes.iter().rev().take_while(|change| !change.shortens()) {
+        let end =
+            change.written.end.min(if has_holes { data.length } else { change.length.min(data.length) });
+        for sector in change.sectors() {
+            if written.contains(&sector) || !is_lost() {
+                written.insert(sector);
+                continue;
+            }
+            let (from, to) = (change.written.start.max(sector * SECTOR), end.min((sector + 1) * SECTOR));
+            let before =
+                |at: u64| change.bytes.get((at - change.written.start) as usize).copied().unwrap_or(0);
+            let before: Vec<u8> = (from..to).map(before).collect();
+            if !before.is_empty() && data.read(from, before.len(), base) != before {
+                data.write(from, &before, base);
+                reverted.insert(sector);
+            }
+        }
+    }
+    reverted.len()
+}
+
+fn sectors_of(parts: &[Part]) -> BTreeSet<u64> {
+    parts
+        .iter()
+        .flat_map(|part| part.at / SECTOR..(part.at + part.bytes.len() as u64).div_ceil(SECTOR))
+        .collect()
+}
+
+/// How many of so many changes have reached a disk that lost power.
+fn reached(changes: usize, rng: &mut Rng) -> usize {
+    match rng.between(0, 2) {
+        0 => 0,
+        1 => rng.between(0, changes as u64) as usize,
+        _ => changes,
+    }
+}
+
+impl FileSystem {
+    /// Undoes some of what is not durable.
+    pub(crate) fn lose_power(&mut self, promises: Promises, rng: &mut Rng) -> Loss {
+        let seed = Seed::from_u64(rng.u64());
+        let Journal { files, names, committed, .. } = std::mem::take(&mut self.journal);
+        let mut lost = lost_names(&names, &mut seed.fork("names").rng());
+        if promises == Promises::Ext4 {
+            let first = lost.range(committed..).next().copied().unwrap_or(Moment::MAX);
+            lost = names.iter().map(|change| change.moment).filter(|moment| *moment >= first).collect();
+        }
+        let mut loss = Loss::default();
+        for (ino, file) in files {
+            let is_flushed = |moment: &Moment| promises == Promises::Ext4 && !lost.contains(moment);
+            let flushed = file.replaced_at.filter(is_flushed).unwrap_or(0);
+            let mut rng = seed.fork_index("file", ino.0 as u64).rng();
+            let told = self.lose_data(ino, file, (promises, flushed), &mut rng);
+            loss.files.extend(
+                told.filter(|_| self[ino].links > 0).map(|told| format!("{} {told}", self.shown_path(ino))),
+            );
+        }
+        let undone: Vec<NameChange> =
+            names.into_iter().filter(|change| lost.contains(&change.moment)).collect();
+        let mut before = BTreeMap::new();
+        for (parent, name, old) in undone.iter().flat_map(|change| &change.entries).rev() {
+            let old = old.as_ref().map(Pin::ino);
+            let last = self.set_entry(*parent, name, old);
+            before.entry((*parent, name)).or_insert((last, old)).1 = old;
+        }
+        // Of a file that was made and removed again, nobody misses anything.
+        let shows = |change: &&NameChange| {
+            change
+                .entries
+                .iter()
+                .map(|(parent, name, _)| before[&(*parent, name)])
+                .any(|(last, now)| last != now)
+        };
+        loss.names = undone.iter().filter(shows).map(|change| change.told.clone()).collect();
+        loss
+    }
+
+    /// The changes before `flushed` stay. Returns what became of the file, if anything did.
+    fn lose_data(
+        &mut self,
+        ino: Ino,
+        Unsynced { changes, parts, .. }: Unsynced,
+        (promises, flushed): (Promises, Moment),
+        rng: &mut Rng,
+    ) -> Option<String> {
+        let mut kept = Vec::from(changes);
+        let flushed = kept.partition_point(|change| change.moment < flushed);
+        let undone = kept.split_off(reached(kept.len(), rng).max(flushed));
+        let (first_undone, count) = (undone.first().map(|change| change.moment), undone.len());
+        let lost_ppm = [0, 100_000, 500_000, 500_000][rng.between(0, 3) as usize];
+        // The last write may have been under way.
+        let appended =
+            kept[flushed..].last().filter(|last| last.written.end > last.length && parts.is_empty());
+        let cut = appended.and_then(|last| {
+            let (first, end) = (last.length / SECTOR + 1, last.written.end.div_ceil(SECTOR));
+            (first < end && !last.written.is_empty() && rng.chance_ppm(333_333))
+                .then(|| rng.between(first, end - 1) * SECTOR)
+        });
+        let before = self.length(ino);
+        let torn = self.edit(ino, |data, base| {
+            undone.into_iter().rev().for_each(|change| change.undo(data, base));
+            cut.map(|length| data.set_length(length));
+            for part in parts.iter().filter(|part| first_undone.is_some_and(|first| part.began > first)) {
+                data.write(part.at, &part.bytes, base);
+            }
+            let has_holes = promises == Promises::Posix;
+            revert_sectors((data, base), &kept[flushed..], sectors_of(&parts), has_holes, || {
+                rng.chance_ppm(lost_ppm)
+            })
+        });
+        let told = [
+            (count > 0).then(|| format!("loses its last {}", firedrill::say::counted(count, "write"))),
+            (self.length(ino) != before)
+                .then(|| format!("has {} bytes in place of {before}", self.length(ino))),
+            (torn > 0).then(|| format!("is torn in {}", firedrill::say::counted(torn, "sector"))),
+        ];
+        Some(told.into_iter().flatten().collect::<Vec<_>>().join(", ")).filter(|told| !told.is_empty())
+    }
+
+    /// A sync has failed. Linux marks its pages as clean, so no later sync writes them, and here they are evicted at once. Returns
+    /// how many sectors that changes.
+    pub(super) fn drop_pages(&mut self, ino: Ino, began: Moment) -> usize {
+        let Some(mut file) = self.journal.files.remove(&ino) else { return 0 };
+        let changes = file.changes.make_contiguous();
+        let (failed, later) = changes.split_at(changes.partition_point(|change| change.moment < began));
+        let mut written = sectors_of(&file.parts);
+        written.extend(later.iter().flat_map(Change::sectors));
+        let dropped =
+            self.edit(ino, |data, base| revert_sectors((data, base), failed, written, true, || true));
+        self.journal.files.insert(ino, file);
+        self.journal.keep_file(ino, began);
+        dropped
+    }
+}
+
+/// The changes of names that do not reach the disk: in each directory the last ones, and what builds on those.
+fn lost_names(names: &VecDeque<NameChange>, rng: &mut Rng) -> BTreeSet<Moment> {
+    let mut left: BTreeMap<Ino, usize> = BTreeMap::new();
+    names
+        .iter()
+        .flat_map(NameChange::directories)
+        .for_each(|directory| *left.entry(directory).or_default() += 1);
+    left.values_mut().for_each(|changes| *changes = reached(*changes, rng));
+    let mut lost = BTreeSet::new();
+    for change in names {
+        let is_lost = change.directories().any(|directory| left[&directory] == 0)
+            || change.moves_directory && !lost.is_empty();
+        if is_lost {
+            lost.insert(change.moment);
+        }
+        for (directory, left) in &mut left {
+            let is_concerned = change.directories().any(|own| own == *directory);
+            if is_lost && (is_concerned || change.moves_directory) {
+                *left = 0;
+            } else if is_concerned {
+                *left -= 1;
+            }
+        }
+    }
+    lost
+}

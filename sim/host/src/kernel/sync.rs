@@ -1,0 +1,71 @@
+//! Syncs between a thread's call and the answer of the disk.
+
+use rustix::io::Errno;
+
+use super::faults::Ailment;
+use super::{Kernel, SysResult, Wait};
+use crate::abi::Tid;
+use crate::fs::{Ino, Sync};
+
+/// A sync that the disk works on.
+pub(super) struct Syncing {
+    sync: Sync,
+    tid: Tid,
+    /// What the call returns.
+    value: u64,
+    /// The file, and how many of its syncs had failed before.
+    failures: Option<(crate::fs::Pin, u32)>,
+}
+
+impl Kernel {
+    pub(crate) fn write_back_all_views(&mut self) {
+        for file in self.fs.take_dirty_in_memory() {
+            self.write_back_views(file.ino(), 0..u64::MAX);
+        }
+    }
+
+    /// Before the bytes of a file change behind the backs of programs.
+    pub(super) fn evict_views(&mut self, ino: Ino) {
+        if self.fs[ino].is_mapped {
+            self.memory.borrow_mut().invalidate(&self.fs[ino].pin(), 0..u64::MAX, &mut self.fs);
+        }
+    }
+
+    /// Blocks the current thread until the disk has done a sync. Then its call returns `value`.
+    pub(crate) fn wait_for_disk(&mut self, sync: Sync, value: u64) -> SysResult {
+        let number = self.files.new_id();
+        let failures = sync.ino().map(|ino| (self.fs[ino].pin(), self.fs[ino].failed_syncs));
+        self.syncs.insert(number, Syncing { sync, tid: self.current.tid, value, failures });
+        self.outbox.syncs.push(number);
+        Err(Wait::uninterruptible().into())
+    }
+
+    /// The disk has answered.
+    pub(crate) fn synced(&mut self, number: u64) {
+        let Some(Syncing { sync, tid, value, failures }) = self.syncs.remove(&number) else { return };
+        let ino = failures.as_ref().map(|(pin, _)| pin.ino());
+        // Another sync has dropped pages that this one was to write.
+        let mut has_failed =
+            failures.as_ref().is_some_and(|(pin, before)| self.fs[pin.ino()].failed_syncs != *before);
+        // `sync` cannot report a failure.
+        if let Some((ino, id)) = ino.and_then(|ino| Some((ino, self.fails_sync()?))) {
+            self.evict_views(ino);
+            let dropped = match self.fs.fail_sync(&sync) {
+                0 => String::new(),
+                sectors => format!(", and drops {}", firedrill::say::counted(sectors, "sector")),
+            };
+            self.feel(id, |k| format!("a sync of {} fails with EIO{dropped}", k.fs.shown_path(ino)));
+            has_failed = true;
+        } else if let Some(id) = self.faults.of(Ailment::Lies) {
+            self.feel(id, |_| "the disk reports a sync that it has not done".to_owned());
+            self.fs.postpone_sync(sync);
+        } else {
+            self.fs.end_sync(sync);
+        }
+        if let Some((_, file)) = self.threads.get(&tid).and_then(|thread| thread.call.as_ref()?.held.as_ref())
+        {
+            file.as_kind::<crate::file::regular::Regular>().map(|file| file.take_failure(&self.fs));
+        }
+        self.complete(tid, if has_failed { Err(Errno::IO) } else { Ok(value) });
+    }
+}

@@ -1,0 +1,38 @@
+//! The faults of real machines.
+
+mod random_drills;
+mod steps;
+
+use firedrill::drill::Driver;
+use firedrill::scenario::Scenario;
+use firedrill_host::Programs;
+
+use crate::calls::PYTHON;
+use crate::parse;
+
+/// A drill of `server.py`, with more behind `[config]`.
+pub(crate) fn server(nodes: usize, defect: &str, more: &str) -> Scenario {
+    // These have windows of a few milliseconds.
+    let (limit, every) =
+        if ["no_checksum", "shares_answer"].contains(&defect) { ("10s", "20ms") } else { ("4s", "40ms") };
+    let text = format!(
+        "name = 'faults'\nabout = '-'\ntime_limit = '{limit}'\nnodes.count = {nodes}\nclients.every = '{every}'\nliveness.settle_within = '10s'\n[config]\n\
+         program = '{PYTHON} -S server.py {defect}'\nfiles.'server.py' = '''{}'''\n\
+         write = 'TCP :9000 {{key}} {{value}}'\nread = 'TCP :9000 {{key}}'\n{more}",
+        include_str!("server.py")
+    );
+    parse(&text).unwrap_or_else(|problems| panic!("{problems}"))
+}
+
+#[test]
+fn the_faults_of_a_broken_disk_are_drawn_only_on_request() {
+    let drawn = |more: &str| -> Vec<String> {
+        let drills = (0..100).map(Programs.random(Some(&server(2, "none", more))));
+        drills.flat_map(|drill| drill.steps).map(|step| step.action.say(|_| "")).collect()
+    };
+    let usual = drawn("");
+    for fault in ["unsynced", "disk_error", "corrupt_file", "truncate_file"] {
+        let has = |steps: &[String]| steps.iter().any(|step| step.contains(fault));
+        assert!(!has(&usual) && has(&drawn(&format!("survives = ['{fault}']"))), "{fault}");
+    }
+}

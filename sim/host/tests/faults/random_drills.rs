@@ -1,0 +1,108 @@
+//! Random drills find the defect that matches each fault, and blame no correct server. `.ci/nightly faults` runs these.
+
+use firedrill::drill::{Driver, Options, run};
+use firedrill::fuzz::{self, Limits};
+use firedrill::outcome::Failure;
+use firedrill::scenario::{Scenario, Step};
+use firedrill::seeds::Seeds;
+use firedrill_host::Programs;
+
+use crate::calls::has_python;
+use crate::{parse, server};
+
+fn fails(drill: &Scenario) -> bool {
+    let failure = run(&Programs, drill, Options::default()).expect("it is configured").failure();
+    matches!(failure, Some(Failure::Invariant(name)) if name != "checked")
+}
+
+/// One of twenty random drills fails by its steps of this verb: they are enough, or it passes without them.
+fn assert_found(verb: &str, like: &Scenario) {
+    let is_found = |drill: Scenario| {
+        // A restart of a node that runs is a power loss too.
+        let is_meant = |step: &Step| step.action.is(verb) || verb == "restart" && step.action.is("kill");
+        let (meant, others): (Vec<_>, Vec<_>) = drill.steps.iter().cloned().partition(is_meant);
+        let fails_with = |steps| fails(&Scenario { steps, ..drill.clone() });
+        !meant.is_empty() && fails(&drill) && (fails_with(meant) || !fails_with(others))
+    };
+    let mut drills = (0..20).map(Programs.random(Some(like)));
+    assert!(!has_python() || drills.any(is_found), "no drill fails by `{verb}`");
+}
+
+macro_rules! found {
+    ($($test:ident: $verb:literal, $nodes:literal, $defect:literal, $more:literal;)*) => {$(
+        #[test]
+        #[ignore = "slow"]
+        fn $test() {
+            assert_found($verb, &super::server($nodes, $defect, $more));
+        }
+    )*};
+}
+
+found! {
+    a_crash_finds_a_stale_lock: "crash", 1, "stale_lock", "";
+    a_power_loss_finds_who_trusts_sync_file_range: "restart", 1, "sync_file_range", "";
+    a_power_loss_finds_a_directory_that_is_not_synced: "restart", 1, "no_directory_sync", "";
+    a_power_loss_tears_a_record: "restart", 1, "torn", "";
+    a_power_loss_reorders_the_sectors_of_a_record: "restart", 1, "no_checksum", "";
+    a_full_disk_finds_who_ignores_it: "disk", 1, "ignores_full", "";
+    a_stalled_disk_finds_who_does_not_wait: "disk", 1, "impatient", "";
+    a_disk_that_lies_loses_what_a_single_server_acknowledged: "disk", 1, "none", "survives = ['unsynced']";
+    a_failed_sync_finds_who_tries_again: "fail_sync", 1, "retries_sync", "";
+    a_read_error_finds_who_takes_it_for_an_empty_log: "disk_error", 1, "ignores_read_error", "survives = ['disk_error']";
+    a_flipped_bit_finds_who_has_one_copy: "corrupt_file", 1, "one_copy", "survives = ['corrupt_file']";
+    a_truncated_file_finds_who_has_one_copy: "truncate_file", 1, "one_copy", "survives = ['truncate_file']";
+    a_starved_thread_finds_a_shared_variable: "starve", 1, "shares_answer", "";
+    short_reads_find_who_reads_once: "short_reads", 1, "reads_once", "";
+    a_reset_finds_who_does_not_expect_it: "reset", 2, "fears_reset", "";
+    a_half_open_connection_finds_who_waits_for_ever: "half_open", 2, "one_peer", "";
+    a_delayed_connection_finds_who_takes_a_late_answer_for_the_next: "delay_connection", 2, "takes_late_answer", "";
+    a_name_that_does_not_resolve_finds_who_remembers_that: "dns_failure", 2, "caches_no_name", "";
+}
+
+/// The night has seeds of its own.
+fn nightly_seed() -> Option<u64> {
+    std::env::var("FIREDRILL_TEST_FIRST_SEED").ok().map(|seed| seed.parse().expect("a number"))
+}
+
+/// Plays a few seeds, or at night so many of the day's own.
+fn assert_passes(like: &Scenario, at_night: u64) {
+    let (from, count) = nightly_seed().map_or((0, 8), |first| (first, at_night));
+    let played = fuzz::campaign(&Programs, Seeds { from, to: from + count }, Some(like), Limits::default());
+    assert_eq!((played.seeds, played.refused, played.found), (count, None, Vec::new()), "{}", like.name);
+}
+
+/// A drill beside this file, where its servers are installed.
+fn real(text: &str) -> Option<Scenario> {
+    let config = format!("[config]\nfiles.'sql.py' = '''{}'''", include_str!("sql.py"));
+    (server("FIREDRILL_TEST_REDIS").is_some() && has_python())
+        .then(|| parse(&text.replace("[config]", &config)).unwrap_or_else(|problems| panic!("{problems}")))
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_server_without_a_defect() {
+    // It has two copies of its log, so a drill may damage one.
+    for (nodes, survives) in [(1, "'disk_error', 'corrupt_file'"), (2, "'truncate_file'")] {
+        if has_python() {
+            assert_passes(&super::server(nodes, "none", &format!("survives = [{survives}]")), 200);
+        }
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn sqlite() {
+    real(include_str!("sqlite.toml")).iter().for_each(|drill| assert_passes(drill, 300));
+}
+
+#[test]
+#[ignore = "slow"]
+fn postgresql() {
+    real(include_str!("postgresql.toml")).iter().for_each(|drill| assert_passes(drill, 300));
+}
+
+#[test]
+#[ignore = "slow"]
+fn redis_that_syncs_every_write() {
+    real(include_str!("redis.toml")).iter().for_each(|drill| assert_passes(drill, 300));
+}

@@ -1,0 +1,52 @@
+//! Plays runs from [snapshots](super::snapshot) where that saves time.
+
+use std::time::Duration;
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use super::driver::Driver;
+use super::outcome::{Judged, Options};
+use super::play::Unplayed;
+use super::snapshot::Snapshot;
+use crate::scenario::Scenario;
+use crate::stop::Stop;
+
+/// Plays one run after the other, each from the last snapshot if that fits.
+pub(crate) struct Player<'a, S> {
+    system: &'a S,
+    snapshot: Option<Box<dyn Snapshot>>,
+}
+
+impl<'a, S: Driver> Player<'a, S> {
+    pub(crate) const fn new(system: &'a S) -> Self {
+        Self { system, snapshot: None }
+    }
+
+    /// What `tell` makes of a run. If no snapshot fits, one is taken at `keep`, which later runs are likely to share.
+    pub(crate) fn play<T: Serialize + DeserializeOwned>(
+        &mut self,
+        scenario: &Scenario,
+        (options, stop): (Options, &Stop),
+        keep: Duration,
+        tell: impl Fn(Judged) -> T,
+    ) -> Result<T, Unplayed> {
+        if !self.snapshot.as_ref().is_some_and(|snapshot| snapshot.fits(scenario, options)) {
+            self.snapshot = None;
+            if !keep.is_zero() {
+                self.snapshot = self.system.snapshot(scenario, options, keep.min(scenario.time_limit), stop);
+            }
+        }
+        if let Some(snapshot) = &mut self.snapshot {
+            let said = snapshot.play(scenario, options, stop, &|judged| {
+                serde_json::to_vec(&tell(judged)).unwrap_or_default()
+            });
+            if let Ok(told) = serde_json::from_slice(&said) {
+                return Ok(told);
+            }
+        }
+        // Also to learn why a copy has said nothing.
+        self.snapshot = None;
+        self.system.judge(scenario, options, stop).map(tell)
+    }
+}

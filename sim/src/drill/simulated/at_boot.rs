@@ -1,0 +1,34 @@
+//! The faults [inside nodes](super::inside) that a node has to hear of when it boots.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use firedrill_world::{FaultId, HostIx};
+
+use crate::drill::standing::Token;
+use crate::scenario::Action;
+use crate::system::System;
+
+pub(super) struct Inside {
+    pub(super) token: Token,
+    pub(super) host: HostIx,
+    pub(super) id: FaultId,
+    pub(super) action: Action,
+}
+
+#[derive(Clone, Default)]
+pub(super) struct AtBoot(Arc<Mutex<Vec<Inside>>>);
+
+impl AtBoot {
+    pub(super) fn faults(&self) -> MutexGuard<'_, Vec<Inside>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn hand_to<S: System>(&self, host: HostIx, node: &mut S::Node) {
+        self.faults().retain(|fault| {
+            if fault.host == host {
+                S::suffer(node, fault.id, Some(&fault.action));
+            }
+            fault.host != host || fault.action.verb.lasts()
+        });
+    }
+}

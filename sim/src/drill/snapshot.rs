@@ -1,0 +1,142 @@
+//! Snapshots: what several runs have in common is played once, and each goes on in a copy of this process.
+//!
+//! They only save time. A run from a snapshot is the run that its scenario gives from the start, with the same digest.
+
+use std::time::Duration;
+
+use firedrill_world::Instant;
+
+use super::outcome::{Judged, Options};
+use super::play::Playing;
+use super::shared_boot::{SEEDS_A_BOOT, shared_boot};
+use crate::scenario::{Scenario, Start, Step, earliest};
+use crate::stop::Stop;
+use crate::system::{InACopy, System, Words};
+
+/// A run that is held at a moment. No other simulation can run in this process while it exists.
+pub trait Snapshot {
+    /// Whether a run would be the same up to that moment.
+    fn fits(&self, scenario: &Scenario, options: Options) -> bool;
+
+    /// Plays such a run to its end. Gives what `tell` makes of it; nothing if it has no outcome.
+    fn play(
+        &mut self,
+        scenario: &Scenario,
+        options: Options,
+        stop: &Stop,
+        tell: &dyn Fn(Judged) -> Vec<u8>,
+    ) -> Vec<u8>;
+}
+
+struct Held<S: System> {
+    scenario: &'static Scenario,
+    options: Options,
+    at: Duration,
+    /// Only a copy takes it.
+    playing: Option<Playing<'static, S>>,
+    in_a_copy: InACopy,
+}
+
+/// Plays a scenario up to a moment. `None` if the system cannot be copied, or if the run ends before.
+pub(super) fn take<S: System>(
+    system: &S,
+    scenario: &Scenario,
+    options: Options,
+    at: Duration,
+    stop: &Stop,
+) -> Option<Box<dyn Snapshot>> {
+    let in_a_copy = S::in_a_copy()?;
+    // A run borrows these. They are a few kilobytes, and campaigns take their snapshots in processes that soon end.
+    let (scenario, words, stop) = &*Box::leak(Box::new((scenario.clone(), Words::of_system(), stop.clone())));
+    let mut playing =
+        Playing::begin(system, scenario, words, Options { branch: None, ..options }, stop, true)
+            .ok()?
+            .ok()?;
+    let is_held = playing.hold_at(Instant::ZERO.after(at));
+    is_held.then(|| Box::new(Held { scenario, options, at, playing: Some(playing), in_a_copy }) as _)
+}
+
+impl<S: System> Snapshot for Held<S> {
+    fn fits(&self, scenario: &Scenario, options: Options) -> bool {
+        let kept = |options: Options| (options.story, options.trace, options.marks, options.inputs_max);
+        let seed = |scenario: &Scenario, options: Options| {
+            let seed = options.seed.unwrap_or(scenario.seed);
+            if shared_boot(scenario).is_some_and(|until| until >= self.at) {
+                seed / SEEDS_A_BOOT
+            } else {
+                seed
+            }
+        };
+        alike_until(self.scenario, scenario) >= self.at
+            // What would come after the time limit was not put on the agenda.
+            && scenario.time_limit <= self.scenario.time_limit
+            && kept(options) == kept(self.options)
+            && seed(scenario, options) == seed(self.scenario, self.options)
+            && options.branch.is_none_or(|branch| branch.at >= Instant::ZERO.after(self.at))
+    }
+
+    fn play(
+        &mut self,
+        scenario: &Scenario,
+        options: Options,
+        stop: &Stop,
+        tell: &dyn Fn(Judged) -> Vec<u8>,
+    ) -> Vec<u8> {
+        let common = common_steps(self.scenario, scenario);
+        (self.in_a_copy)(&mut || {
+            let Some(mut playing) = self.playing.take() else { return Vec::new() };
+            let (scenario, stop) = &*Box::leak(Box::new((scenario.clone(), stop.clone())));
+            playing.adopt(scenario, common, options, stop);
+            playing.finish().map(tell).unwrap_or_default()
+        })
+    }
+}
+
+/// How many steps two scenarios begin with alike.
+fn common_steps(one: &Scenario, other: &Scenario) -> usize {
+    let said = |Step { id, start, action, lasts, each_time, every, until, span: _ }: &Step| {
+        (id.clone(), start.clone(), action.clone(), *lasts, *each_time, *every, *until)
+    };
+    one.steps.iter().zip(&other.steps).take_while(|(one, other)| said(one) == said(other)).count()
+}
+
+/// Before which moment the steps behind the `common` ones make no difference.
+pub(crate) fn first_influence(scenario: &Scenario, common: usize) -> Duration {
+    let moments = earliest(&scenario.steps);
+    let influence = |(ix, step): (usize, &Step)| match step.start {
+        // A run prepares for these from its start.
+        _ if step.action.args.config("config").is_some() || step.action.is("replay_frames") => Duration::ZERO,
+        Start::At(at) => at,
+        Start::AfterStep(before, _) => moments[before.0],
+        Start::AfterEvent(..) => ix.checked_sub(1).map_or(Duration::ZERO, |before| moments[before]),
+    };
+    scenario.steps.iter().enumerate().skip(common).map(influence).fold(scenario.time_limit, Duration::min)
+}
+
+/// Before which moment two scenarios run alike, given the same luck.
+pub(crate) fn alike_until(one: &Scenario, other: &Scenario) -> Duration {
+    let setting = |it: &Scenario| {
+        // Expectations have deadlines, which depend on the time limit.
+        let limit = (!it.expects.is_empty()).then_some(it.time_limit);
+        format!(
+            "{:?}",
+            (
+                &it.hosts,
+                it.net,
+                it.clients,
+                &it.config,
+                &it.config_for,
+                &it.off,
+                &it.expects,
+                limit,
+                shared_boot(it)
+            )
+        )
+    };
+    let common = common_steps(one, other);
+    if setting(one) == setting(other) {
+        first_influence(one, common).min(first_influence(other, common))
+    } else {
+        Duration::ZERO
+    }
+}

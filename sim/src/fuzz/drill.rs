@@ -1,0 +1,115 @@
+//! The drill that a seed draws: its hosts, its length and its [faults](super::draw).
+
+use std::time::Duration;
+
+use firedrill_world::{LinkSpec, Seed};
+
+use super::draw::{Draw, at, calm_ms, in_order, is_for_programs, may_end_below_quorum, may_give_up};
+use super::programs;
+use crate::file::Table;
+use crate::scenario::{
+    Action, CHECKED, ClientLoad, Host, Scenario, Start, Step, Target, Vocabulary, made_up,
+};
+
+/// Fewest and most hosts of a drawn drill.
+const HOSTS: (u64, u64) = (2, 6);
+/// Shortest and longest drill, in milliseconds.
+const LASTS_MS: (u64, u64) = (20_000, 60_000);
+
+/// The drill of a seed. `like` gives it everything but its seed, steps and expectations.
+///
+/// Its faults may keep a check from running. That is not the system's fault, so it does not fail the drill.
+pub fn draw(seed: u64, words: &Vocabulary, like: Option<&Scenario>) -> Scenario {
+    let mut scenario = drawn(seed, words, like);
+    if words.invariants.iter().any(|row| row.name == CHECKED.name) {
+        scenario.off.entry(CHECKED.name.to_owned()).or_insert_with(|| "the faults are random".to_owned());
+    }
+    scenario
+}
+
+/// The same for a campaign, which counts the drills that missed a check.
+pub(crate) fn drawn(seed: u64, words: &Vocabulary, like: Option<&Scenario>) -> Scenario {
+    let mut draw = Draw { rng: Seed::from_u64(seed).fork("fuzz").rng(), words };
+    let mut scenario = like.cloned().unwrap_or_else(|| {
+        let many = usize::try_from(draw.between(HOSTS)).unwrap_or(2);
+        let host = |n| Host { name: made_up(n, many), from_start: true, wall_offset_us: 0 };
+        blank((0..many).map(host).collect())
+    });
+    scenario.name = format!("seed-{seed}");
+    scenario.about = format!("Drawn from seed {seed}.");
+    (scenario.seed, scenario.steps, scenario.expects) = (seed, Vec::new(), Vec::new());
+    (scenario.fails, scenario.campaign) = (None, None);
+    let limit_ms = match like {
+        Some(like) => u64::try_from(like.time_limit.as_millis()).unwrap_or(u64::MAX),
+        None => draw.between(LASTS_MS),
+    };
+    scenario.time_limit = Duration::from_millis(limit_ms);
+    let mut calm_ms = calm_ms(limit_ms);
+    if is_for_programs(words) {
+        let calm = programs::share_boot(&mut scenario, Duration::from_millis(calm_ms));
+        calm_ms = u64::try_from(calm.as_millis()).unwrap_or(u64::MAX).min(limit_ms - limit_ms / 10);
+    }
+    let mut planned = draw.faults(scenario.hosts.len(), (calm_ms, limit_ms));
+    let in_turn = is_for_programs(words)
+        .then(|| programs::in_turn(&scenario, words, (calm_ms, limit_ms), &mut planned));
+    let mut settings = Draw { rng: Seed::from_u64(seed).fork("settings").rng(), words };
+    planned.extend(settings.differ(&mut scenario).map(|(at_ms, restart)| (at_ms, None, restart)));
+    scenario.steps = in_order(planned);
+    // The first step has its moment: an event that it waited for would come before the cluster is whole.
+    scenario.steps.iter_mut().skip(1).for_each(|step| draw.aim(step));
+    // These wait for no event, which may never come.
+    for step in in_order(in_turn.unwrap_or_default()) {
+        let is_later = |other: &Step| matches!((&other.start, &step.start), (Start::At(other), Start::At(own)) if other > own);
+        let place = scenario.steps.iter().position(is_later).unwrap_or(scenario.steps.len());
+        scenario.steps.insert(place, step);
+    }
+    end_in_time(&mut scenario, words);
+    if let Some(restart) = words.verb("restart").filter(|_| may_end_below_quorum(&scenario, words)) {
+        let again = Action::new(restart).with("target", Target::DOWN);
+        scenario.steps.push(at(Duration::from_millis(limit_ms - 1), again));
+    }
+    scenario
+}
+
+/// Shortens the waits and faults that cannot be over by the time limit. No file may have those, and a finding has to be a file.
+fn end_in_time(scenario: &mut Scenario, words: &Vocabulary) {
+    let mut left = scenario.time_limit;
+    for step in &mut scenario.steps {
+        match &mut step.start {
+            Start::At(at) => left = scenario.time_limit.saturating_sub(*at),
+            Start::AfterEvent(_, wait) | Start::AfterStep(_, wait) => {
+                *wait = (*wait).min(left.saturating_sub(Duration::from_millis(1)));
+                left -= *wait;
+            }
+        }
+        // Who gives up is restarted a millisecond before the end, and must not meet the fault again.
+        let gives_up = is_for_programs(words) && may_give_up(step.action.verb.name);
+        let left = left
+            .checked_sub(Duration::from_millis(2))
+            .filter(|early| gives_up && !early.is_zero())
+            .unwrap_or(left);
+        step.lasts = step.lasts.map(|lasts| lasts.min(left));
+    }
+}
+
+/// A scenario in which nothing happens.
+fn blank(hosts: Vec<Host>) -> Scenario {
+    Scenario {
+        name: String::new(),
+        about: String::new(),
+        seed: 1,
+        time_limit: Duration::from_secs(10),
+        hosts,
+        net: LinkSpec::DEFAULT,
+        clients: ClientLoad::USUAL,
+        config: Table::default(),
+        config_for: std::collections::BTreeMap::new(),
+        steps: Vec::new(),
+        expects: Vec::new(),
+        off: std::collections::BTreeMap::new(),
+        settle_within: None,
+        fails: None,
+        campaign: None,
+        files: Vec::new(),
+    }
+}

@@ -1,0 +1,130 @@
+//! What random drills of programs have beside those of every system.
+//!
+//! Programs have twice as many kinds of fault, and a drill of them takes seconds. So the seeds take turns with the kinds that only
+//! programs have: each comes up twice or more within twenty drills.
+
+use std::time::Duration;
+
+use firedrill_world::{HostIx, Seed};
+
+use super::draw::{Draw, Planned, fells, is_drawn};
+use crate::drill::{SEEDS_A_BOOT, SHARED_BOOT, shared_boot};
+use crate::file::{Table, Value, values};
+use crate::scenario::{Act, Action, Scenario, Target, Vocabulary};
+
+/// Faults whose damage shows when a program reads its files, or resolves its names, at its start.
+const SHOW_AT_BOOT: [&str; 6] =
+    ["disk", "fail_sync", "disk_error", "corrupt_file", "truncate_file", "dns_failure"];
+/// Faults that matter only at certain moments, as a power loss does in the middle of a write. They come several times.
+const REPEATED: [&str; 3] = ["restart", "reset", "half_open"];
+const REPETITIONS: usize = 4;
+/// Faults that may leave a program stuck, which its next start would hide.
+const HIDDEN_BY_RESTARTS: [&str; 3] = ["reset", "half_open", "dns_failure"];
+
+fn survives(scenario: &Scenario, fault: &str) -> bool {
+    let Some(Value::List(faults)) = scenario.config.get("survives").map(|entry| &entry.node.value) else {
+        return false;
+    };
+    faults.iter().any(|node| matches!(&node.value, Value::Text(text) if text == fault))
+}
+
+/// Lets neighbouring seeds boot alike, up to the first moment at which a fault may come. Returns that moment.
+pub(super) fn share_boot(scenario: &mut Scenario, calm: Duration) -> Duration {
+    let ends = |config: &Table| config.get("ends").is_some_and(|entry| entry.node.value == Value::Bool(true));
+    // A test may be over before, and eight seeds would try the same.
+    let is_test = ends(&scenario.config) || scenario.config_for.values().any(ends);
+    if !is_test && scenario.config.get(SHARED_BOOT).is_none() {
+        let shared =
+            Table::parse(&format!("{SHARED_BOOT} = \"{}\"", values::words(calm))).unwrap_or_default();
+        scenario.config.entries.extend(shared.entries);
+    }
+    // A long boot has its faults too. The last seed takes them, as the others are done with the snapshot.
+    let is_last = scenario.seed % SEEDS_A_BOOT == SEEDS_A_BOOT - 1;
+    shared_boot(scenario).filter(|_| !is_last).map_or(calm, |until| until.max(calm))
+}
+
+/// The two faults whose turn it is with this seed. Takes out of `others` what would hide the first.
+pub(super) fn in_turn(
+    scenario: &Scenario,
+    words: &Vocabulary,
+    (calm_ms, limit_ms): (u64, u64),
+    others: &mut Vec<Planned>,
+) -> Vec<Planned> {
+    let mut draw = Draw { rng: Seed::from_u64(scenario.seed).fork("in turn").rng(), words };
+    let kinds = kinds(scenario, &mut draw);
+    let (round, place) = (scenario.seed / kinds.len() as u64, scenario.seed % kinds.len() as u64);
+    // Each kind meets another one in each round.
+    let turns = [place, (place + 1 + round % (kinds.len() as u64 - 1)) % kinds.len() as u64];
+    let plan = |turn: u64| {
+        let fault = kinds[usize::try_from(turn).unwrap_or(0)].clone();
+        planned(fault, scenario.hosts.len(), (calm_ms, limit_ms), &mut draw)
+    };
+    let [first, mut second] = turns.map(plan);
+    if HIDDEN_BY_RESTARTS.contains(&first[0].2.verb.name) {
+        let keeps_nodes_up = |(_, _, action): &Planned| !action.is("restart") && !fells(action.verb.name);
+        others.retain(keeps_nodes_up);
+        second.retain(keeps_nodes_up);
+    }
+    [first, second].concat()
+}
+
+fn kinds(scenario: &Scenario, draw: &mut Draw<'_>) -> Vec<Action> {
+    let (words, hosts, mut kinds) = (draw.words, scenario.hosts.len(), Vec::new());
+    for verb in &words.verbs {
+        let with =
+            |key, values: &[&str]| values.iter().map(|value| Action::new(verb).with(key, *value)).collect();
+        kinds.extend(match verb.name {
+            "restart" => vec![Action::new(verb)],
+            "disk" if survives(scenario, "unsynced") => with("state", &["full", "stalled", "unsynced"]),
+            "disk" => with("state", &["full", "stalled"]),
+            name if !matches!(verb.act, Act::Own) || !is_drawn(verb, words) && !survives(scenario, name) => {
+                Vec::new()
+            }
+            "half_open" | "dns_failure" if hosts == 1 => Vec::new(),
+            "disk_error" => with("only", &["read", "write"]),
+            "delay_connection" => vec![Action::new(verb).with("by", draw.span(100, 1))],
+            _ => vec![draw.action(verb, hosts)],
+        });
+    }
+    kinds
+}
+
+/// A fault with its target and its time, and the restart that shows what it did.
+fn planned(
+    fault: Action,
+    hosts: usize,
+    (calm_ms, limit_ms): (u64, u64),
+    draw: &mut Draw<'_>,
+) -> Vec<Planned> {
+    // Early and long enough to be felt.
+    let at_ms = draw.between((calm_ms, calm_ms.midpoint(limit_ms)));
+    let lasts_ms = draw.between(((limit_ms - at_ms) / 4, (limit_ms - at_ms) * 3 / 4)).max(1);
+    let all: Vec<HostIx> = (0..hosts).map(HostIx).collect();
+    if REPEATED.contains(&fault.verb.name) {
+        let first = draw.host(hosts).0;
+        let is_for_all = !fault.is("half_open") && draw.one_in(3).is_some();
+        let once = |turn: usize| {
+            // A connection is half open at one end, and nobody knows which matters.
+            let one = HostIx(if fault.is("half_open") { (first + turn) % hosts } else { first });
+            let target = Target::Hosts(if is_for_all { all.clone() } else { vec![one] });
+            (draw.between((calm_ms, limit_ms - limit_ms / 10)), None, fault.clone().with("target", target))
+        };
+        return (0..REPETITIONS).map(once).collect();
+    }
+    // Nobody knows at which end a delay matters, and all hosts ask one name server.
+    let is_for_all = fault.is("delay_connection") || fault.is("dns_failure") || draw.one_in(3).is_some();
+    let target = Target::Hosts(if is_for_all { all } else { vec![draw.host(hosts)] });
+    let again = if fault.is("crash") {
+        Some(Target::DOWN)
+    } else {
+        SHOW_AT_BOOT.contains(&fault.verb.name).then(|| target.clone())
+    };
+    let restart = again.zip(draw.words.verb("restart")).map(|(again, restart)| {
+        // A disk needs time to do its damage before the restart, and a name to be asked for after it.
+        let after_ms = if fault.is("dns_failure") { (0, lasts_ms / 4) } else { (lasts_ms / 2, lasts_ms - 1) };
+        (at_ms + draw.between(after_ms), None, Action::new(restart).with("target", again))
+    });
+    std::iter::once((at_ms, fault.verb.lasts().then_some(lasts_ms), fault.with("target", target)))
+        .chain(restart)
+        .collect()
+}

@@ -1,0 +1,42 @@
+//! Whether a failure needs the strictest reading of what a machine promises.
+
+use crate::drill::{Driver, Judged, Options};
+use crate::file::Table;
+use crate::scenario::Scenario;
+use crate::shrink::Wanted;
+use crate::stop::Stop;
+
+/// Plays a failed run again with the [kinder setting](crate::Note::Strict), if it has met one. Says how that ends.
+pub(super) fn with_kinder_setting<S: Driver>(
+    system: &S,
+    scenario: &Scenario,
+    judged: &Judged,
+    stop: &Stop,
+) -> Option<String> {
+    let (setting, wanted) = (judged.kinder?, Wanted::of(scenario, judged).filter(|_| judged.void.is_none())?);
+    let (mut kinder, line) = (scenario.clone(), Table::parse(setting).ok()?);
+    let has_it = |config: &Table| {
+        line.entries.iter().all(|wanted| {
+            config
+                .get(&wanted.key)
+                .or(scenario.config.get(&wanted.key))
+                .is_some_and(|entry| entry.node.value == wanted.node.value)
+        })
+    };
+    if scenario.config_for.values().chain([&scenario.config]).all(has_it) {
+        return None;
+    }
+    for config in kinder.config_for.values_mut().chain([&mut kinder.config]) {
+        config.merge(line.clone());
+    }
+    let again = system
+        .judge(&kinder, Options { seed: Some(judged.outcome.seed), ..Options::default() }, stop)
+        .ok()?;
+    let ends = match again.outcome.failure() {
+        _ if wanted.is(&kinder, &again) => "fails in the same way",
+        Some(_) => "fails in another way",
+        None if again.outcome.idle.len() > judged.outcome.idle.len() => "passes, but a fault has no effect",
+        None => "passes",
+    };
+    Some(format!("{setting} in [config], this seed {ends}"))
+}
