@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::Path;
+use std::process::Command;
 
 /// The names of all sabotages, as their tables say them.
 fn names() -> Vec<String> {
@@ -20,10 +21,12 @@ fn names() -> Vec<String> {
 #[test]
 #[ignore = "slow"]
 fn the_node_knows_no_sabotage() {
-    let binary = fs::read(env!("CARGO_BIN_EXE_firedrilld")).expect("it is built for the tests");
-    let binary = String::from_utf8_lossy(&binary);
     let names = names();
     assert!(names.len() > 100, "only {} names: does the search still work?", names.len());
-    let known: Vec<_> = names.into_iter().filter(|name| binary.contains(name.as_str())).collect();
-    assert_eq!(known, [""; 0], "production has no way to turn a guard off");
+    // Unoptimised code would search for a minute.
+    let mut grep = Command::new("grep");
+    grep.env("LC_ALL", "C").args(["-aoF", &names.join("\n"), env!("CARGO_BIN_EXE_firedrilld")]);
+    let found = grep.output().expect("there is a grep");
+    let known = String::from_utf8_lossy(&found.stdout);
+    assert_eq!((found.status.code(), &*known), (Some(1), ""), "production has no way to turn a guard off");
 }

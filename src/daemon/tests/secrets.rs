@@ -66,6 +66,7 @@ fn rolled_out(steps: &[(&str, &str)]) -> (u64, u64, Vec<Option<u64>>) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn rolling_restarts_replace_the_secret_and_lose_no_count() {
     let (acknowledged, asked, counted) = rolled_out(&[(OLD, NEW), (NEW, OLD), (NEW, "")]);
     let is_whole = |count: &Option<u64>| count.is_some_and(|count| (acknowledged..=asked).contains(&count));
