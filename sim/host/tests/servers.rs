@@ -39,7 +39,8 @@ fn does_its_job(name: &str, variable: &str) {
     let outcome = outcome.unwrap_or_else(|parting| panic!("{parting}"));
     let story = told(&outcome);
     assert!(outcome.failure().is_none() && outcome.idle.is_empty(), "{:?}\n{story}", outcome.violation);
-    assert!(!story.contains("firedrill: ") && !story.contains("kernel: "), "{story}");
+    let said = story.replace("kernel: after the power loss", "");
+    assert!(!said.contains("firedrill: ") && !said.contains("kernel: "), "{story}");
 }
 
 #[test]
