@@ -56,7 +56,7 @@ pub use firedrill_world::{
     WriteId, Written,
 };
 
-pub use clients::{Answer, Clients};
+pub use clients::{Answer, Clients, Op, Reply, Workload};
 pub use harness::drills;
 pub use scenario::{Belief, Severe, Sort};
 pub use system::{About, Apart, Boot, Cluster, Invariants, Note, Role, System, Words};

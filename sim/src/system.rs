@@ -14,7 +14,7 @@ use crate::file::Table;
 use crate::scenario::{
     ANSWERS, ANSWERS_CLIENTS, Action, Args, BOOTS, Belief, CHECKED, CONVERGES, EXITS, EventRow, FactRow,
     InvariantRow, LINEARIZABLE, MessageRow, STAYS_UP, Scenario, SettingRow, Severe, Sort, SymbolRow, Verb,
-    Vocabulary,
+    Vocabulary, WORKLOAD,
 };
 
 /// A cluster of state machines that scenario files can drill.
@@ -227,6 +227,7 @@ impl<S: System> Words<S> {
             words.vocabulary.events.push(ANSWERS);
             words.vocabulary.invariants.extend([ANSWERS_CLIENTS, CONVERGES]);
             words.vocabulary.invariants.extend((!clients.is_eventual).then_some(LINEARIZABLE));
+            words.vocabulary.invariants.push(WORKLOAD);
         }
         let own = Invariants::<S>::of_system();
         words.vocabulary.invariants.extend(own.iter().map(|invariant| invariant.row));

@@ -3,7 +3,7 @@
 use super::source::Settings;
 use crate::artifact::Mark;
 use crate::basis::Basis;
-use crate::clients::Operation;
+use crate::clients::History;
 use crate::file::{Report, Span};
 use crate::outcome::{Applied, Entry, ExpectationResult, Failure, Happening, Numbers, Verdict, Violation};
 use crate::page::trace::Trace;
@@ -49,7 +49,7 @@ pub struct Outcome {
     /// A fingerprint of every event, in hexadecimal.
     pub digest: String,
     /// What clients asked and were told.
-    pub history: Vec<Operation>,
+    pub history: History,
     /// What ran, for people.
     pub header: Vec<Fact>,
     /// What happened, in order.
@@ -88,7 +88,7 @@ impl Outcome {
             basis: Basis::default(),
             numbers: Numbers::default(),
             digest: String::new(),
-            history: Vec::new(),
+            history: History::default(),
             header: Vec::new(),
             timeline: Vec::new(),
             landmarks: &[],

@@ -9,32 +9,31 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use firedrill_world::{HostIx, Instant};
 
-use super::history::{Answer, Call, Contradiction, Operation};
-use crate::say::time;
+use super::history::{Contradiction, Entry, Reply, moment};
 
 /// A value, with the calls that decide when it was there.
 #[derive(Debug, Clone, Copy)]
 struct Value<'h> {
     value: Option<u64>,
-    write: Option<&'h Operation>,
+    write: Option<&'h Entry>,
     /// The end of the call that ended first: the value was there by then. None is before everything.
     there_by: Option<Instant>,
-    first: Option<&'h Operation>,
+    first: Option<&'h Entry>,
     /// The beginning of the call that began last: it was still there.
     there_at: Option<Instant>,
-    last: Option<&'h Operation>,
+    last: Option<&'h Entry>,
 }
 
 /// Holds the calls about one key against each other.
 pub(super) fn check(
-    operations: &[&Operation],
+    operations: &[&Entry],
     name: &dyn Fn(HostIx) -> String,
 ) -> Result<(), Box<Contradiction>> {
     // Before anything is written there is nothing, and everybody knows.
     let nothing = Value { value: None, write: None, there_by: None, first: None, there_at: None, last: None };
     let mut values = BTreeMap::from([(None, nothing)]);
     for operation in operations {
-        if let Call::Write(_, value) = operation.call {
+        if let Some(value) = operation.op.written() {
             let (ended, asked) = (operation.ended(), operation.asked);
             let there = Value {
                 value: Some(value),
@@ -48,11 +47,11 @@ pub(super) fn check(
         }
     }
     for &operation in operations {
-        let Some((ended, Answer::Value(read))) = &operation.answer else { continue };
+        let Some((ended, Reply::Value(read))) = &operation.reply else { continue };
         let Some(value) = values.get_mut(read) else {
             return Err(alone(operation, *read, "nobody wrote it", name));
         };
-        if value.write.is_some_and(Operation::was_refused) {
+        if value.write.is_some_and(Entry::was_refused) {
             return Err(alone(operation, *read, "its write was refused", name));
         }
         if value.write.is_some_and(|write| *ended < write.asked) {
@@ -67,7 +66,7 @@ pub(super) fn check(
     }
     // Who was refused wrote nothing.
     let mut values: Vec<Value<'_>> =
-        values.into_values().filter(|value| !value.write.is_some_and(Operation::was_refused)).collect();
+        values.into_values().filter(|value| !value.write.is_some_and(Entry::was_refused)).collect();
     values.sort_by_key(|value| value.there_by);
     // Those seen over a stretch of time exclude each other; those that came and went in a moment must not lie within one.
     let lasting: Vec<Value<'_>> =
@@ -92,7 +91,7 @@ pub(super) fn check(
 fn contradiction(
     one: Value<'_>,
     other: Value<'_>,
-    operations: &[&Operation],
+    operations: &[&Entry],
     name: &dyn Fn(HostIx) -> String,
 ) -> Box<Contradiction> {
     // An old value has come back. Nothing is older than anything. Of two that were written at the same time, the last answer shows it.
@@ -108,13 +107,13 @@ fn contradiction(
     };
     // The first answer that was too old says more than the last one.
     let reads_it =
-        |read: &&Operation| matches!(&read.answer, Some((_, Answer::Value(value))) if *value == back.value);
+        |read: &&Entry| matches!(&read.reply, Some((_, Reply::Value(value))) if *value == back.value);
     let too_old = operations.iter().copied().filter(reads_it).filter(|read| read.asked > seen.ended());
     let read = too_old.min_by_key(|read| read.asked).unwrap_or(last);
-    let key = read.call.key();
-    let how = if matches!(seen.call, Call::Write(..)) { "written" } else { "read" };
+    let key = read.op.key();
+    let how = if seen.op.written().is_some() { "written" } else { "read" };
     Box::new(Contradiction {
-        key: read.call.key(),
+        key: read.op.key(),
         at: read.asked,
         hosts: BTreeSet::from([read.host, seen.host]),
         fact: format!(
@@ -132,25 +131,16 @@ fn contradiction(
     })
 }
 
-fn alone(
-    read: &Operation,
-    value: Option<u64>,
-    but: &str,
-    name: &dyn Fn(HostIx) -> String,
-) -> Box<Contradiction> {
+fn alone(read: &Entry, value: Option<u64>, but: &str, name: &dyn Fn(HostIx) -> String) -> Box<Contradiction> {
     Box::new(Contradiction {
-        key: read.call.key(),
+        key: read.op.key(),
         at: read.asked,
         hosts: BTreeSet::from([read.host]),
-        fact: format!("a client reads {} from key {} on {}", said(value), read.call.key(), name(read.host)),
+        fact: format!("a client reads {} from key {} on {}", said(value), read.op.key(), name(read.host)),
         but: but.to_owned(),
     })
 }
 
 pub(super) fn said(value: Option<u64>) -> String {
     value.map_or_else(|| "nothing".to_owned(), |value| value.to_string())
-}
-
-pub(super) fn moment(at: Instant) -> String {
-    time(at.since(Instant::ZERO))
 }

@@ -6,45 +6,39 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use firedrill_world::HostIx;
-
-use super::history::{Answer, Call, Contradiction, Operation};
-use super::register::moment;
-
-type Names<'a> = &'a dyn Fn(HostIx) -> String;
+use super::history::{Contradiction, Entry, Names, Reply, moment};
 
 /// How far the order has come.
 #[derive(Clone, Copy)]
 struct Latest<'h> {
     /// The call that was asked last: whatever comes next takes place then at the earliest.
-    call: Option<&'h Operation>,
+    call: Option<&'h Entry>,
     /// A read that saw everything so far, and nothing else.
-    read: Option<&'h Operation>,
+    read: Option<&'h Entry>,
 }
 
 /// Holds the calls about one set against each other.
-pub(super) fn check(operations: &[&Operation], name: Names<'_>) -> Result<(), Box<Contradiction>> {
+pub(super) fn check(operations: &[&Entry], name: Names<'_>) -> Result<(), Box<Contradiction>> {
     // Something that is gone says more than two reads that no order explains.
     order(operations, name).map_err(|found| first_loss(operations, name).unwrap_or(found))
 }
 
 /// The first read that lacks what somebody had been told before it was asked.
-fn first_loss(operations: &[&Operation], name: Names<'_>) -> Option<Box<Contradiction>> {
+fn first_loss(operations: &[&Entry], name: Names<'_>) -> Option<Box<Contradiction>> {
     // The call that first told anybody of each value. A read that lacks none costs no more than its own size.
-    let mut told: Vec<&Operation> = operations.iter().copied().filter(|call| !call.was_refused()).collect();
+    let mut told: Vec<&Entry> = operations.iter().copied().filter(|call| !call.was_refused()).collect();
     told.sort_by_key(|call| call.ended());
     let (mut seen, mut known) = (BTreeSet::new(), Vec::new());
     for call in told {
         let all = added(call).into_iter().chain(values(call).into_iter().flatten().copied());
         known.extend(all.filter(|value| seen.insert(*value)).map(|value| (call.ended(), value, call)));
     }
-    let lost = |read: &Operation| {
+    let lost = |read: &Entry| {
         let there = values(read)?;
         let mut before = known.iter().take_while(|(ended, ..)| *ended < read.asked);
         before.find(|(_, value, _)| !there.contains(value)).copied()
     };
-    let mut reads: Vec<&Operation> =
-        operations.iter().copied().filter(|read| values(read).is_some()).collect();
+    let mut reads: Vec<&Entry> = operations.iter().copied().filter(|read| values(read).is_some()).collect();
     reads.sort_by_key(|read| read.ended());
     let (read, (ended, value, call)) = reads.into_iter().find_map(|read| Some((read, lost(read)?)))?;
     let how = if added(call).is_some() { "it had been added" } else { "a client had read it" };
@@ -52,11 +46,10 @@ fn first_loss(operations: &[&Operation], name: Names<'_>) -> Option<Box<Contradi
 }
 
 /// Finds an order that explains the calls.
-fn order(operations: &[&Operation], name: Names<'_>) -> Result<(), Box<Contradiction>> {
+fn order(operations: &[&Entry], name: Names<'_>) -> Result<(), Box<Contradiction>> {
     let took_part = operations.iter().copied().filter(|operation| !operation.was_refused());
-    let mut unseen: BTreeMap<u64, &Operation> =
-        took_part.filter_map(|add| Some((added(add)?, add))).collect();
-    let mut reads: Vec<(&Operation, &BTreeSet<u64>)> =
+    let mut unseen: BTreeMap<u64, &Entry> = took_part.filter_map(|add| Some((added(add)?, add))).collect();
+    let mut reads: Vec<(&Entry, &BTreeSet<u64>)> =
         operations.iter().filter_map(|read| Some((*read, values(read)?))).collect();
     reads.sort_by_key(|(read, values)| (values.len(), read.asked));
     let mut latest = Latest { call: None, read: None };
@@ -90,7 +83,7 @@ fn order(operations: &[&Operation], name: Names<'_>) -> Result<(), Box<Contradic
 
 /// Puts a call into the order, after what came `before` it.
 fn place<'h>(
-    call: &'h Operation,
+    call: &'h Entry,
     before: Latest<'h>,
     latest: &mut Latest<'h>,
     name: Names<'_>,
@@ -105,12 +98,7 @@ fn place<'h>(
 }
 
 /// A call was over before one was asked that has to come first.
-fn contradiction(
-    over: &Operation,
-    first: &Operation,
-    read: Option<&Operation>,
-    name: Names<'_>,
-) -> Box<Contradiction> {
+fn contradiction(over: &Entry, first: &Entry, read: Option<&Entry>, name: Names<'_>) -> Box<Contradiction> {
     let by = format!("on {} by {}", name(over.host), moment(over.ended()));
     match (added(over), added(first)) {
         // A read lacks what had been added.
@@ -129,9 +117,9 @@ fn contradiction(
     }
 }
 
-fn lacks(read: &Operation, value: u64, but: String, name: Names<'_>) -> Box<Contradiction> {
+fn lacks(read: &Entry, value: u64, but: String, name: Names<'_>) -> Box<Contradiction> {
     Box::new(Contradiction {
-        key: read.call.key(),
+        key: read.op.key(),
         at: read.asked,
         hosts: BTreeSet::from([read.host]),
         fact: format!(
@@ -143,9 +131,9 @@ fn lacks(read: &Operation, value: u64, but: String, name: Names<'_>) -> Box<Cont
     })
 }
 
-fn unknown(read: &Operation, value: u64, name: Names<'_>) -> Box<Contradiction> {
+fn unknown(read: &Entry, value: u64, name: Names<'_>) -> Box<Contradiction> {
     Box::new(Contradiction {
-        key: read.call.key(),
+        key: read.op.key(),
         at: read.asked,
         hosts: BTreeSet::from([read.host]),
         fact: format!("{value} is in the set that a client reads on {}", name(read.host)),
@@ -154,14 +142,14 @@ fn unknown(read: &Operation, value: u64, name: Names<'_>) -> Box<Contradiction> 
 }
 
 /// Each of two reads has something that the other lacks.
-fn apart(one: &Operation, other: &Operation, name: Names<'_>) -> Box<Contradiction> {
-    let only = |here: &Operation, there: &Operation| {
+fn apart(one: &Entry, other: &Entry, name: Names<'_>) -> Box<Contradiction> {
+    let only = |here: &Entry, there: &Entry| {
         let only = values(here).and_then(|all| all.difference(values(there)?).next());
         only.copied().unwrap_or_default()
     };
     let (here, there) = (only(one, other), only(other, one));
     Box::new(Contradiction {
-        key: one.call.key(),
+        key: one.op.key(),
         at: one.asked.max(other.asked),
         hosts: BTreeSet::from([one.host, other.host]),
         fact: format!("a client on {} reads {here} and not {there}", name(one.host)),
@@ -169,10 +157,10 @@ fn apart(one: &Operation, other: &Operation, name: Names<'_>) -> Box<Contradicti
     })
 }
 
-const fn added(operation: &Operation) -> Option<u64> {
-    if let Call::Write(_, value) = operation.call { Some(value) } else { None }
+const fn added(operation: &Entry) -> Option<u64> {
+    operation.op.written()
 }
 
-fn values(operation: &Operation) -> Option<&BTreeSet<u64>> {
-    if let Some((_, Answer::Values(values))) = &operation.answer { Some(values) } else { None }
+fn values(operation: &Entry) -> Option<&BTreeSet<u64>> {
+    if let Some((_, Reply::Values(values))) = &operation.reply { Some(values) } else { None }
 }

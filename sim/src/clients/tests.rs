@@ -7,6 +7,12 @@ use proptest::prelude::*;
 
 use super::*;
 
+mod drills;
+mod etcd;
+mod formats;
+mod model;
+mod workloads;
+
 const fn at(us: u64) -> Instant {
     Instant::from_micros(us)
 }
@@ -42,7 +48,11 @@ fn some_order_explains(history: &[Operation]) -> bool {
         if left.iter().all(|operation| operation.answer.is_none()) {
             return true;
         }
-        let first_end = left.iter().map(|operation| operation.ended()).min().unwrap_or(Instant::FAR_FUTURE);
+        let first_end = left
+            .iter()
+            .map(|operation| Entry::from((*operation).clone()).ended())
+            .min()
+            .unwrap_or(Instant::FAR_FUTURE);
         (0..left.len()).filter(|ix| left[*ix].asked <= first_end).any(|ix| {
             let mut rest = left.to_vec();
             let next = rest.remove(ix);

@@ -102,14 +102,14 @@ impl<'b> Teller<'_, 'b> {
             files::put(to, &traced.page(&played.elsewhere, None))?;
         }
         if let Some(to) = &args.history {
-            if played.outcome.history.is_empty() {
+            if played.outcome.history.entries.is_empty() {
                 return Err(format!(
                     "{} has no clients that write and read: leave out --history",
                     path.display()
                 )
                 .into());
             }
-            let text = if has_extension(to, "edn") { clients::elle } else { clients::porcupine };
+            let text = if has_extension(to, "edn") { clients::edn } else { clients::json };
             files::put(to, &text(&played.outcome.history))?;
         }
         self.tell(context, &played)?;

@@ -8,7 +8,7 @@ use firedrill_world::{HostIx, Instant, Passage, Stats};
 use super::branch::{Branch, Change};
 use super::trail::Mark;
 use crate::basis::Basis;
-use crate::clients::Operation;
+use crate::clients::{History, Operation};
 use crate::file::Report;
 use crate::identity;
 use crate::outcome::{Entry, EntryKind, ExpectationResult, Failure, Happening, Verdict, Violation};
@@ -58,7 +58,7 @@ impl Options {
 pub struct Outcome {
     /// The seed that was used.
     pub seed: u64,
-    /// What clients asked and were told.
+    /// What clients asked and were told, if their workload is a register or a set.
     pub history: Vec<Operation>,
     /// Each expectation and whether it held, in the order of the file.
     pub expectations: Vec<ExpectationResult>,
@@ -100,6 +100,8 @@ pub struct Outcome {
 pub struct Judged {
     /// What came of the run.
     pub outcome: Outcome,
+    /// What clients asked and were told, in any workload.
+    pub history: History,
     /// What the verdict rests on.
     pub basis: Basis,
     /// See [`identity`]; `None` if it passed.
@@ -131,6 +133,7 @@ impl Judged {
         let identity = outcome.identity(scenario, kind);
         Self {
             outcome,
+            history: History::default(),
             basis,
             identity,
             culprit: None,

@@ -22,7 +22,7 @@ use super::trail::happens;
 use super::watch::Watch;
 use super::watchdog::Pulse;
 use crate::basis::Basis;
-use crate::clients::{Answer, Clients};
+use crate::clients::{Clients, Reply};
 use crate::inert;
 use crate::outcome::{EntryKind, Violation};
 use crate::scenario::{
@@ -70,7 +70,8 @@ pub(super) struct Simulated<'s, S: System> {
     /// Who ever ran.
     booted: Vec<bool>,
     events: Events<'s>,
-    clients: Option<(Clients<S::Node>, Traffic)>,
+    clients: Option<Clients<S::Node>>,
+    traffic: Option<Traffic>,
     invariants: Vec<Invariant<S>>,
     /// Whether a node that leaves unasked is a failure. Some systems know more of that.
     judges_exits: bool,
@@ -136,16 +137,10 @@ impl<'s, S: System> Simulated<'s, S> {
         let servers = settings.all.iter().filter(|(_, config)| S::serves_clients(config));
         let servers: BTreeSet<usize> = servers.map(|(host, _)| host.0).collect();
         let clients = S::clients().filter(|_| !servers.is_empty() && scenario.clients.count > 0);
-        let clients =
-            clients.map(|clients| if scenario.clients.is_eventual { clients.eventual() } else { clients });
-        let clients = clients.map(|clients| {
-            let traffic = Traffic::new(
-                ClientLoad { is_eventual: clients.is_eventual, ..scenario.clients },
-                clients.is_keyed(),
-                servers.into_iter().collect(),
-                &seed.fork("clients"),
-            );
-            (clients, traffic)
+        let traffic = clients.as_ref().map(|clients| {
+            let is_eventual = clients.is_eventual || scenario.clients.is_eventual;
+            let load = ClientLoad { is_eventual, ..scenario.clients };
+            Traffic::new(load, clients.workload, servers.into_iter().collect(), &seed.fork("clients"))
         });
         let mut sim = Sim::new(&hosts, &scenario.net, &seed.fork("engine"), boot);
         if scenario.steps.iter().any(|step| step.action.is("replay_frames")) {
@@ -164,7 +159,7 @@ impl<'s, S: System> Simulated<'s, S> {
             options,
             sim,
             watch: Watch::new(
-                clients.as_ref().map(|(clients, _)| clients.answer),
+                clients.as_ref().map(|clients| clients.replies),
                 options.marks,
                 // Who simulates in processes of their own watches those, and a lock that is held while they begin is never free there.
                 S::apart()
@@ -174,6 +169,7 @@ impl<'s, S: System> Simulated<'s, S> {
             stopping: BTreeSet::new(),
             booted: scenario.hosts.iter().map(|host| host.from_start).collect(),
             clients,
+            traffic,
             invariants,
             judges_exits,
             checking: None,
@@ -219,11 +215,11 @@ impl<'s, S: System> Simulated<'s, S> {
             self.break_off(TIME_GOES_ON.broken(self.now(), fact));
         }
         for (host, id, answer) in std::mem::take(&mut self.watch.answers) {
-            if !matches!(answer, Answer::Refused | Answer::Unknown) {
+            if !matches!(answer, Reply::Refused | Reply::Unknown) {
                 self.events.happened(now, ANSWERS.name, host, &About::Itself);
             }
-            let taken = answer != Answer::Refused || self.sim.machine(host).is_none_or(S::took_request);
-            self.clients.iter_mut().for_each(|(_, traffic)| traffic.answered(id, now, answer.clone(), taken));
+            let taken = answer != Reply::Refused || self.sim.machine(host).is_none_or(S::took_request);
+            self.traffic.iter_mut().for_each(|traffic| traffic.answered(id, now, answer.clone(), taken));
         }
         self.note_basis();
         self.tell_events();
@@ -333,7 +329,7 @@ impl<'s, S: System> Simulated<'s, S> {
     pub(super) fn end_drill(&mut self) {
         let now = self.sim.now();
         let up = self.up();
-        self.clients.iter_mut().for_each(|(_, traffic)| traffic.end_faults(now, &up));
+        self.traffic.iter_mut().for_each(|traffic| traffic.end_faults(now, &up));
         let Self { events: Events { expectations, .. }, scenario, words, sim, .. } = self;
         expectations.end_drill(sim.now(), &Nodes { scenario, words, sim });
         self.events.tell_decisions(self.sim.now());
@@ -439,13 +435,15 @@ impl<S: System> Levers for Simulated<'_, S> {
     }
 
     fn carry_out(&mut self, Turn { client, round }: Turn, agenda: &mut Agenda<Turn>) {
-        let (now, Some((clients, traffic))) = (self.now(), &mut self.clients) else { return };
+        let (now, Some(clients), Some(traffic)) = (self.now(), &self.clients, &mut self.traffic) else {
+            return;
+        };
         if round != traffic.round() {
             return;
         }
-        if let Some((host, call)) = traffic.turn(client, now) {
-            let sent = self.sim.request(host, clients.request(call), &mut self.watch);
-            traffic.asked(client, host, call, now, sent.map(|(id, _)| id));
+        if let Some((host, op)) = traffic.turn(client, now) {
+            let sent = self.sim.request(host, clients.request(&op), &mut self.watch);
+            traffic.asked(client, host, op, now, sent.map(|(id, _)| id));
         }
         agenda.add(traffic.next_turn(client, now), Turn { client, round });
     }

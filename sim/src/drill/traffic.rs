@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use firedrill_world::{HostIx, Instant, RequestId, Rng, Seed};
 
-use crate::clients::{Answer, Call, Operation};
-use crate::scenario::ClientLoad;
+use crate::clients::{Entry, Generator, History, Op, Phase, Reply, Workload};
+use crate::scenario::{CONVERGES, ClientLoad, InvariantRow};
 
 /// How often a client asks when it reads everything once more.
 const READS_BACK_EVERY: Duration = Duration::from_millis(1);
@@ -22,16 +22,14 @@ const COMES_BACK_AFTER: u32 = 10;
 #[derive(Debug)]
 pub(super) struct Traffic {
     load: ClientLoad,
-    /// Whether there are keys.
-    keyed: bool,
+    workload: Workload,
+    generator: Generator,
     /// The hosts that serve clients, in order.
     servers: Vec<usize>,
     clients: Vec<Client>,
-    history: Vec<Operation>,
+    history: Vec<Entry>,
     /// Questions under way: whose, and their place in the history.
     asked: BTreeMap<RequestId, (usize, usize)>,
-    /// The last value that was written: each is written once.
-    written: u64,
     /// Keys that are still to be read, once the end has come, and on which host if that matters.
     unread: Option<BTreeSet<(u64, Option<usize>)>>,
     /// How often everything was read once more.
@@ -63,14 +61,12 @@ struct Client {
     waits: Option<usize>,
     /// When it asked what it was answered last.
     answered: Option<Instant>,
-    /// Whether it was refused last.
+    /// Whether it was refused last, or found a lock busy.
     was_refused: bool,
-    /// A key of its own that it has written once.
-    once: Option<u64>,
 }
 
 impl Traffic {
-    pub(super) fn new(load: ClientLoad, keyed: bool, servers: Vec<usize>, seed: &Seed) -> Self {
+    pub(super) fn new(load: ClientLoad, workload: Workload, servers: Vec<usize>, seed: &Seed) -> Self {
         let client = |number| Client {
             number,
             host: servers[number % servers.len()],
@@ -79,16 +75,15 @@ impl Traffic {
             waits: None,
             answered: None,
             was_refused: false,
-            once: None,
         };
         Self {
             clients: (0..load.count).map(client).collect(),
-            load: ClientLoad { keys: if keyed { load.keys } else { 1 }, ..load },
-            keyed,
+            load,
+            workload,
+            generator: Generator::new(workload, load),
             servers,
             history: Vec::new(),
             asked: BTreeMap::new(),
-            written: 0,
             unread: None,
             round: 0,
             reads_from: 0,
@@ -98,6 +93,19 @@ impl Traffic {
             silent: BTreeSet::new(),
             calm_since: Instant::ZERO,
         }
+    }
+
+    pub(super) const fn workload(&self) -> Workload {
+        self.workload
+    }
+
+    pub(super) const fn is_eventual(&self) -> bool {
+        self.load.is_eventual
+    }
+
+    /// The invariant that judges the history.
+    pub(super) const fn invariant(&self) -> InvariantRow {
+        if self.is_eventual() { CONVERGES } else { self.workload.invariant() }
     }
 
     pub(super) const fn len(&self) -> usize {
@@ -112,16 +120,16 @@ impl Traffic {
         self.round
     }
 
-    pub(super) fn history(&self) -> &[Operation] {
+    pub(super) fn history(&self) -> &[Entry] {
         &self.history
     }
 
-    pub(super) fn take_history(&mut self) -> Vec<Operation> {
-        std::mem::take(&mut self.history)
+    pub(super) fn take_history(&mut self) -> History {
+        History { workload: self.workload, entries: std::mem::take(&mut self.history) }
     }
 
     /// What a client asks at its turn, and whom. Nothing while it waits.
-    pub(super) fn turn(&mut self, client: usize, now: Instant) -> Option<(HostIx, Call)> {
+    pub(super) fn turn(&mut self, client: usize, now: Instant) -> Option<(HostIx, Op)> {
         let count = self.clients.len();
         let place = client;
         let client = &mut self.clients[client];
@@ -139,35 +147,23 @@ impl Traffic {
         if let Some(silent) = self.silent.iter().nth(place).filter(|_| self.unread.is_none()) {
             client.host = *silent;
         }
-        let key = client.rng.between(0, self.load.keys - 1);
-        let call = match &self.unread {
+        let key = self.generator.key(&mut client.rng);
+        let op = match &self.unread {
             // Each reads another key.
             Some(unread) => {
                 let (key, host) = *unread.iter().nth(place % unread.len().max(1))?;
                 client.host = host.unwrap_or(client.host);
-                Call::Read(key)
-            }
-            None if self.owes_a_write.is_none() && client.rng.chance_ppm(self.load.reads_ppm) => {
-                Call::Read(key)
+                self.generator.read(place, key)
             }
             None => {
-                self.written += 1;
-                // What is never overwritten is missed in the end if it was lost.
-                let own = self.keyed && client.rng.chance_ppm(500_000);
-                // Nobody may have read a shared key since the last fault, and a write would hide what that did to it.
-                let is_recovering = self.keyed && self.calm_since > Instant::ZERO;
-                let fresh = self.load.keys + self.written;
-                // An eventual store is judged by its last values, and later writes to a shared key would hide a rollback.
-                let key = match client.once.take_if(|_| own) {
-                    Some(once) => once,
-                    None if own && self.load.is_eventual => *client.once.insert(fresh),
-                    None if own || is_recovering => fresh,
-                    None => key,
+                let phase = Phase {
+                    must_write: self.owes_a_write.is_some(),
+                    is_recovering: self.calm_since > Instant::ZERO,
                 };
-                Call::Write(key, self.written)
+                self.generator.next(place, key, phase, &mut client.rng)
             }
         };
-        Some((HostIx(client.host), call))
+        Some((HostIx(client.host), op))
     }
 
     /// When a client has its next turn: not all at once.
@@ -179,14 +175,7 @@ impl Traffic {
     }
 
     /// A question was put to a host, or that host took none.
-    pub(super) fn asked(
-        &mut self,
-        client: usize,
-        host: HostIx,
-        call: Call,
-        now: Instant,
-        id: Option<RequestId>,
-    ) {
+    pub(super) fn asked(&mut self, client: usize, host: HostIx, op: Op, now: Instant, id: Option<RequestId>) {
         let asks = &mut self.clients[client];
         let Some(id) = id else {
             asks.host = next(&self.servers, asks.host);
@@ -196,28 +185,29 @@ impl Traffic {
         };
         asks.waits = Some(self.history.len());
         self.asked.insert(id, (client, self.history.len()));
-        self.history.push(Operation { client: asks.number, host, call, asked: now, answer: None });
+        self.history.push(Entry { client: asks.number, host, op, asked: now, reply: None });
     }
 
     /// A node answered, or its operating system if it has not `taken` the request. Who has given up waiting does not hear it.
-    pub(super) fn answered(&mut self, id: RequestId, at: Instant, answer: Answer, taken: bool) {
+    pub(super) fn answered(&mut self, id: RequestId, at: Instant, answer: Reply, taken: bool) {
         let Some((index, place)) = self.asked.remove(&id) else { return };
-        let Operation { host: HostIx(host), asked, .. } = self.history[place];
-        if asked >= self.calm_since && taken && answer != Answer::Unknown {
+        let Entry { host: HostIx(host), asked, .. } = self.history[place];
+        if asked >= self.calm_since && taken && answer != Reply::Unknown {
             self.silent.remove(&host);
         }
-        if !matches!(answer, Answer::Refused | Answer::Unknown) {
+        if !matches!(answer, Reply::Refused | Reply::Unknown) {
             self.serving.insert(host);
         }
         let count = self.clients.len();
         let client = &mut self.clients[index];
         // Who asks what is there and hears "written" has no answer.
-        let is_none = answer == Answer::Written && matches!(self.history[place].call, Call::Read(_));
+        let is_none =
+            answer == Reply::Done && self.history[place].op.is_read() && self.workload.is_register_or_set();
         if client.waits != Some(place) || is_none || at > asked.after(self.load.patience) {
             return;
         }
         client.waits = None;
-        if answer == Answer::Unknown {
+        if answer == Reply::Unknown {
             // It may still be carried out: another client goes on, as after a wait in vain.
             client.was_refused = true;
             client.number += count;
@@ -225,13 +215,15 @@ impl Traffic {
             return;
         }
         let operation = &mut self.history[place];
-        client.was_refused = answer == Answer::Refused;
-        if client.was_refused {
+        client.was_refused = matches!(answer, Reply::Refused | Reply::Rejected);
+        operation.reply = Some((at, answer));
+        self.generator.observe(index, operation);
+        if operation.was_refused() {
             client.host = next(&self.servers, client.host);
         } else {
             client.answered = Some(operation.asked);
             // An earlier write may have been done before the fault, and only its answer is late.
-            let is_written = matches!(operation.call, Call::Write(..));
+            let is_written = operation.has_written();
             self.owes_a_write = self.owes_a_write.filter(|since| !is_written || operation.asked < *since);
             client.elsewhere += 1;
             if client.elsewhere >= COMES_BACK_AFTER && self.unread.is_none() {
@@ -239,14 +231,12 @@ impl Traffic {
             }
             // A late answer to an earlier question says nothing of how things are now.
             let is_of_now = place >= self.reads_from;
-            if let (Some(unread), Call::Read(key)) =
-                (self.unread.as_mut().filter(|_| is_of_now), operation.call)
-            {
+            if let Some(unread) = self.unread.as_mut().filter(|_| is_of_now && completes_key(operation)) {
+                let key = operation.op.key();
                 unread.remove(&(key, None));
                 unread.remove(&(key, Some(operation.host.0)));
             }
         }
-        operation.answer = Some((at, answer));
     }
 
     /// A client that has not been answered anything that it asked since then, and whom it asks.
@@ -286,10 +276,10 @@ impl Traffic {
         self.is_resting
     }
 
-    /// From now on clients only read: each key once more, on some host that is `up`, or on each of them.
-    pub(super) fn read_back(&mut self, up: &[usize], on_each: bool) {
-        let keys = self.history.iter().map(|operation| operation.call.key()).collect::<BTreeSet<_>>();
-        let everywhere = |key| match on_each {
+    /// From now on clients only read: each key once more, on some host that is `up`, or on each if they may differ.
+    pub(super) fn read_back(&mut self, up: &[usize]) {
+        let keys = self.history.iter().flat_map(|entry| entry.op.keys()).collect::<BTreeSet<_>>();
+        let everywhere = |key| match self.load.is_eventual {
             false => vec![(key, None)],
             true => up.iter().map(|host| (key, Some(*host))).collect(),
         };
@@ -302,8 +292,8 @@ impl Traffic {
     }
 
     /// What was asked since then.
-    pub(super) fn reads_back(&self) -> &[Operation] {
-        &self.history[self.reads_from..]
+    pub(super) fn reads_back(&self) -> &[Entry] {
+        if self.unread.is_some() { &self.history[self.reads_from..] } else { &[] }
     }
 
     /// What nobody has answered of it.
@@ -313,8 +303,21 @@ impl Traffic {
 
     /// Whether every key has been read once more.
     pub(super) fn is_read_back(&self) -> bool {
-        self.unread.as_ref().is_some_and(BTreeSet::is_empty)
+        // A dequeue that is still under way would excuse a lost element.
+        let dequeues =
+            self.workload == Workload::Queue && self.clients.iter().any(|client| client.waits.is_some());
+        !dequeues && self.unread.as_ref().is_some_and(BTreeSet::is_empty)
     }
+}
+
+/// Whether a final read that was served leaves nothing to ask of its key. A queue has to be empty, and a lock granted.
+fn completes_key(entry: &Entry) -> bool {
+    !matches!(
+        (&entry.op, entry.served()),
+        (Op::Dequeue, Some(Reply::Value(Some(_))))
+            | (Op::Acquire { .. }, Some(Reply::Rejected))
+            | (Op::Release { .. }, _)
+    )
 }
 
 /// The server after this one.
@@ -329,17 +332,17 @@ mod tests {
     #[test]
     fn a_late_answer_to_an_earlier_question_reads_nothing_back() {
         let load = ClientLoad { count: 1, reads_ppm: 1_000_000, ..ClientLoad::USUAL };
-        let mut traffic = Traffic::new(load, false, vec![0], &Seed::from_u64(1));
+        let mut traffic = Traffic::new(load, Workload::Set, vec![0], &Seed::from_u64(1));
         let ask = |traffic: &mut Traffic, id| {
             let (host, call) = traffic.turn(0, Instant::ZERO).expect("it waits for nothing");
             traffic.asked(0, host, call, Instant::ZERO, Some(RequestId(id)));
         };
         ask(&mut traffic, 1);
-        traffic.read_back(&[0], false);
-        traffic.answered(RequestId(1), Instant::ZERO, Answer::Value(None), true);
+        traffic.read_back(&[0]);
+        traffic.answered(RequestId(1), Instant::ZERO, Reply::Value(None), true);
         assert!(!traffic.is_read_back());
         ask(&mut traffic, 2);
-        traffic.answered(RequestId(2), Instant::ZERO, Answer::Value(None), true);
+        traffic.answered(RequestId(2), Instant::ZERO, Reply::Value(None), true);
         assert!(traffic.is_read_back());
     }
 
@@ -347,25 +350,25 @@ mod tests {
     fn an_answer_after_the_patience_is_not_heard() {
         let load = ClientLoad { count: 1, patience: Duration::from_millis(5), ..ClientLoad::USUAL };
         for (after_us, is_heard) in [(5_000, true), (5_001, false)] {
-            let mut traffic = Traffic::new(load, true, vec![0], &Seed::from_u64(1));
-            traffic.asked(0, HostIx(0), Call::Write(1, 1), Instant::ZERO, Some(RequestId(1)));
-            traffic.answered(RequestId(1), Instant::from_micros(after_us), Answer::Written, true);
-            assert_eq!(traffic.history()[0].answer.is_some(), is_heard);
+            let mut traffic = Traffic::new(load, Workload::Register, vec![0], &Seed::from_u64(1));
+            traffic.asked(0, HostIx(0), Op::Write { key: 1, value: 1 }, Instant::ZERO, Some(RequestId(1)));
+            traffic.answered(RequestId(1), Instant::from_micros(after_us), Reply::Done, true);
+            assert_eq!(traffic.history()[0].reply.is_some(), is_heard);
         }
     }
 
     #[test]
     fn a_client_comes_back_to_a_node_that_was_down() {
         let load = ClientLoad { count: 1, ..ClientLoad::USUAL };
-        let mut traffic = Traffic::new(load, true, vec![0, 1], &Seed::from_u64(1));
+        let mut traffic = Traffic::new(load, Workload::Register, vec![0, 1], &Seed::from_u64(1));
         let mut asked = Vec::new();
         for id in 0..30 {
             let (host, call) = traffic.turn(0, Instant::ZERO).expect("it waits for nothing");
             asked.push(host.0);
             // The first node is down for three questions.
             let is_down = host.0 == 0 && id < 3;
-            traffic.asked(0, host, call, Instant::ZERO, (!is_down).then_some(RequestId(id)));
-            let answer = if matches!(call, Call::Read(_)) { Answer::Value(None) } else { Answer::Written };
+            traffic.asked(0, host, call.clone(), Instant::ZERO, (!is_down).then_some(RequestId(id)));
+            let answer = if matches!(call, Op::Read { .. }) { Reply::Value(None) } else { Reply::Done };
             traffic.answered(RequestId(id), Instant::ZERO, answer, true);
         }
         assert_eq!((asked[0], asked[1]), (0, 1));
@@ -375,24 +378,24 @@ mod tests {
     #[test]
     fn everything_is_read_once_more_on_every_node_that_is_up() {
         let load = ClientLoad { count: 4, ..ClientLoad::USUAL };
-        let mut traffic = Traffic::new(load, true, vec![0, 1, 2], &Seed::from_u64(1));
-        traffic.read_back(&[0, 2], false);
+        let mut traffic = Traffic::new(load, Workload::Register, vec![0, 1, 2], &Seed::from_u64(1));
+        traffic.read_back(&[0, 2]);
         assert_eq!(traffic.clients.iter().map(|client| client.host).collect::<Vec<_>>(), [0, 2, 0, 2]);
     }
 
     #[test]
     fn only_a_write_that_was_asked_for_after_the_faults_shows_that_clients_can_write() {
         let load = ClientLoad { count: 2, reads_ppm: 500_000, ..ClientLoad::USUAL };
-        let mut traffic = Traffic::new(load, true, vec![0], &Seed::from_u64(1));
+        let mut traffic = Traffic::new(load, Workload::Register, vec![0], &Seed::from_u64(1));
         let (before, after) = (Instant::ZERO, Instant::from_micros(9));
-        traffic.asked(0, HostIx(0), Call::Write(1, 1), before, Some(RequestId(1)));
+        traffic.asked(0, HostIx(0), Op::Write { key: 1, value: 1 }, before, Some(RequestId(1)));
         traffic.end_faults(after, &[0]);
-        traffic.answered(RequestId(1), after, Answer::Written, true);
+        traffic.answered(RequestId(1), after, Reply::Done, true);
         assert!(traffic.owes_a_write(), "it was asked for before");
         let (host, call) = traffic.turn(1, after).expect("it waits for nothing");
-        assert!(matches!(call, Call::Write(..)), "{call:?}");
+        assert!(matches!(call, Op::Write { .. }), "{call:?}");
         traffic.asked(1, host, call, after, Some(RequestId(2)));
-        traffic.answered(RequestId(2), after, Answer::Written, true);
+        traffic.answered(RequestId(2), after, Reply::Done, true);
         assert!(!traffic.owes_a_write());
     }
 }

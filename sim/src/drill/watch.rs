@@ -8,7 +8,7 @@ use xxhash_rust::xxh3::Xxh3;
 
 use super::trail::{Mark, Trail};
 use super::watchdog::Pulse;
-use crate::clients::Answer;
+use crate::clients::{Replies, Reply};
 
 /// What happened since the conductor looked last, and the fingerprint of everything so far.
 pub(super) struct Watch<M: Machine> {
@@ -22,8 +22,8 @@ pub(super) struct Watch<M: Machine> {
     /// Who went down, and whether by itself.
     pub(super) down: Vec<(HostIx, bool)>,
     /// What clients were told, and by whom.
-    pub(super) answers: Vec<(HostIx, RequestId, Answer)>,
-    answer: Option<fn(&M::Response) -> Answer>,
+    pub(super) answers: Vec<(HostIx, RequestId, Reply)>,
+    replies: Option<Replies<M>>,
     /// Whose disk has refused a write.
     pub(super) refused: BTreeSet<HostIx>,
     /// Who was woken and wants to be woken at that very moment again.
@@ -37,7 +37,7 @@ pub(super) struct Watch<M: Machine> {
 }
 
 impl<M: Machine> Watch<M> {
-    pub(super) fn new(answer: Option<fn(&M::Response) -> Answer>, marks: bool, pulse: Option<Pulse>) -> Self {
+    pub(super) fn new(replies: Option<Replies<M>>, marks: bool, pulse: Option<Pulse>) -> Self {
         let (events, down, text) = (Vec::new(), Vec::new(), String::new());
         Self {
             events,
@@ -46,7 +46,7 @@ impl<M: Machine> Watch<M> {
             boots: BTreeMap::new(),
             down,
             answers: Vec::new(),
-            answer,
+            replies,
             refused: BTreeSet::new(),
             stuck: None,
             inputs: 0,
@@ -100,13 +100,15 @@ impl<M: Machine<Event: Clone + std::fmt::Debug>> Observer<M> for Watch<M> {
         for fact in facts {
             self.digest.update(&fact.to_le_bytes());
         }
-        if let Some(answer) = self.answer {
+        if let Some(replies) = self.replies {
             for (id, response) in effects.responses() {
-                let answer = answer(response);
+                let answer = replies.of(response);
                 self.text.clear();
                 // Writing to a string never fails.
                 let _ = write!(self.text, "{answer:?}");
-                self.digest.update(self.text.as_bytes());
+                // Recorded digests have the name that the released type gives it.
+                let text = if answer == Reply::Done { "Written" } else { &self.text };
+                self.digest.update(text.as_bytes());
                 self.answers.push((handled.host, *id, answer));
             }
         }

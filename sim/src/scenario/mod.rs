@@ -48,6 +48,7 @@ pub use verb::{Act, Cast, LinkChange, Need, Objection, Setting, Verb, ways};
 pub use verbs::{FROM, TO, VERBS, WHO};
 #[doc(hidden)]
 pub use words::CHECKED;
+pub(crate) use words::WORKLOAD;
 pub use words::{
     ANSWERS, ANSWERS_CLIENTS, BOOTS, CONVERGES, DOWN, EXITS, EventRow, FactRow, InvariantRow, LINEARIZABLE,
     MessageRow, NEXT, NO_PANIC, STAYS_UP, SYMBOLS, SettingRow, Severe, SymbolRow, THERE, TIME_GOES_ON,

@@ -130,6 +130,12 @@ pub const CONVERGES: InvariantRow = InvariantRow {
     demands: "once faults are over and clients pause, every node gives the same answers, and nothing acknowledged is missing",
 };
 
+/// In place of [`LINEARIZABLE`], for workloads with rules of their own: bank, lock and list-append.
+pub(crate) const WORKLOAD: InvariantRow = InvariantRow {
+    name: "workload",
+    demands: "the history of the clients keeps the rules of their workload",
+};
+
 /// Faults that most systems do not claim to survive. Random drills have them where the system says that it does; files always
 /// can.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -28,7 +28,7 @@ pub(crate) fn head(scenario: &Scenario) -> Head {
 pub(crate) fn outcome(
     scenario: &Scenario,
     engine: &str,
-    Judged { outcome: run, basis, identity, culprit, void, labels, .. }: Judged,
+    Judged { outcome: run, basis, identity, culprit, void, labels, history, .. }: Judged,
 ) -> Outcome {
     let steps = |steps: &[usize]| {
         let steps = steps.iter().map(|ix| &scenario.steps[*ix]);
@@ -67,7 +67,7 @@ pub(crate) fn outcome(
         happening: Box::new(move |event| Judged::happening(&marks, &labels, event, &hosts)),
         expectations,
         violation: run.violation.clone(),
-        history: run.history.clone(),
+        history,
         timeline: run.story.clone(),
         ..Outcome::new(run.seed, run.verdict(), run.failure())
     }

@@ -5,7 +5,7 @@ use std::sync::PoisonError;
 use firedrill_world::{HostIx, HostState};
 
 use super::Simulated;
-use crate::clients::{Call, Operation};
+use crate::clients::Entry;
 use crate::drill::shared_boot::shared_boot;
 use crate::outcome::Violation;
 use crate::scenario::{
@@ -16,10 +16,6 @@ use crate::system::{Note, Role, System, When};
 
 /// The name of the check that clients read every key once more.
 pub(super) const READ_BACK: &str = "read_back";
-
-fn is_acknowledged(call: &&Operation) -> bool {
-    call.answer.is_some() && !call.was_refused()
-}
 
 /// The claims of a scenario's expectations, before any node has run.
 pub(super) fn claims(scenario: &Scenario) -> Vec<(Claim, &'static str)> {
@@ -100,8 +96,8 @@ impl<S: System> Simulated<'_, S> {
 
     /// The run is over: notes what was checked, and ends a run that missed a check.
     pub(in crate::drill) fn close_basis(&mut self, has_recovered: bool) {
-        let history = self.clients.as_ref().map_or(&[][..], |(_, traffic)| traffic.history());
-        self.basis.acknowledged = history.iter().filter(is_acknowledged).count() as u64;
+        let history = self.traffic.as_ref().map_or(&[][..], |traffic| traffic.history());
+        self.basis.acknowledged = history.iter().filter_map(Entry::served).count() as u64;
         let own = self.invariants.iter().filter(|rule| match rule.when {
             When::Always => true,
             When::Settled => has_recovered,
@@ -178,7 +174,7 @@ impl<S: System> Simulated<'_, S> {
             let is_judged = self.is_on(LINEARIZABLE) && self.is_on(CONVERGES);
             return if is_judged { self.basis.miss("clients", why) } else { self.basis.skip("clients", why) };
         }
-        let Some((clients, traffic)) = &self.clients else {
+        let Some(traffic) = &self.traffic else {
             let why = "no node says how clients write and read".to_owned();
             return if load == ClientLoad::USUAL {
                 self.basis.skip("clients", why)
@@ -186,14 +182,10 @@ impl<S: System> Simulated<'_, S> {
                 self.basis.miss("clients", format!("the file has [clients], but {why}"))
             };
         };
-        let history = if clients.is_eventual { CONVERGES } else { LINEARIZABLE };
+        let history = traffic.invariant();
         if self.basis.acknowledged == 0 && self.is_on(history) {
             self.basis.miss(history.name, "no operation was acknowledged".to_owned());
-        } else if !traffic
-            .history()
-            .iter()
-            .any(|it| matches!(it.call, Call::Write(..)) && is_acknowledged(&it))
-        {
+        } else if !traffic.history().iter().any(Entry::has_written) {
             self.basis.checked.retain(|check| check != READ_BACK);
             self.basis.skip(READ_BACK, "no write was acknowledged, so none could be lost");
         }

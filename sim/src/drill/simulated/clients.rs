@@ -6,18 +6,32 @@ use firedrill_world::{HostIx, HostState, Instant};
 
 use super::basis::READ_BACK;
 use super::{Simulated, Turn};
-use crate::clients::{self, Answer, Call, Clients, Operation};
+use crate::clients::{self, Entry, Finding, Reply, Workload};
 use crate::drill::agenda::Agenda;
 use crate::drill::traffic::Traffic;
 use crate::outcome::{EntryKind, Violation};
 use crate::say::time;
-use crate::scenario::{ANSWERS_CLIENTS, CONVERGES, LINEARIZABLE, Step};
+use crate::scenario::{ANSWERS_CLIENTS, CONVERGES, Step};
 use crate::system::System;
+
+/// Why the final reads are not over although nodes serve them. A correct system may need longer than the drill gives it.
+fn unfinished(traffic: &Traffic) -> Option<&'static str> {
+    let mut replies = traffic.reads_back().iter().filter_map(Entry::served);
+    if traffic.workload() == Workload::Queue && replies.any(|reply| *reply != Reply::Value(None)) {
+        Some(
+            "the queue was not drained in time; raise `reads` in [clients], or `settle_within` in [liveness]",
+        )
+    } else if traffic.workload() == Workload::Lock && replies.any(|reply| *reply == Reply::Rejected) {
+        Some("a lock was still busy at the end; leases have to be shorter than `settle_within` in [liveness]")
+    } else {
+        None
+    }
+}
 
 impl<S: System> Simulated<'_, S> {
     /// Every client has its first turn.
     pub(in crate::drill) fn admit_clients(&mut self, agenda: &mut Agenda<Turn>) {
-        let Some((_, traffic)) = &self.clients else { return };
+        let Some(traffic) = &self.traffic else { return };
         let (now, round) = (self.sim.now(), traffic.round());
         (0..traffic.len()).for_each(|client| agenda.add(now, Turn { client, round }));
     }
@@ -58,7 +72,7 @@ impl<S: System> Simulated<'_, S> {
     /// Who is not.
     pub(in crate::drill) fn check_clients(&self) -> Result<(), Box<Violation>> {
         let demands = self.has_quorum() && self.is_on(ANSWERS_CLIENTS);
-        let Some((_, traffic)) = self.clients.as_ref().filter(|_| demands) else { return Ok(()) };
+        let Some(traffic) = self.traffic.as_ref().filter(|_| demands) else { return Ok(()) };
         let at = |moment: Instant| time(moment.since(Instant::ZERO));
         let since = at(self.last_fault);
         let seen = if let Some((host, since)) = traffic.silent() {
@@ -93,8 +107,7 @@ impl<S: System> Simulated<'_, S> {
         else {
             return String::new();
         };
-        let is_written = |asked: &Operation| matches!(asked.answer, Some((_, Answer::Written)));
-        let hint = if traffic.history().iter().any(is_written) {
+        let hint = if traffic.history().iter().any(Entry::has_written) {
             ""
         } else {
             "; no write was ever acknowledged, so the request may be wrong"
@@ -103,18 +116,16 @@ impl<S: System> Simulated<'_, S> {
     }
 
     /// Where no read ever saw what a client wrote, the file is more likely wrong than the system: shows the last answer.
-    fn doubt_reads(&self, history: &[Operation]) -> String {
-        let written = history
-            .iter()
-            .filter_map(|it| if let Call::Write(key, value) = it.call { Some((key, value)) } else { None });
+    fn doubt_reads(&self, traffic: &Traffic) -> String {
+        if !traffic.workload().is_register_or_set() {
+            return String::new();
+        }
+        let history = traffic.history();
+        let written = history.iter().filter_map(|it| Some((it.op.key(), it.op.written()?)));
         let written: BTreeSet<(u64, u64)> = written.collect();
         let reads = || {
             history.iter().filter_map(|it| {
-                if let Some((_, Answer::Value(value))) = it.answer {
-                    Some((it.call.key(), value))
-                } else {
-                    None
-                }
+                if let Some((_, Reply::Value(value))) = it.reply { Some((it.op.key(), value)) } else { None }
             })
         };
         let seen: BTreeSet<(u64, u64)> = reads()
@@ -127,7 +138,7 @@ impl<S: System> Simulated<'_, S> {
             1 if reads().count() > 10 => "reads returned only one of the written values",
             _ => return String::new(),
         };
-        let last_read = |it: &Operation| Some((it.host, S::last_read(self.sim.machine(it.host)?)?));
+        let last_read = |it: &Entry| Some((it.host, S::last_read(self.sim.machine(it.host)?)?));
         history.iter().rev().find_map(last_read).map_or_else(String::new, |(host, read)| {
             format!(
                 "; {how_many}, so check `write`, `read` and `value`: {} {read}",
@@ -138,12 +149,12 @@ impl<S: System> Simulated<'_, S> {
 
     /// Whether clients ask anything new.
     pub(in crate::drill) fn has_traffic(&self) -> bool {
-        self.clients.as_ref().is_some_and(|(_, traffic)| !traffic.is_resting())
+        self.traffic.as_ref().is_some_and(|traffic| !traffic.is_resting())
     }
 
     /// Lets clients pause, so that a cluster can come to rest.
     pub(in crate::drill) fn rest_clients(&mut self) {
-        self.clients.iter_mut().for_each(|(_, traffic)| traffic.rest());
+        self.traffic.iter_mut().for_each(|traffic| traffic.rest());
         if self.has_quorum() && self.is_on(ANSWERS_CLIENTS) {
             self.basis.checked.push(ANSWERS_CLIENTS.name.into());
         }
@@ -152,14 +163,14 @@ impl<S: System> Simulated<'_, S> {
     /// Has clients read every key once more; whether there is anything to wait for.
     pub(in crate::drill) fn read_back(&mut self) -> bool {
         let (has_quorum, mut up) = (self.has_quorum(), self.up());
-        let Some((clients, traffic)) = &mut self.clients else { return false };
+        let Some(traffic) = &mut self.traffic else { return false };
         up.retain(|host| traffic.serves(*host));
         // Where nodes may differ for a while, one that is down may be the only one with a write.
-        if up.is_empty() || clients.is_eventual && !has_quorum {
+        if up.is_empty() || traffic.is_eventual() && !has_quorum {
             self.miss_read_back();
             return false;
         }
-        traffic.read_back(&up, clients.is_eventual);
+        traffic.read_back(&up);
         true
     }
 
@@ -177,7 +188,7 @@ impl<S: System> Simulated<'_, S> {
     /// # Errors
     /// What nobody tells them.
     pub(in crate::drill) fn check_read_back(&mut self) -> Result<(), Box<Violation>> {
-        let Some((key, host)) = self.clients.as_ref().and_then(|(_, traffic)| traffic.unread()) else {
+        let Some((key, host)) = self.traffic.as_ref().and_then(|traffic| traffic.unread()) else {
             if !self.basis.checked.contains(&READ_BACK.into()) {
                 self.basis.checked.push(READ_BACK.into());
             }
@@ -187,11 +198,15 @@ impl<S: System> Simulated<'_, S> {
             self.miss_read_back();
             return Ok(());
         }
+        if let Some(why) = self.traffic.as_ref().and_then(unfinished) {
+            self.basis.miss(READ_BACK, why.to_owned());
+            return Ok(());
+        }
         let who = host.map_or_else(
             || "nobody answers".to_owned(),
             |host| format!("{} does not answer", self.scenario.name_of(HostIx(host))),
         );
-        let last = self.clients.as_ref().map(|(_, traffic)| self.last_refusal(traffic)).unwrap_or_default();
+        let last = self.traffic.as_ref().map(|traffic| self.last_refusal(traffic)).unwrap_or_default();
         let seen = format!("in the final reads, {who} for key {key}{last}");
         Err(Box::new(Violation { liveness: true, ..ANSWERS_CLIENTS.broken(self.sim.now(), seen) }))
     }
@@ -201,30 +216,38 @@ impl<S: System> Simulated<'_, S> {
     /// # Errors
     /// Who still differs.
     pub(in crate::drill) fn check_convergence(&mut self) -> Result<(), Box<Violation>> {
-        let demands = |clients: &Clients<S::Node>| {
-            clients.is_eventual && self.is_on(CONVERGES) && self.lacks().is_none()
-        };
-        let Some((_, traffic)) = self.clients.as_ref().filter(|(clients, _)| demands(clients)) else {
+        let Some(traffic) = self.judged_traffic().filter(|traffic| traffic.is_eventual()) else {
             return Ok(());
         };
+        let (workload, history, last) = (traffic.workload(), traffic.history(), traffic.reads_back());
+        if !workload.is_register_or_set() && !traffic.is_read_back() {
+            self.basis.miss(CONVERGES.name, "the final reads did not finish".to_owned());
+            return Ok(());
+        }
         let name = |host| self.scenario.name_of(host).to_owned();
-        let mut broken = CONVERGES.broken(self.sim.now(), String::new());
-        broken.liveness = true;
-        let (history, last) = (traffic.history(), traffic.reads_back());
         // The last writer wins by the wall clocks of many such stores.
         let has_right_clocks = self.has_right_clocks();
-        let judged = clients::converged(history, last, &name)
-            .and_then(|()| if has_right_clocks { clients::kept_order(history, last, &name) } else { Ok(()) });
-        judged.map_err(|found| {
-            (broken.fact, broken.contradiction) = (found.fact, found.but + &self.doubt_reads(history));
-            broken.nodes = found.hosts.into_iter().map(name).collect();
-            Box::new(broken)
-        })?;
-        self.basis.checked.push(CONVERGES.name.into());
-        if !has_right_clocks {
+        match clients::judge_eventual(workload, history, last, has_right_clocks, &name) {
+            Ok(()) => self.basis.checked.push(CONVERGES.name.into()),
+            Err(Finding::Undecided(why)) => self.basis.miss(CONVERGES.name, why),
+            Err(Finding::Broken(found)) => {
+                return Err(Box::new(Violation {
+                    nodes: found.hosts.into_iter().map(name).collect(),
+                    contradiction: found.but + &self.doubt_reads(traffic),
+                    liveness: true,
+                    ..CONVERGES.broken(self.sim.now(), found.fact)
+                }));
+            }
+        }
+        if !has_right_clocks && workload.is_register_or_set() {
             self.basis.skip("rollback", "a clock is wrong, so an older write may win");
         }
         Ok(())
+    }
+
+    /// The traffic, if its history is to be judged.
+    fn judged_traffic(&self) -> Option<&Traffic> {
+        self.traffic.as_ref().filter(|traffic| self.is_on(traffic.invariant()) && self.lacks().is_none())
     }
 
     fn has_right_clocks(&self) -> bool {
@@ -237,25 +260,27 @@ impl<S: System> Simulated<'_, S> {
 
     /// Whether they have.
     pub(in crate::drill) fn is_read_back(&self) -> bool {
-        self.clients.as_ref().is_none_or(|(_, traffic)| traffic.is_read_back())
+        self.traffic.as_ref().is_none_or(|traffic| traffic.is_read_back())
     }
 
     /// Whether what clients were told can all be true.
     pub(in crate::drill) fn judge_history(&mut self) {
-        let demands = |clients: &Clients<S::Node>| {
-            !clients.is_eventual && self.is_on(LINEARIZABLE) && self.lacks().is_none()
-        };
-        let Some((_, traffic)) = self.clients.as_ref().filter(|(clients, _)| demands(clients)) else {
-            return;
-        };
-        let name = |host| self.scenario.name_of(host).to_owned();
-        self.basis.checked.push(LINEARIZABLE.name.into());
-        if let Err(found) = clients::check(traffic.history(), &name) {
-            self.break_off(Violation {
-                nodes: found.hosts.into_iter().map(name).collect(),
-                contradiction: found.but + &self.doubt_reads(traffic.history()),
-                ..LINEARIZABLE.broken(found.at, found.fact)
-            });
+        let unchecked = |traffic: &Traffic| traffic.workload().unchecked(traffic.history());
+        if let Some((check, why)) = self.traffic.as_ref().and_then(unchecked) {
+            self.basis.skip(check, why);
         }
+        let Some(traffic) = self.judged_traffic().filter(|traffic| !traffic.is_eventual()) else { return };
+        let name = |host| self.scenario.name_of(host).to_owned();
+        let invariant = traffic.invariant();
+        match clients::judge(traffic.workload(), traffic.history(), traffic.reads_back(), &name) {
+            Ok(()) => {}
+            Err(Finding::Undecided(why)) => return self.basis.miss(invariant.name, why),
+            Err(Finding::Broken(found)) => self.break_off(Violation {
+                nodes: found.hosts.into_iter().map(name).collect(),
+                contradiction: found.but + &self.doubt_reads(traffic),
+                ..invariant.broken(found.at, found.fact)
+            }),
+        }
+        self.basis.checked.push(invariant.name.into());
     }
 }

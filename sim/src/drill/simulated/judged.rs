@@ -3,8 +3,10 @@
 use firedrill_world::{Instant, micros};
 
 use super::Simulated;
+use crate::clients;
 use crate::drill::conductor::Conductor;
 use crate::drill::outcome::{Judged, Outcome, Phases};
+use crate::drill::traffic::Traffic;
 use crate::system::System;
 
 /// What came of a run.
@@ -21,6 +23,7 @@ pub(in crate::drill) fn judged<S: System>(
     if let Some((broken, host)) = cluster.events.violation.as_mut().zip(culprit) {
         broken.nodes = vec![scenario.name_of(host).to_owned()];
     }
+    let history = cluster.traffic.as_mut().map(Traffic::take_history).unwrap_or_default();
     let outcome = Outcome {
         recovered_us: phases.recovered.map(micros),
         recovers_within_us: micros(phases.within),
@@ -28,7 +31,7 @@ pub(in crate::drill) fn judged<S: System>(
         stats: cluster.sim.stats(),
         digest: cluster.watch.digest(),
         passages: cluster.sim.take_traffic(Instant::FAR_FUTURE),
-        history: cluster.clients.as_mut().map_or_else(Vec::new, |(_, traffic)| traffic.take_history()),
+        history: clients::operations(&history),
         expectations: cluster.events.results(),
         marks: cluster.watch.trail.into_marks(),
         violation: cluster.events.violation,
@@ -39,5 +42,5 @@ pub(in crate::drill) fn judged<S: System>(
     // A check that is missed is nobody's fault.
     let kind = if outcome.failure().is_some() { &kind } else { "" };
     let (events, kinder) = (cluster.events.kinds, cluster.kinder);
-    Judged { culprit, events, kinder, ..Judged::new(scenario, outcome, cluster.basis, kind) }
+    Judged { history, culprit, events, kinder, ..Judged::new(scenario, outcome, cluster.basis, kind) }
 }
