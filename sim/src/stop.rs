@@ -31,6 +31,17 @@ pub struct Stop {
     flag: Arc<AtomicBool>,
     /// A forked process has no thread that sets the flag, so it reads the clock.
     deadline: Option<Instant>,
+    /// A run may end here, and still has an outcome.
+    pub(crate) decided: Option<Decided>,
+}
+
+/// When a search has its answer from a run, whatever the rest of that brings.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Decided {
+    /// Every expectation has held.
+    AllHeld,
+    /// The expectation at this place was missed, and the run is past this moment.
+    Missed { place: usize, after_us: u64 },
 }
 
 impl Stop {
@@ -41,7 +52,11 @@ impl Stop {
 
     /// Due once this flag is set.
     pub const fn of(flag: Arc<AtomicBool>) -> Self {
-        Self { flag, deadline: None }
+        Self { flag, deadline: None, decided: None }
+    }
+
+    pub(crate) fn or_at(&self, decided: Option<Decided>) -> Self {
+        Self { decided, ..self.clone() }
     }
 
     /// Due when this one is, after a budget that begins now, or when [told](Self::now).
@@ -49,7 +64,7 @@ impl Stop {
     pub fn within(&self, budget: Option<Duration>) -> Self {
         let deadline =
             budget.and_then(|budget| now().checked_add(budget)).into_iter().chain(self.deadline).min();
-        let child = Self { flag: Arc::new(AtomicBool::new(self.is_due())), deadline };
+        let child = Self { flag: Arc::new(AtomicBool::new(self.is_due())), deadline, decided: self.decided };
         let (parent, flag) = (Self { deadline, ..self.clone() }, Arc::downgrade(&child.flag));
         std::thread::spawn(move || {
             while flag.strong_count() > 0 && !parent.is_due() {

@@ -23,6 +23,7 @@ use firedrill_world::Instant;
 use crate::outcome::ExpectationResult;
 use crate::say::time;
 use crate::scenario::{Expect, Moment, Window};
+use crate::stop::Decided;
 
 /// What an expectation can demand.
 pub trait Demand {
@@ -266,6 +267,17 @@ impl<'s, F: Demand> Expectations<'s, F> {
     /// Whether everything decided so far held.
     pub fn all_held(&self) -> bool {
         self.tracks.iter().all(|track| track.decided.as_ref().is_none_or(|decision| decision.held))
+    }
+
+    /// Whether a search has its answer.
+    pub(super) fn are(&self, decided: Decided, now: Instant) -> bool {
+        let held = |track: &Track| track.open_since.and(track.decided.as_ref()).map(|decision| decision.held);
+        match decided {
+            Decided::AllHeld => self.tracks.iter().all(|track| held(track) == Some(true)),
+            Decided::Missed { place, after_us } => {
+                now.as_micros() > after_us && held(&self.tracks[place]) == Some(false)
+            }
+        }
     }
 
     /// Whether something was decided since the last call of [`Expectations::take_news`].

@@ -9,7 +9,7 @@ use firedrill_world::Instant;
 use super::outcome::{Judged, Options};
 use super::play::Playing;
 use super::shared_boot::{SEEDS_A_BOOT, shared_boot};
-use crate::scenario::{Scenario, Start, Step, earliest};
+use crate::scenario::{Scenario, Start, Step, Window, earliest};
 use crate::stop::Stop;
 use crate::system::{InACopy, System, Words};
 
@@ -116,8 +116,12 @@ pub(crate) fn first_influence(scenario: &Scenario, common: usize) -> Duration {
 /// Before which moment two scenarios run alike, given the same luck.
 pub(crate) fn alike_until(one: &Scenario, other: &Scenario) -> Duration {
     let setting = |it: &Scenario| {
-        // Expectations have deadlines, which depend on the time limit.
-        let limit = (!it.expects.is_empty()).then_some(it.time_limit);
+        // The deadlines of these expectations end with the time limit.
+        let limit = it
+            .expects
+            .iter()
+            .any(|expect| matches!(expect.window, Window::Every(_)))
+            .then_some(it.time_limit);
         format!(
             "{:?}",
             (

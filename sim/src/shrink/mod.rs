@@ -21,7 +21,7 @@ use crate::drill::{self, Driver, Judged, Options, Outcome, Player, Unplayed, ali
 use crate::file::Report;
 use crate::outcome::{ExpectationResult, Failure};
 use crate::scenario::{Expect, Fact, Scenario};
-use crate::stop::Stop;
+use crate::stop::{Decided, Stop};
 use crate::system::System;
 
 /// How far shrinking goes.
@@ -116,12 +116,39 @@ impl Wanted {
         Some(Self { failure: judged.outcome.failure()?, identity, missed })
     }
 
+    /// Whether a drill has what it takes to show it.
+    fn may_be_in(&self, scenario: &Scenario) -> bool {
+        match &self.failure {
+            Failure::Expectation => !scenario.expects.is_empty(),
+            Failure::StepNeverFired => !scenario.steps.is_empty(),
+            Failure::Invariant(_) => true,
+        }
+    }
+
     /// Whether a run shows it. The words of an expectation change as it shrinks, so that is known by what it is about.
     pub(crate) fn is(&self, scenario: &Scenario, judged: &Judged) -> bool {
         judged.void.is_none()
             && fails_alike(scenario, &judged.outcome, &self.failure, &self.missed)
             && (self.failure == Failure::Expectation || judged.identity == self.identity)
     }
+}
+
+/// When a run first failed.
+fn fails_at(outcome: &Outcome) -> Duration {
+    let missed = outcome.expectations.iter().filter(|result| !result.held).map(|result| result.at_us).min();
+    let at_us = outcome.violation.as_ref().map(|broken| broken.at_us).or(missed);
+    Duration::from_micros(at_us.unwrap_or(outcome.end.as_micros()))
+}
+
+/// How long a run went on after its time limit.
+fn aftermath(outcome: &Outcome) -> Duration {
+    outcome.drill_end.map_or(Duration::ZERO, |limit| outcome.end.since(limit))
+}
+
+/// How long a smaller drill gets to recover, if less than the file allows. Many have lost a node that they need, and never do.
+fn patience(original: &Outcome) -> Option<Duration> {
+    let patience = (aftermath(original) * 3).max(Duration::from_secs(10));
+    (patience < Duration::from_micros(original.recovers_within_us)).then_some(patience)
 }
 
 /// As [`shrink`], until `stop` is due, for any failure unless one is `known`. `progress` is told the runs and the smallest drill so far.
@@ -154,19 +181,32 @@ pub(crate) fn search<S: Driver>(
     };
     let play = |scenario: &Scenario| play_until(scenario, stop);
     let keep_nodes = limits.keep_nodes || S::HAS_FIXED_HOSTS;
+    let is_slow = S::isolation().is_some();
+    let fails_at = is_slow.then(|| fails_at(&first.outcome));
+    let patience = patience(&first.outcome).filter(|_| is_slow);
+    let until_decided = stop.or_at((wanted.failure == Failure::Expectation).then_some(Decided::AllHeld));
     let mut reduce = |mut least: Scenario| {
         let (mut player, mut known) = (Player::new(system), BTreeMap::new());
         // Whether it fails. Drills without their steps come up again and again.
         let mut fails = |candidate: &Scenario, least: &Scenario| {
-            *known.entry(candidate.to_toml("")).or_insert_with(|| {
-                runs.set(runs.get() + 1);
-                let tell = |judged| wanted.is(candidate, &judged);
-                player.play(candidate, (options, stop), alike_until(candidate, least), tell).unwrap_or(false)
-            })
+            wanted.may_be_in(candidate)
+                && *known.entry(candidate.to_toml("")).or_insert_with(|| {
+                    runs.set(runs.get() + 1);
+                    let hurried =
+                        Scenario { settle_within: patience.or(candidate.settle_within), ..candidate.clone() };
+                    // A run that has used up its patience would have gone on otherwise with the file's own.
+                    let tell = |judged: Judged| {
+                        wanted.is(candidate, &judged)
+                            && patience.is_none_or(|patience| aftermath(&judged.outcome) < patience)
+                    };
+                    player
+                        .play(&hurried, (options, &until_decided), alike_until(candidate, least), tell)
+                        .unwrap_or(false)
+                })
         };
         let calm = |scenario: &Scenario| plainer::without_steps(scenario, |_| false);
         let by_itself = fails(&calm(&least), &least);
-        let mut tree = plainer::tree(least.clone(), keep_nodes, &S::vocabulary());
+        let mut tree = plainer::tree(least.clone(), keep_nodes, fails_at, &S::vocabulary());
         let mut goes_on = tree.simplify();
         let mut left = limits.runs_max;
         while goes_on && left > 0 {

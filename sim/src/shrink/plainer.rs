@@ -20,9 +20,16 @@ use crate::scenario::{
 
 /// Beyond so many steps, pairs of them are too many to try.
 const PAIRS_STEPS_MAX: usize = 16;
+const LAST_STAGE: usize = 9;
 
-/// A scenario that fails, as a whole. With `keep_nodes`, every proposal has its hosts.
-pub(super) fn tree(scenario: Scenario, keep_nodes: bool, words: &Vocabulary) -> Tree<Scenario> {
+/// A scenario that fails, as a whole. With `keep_nodes`, every proposal has its hosts. Where runs are slow, `fails_at` is the moment
+/// of the failure.
+pub(super) fn tree(
+    scenario: Scenario,
+    keep_nodes: bool,
+    fails_at: Option<Duration>,
+    words: &Vocabulary,
+) -> Tree<Scenario> {
     let (words, verbs) = (words.clone(), words.verbs.clone());
     let names = |scenario: &Scenario| -> Vec<String> {
         scenario.hosts.iter().map(|host| host.name.clone()).collect()
@@ -39,7 +46,10 @@ pub(super) fn tree(scenario: Scenario, keep_nodes: bool, words: &Vocabulary) -> 
         is_valid.then_some(candidate)
     };
     let fingerprint = |scenario: &Scenario| xxh3_128(scenario.to_toml("").as_bytes());
-    let stage = move |scenario: &Scenario, number| stage(scenario, number, &verbs);
+    let stage = move |scenario: &Scenario, number| match fails_at {
+        Some(fails_at) => frugal_stage(scenario, number, fails_at, &verbs),
+        None => stage(scenario, number, &verbs),
+    };
     Tree::new(scenario, Shape { stage: Box::new(stage), settle: Box::new(settle), fingerprint })
 }
 
@@ -54,6 +64,37 @@ pub(super) fn hurried(scenario: &Scenario, waits: Duration) -> Scenario {
         settle_within: Some(waits / 20),
         ..scenario.clone()
     }
+}
+
+/// The stages for slow runs: first what makes all later runs cheaper, and no new round before the last stage.
+fn frugal_stage(
+    scenario: &Scenario,
+    number: usize,
+    fails_at: Duration,
+    verbs: &[&'static Verb],
+) -> Stage<Scenario> {
+    let Some(usual) = number.checked_sub(1) else {
+        let end = Duration::from_secs(fails_at.as_secs() + 1);
+        return Stage::Parts(vec![Part::Edits(vec![
+            Box::new(move |scenario| end_by(scenario, end)),
+            Box::new(no_clients),
+        ])]);
+    };
+    match stage(scenario, usual, verbs) {
+        Stage::Again if usual < LAST_STAGE => Stage::Parts(Vec::new()),
+        stage @ (Stage::Parts(_) | Stage::Again | Stage::End) => stage,
+    }
+}
+
+/// Leaves out what comes after a moment.
+fn end_by(scenario: &mut Scenario, end: Duration) {
+    let moments = earliest(&scenario.steps);
+    *scenario = without_steps(scenario, |ix| moments[ix] < end);
+    moments_mut(scenario, &mut |moment| *moment = end.min(*moment));
+}
+
+const fn no_clients(scenario: &mut Scenario) {
+    scenario.clients = ClientLoad { count: 0, ..ClientLoad::USUAL };
 }
 
 /// What there is to try in a stage.
@@ -79,7 +120,7 @@ fn stage(scenario: &Scenario, number: usize, verbs: &[&'static Verb]) -> Stage<S
         5 => Vec::new(),
         7 => numbers(scenario),
         8 => vec![Part::Edits(vec![Box::new(rename), Box::new(|scenario| scenario.seed = 1)])],
-        4 | 6 | 9 => return Stage::Again,
+        4 | 6 | LAST_STAGE => return Stage::Again,
         _ => return Stage::End,
     })
 }
@@ -89,8 +130,12 @@ fn simpler(scenario: &Scenario, verbs: &[&'static Verb]) -> Vec<Edit<Scenario>> 
     let mut edits: Vec<Edit<Scenario>> = vec![
         Box::new(|scenario| scenario.net = LinkSpec::DEFAULT),
         Box::new(|scenario| scenario.hosts.iter_mut().for_each(|host| host.wall_offset_us = 0)),
-        Box::new(|scenario| scenario.clients = ClientLoad { count: 0, ..ClientLoad::USUAL }),
-        Box::new(|scenario| scenario.clients.keys = 1),
+        Box::new(no_clients),
+        Box::new(|scenario| {
+            if scenario.clients.count > 0 {
+                scenario.clients.keys = 1;
+            }
+        }),
         Box::new(|scenario| scenario.clients.count = scenario.clients.count.min(1)),
         Box::new(|scenario| scenario.clients.count = scenario.clients.count.min(2)),
     ];

@@ -227,7 +227,9 @@ impl<S: Driver> Replay for Futures<'_, S> {
             };
             let keep = if branches.len() > 1 { branch.at.since(Instant::ZERO) } else { Duration::ZERO };
             let tell = |Judged { outcome, void, .. }| void.is_none().then(|| trim(self.run(&outcome, story)));
-            (!stop.is_due()).then(|| player.play(self.scenario, (options, &self.stop), keep, tell))?.ok()?
+            (!stop.is_due())
+                .then(|| player.play(self.scenario, (options, &self.stop.or_at(stop.decided)), keep, tell))?
+                .ok()?
         };
         branches.iter().map(play).collect()
     }

@@ -9,7 +9,7 @@ use firedrill_world::Instant;
 use super::answer::{Point, Varied};
 use super::run::{Broken, Run, Symptom};
 use crate::drill::Branch;
-use crate::stop::Stop;
+use crate::stop::{Decided, Stop};
 use crate::system::Apart;
 
 /// A drill that can be played again and again.
@@ -159,7 +159,13 @@ fn play_part(
         run.trim(story.unwrap_or(0), symptom.at_us);
         run
     };
-    let play_all = || drill.play_all(branches, story.is_some(), stop, &trim);
+    let decided = match symptom.of {
+        Broken::Expectation { place, has_opened: true } => {
+            Some(Decided::Missed { place, after_us: symptom.at_us })
+        }
+        Broken::Expectation { .. } | Broken::Invariant(_) | Broken::Step(_) => None,
+    };
+    let play_all = || drill.play_all(branches, story.is_some(), &stop.or_at(decided), &trim);
     let Some(apart) = drill.apart().filter(|_| !stop.is_due()) else { return play_all() };
     let said = apart(&mut || serde_json::to_vec(&play_all()).unwrap_or_default());
     // A process that ended early has said nothing.

@@ -15,8 +15,8 @@ use libc::{PROT_NONE, PROT_READ, PROT_WRITE};
 use super::SpaceId;
 use super::ranges::Ranges;
 use crate::abi::PAGE;
-use crate::fs::{Page, Pin};
-use crate::platform::memory as host;
+use crate::fs::Pin;
+use crate::platform::memory::{self as host, PageCopy};
 
 const READ_WRITE: i32 = PROT_READ | PROT_WRITE;
 /// After how many switches without a write a hot page goes cold. A fault costs as much as `FAULT_IN_COPIES` copies, so one
@@ -68,7 +68,7 @@ pub(crate) enum Role {
 /// A page that differs between users.
 struct Diverged {
     /// What those see who have no copy of their own.
-    original: Rc<Page>,
+    original: Rc<PageCopy>,
     patience: u16,
     /// The switch at which it went cold.
     cooled: u32,
@@ -80,7 +80,13 @@ impl Diverged {
     }
 }
 
-type Copies = BTreeMap<u64, Rc<Page>>;
+struct Hot {
+    /// Switches since it changed, and after how many it goes cold.
+    idle: u16,
+    patience: u16,
+}
+
+type Copies = BTreeMap<u64, Rc<PageCopy>>;
 
 pub(super) struct Segment {
     pub(super) range: Range<u64>,
@@ -103,16 +109,24 @@ pub(super) struct Segment {
     users: BTreeMap<SpaceId, Copies>,
     owner: Option<SpaceId>,
     diverged: BTreeMap<u64, Diverged>,
-    /// Each with the number of switches since it changed.
-    hot: BTreeMap<u64, u16>,
+    hot: BTreeMap<u64, Hot>,
     is_dense: bool,
     switches: u32,
 }
 
-fn page_at(address: u64) -> Rc<Page> {
-    let mut page = Rc::new([0; PAGE as usize]);
-    host::read(address, Rc::<Page>::make_mut(&mut page));
+fn page_at(address: u64) -> Rc<PageCopy> {
+    let mut page = Rc::new(PageCopy([0; PAGE as usize]));
+    host::read(address, &mut Rc::make_mut(&mut page).0);
     page
+}
+
+/// Brings a copy up to date, and leaves it shared as long as it is the same. Returns whether it has changed.
+fn save(address: u64, copy: &mut Rc<PageCopy>) -> bool {
+    let has_changed = !host::equals(address, &copy.0);
+    if has_changed {
+        host::read(address, &mut Rc::make_mut(copy).0);
+    }
+    has_changed
 }
 
 /// Joins neighbouring pages, to change them with one call.
@@ -236,7 +250,7 @@ impl Segment {
             let copies = self.users.values_mut().next().map(std::mem::take).unwrap_or_default();
             for (page, Diverged { original, .. }) in std::mem::take(&mut self.diverged) {
                 if self.owner.is_none() || !self.hot.contains_key(&page) {
-                    host::write(self.host(page), &**copies.get(&page).unwrap_or(&original));
+                    host::write(self.host(page), &copies.get(&page).unwrap_or(&original).0);
                 }
             }
             (self.hot, self.owner, self.is_dense) = Default::default();
@@ -262,14 +276,14 @@ impl Segment {
             let was_missed = self.switches.wrapping_sub(known.cooled) < FAULT_IN_COPIES;
             known.patience = if was_missed { known.patience * 2 } else { known.patience / 2 }
                 .clamp(PATIENCE_MIN, PATIENCE_MAX);
-            host::write(address, &**self.users[&user].get(&page).unwrap_or(&known.original));
+            host::write(address, &self.users[&user].get(&page).unwrap_or(&known.original).0);
         } else {
             self.diverged.insert(page, Diverged::from(address));
         }
         if self.prot & PROT_WRITE == 0 {
             self.protect(page..page + PAGE, self.prot);
         }
-        self.hot.insert(page, 0);
+        self.hot.insert(page, Hot { idle: 0, patience: self.diverged[&page].patience });
         true
     }
 
@@ -278,47 +292,45 @@ impl Segment {
         if self.hot.is_empty() || self.owner == Some(user) {
             return;
         }
-        self.save_hot();
-        let diverged = &self.diverged;
-        let idle: Vec<u64> = self
-            .hot
-            .extract_if(.., |page, idle| *idle >= PATIENCE_MIN && *idle >= diverged[page].patience)
-            .map(|(page, _)| page)
-            .collect();
         self.switches = self.switches.wrapping_add(1);
-        for page in &idle {
+        // Replacing a read-only page costs two system calls, which is about what its next fault does.
+        if self.prot & PROT_WRITE == 0 {
+            return self.cool_all();
+        }
+        let shift = self.host(self.range.start).wrapping_sub(self.range.start);
+        let owner = self.owner.replace(user);
+        let mut saved = owner.and_then(|owner| self.users.get_mut(&owner)).map(std::mem::take);
+        let (copies, mut cooled) = (&self.users[&user], Vec::new());
+        for (page, hot) in &mut self.hot {
+            let (address, original) = (page.wrapping_add(shift), || &self.diverged[page].original);
+            let next = copies.get(page).unwrap_or_else(original);
+            let mut copy =
+                saved.as_mut().map(|saved| saved.entry(*page).or_insert_with(|| Rc::clone(original())));
+            let has_changed = if let Some(own) = copy.as_deref_mut().and_then(Rc::get_mut) {
+                host::exchange(address, own, next)
+            } else {
+                let has_changed = copy.is_some_and(|copy| save(address, copy));
+                host::write(address, &next.0);
+                has_changed
+            };
+            hot.idle = if has_changed { 0 } else { hot.idle + 1 };
+            cooled.extend((hot.idle >= hot.patience).then_some(*page));
+        }
+        self.users.extend(owner.zip(saved));
+        for page in &cooled {
+            self.hot.remove(page);
             self.diverged.entry(*page).and_modify(|known| known.cooled = self.switches);
         }
-        self.freeze(idle.into_iter());
-        self.owner = Some(user);
-        let (copies, is_writable) = (&self.users[&user], self.prot & PROT_WRITE != 0);
-        for page in self.hot.keys() {
-            let copy = copies.get(page).unwrap_or_else(|| &self.diverged[page].original);
-            if is_writable {
-                host::write(self.host(*page), &**copy);
-            } else {
-                self.protect(*page..page + PAGE, READ_WRITE);
-                host::write(self.host(*page), &**copy);
-                self.protect(*page..page + PAGE, self.prot);
-            }
-        }
+        self.freeze(cooled.into_iter());
     }
 
     /// Brings the owner's copies up to date.
     fn save_hot(&mut self) {
         let shift = self.host(self.range.start).wrapping_sub(self.range.start);
         let Some(copies) = self.owner.and_then(|owner| self.users.get_mut(&owner)) else { return };
-        for (page, idle) in &mut self.hot {
-            let address = page.wrapping_add(shift);
+        for page in self.hot.keys() {
             let copy = copies.entry(*page).or_insert_with(|| Rc::clone(&self.diverged[page].original));
-            if host::equals(address, &**copy) {
-                *idle = idle.saturating_add(1);
-            } else if let Some(own) = Rc::get_mut(copy) {
-                host::read(address, own);
-                *idle = 0;
-            } else {
-                (*copy, *idle) = (page_at(address), 0);
-            }
+            save(page.wrapping_add(shift), copy);
         }
     }
 
@@ -369,7 +381,7 @@ impl Segment {
             let theirs = other.diverged.remove(&page);
             let is_common = theirs.is_none() && !self.diverged.contains_key(&page);
             let theirs = theirs.map_or_else(|| page_at(other.host(page)), |theirs| theirs.original);
-            if is_common && host::equals(self.host(page), &*theirs) {
+            if is_common && host::equals(self.host(page), &theirs.0) {
                 continue;
             }
             let ours = self.host(page);

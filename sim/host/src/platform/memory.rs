@@ -5,6 +5,9 @@
 //!
 //! Every mapping is private, so one `fork` of our process copies a whole simulation.
 
+use std::arch::x86_64::{
+    __m256i, _mm256_or_si256 as or, _mm256_setzero_si256, _mm256_testz_si256, _mm256_xor_si256 as xor,
+};
 use std::fs::{self, File};
 use std::ops::Range;
 use std::os::fd::AsRawFd;
@@ -111,6 +114,49 @@ pub(crate) fn write(at: u64, bytes: &[u8]) {
 pub(crate) fn equals(at: u64, bytes: &[u8]) -> bool {
     // SAFETY: see the module.
     unsafe { libc::memcmp(checked(at, bytes.len() as u64), bytes.as_ptr().cast(), bytes.len()) == 0 }
+}
+
+/// A copy of a page, aligned as the processor's cache lines are.
+#[derive(Clone)]
+#[repr(align(64))]
+pub(crate) struct PageCopy(pub(crate) [u8; PAGE as usize]);
+
+/// Brings `saved` up to date with the page at `at`, and puts `next` in its place. Returns whether `saved` has changed.
+///
+/// The three differ in few cache lines, so one pass that writes only those is much faster than comparing and copying twice.
+pub(crate) fn exchange(at: u64, saved: &mut PageCopy, next: &PageCopy) -> bool {
+    if is_x86_feature_detected!("avx2") {
+        // SAFETY: see the module. The processor has the instructions.
+        return unsafe { exchange_lines(checked(at, PAGE).cast(), saved, next) };
+    }
+    let has_changed = !equals(at, &saved.0);
+    read(at, &mut saved.0);
+    write(at, &next.0);
+    has_changed
+}
+
+/// # Safety
+/// `page` is a writable page that no Rust value lives in.
+#[target_feature(enable = "avx2")]
+unsafe fn exchange_lines(page: *mut [__m256i; 4], saved: &mut PageCopy, next: &PageCopy) -> bool {
+    let (saved, next) =
+        (ptr::from_mut(saved).cast::<[__m256i; 4]>(), ptr::from_ref(next).cast::<[__m256i; 4]>());
+    let differences = |[a, b, c, d]: [__m256i; 4], [e, f, g, h]: [__m256i; 4]| {
+        or(or(xor(a, e), xor(b, f)), or(xor(c, g), xor(d, h)))
+    };
+    let mut changes = _mm256_setzero_si256();
+    for lines in 0..PAGE as usize / size_of::<[__m256i; 4]>() {
+        // SAFETY: all three are aligned, and a page long.
+        unsafe {
+            let (now, wanted) = (*page.add(lines), *next.add(lines));
+            let changed = differences(now, *saved.add(lines));
+            let any = or(changed, differences(now, wanted));
+            if _mm256_testz_si256(any, any) == 0 {
+                (*saved.add(lines), *page.add(lines), changes) = (now, wanted, or(changes, changed));
+            }
+        }
+    }
+    _mm256_testz_si256(changes, changes) == 0
 }
 
 /// How much real memory this process uses, in bytes.
