@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::property::Properties;
 use crate::results::Fact;
 use crate::terminal::style::count as grouped;
 
@@ -26,6 +27,8 @@ pub struct Basis {
     /// How a failed run ends with a kinder setting, such as the file system ext4, where that may matter.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub with_setting: Option<String>,
+    #[serde(default, skip_serializing_if = "Properties::is_empty")]
+    pub(crate) properties: Properties,
 }
 
 /// A check that did not run.
@@ -65,7 +68,13 @@ impl Basis {
             self.skipped.iter().map(|Skipped { check, why, .. }| ("skipped", format!("{check}: {why}")));
         let refused = self.refused_calls.iter().map(|call| ("refused", call.clone()));
         let with = self.with_setting.clone().map(|with| ("with", with));
-        checked.into_iter().chain(skipped).chain(refused).chain(with).collect()
+        checked
+            .into_iter()
+            .chain(self.properties.facts(1))
+            .chain(skipped)
+            .chain(refused)
+            .chain(with)
+            .collect()
     }
 
     /// The first such check.
@@ -83,11 +92,14 @@ pub(crate) struct Tally {
     pub(crate) refused_calls: BTreeMap<String, u64>,
     /// Runs that missed a check that their file asks for.
     pub(crate) incomplete: u64,
+    #[serde(default, skip_serializing_if = "Properties::is_empty")]
+    pub(crate) properties: Properties,
 }
 
 impl Tally {
     pub(crate) fn add(&mut self, basis: &Basis) {
         self.acknowledged += basis.acknowledged;
+        self.properties.merge(&basis.properties);
         self.incomplete += u64::from(basis.missed().is_some());
         basis.checked.iter().for_each(|check| count(&mut self.checked, check, 1));
         for Skipped { check, why, .. } in &basis.skipped {
@@ -107,12 +119,13 @@ impl Tally {
         let checked = checked(self.acknowledged, self.checked.keys().map(String::as_str).collect());
         let rest =
             self.skipped.iter().map(line("skipped")).chain(self.refused_calls.iter().map(line("refused")));
-        checked.into_iter().chain(rest).collect()
+        checked.into_iter().chain(self.properties.facts(runs)).chain(rest).collect()
     }
 
     pub(crate) fn merge(&mut self, other: &Self) {
         self.acknowledged += other.acknowledged;
         self.incomplete += other.incomplete;
+        self.properties.merge(&other.properties);
         merge(&mut self.checked, &other.checked);
         merge(&mut self.skipped, &other.skipped);
         merge(&mut self.refused_calls, &other.refused_calls);

@@ -4,6 +4,7 @@
 
 use crate::outcome::{ExpectationResult, Failure, Violation};
 use crate::say::general;
+use crate::scenario::stack::{ASSERTION, CHECK};
 
 /// The end of a long message is detail.
 const WORDS_MAX: usize = 24;
@@ -19,8 +20,10 @@ pub fn of(
     hosts: &[&str],
 ) -> String {
     let message = match failure {
-        Failure::Invariant(_) => violation.map(|broken| &broken.fact),
-        Failure::Expectation => expectations.iter().find(|result| !result.held).map(|result| &result.text),
+        Failure::Invariant(_) => {
+            violation.map(|broken| if is_named_by_user(broken) { broken.invariant } else { &broken.fact })
+        }
+        Failure::Expectation => expectations.iter().find(|result| !result.held).map(|result| &*result.text),
         Failure::StepNeverFired => None,
     };
     let on = if kind.is_empty() { String::new() } else { format!(" on {kind}") };
@@ -28,6 +31,11 @@ pub fn of(
         Some(words) => format!("{}{on}: {words}", rule(failure)),
         None => format!("{}{on}", rule(failure)),
     }
+}
+
+/// A check or an assertion is known by its name, whatever its details are.
+fn is_named_by_user(broken: &Violation) -> bool {
+    [CHECK.name, ASSERTION.name].contains(&broken.oracle) && !broken.liveness
 }
 
 /// The name of the rule that a failure breaks.

@@ -26,8 +26,11 @@ pub mod identity;
 #[doc(hidden)]
 pub mod in_test;
 mod inert;
+#[doc(hidden)]
+pub mod orchestrator;
 pub mod outcome;
 pub mod page;
+mod property;
 #[doc(hidden)]
 pub mod replay;
 #[doc(hidden)]

@@ -6,7 +6,7 @@
 use serde_json::{Map, Value, json};
 
 use crate::file::{Form, Key, Kind};
-use crate::scenario::{CLAIM, EventRow, Sort, TOP, Verb, Vocabulary, WINDOWS};
+use crate::scenario::{CLAIM, EventRow, Sort, Verb, Vocabulary, WINDOWS, top};
 
 /// The words that the files of one system can use.
 #[derive(Debug, Clone, Default)]
@@ -40,11 +40,18 @@ pub fn schema(words: &Vocabulary) -> Value {
         .map(|event| (event.name.to_owned(), described(about(event), event.doc)))
         .collect();
     events.insert("on".to_owned(), described(who(), "Seen on this host; on any when absent."));
-    language.file(
-        TOP,
+    let mut schema = language.file(
+        top(words),
         "A fire drill for a cluster: hosts, network, faults, and what must hold.",
         &[("event", one_of(events, 2)), ("config", json!({ "type": "object" }))],
-    )
+    );
+    // These also take the keys of `[config]`.
+    for section in ["service/additionalProperties", "client/additionalProperties", "driver"] {
+        if let Some(others) = schema.pointer_mut(&format!("/properties/{section}/additionalProperties")) {
+            *others = true.into();
+        }
+    }
+    schema
 }
 
 impl Language<'_> {

@@ -11,6 +11,7 @@ use serde::de::DeserializeOwned;
 
 use crate::clients::Clients;
 use crate::file::Table;
+use crate::orchestrator::Orchestrator;
 use crate::scenario::{
     ANSWERS, ANSWERS_CLIENTS, Action, Args, BOOTS, Belief, CHECKED, CONVERGES, EXITS, EventRow, FactRow,
     InvariantRow, LINEARIZABLE, MessageRow, STAYS_UP, Scenario, SettingRow, Severe, Sort, SymbolRow, Verb,
@@ -113,6 +114,12 @@ pub trait System: Clone + Send + Sync + 'static {
     /// A fault of [`Words::fault`] begins in a node, or without an action it ends. The node is woken next.
     #[doc(hidden)]
     fn suffer(_node: &mut Self::Node, _fault: FaultId, _action: Option<&Action>) {}
+
+    /// What acts across the nodes of a run.
+    #[doc(hidden)]
+    fn orchestrator(_scenario: &Scenario) -> Option<Box<dyn Orchestrator<Self::Node>>> {
+        None
+    }
 
     /// The files of the real machine that nodes read in the last run on this thread, each with a hash of its content.
     fn files_read() -> BTreeMap<String, String> {
@@ -315,6 +322,12 @@ impl<S: System> Words<S> {
     #[doc(hidden)]
     pub fn fault(&mut self, verb: &'static Verb) {
         self.vocabulary.verbs.push(verb);
+    }
+
+    /// An invariant that the [orchestrator](System::orchestrator) checks.
+    #[doc(hidden)]
+    pub fn invariant(&mut self, row: InvariantRow) {
+        self.vocabulary.invariants.push(row);
     }
 
     /// What files can say.

@@ -19,6 +19,11 @@ pub trait Drill: Send + Sync {
     /// The scenario as one file that includes nothing.
     fn text(&self) -> String;
 
+    /// The same for a random drill that is kept. It may refer to the file that it was drawn from.
+    fn finding(&self) -> String {
+        self.text()
+    }
+
     /// Plays it.
     ///
     /// # Errors

@@ -68,7 +68,7 @@ pub fn look(
         stop,
         progress: &mut |_, _| (),
     });
-    let as_drawn = || format!("# Drawn from {origin}.\n{}", drawn.text());
+    let as_drawn = || format!("# Drawn from {origin}.\n{}", drawn.finding());
     let (small, scenario, cut_short) = match shrunk {
         Ok(Some(shrunk)) => (shrunk.drill, shrunk.text, shrunk.ended == Ended::Stopped),
         // A seed that was too busy passes.

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use super::report::Report;
 use super::tested::Tested;
+use super::worker::{Plays, with_worker};
 use crate::backend::{Drill, Halt};
 use crate::steer::{self, Corpus, Drills, Summary};
 use crate::stop::Stop;
@@ -43,7 +44,15 @@ pub trait Draws: Drills + Send + Sync {
     fn apart(&self) -> Option<Apart> {
         None
     }
+
+    /// Whether many seeds begin with the same set-up, which a process should play once.
+    fn has_setup(&self) -> bool {
+        false
+    }
 }
+
+/// See [`Generator::serve`].
+pub type PlaysBatch<'a> = &'a mut dyn FnMut(&[(u64, u64)]) -> Result<Vec<Tested>, Halt>;
 
 /// What ends the drills of a campaign.
 #[derive(Debug, Clone, Default)]
@@ -69,6 +78,11 @@ pub trait Generator: Send + Sync {
     /// # Errors
     /// Why one could not be played.
     fn play(&self, batch: &[(u64, u64)], fail_fast: bool, stops: &Stops) -> Result<Vec<Tested>, Halt>;
+
+    /// Lends a thread what it [plays](Self::play) all its batches with.
+    fn serve(&self, fail_fast: bool, stops: &Stops, thread: &mut dyn FnMut(PlaysBatch<'_>)) {
+        thread(&mut |batch| self.play(batch, fail_fast, stops));
+    }
 
     /// The drill of a place that has had its turn, and where it runs.
     fn drill(&self, place: u64, seed: u64) -> (Arc<dyn Drill>, &'static str);
@@ -112,7 +126,30 @@ where
     }
 
     fn batch(&self) -> u64 {
-        if self.0.apart().is_some() { SEEDS_APART } else { 1 }
+        if self.0.apart().is_some() && !has_workers(&self.0, &self.1) { SEEDS_APART } else { 1 }
+    }
+
+    fn serve(&self, fail_fast: bool, stops: &Stops, thread: &mut dyn FnMut(PlaysBatch<'_>)) {
+        let draws = &self.0;
+        let start = || -> Plays<'_, Result<Vec<Tested>, String>> {
+            let mut test = draws.tester();
+            Box::new(move |seed| match test(seed, &draws.draw(seed), false, &stops.finish) {
+                Ok(tested) => Ok(vec![tested]),
+                Err(Halt::Stopped(_)) => Ok(Vec::new()),
+                Err(halt) => Err(halt.reasons().join("; ")),
+            })
+        };
+        let served = draws.apart().filter(|_| has_workers(draws, &self.1)).map(|apart| {
+            with_worker(apart, &start, &mut |play| {
+                thread(&mut |batch| {
+                    let played = if stops.begin.is_due() { Some(Ok(Vec::new())) } else { play(batch[0].1) };
+                    played.unwrap_or_else(|| ended_early(batch, &stops.all)).map_err(|why| unplayable(&why))
+                });
+            })
+        });
+        if !matches!(served, Some(Ok(()))) {
+            thread(&mut |batch| self.play(batch, fail_fast, stops));
+        }
     }
 
     fn play(&self, batch: &[(u64, u64)], fail_fast: bool, stops: &Stops) -> Result<Vec<Tested>, Halt> {
@@ -142,8 +179,7 @@ where
                 serde_json::from_slice(&said).unwrap_or_else(|_| ended_early(batch, &stops.all))
             }
         };
-        let mut played =
-            played.map_err(|why| Halt::Internal(format!("a random drill cannot be played: {why}")))?;
+        let mut played = played.map_err(|why| unplayable(&why))?;
         // The corpus hears of them first: the report asks it when to end.
         for ((turn, drill), tested) in turns.into_iter().zip(drills).zip(&mut played) {
             if let Some(reached) = tested.reached.take() {
@@ -180,6 +216,15 @@ where
     fn save(&self, played: u64, hurry: &Stop) -> Result<(), String> {
         steer::save(&self.1, &self.0, played, &|| hurry.is_due())
     }
+}
+
+/// A worker draws its drills itself, so it knows nothing of a corpus.
+fn has_workers<D: Draws>(draws: &D, corpus: &Corpus<D::Drill>) -> bool {
+    draws.has_setup() && !corpus.is_on()
+}
+
+fn unplayable(why: &str) -> Halt {
+    Halt::Internal(format!("a random drill cannot be played: {why}"))
 }
 
 /// The process of a batch has said nothing.

@@ -10,10 +10,11 @@ mod page;
 mod play;
 mod report;
 mod tested;
+mod worker;
 
 pub use self::finding::{Finding, look};
 pub(crate) use self::finding::{name, origin};
-pub use self::generator::{Draws, Generator, Steered, Stops, Tester};
+pub use self::generator::{Draws, Generator, PlaysBatch, Steered, Stops, Tester};
 pub use self::kept::Kept;
 pub use self::page::page;
 pub use self::play::{Job, Plan, Progress, Wish, play};

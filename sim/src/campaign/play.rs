@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::time::Duration;
 
-use super::generator::{Generator, Stops};
+use super::generator::{Generator, PlaysBatch, Stops};
 use super::report::Report;
 use super::tested::Tested;
 use crate::backend::Halt;
@@ -131,7 +131,9 @@ fn gather<'a>(
     let (sender, results) = channel();
     for job in 0..crew.playing.len() {
         let (crew, sender) = (Arc::clone(crew), sender.clone());
-        spawn(Box::new(move || crew.work(job, &sender)));
+        spawn(Box::new(move || {
+            crew.generator.serve(crew.plan.fail_fast, &crew.stops, &mut |play| crew.work(job, play, &sender))
+        }));
     }
     drop(sender);
     let mut report = generator.report();
@@ -185,7 +187,7 @@ fn gather<'a>(
 
 impl Crew<'_> {
     /// One thread: batch after batch, until there are no more.
-    fn work(&self, job: usize, results: &Sender<Batch>) {
+    fn work(&self, job: usize, play: PlaysBatch<'_>, results: &Sender<Batch>) {
         let Self { generator, plan, stops, .. } = self;
         while !self.closed.is_due() && !stops.all.is_due() {
             let first = self.next.fetch_add(generator.batch(), Ordering::Relaxed);
@@ -196,7 +198,7 @@ impl Crew<'_> {
             let is_late = generator.file(first).is_none() && stops.begin.is_due();
             self.playing[job].store(seed, Ordering::Relaxed);
             // Other threads wait for the turns of these places, so even a batch that is late is handed to the generator.
-            let played = catch_unwind(AssertUnwindSafe(|| generator.play(&batch, plan.fail_fast, stops)));
+            let played = catch_unwind(AssertUnwindSafe(|| play(&batch)));
             let is_heard = results.send((first, played)).is_ok();
             // Only now: when a thread is at nothing, all its results can be had.
             self.playing[job].store(IDLE, Ordering::Release);

@@ -402,7 +402,11 @@ impl Report {
     pub fn judge(&mut self, terms: &Terms) {
         self.judge_pace();
         let of_backend = terms.goals.iter().copied().filter(|_| self.demands_goals());
-        let of_file = self.goals.iter().map(|(goal, drills)| (goal.as_str(), *drills));
+        let of_file = self
+            .goals
+            .iter()
+            .map(|(goal, drills)| (goal.as_str(), *drills))
+            .chain(self.basis.properties.goals());
         let goals = of_backend.chain(of_file.filter(|_| self.is_whole() && self.totals.seeds > 0));
         self.missed = goals.filter(|(_, drills)| *drills == 0).map(|(goal, _)| goal.to_owned()).collect();
     }

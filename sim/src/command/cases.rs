@@ -298,7 +298,11 @@ impl<'a> Judged<'a> {
     /// A case for each goal that the campaign can reach.
     fn goals(&self) -> Vec<Case> {
         let report = self.report;
-        let of_file = report.goals.iter().map(|(goal, drills)| (goal.as_str(), *drills));
+        let of_file = report
+            .goals
+            .iter()
+            .map(|(goal, drills)| (goal.as_str(), *drills))
+            .chain(report.basis.properties.goals());
         let goals = self.terms.goals.iter().copied().chain(of_file);
         let case = |(goal, drills): (&str, u64)| match drills {
             0 if report.is_whole() => {

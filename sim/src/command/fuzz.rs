@@ -15,11 +15,12 @@ use super::cli::FuzzArgs;
 use super::context::Context;
 use super::pace::{Hangs, Meter};
 use super::{files, text};
-use crate::backend::{Backend, Halt, Play, Request, Source};
+use crate::backend::{Backend, Halt, Outcome, Play, Request, Source};
 use crate::campaign::{self, Failed, Generator, Plan, Progress, Report, Wish};
 use crate::exit::Exit;
 use crate::file::refusal;
 use crate::replay::{self, Finding};
+use crate::scenario::stack::SETUP;
 use crate::seeds::Seeds;
 use crate::stop::{Stop, now};
 use crate::terminal::style::{BAD, FAINT, paint};
@@ -99,6 +100,11 @@ fn repeats(backend: &dyn Backend, generator: &dyn Generator, plan: &Plan) -> Res
     let play = Play { stop: plan.stop.within(plan.budget.map(|budget| budget / 4)), ..Play::default() };
     match replay::replay(&*generator.drill(0, seed).0, None, &play) {
         Ok((_, Finding::NotDeterministic(difference))) => Err(text::parted(seed, &difference)),
+        // Every other seed would say the same.
+        Ok((Outcome { violation: Some(broken), .. }, _)) if broken.invariant == SETUP.demands => {
+            Err(format!("the stack does not come up: {}; `{} run` shows what it prints", broken.fact, name())
+                .into())
+        }
         Ok(_) | Err(Halt::Stopped(_)) => Ok(()),
         Err(halt) => Err(halt),
     }
@@ -188,7 +194,7 @@ fn keep(
         // Shrinking may take minutes, and whoever kills it has the drill. If this fails, so will the write below.
         let is_new = !folder.join(format!("{name}.toml")).exists();
         if is_new {
-            let _told_below = write("toml", &format!("# Drawn from {origin}.\n{}", drill(seed).text()));
+            let _told_below = write("toml", &format!("# Drawn from {origin}.\n{}", drill(seed).finding()));
         }
         // All of them together take as long as the campaign at most.
         let left = u32::try_from(report.failures.len() - done).unwrap_or(u32::MAX);

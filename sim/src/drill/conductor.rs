@@ -21,6 +21,9 @@ use crate::scenario::{
     Act, Action, Cast, Expect, Fact, Moment, Pattern, Scenario, Setting, Start, Step, StepIx, Target, Window,
 };
 
+/// How long a step is put off while nodes are asked for their roles.
+const ASK_AGAIN: Duration = Duration::from_millis(1);
+
 /// What a scenario has for the conductor.
 #[derive(Debug)]
 pub struct Script<'s, E, F> {
@@ -277,6 +280,9 @@ impl<'s, L: Levers> Conductor<'s, L> {
                 Due::Open(expect) => self.open(expect, now),
                 Due::Close(expect) => self.levers.close(expect, now),
                 Due::End(token, step) => self.end_step(token, step),
+                Due::Step(step, there) if !self.levers.knows_targets(&self.script.steps[step.0].action) => {
+                    self.agenda.enter(now.after(ASK_AGAIN), Place::Step(step), Due::Step(step, there));
+                }
                 Due::Step(step, there) => self.fire(step, there),
                 Due::Task(task) => self.levers.carry_out(task, &mut self.agenda),
                 Due::Deadline(expect, by) => {
@@ -390,7 +396,10 @@ impl<'s, L: Levers> Conductor<'s, L> {
         }
         let (hosts, next) = (self.script.hosts.len(), &mut self.progress[ix.0].next);
         let is_named = |place| action.args.named().any(|host| host == HostIx(place));
-        for place in (*next..*next + hosts).map(|place| place % hosts).filter(|place| !is_named(*place)) {
+        for place in (*next..*next + hosts)
+            .map(|place| place % hosts)
+            .filter(|place| !is_named(*place) && !self.levers.spares(action, HostIx(*place)))
+        {
             let mut tried = action.clone();
             let targets = tried.args.targets_mut().filter(|target| **target == Target::NEXT);
             targets.for_each(|target| *target = Target::Hosts(vec![HostIx(place)]));
@@ -435,7 +444,14 @@ impl<'s, L: Levers> Conductor<'s, L> {
         let cast = self.cast(now);
         match action.verb.act {
             Act::Holds(settings) => {
-                let faults = self.stand(ix, action, settings(&action.args, cast), now).1;
+                let is_spared = |host| {
+                    self.levers.spares_links(action, host) && action.args.named().all(|named| named != host)
+                };
+                let mut settings = settings(&action.args, cast);
+                settings.retain(|setting| {
+                    !setting.way().is_some_and(|(from, to)| is_spared(from) || is_spared(to))
+                });
+                let faults = self.stand(ix, action, settings, now).1;
                 self.apply(faults)
             }
             Act::Ends(ends) => {

@@ -48,6 +48,24 @@ pub trait Levers {
     /// Puts hosts in place of symbols, and leaves out those that the verb cannot act on.
     fn settle(&self, action: &Action, rng: &mut Rng) -> Action;
 
+    /// Whether it is known whom the symbols of an action mean. Until it is, its step is put off.
+    #[doc(hidden)]
+    fn knows_targets(&mut self, _action: &Action) -> bool {
+        true
+    }
+
+    /// Whether an action passes over a host that it does not name.
+    #[doc(hidden)]
+    fn spares(&self, _action: &Action, _host: HostIx) -> bool {
+        false
+    }
+
+    /// Whether it leaves the links of such a host alone, too.
+    #[doc(hidden)]
+    fn spares_links(&self, _action: &Action, _host: HostIx) -> bool {
+        false
+    }
+
     /// A step is about to act.
     fn fires(
         &mut self,

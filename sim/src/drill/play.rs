@@ -12,9 +12,10 @@ use super::conductor::{Conductor, Script};
 use super::levers::{Levers, Run};
 use super::outcome::{Judged, Options, Outcome, Phases};
 use super::settings::Settings;
-use super::shared_boot::{SEEDS_A_BOOT, shared_boot};
+use super::shared_boot::shared_luck;
 use super::simulated::{DISK, Simulated, judged};
 use crate::file::{Problems, Report};
+use crate::orchestrator::Phase;
 use crate::outcome::{EntryKind, Violation};
 use crate::say::time;
 use crate::scenario::{NO_PANIC, Scenario};
@@ -89,6 +90,10 @@ pub(super) struct Playing<'s, S: System> {
     scenario: &'s Scenario,
     /// What all draws come from, and the seed that the run goes by.
     seed: (Seed, u64),
+    /// When it begins to have its own luck.
+    parts_at: Option<Instant>,
+    /// Whether it got past its set-up.
+    set_up: Run,
     /// Last, so that the nodes are gone before another run begins.
     _alone: Box<dyn Any>,
 }
@@ -96,11 +101,6 @@ pub(super) struct Playing<'s, S: System> {
 /// With a limit on inputs, unless there is one.
 fn limited<S: System>(options: Options, scenario: &Scenario) -> Options {
     Options { inputs_max: options.inputs_max.or(Some(inputs_max::<S>(scenario))), ..options }
-}
-
-/// Only programs have a [`shared_boot`]. To another system the key may mean anything.
-fn parts_at<S: System>(scenario: &Scenario) -> Option<Instant> {
-    S::in_a_copy().and(shared_boot(scenario)).map(|until| Instant::ZERO.after(until))
 }
 
 impl<'s, S: System> Playing<'s, S> {
@@ -115,21 +115,34 @@ impl<'s, S: System> Playing<'s, S> {
     ) -> Result<Result<Self, Box<Violation>>, Unplayed> {
         let settings = Settings::new(scenario).map_err(Unplayed::Invalid)?;
         let _alone = S::alone();
-        let (own, is_shared) = (options.seed.unwrap_or(scenario.seed), parts_at::<S>(scenario).is_some());
-        let mut seed = Branch::seed(options.branch, if is_shared { own - own % SEEDS_A_BOOT } else { own });
-        if options.branch.is_none() && (is_shared || may_branch) {
+        let own = options.seed.unwrap_or(scenario.seed);
+        // Only programs share their luck. To another system the key `shared_boot` may mean anything.
+        let shared = S::in_a_copy().and(shared_luck(scenario, own));
+        let mut seed = Branch::seed(options.branch, shared.map_or(own, |(_, first)| first));
+        if options.branch.is_none() && (shared.is_some() || may_branch) {
             seed = seed.branchable();
         }
         let options = limited::<S>(options, scenario);
+        let parts_at = shared.map(|(until, _)| Instant::ZERO.after(until));
         Ok(caught(|| {
-            let cluster = Simulated::new(system, scenario, settings, words, &seed, options, stop);
+            let mut cluster = Simulated::new(system, scenario, settings, words, &seed, options, stop);
+            let set_up = cluster.set_up();
             let mut conductor = Conductor::new(Script::of(scenario, DISK), &seed.fork("drill"), cluster)
                 .branching(options.branch);
-            conductor.begin();
-            conductor.levers.admit_clients(&mut conductor.agenda);
-            conductor
+            if set_up.is_continue() {
+                conductor.begin();
+                conductor.levers.admit_clients(&mut conductor.agenda);
+            }
+            (conductor, set_up)
         })
-        .map(|conductor| Self { conductor, scenario, seed: (seed, own), _alone }))
+        .map(|(conductor, set_up)| Self {
+            conductor,
+            set_up,
+            parts_at,
+            scenario,
+            seed: (seed, own),
+            _alone,
+        }))
     }
 
     /// Plays what comes before a moment of the drill. Returns whether the run goes on.
@@ -140,16 +153,20 @@ impl<'s, S: System> Playing<'s, S> {
     /// Goes on as the run of another scenario, which has been the same so far, and begins with the same `common` steps.
     pub(super) fn adopt(&mut self, scenario: &'s Scenario, common: usize, options: Options, stop: &'s Stop) {
         (self.scenario, self.seed.1) = (scenario, options.seed.unwrap_or(scenario.seed));
-        self.conductor.levers.adopt(scenario, limited::<S>(options, scenario), stop);
+        self.conductor.levers.adopt(scenario, common, limited::<S>(options, scenario), stop);
         self.conductor.adopt(Script::of(scenario, DISK), common, options.branch);
     }
 
     fn run_to(&mut self, until: Instant) -> Run {
-        if let Some(parting) = parts_at::<S>(self.scenario).filter(|parting| *parting < until) {
-            self.conductor.run_to(parting)?;
+        self.set_up?;
+        // The conductor would fire what is due at moment zero.
+        let mut run_to =
+            |until| if until > Instant::ZERO { self.conductor.run_to(until) } else { Run::Continue(()) };
+        if let Some(parting) = self.parts_at.filter(|parting| *parting < until) {
+            run_to(parting)?;
             self.seed.0.part(self.seed.1);
         }
-        self.conductor.run_to(until)
+        run_to(until)
     }
 
     /// Plays the rest, and judges the run.
@@ -245,6 +262,10 @@ fn after_the_drill<'s, S: System>(
     recover(conductor, phases)?;
     conductor.pass_deadlines()?;
     read_back(conductor, phases.within)?;
+    conductor.levers.enter(Phase::Checks);
+    while !conductor.levers.advance() {
+        conductor.run_to(conductor.levers.now().after(LOOK_EVERY))?;
+    }
     conductor.levers.end_run();
     Run::Continue(())
 }

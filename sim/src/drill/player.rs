@@ -33,7 +33,8 @@ impl<'a, S: Driver> Player<'a, S> {
     ) -> Result<T, Unplayed> {
         if !self.snapshot.as_ref().is_some_and(|snapshot| snapshot.fits(scenario, options)) {
             self.snapshot = None;
-            if !keep.is_zero() {
+            // The set-up of a stack comes before its first moment.
+            if !keep.is_zero() || scenario.is_stack() {
                 self.snapshot = self.system.snapshot(scenario, options, keep.min(scenario.time_limit), stop);
             }
         }

@@ -6,11 +6,14 @@ use firedrill_world::HostIx;
 use serde::de::DeserializeOwned;
 
 use crate::file::{Problems, Report, Table, configured};
+use crate::scenario::stack::Stack;
 use crate::scenario::{Args, Scenario};
 
 /// The configuration of every host, as of now.
 pub(super) struct Settings<C> {
     tables: Vec<Table>,
+    /// Empty unless the file has services.
+    pub(super) stack: Stack,
     /// What nodes are given when they boot.
     pub(super) configs: Arc<Mutex<Vec<C>>>,
     /// Every configuration that a host has from the start, or that a step may give it.
@@ -27,14 +30,19 @@ impl<C: DeserializeOwned + Clone> Settings<C> {
     pub(super) fn new(scenario: &Scenario) -> Result<Self, Report> {
         let mut problems = Problems::default();
         let mut tables = Vec::with_capacity(scenario.hosts.len());
-        for host in &scenario.hosts {
+        let stack = Stack::of(scenario).unwrap_or_default();
+        for (ix, host) in scenario.hosts.iter().enumerate() {
             let mut table = scenario.config.clone();
+            stack.configure(HostIx(ix), &mut table);
             if let Some(own) = scenario.config_for.get(&host.name) {
                 table.merge(own.clone());
             }
             tables.push(table);
         }
-        let configs: Vec<C> = tables.iter().filter_map(|table| configured(table, &mut problems)).collect();
+        let read = |(host, table): (usize, &Table)| {
+            configured(&stack.complete(HostIx(host), table.clone()), &mut problems)
+        };
+        let configs: Vec<C> = tables.iter().enumerate().filter_map(read).collect();
         let mut all: Vec<_> = (0..).map(HostIx).zip(configs.iter().cloned()).collect();
         if problems.is_empty() {
             let mut laid = tables.clone();
@@ -48,12 +56,13 @@ impl<C: DeserializeOwned + Clone> Settings<C> {
                     .filter(|(host, _)| named.is_empty() || named.iter().any(|named| named.0 == *host));
                 for (host, table) in hosts {
                     table.merge(over.clone());
-                    all.extend(configured(table, &mut problems).map(|config| (HostIx(host), config)));
+                    let config = configured(&stack.complete(HostIx(host), table.clone()), &mut problems);
+                    all.extend(config.map(|config| (HostIx(host), config)));
                 }
             }
         }
         let configs = problems.finish(&scenario.files, Some(configs))?;
-        Ok(Self { tables, all, configs: Arc::new(Mutex::new(configs)), problems: Problems::default() })
+        Ok(Self { tables, stack, all, configs: Arc::new(Mutex::new(configs)), problems: Problems::default() })
     }
 
     /// What a step brings its hosts, from their next boot on.
@@ -62,7 +71,7 @@ impl<C: DeserializeOwned + Clone> Settings<C> {
         for host in args.hosts("target") {
             let table = &mut self.tables[host.0];
             table.merge(over.clone());
-            if let Some(config) = configured(table, &mut self.problems) {
+            if let Some(config) = configured(&self.stack.complete(*host, table.clone()), &mut self.problems) {
                 self.configs.lock().unwrap_or_else(PoisonError::into_inner)[host.0] = config;
             }
         }

@@ -9,9 +9,20 @@ use crate::scenario::Scenario;
 pub(crate) const SHARED_BOOT: &str = "shared_boot";
 /// How many do. Programs seed their generators at boot, so a campaign needs many boots too.
 pub(crate) const SEEDS_A_BOOT: u64 = 8;
+/// How many seeds share the set-up of a stack, which costs as much as several drills, and has no faults.
+const SEEDS_A_SETUP: u64 = 1000;
 
 /// Up to when a drill of programs runs as the first seed of its group.
 pub(crate) fn shared_boot(scenario: &Scenario) -> Option<Duration> {
     let Value::Text(text) = &scenario.config.get(SHARED_BOOT)?.node.value else { return None };
-    Some(values::duration(text).ok()?.min(scenario.time_limit)).filter(|until| !until.is_zero())
+    Some(values::duration(text).ok()?.min(scenario.time_limit))
+        .filter(|until| !until.is_zero() && !scenario.is_stack())
+}
+
+/// Up to when a drill of programs runs as another seed, and which that is.
+pub(super) fn shared_luck(scenario: &Scenario, seed: u64) -> Option<(Duration, u64)> {
+    if scenario.is_stack() {
+        return Some((Duration::ZERO, seed - seed % SEEDS_A_SETUP));
+    }
+    shared_boot(scenario).map(|until| (until, seed - seed % SEEDS_A_BOOT))
 }

@@ -1,11 +1,11 @@
 //! A system on the simulator: what a drill pulls, and a look at the cluster after every input.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use firedrill_world::{
-    DiskHealth, Fault, FaultId, HostIx, HostSpec, Instant, Machine, Rng, Seed, Sim, WallTime,
+    DiskHealth, Fault, FaultId, HostIx, HostSpec, Instant, Machine, RequestId, Rng, Seed, Sim, WallTime,
 };
 
 use super::agenda::{Agenda, Place, Task};
@@ -24,6 +24,7 @@ use super::watchdog::Pulse;
 use crate::basis::Basis;
 use crate::clients::{Clients, Reply};
 use crate::inert;
+use crate::orchestrator::{Orchestrator, Phase};
 use crate::outcome::{EntryKind, Violation};
 use crate::scenario::{
     ANSWERS, Action, Claim, ClientLoad, Fact, InvariantRow, Pattern, STAYS_UP, Scenario, StepIx,
@@ -37,6 +38,7 @@ mod basis;
 mod clients;
 mod inside;
 mod judged;
+mod stack;
 
 use self::at_boot::AtBoot;
 pub(super) use self::judged::judged;
@@ -89,6 +91,11 @@ pub(super) struct Simulated<'s, S: System> {
     /// Who has done its work.
     finished: BTreeSet<HostIx>,
     at_boot: AtBoot,
+    orchestrator: Option<Box<dyn Orchestrator<S::Node>>>,
+    /// When the drill began, by the simulator's time.
+    origin: Instant,
+    /// Who has each role, as found out since the last step.
+    roles: BTreeMap<String, Vec<HostIx>>,
     /// See [`Note::Strict`](crate::Note::Strict).
     kinder: Option<&'static str>,
     stop: &'s Stop,
@@ -135,12 +142,17 @@ impl<'s, S: System> Simulated<'s, S> {
             node
         };
         let servers = settings.all.iter().filter(|(_, config)| S::serves_clients(config));
-        let servers: BTreeSet<usize> = servers.map(|(host, _)| host.0).collect();
+        let driver = settings.stack.driver.as_ref();
+        let servers: BTreeSet<usize> = match driver {
+            Some(driver) => driver.servers.iter().map(|host| host.0).collect(),
+            None => servers.map(|(host, _)| host.0).collect(),
+        };
         let clients = S::clients().filter(|_| !servers.is_empty() && scenario.clients.count > 0);
         let traffic = clients.as_ref().map(|clients| {
             let is_eventual = clients.is_eventual || scenario.clients.is_eventual;
             let load = ClientLoad { is_eventual, ..scenario.clients };
-            Traffic::new(load, clients.workload, servers.into_iter().collect(), &seed.fork("clients"))
+            let workload = driver.map_or(clients.workload, |driver| driver.workload);
+            Traffic::new(load, workload, servers.into_iter().collect(), &seed.fork("clients"))
         });
         let mut sim = Sim::new(&hosts, &scenario.net, &seed.fork("engine"), boot);
         if scenario.steps.iter().any(|step| step.action.is("replay_frames")) {
@@ -182,6 +194,9 @@ impl<'s, S: System> Simulated<'s, S> {
             finished: BTreeSet::new(),
             events: Events::new(scenario, options.story),
             at_boot,
+            orchestrator: S::orchestrator(scenario),
+            origin: Instant::ZERO,
+            roles: BTreeMap::new(),
             kinder: None,
             stop,
             is_stopped: false,
@@ -189,7 +204,8 @@ impl<'s, S: System> Simulated<'s, S> {
     }
 
     /// Goes on as the run of another scenario, which has been the same so far.
-    pub(super) fn adopt(&mut self, scenario: &'s Scenario, options: Options, stop: &'s Stop) {
+    pub(super) fn adopt(&mut self, scenario: &'s Scenario, common: usize, options: Options, stop: &'s Stop) {
+        self.events.armed.retain(|step| step.0 < common);
         (self.scenario, self.events.scenario, self.options, self.stop) = (scenario, scenario, options, stop);
     }
 
@@ -215,14 +231,14 @@ impl<'s, S: System> Simulated<'s, S> {
             self.break_off(TIME_GOES_ON.broken(self.now(), fact));
         }
         for (host, id, answer) in std::mem::take(&mut self.watch.answers) {
-            if !matches!(answer, Reply::Refused | Reply::Unknown) {
-                self.events.happened(now, ANSWERS.name, host, &About::Itself);
-            }
             let taken = answer != Reply::Refused || self.sim.machine(host).is_none_or(S::took_request);
-            self.traffic.iter_mut().for_each(|traffic| traffic.answered(id, now, answer.clone(), taken));
+            self.answered(host, id, answer, taken);
         }
         self.note_basis();
         self.tell_events();
+        if !self.watch.events.is_empty() {
+            self.hear_orchestrator();
+        }
         for (host, _) in left {
             self.events.ended(now, host, true);
             let is_excused = self.stopping.contains(&host) || self.watch.refused.contains(&host);
@@ -246,12 +262,32 @@ impl<'s, S: System> Simulated<'s, S> {
         self.weigh();
     }
 
+    /// Takes note, and breaks when the run is over.
+    fn goes_on(&mut self) -> Run {
+        self.take_note();
+        self.is_stopped |= self.stop.is_due_at_turn(self.watch.inputs);
+        let is_over =
+            self.is_stopped || self.events.violation.is_some() || !self.settings.problems.is_empty();
+        if is_over { Run::Break(()) } else { Run::Continue(()) }
+    }
+
+    fn answered(&mut self, host: HostIx, id: RequestId, reply: Reply, taken: bool) {
+        let now = self.now();
+        if !matches!(reply, Reply::Refused | Reply::Unknown) {
+            self.events.happened(now, ANSWERS.name, host, &About::Itself);
+        }
+        if let Some(traffic) = &mut self.traffic {
+            traffic.answered(id, now, reply, taken);
+        }
+    }
+
     /// Takes note of what nodes reported, where it has a name.
     fn tell_events(&mut self) {
+        let now = self.now();
         for (on, event) in &self.watch.events {
             for (row, about) in self.words.vocabulary().events.iter().zip(&self.words.events) {
                 if let Some(about) = about(event) {
-                    self.events.reported(self.sim.now(), row.name, *on, &about);
+                    self.events.reported(now, row.name, *on, &about);
                 }
             }
         }
@@ -264,13 +300,14 @@ impl<'s, S: System> Simulated<'s, S> {
 
     /// The first invariant of this sort that does not hold.
     pub(super) fn check(&mut self, when: When) -> Result<(), Box<Violation>> {
+        let now = self.now();
         let Self { invariants, scenario, sim, watch, checking, .. } = self;
         let cluster = Cluster { scenario, sim, events: &watch.events };
         for invariant in invariants.iter_mut().filter(|invariant| invariant.when == when) {
             *checking = Some(invariant.row);
             (invariant.check)(&cluster).map_err(|seen| {
                 let liveness = when == When::Settled;
-                Box::new(Violation { liveness, ..invariant.row.broken(sim.now(), seen) })
+                Box::new(Violation { liveness, ..invariant.row.broken(now, seen) })
             })?;
         }
         *checking = None;
@@ -279,12 +316,12 @@ impl<'s, S: System> Simulated<'s, S> {
 
     /// Something broke: the run is over.
     pub(super) fn break_off(&mut self, violation: Violation) {
-        self.events.violated(self.sim.now(), violation);
+        self.events.violated(self.now(), violation);
     }
 
     /// A node has panicked, or an invariant that looked at one.
     pub(super) fn panicked(&mut self, panic: Violation) {
-        let at_us = self.sim.now().as_micros();
+        let at_us = self.now().as_micros();
         let panic = Violation { at_us, ..panic };
         self.break_off(match (self.sim.handling(), self.checking) {
             (Some((host, trigger)), _) => {
@@ -304,7 +341,7 @@ impl<'s, S: System> Simulated<'s, S> {
 
     fn note_beliefs(&mut self, host: HostIx) {
         let Some(node) = self.sim.machine(host) else { return };
-        let at_us = self.sim.now().as_micros();
+        let at_us = self.now().as_micros();
         for (row, read) in self.words.vocabulary().facts.iter().zip(&self.words.facts) {
             let belief = inert::line(&read(node).say(|host| self.scenario.name_of(host)));
             let changes = self.beliefs[host.0].entry(row.name).or_default();
@@ -315,28 +352,34 @@ impl<'s, S: System> Simulated<'s, S> {
     }
 
     pub(super) fn tell(&mut self, node: Option<HostIx>, kind: EntryKind, text: impl FnOnce() -> String) {
-        self.events.tell(self.sim.now(), node, kind, text);
+        self.events.tell(self.now(), node, kind, text);
     }
 
     /// The run is over: the last expectations are decided.
     pub(super) fn end_run(&mut self) {
+        let now = self.now();
         let Self { events: Events { expectations, .. }, scenario, words, sim, .. } = self;
-        expectations.end_run(sim.now(), &Nodes { scenario, words, sim });
-        self.events.tell_decisions(self.sim.now());
+        expectations.end_run(now, &Nodes { scenario, words, sim });
+        self.events.tell_decisions(self.now());
     }
 
     /// The drill is over: what had to hold all the time did, or not.
     pub(super) fn end_drill(&mut self) {
-        let now = self.sim.now();
+        let now = self.now();
         let up = self.up();
+        self.enter(Phase::Recovery);
         self.traffic.iter_mut().for_each(|traffic| traffic.end_faults(now, &up));
         let Self { events: Events { expectations, .. }, scenario, words, sim, .. } = self;
-        expectations.end_drill(sim.now(), &Nodes { scenario, words, sim });
-        self.events.tell_decisions(self.sim.now());
+        expectations.end_drill(now, &Nodes { scenario, words, sim });
+        self.events.tell_decisions(self.now());
     }
 
     /// Holds expectations about nodes against what those hold for true now.
     fn weigh(&mut self) {
+        if self.scenario.expects.is_empty() {
+            return;
+        }
+        let now = self.now();
         let Self { events: Events { expectations, .. }, scenario, words, sim, .. } = self;
         let nodes = Nodes { scenario, words, sim };
         let open: Vec<(usize, &Fact)> =
@@ -348,9 +391,9 @@ impl<'s, S: System> Simulated<'s, S> {
             } else {
                 nodes.holds(fact)
             };
-            expectations.weigh(ix, sim.now(), holds, || nodes.testify(fact));
+            expectations.weigh(ix, now, holds, || nodes.testify(fact));
         }
-        self.events.tell_decisions(self.sim.now());
+        self.events.tell_decisions(self.now());
     }
 }
 
@@ -360,19 +403,18 @@ impl<S: System> Levers for Simulated<'_, S> {
     type Task = Turn;
 
     fn now(&self) -> Instant {
-        self.sim.now()
+        self.in_drill(self.sim.now())
     }
 
     fn run_until(&mut self, until: Instant) {
-        self.sim.run_until(until, &mut self.watch);
+        self.sim.run_until(self.origin.after(until.since(Instant::ZERO)), &mut self.watch);
     }
 
     fn look(&mut self, _agenda: &mut Agenda<Turn>) -> Run {
-        self.take_note();
-        self.is_stopped |= self.stop.is_due_at_turn(self.watch.inputs);
-        let is_over =
-            self.is_stopped || self.events.violation.is_some() || !self.settings.problems.is_empty();
-        if is_over { Run::Break(()) } else { Run::Continue(()) }
+        self.goes_on()?;
+        let is_decided =
+            self.stop.decided.is_some_and(|decided| self.events.expectations.are(decided, self.now()));
+        if is_decided { Run::Break(()) } else { Run::Continue(()) }
     }
 
     fn arm(&mut self, step: StepIx) {
@@ -389,8 +431,25 @@ impl<S: System> Levers for Simulated<'_, S> {
         let is = |symbol: &str, host| {
             let own = self.words.symbols.iter().find(|(name, _)| *name == symbol);
             own.zip(self.sim.machine(host)).is_some_and(|((_, is), node)| is(node))
+                || self.roles.get(symbol).is_some_and(|hosts| hosts.contains(&host))
         };
-        Hosts { states: states.collect(), is: &is }.settle(action, rng)
+        Hosts { states: states.collect(), is: &is }.settle_among(
+            action,
+            &|symbol, host| self.may_take(symbol, action, host),
+            rng,
+        )
+    }
+
+    fn knows_targets(&mut self, action: &Action) -> bool {
+        self.find_roles(action)
+    }
+
+    fn spares(&self, action: &Action, host: HostIx) -> bool {
+        self.scenario.is_stack() && !self.settings.stack.admits(action.verb.name, host)
+    }
+
+    fn spares_links(&self, action: &Action, host: HostIx) -> bool {
+        self.settings.stack.keeps_links(action.verb.name, host)
     }
 
     fn fires(
@@ -401,6 +460,7 @@ impl<S: System> Levers for Simulated<'_, S> {
         _agenda: &mut Agenda<Turn>,
     ) {
         self.settings.lay_over(&action.args);
+        self.roles.clear();
         self.tell(None, EntryKind::Fault, text);
         self.last_fault = self.now();
     }
@@ -442,8 +502,11 @@ impl<S: System> Levers for Simulated<'_, S> {
             return;
         }
         if let Some((host, op)) = traffic.turn(client, now) {
-            let sent = self.sim.request(host, clients.request(&op), &mut self.watch);
-            traffic.asked(client, host, op, now, sent.map(|(id, _)| id));
+            let sent = match self.orchestrator.as_mut().filter(|_| self.settings.stack.driver.is_some()) {
+                Some(orchestrator) => orchestrator.request(client, host, &op, &mut self.sim),
+                None => self.sim.request(host, clients.request(&op), &mut self.watch).map(|(id, _)| id),
+            };
+            traffic.asked(client, host, op, now, sent);
         }
         agenda.add(traffic.next_turn(client, now), Turn { client, round });
     }

@@ -8,7 +8,7 @@ use firedrill_world::Instant;
 
 use super::outcome::{Judged, Options};
 use super::play::Playing;
-use super::shared_boot::{SEEDS_A_BOOT, shared_boot};
+use super::shared_boot::{shared_boot, shared_luck};
 use crate::scenario::{Scenario, Start, Step, Window, earliest};
 use crate::stop::Stop;
 use crate::system::{InACopy, System, Words};
@@ -61,13 +61,11 @@ impl<S: System> Snapshot for Held<S> {
         let kept = |options: Options| (options.story, options.trace, options.marks, options.inputs_max);
         let seed = |scenario: &Scenario, options: Options| {
             let seed = options.seed.unwrap_or(scenario.seed);
-            if shared_boot(scenario).is_some_and(|until| until >= self.at) {
-                seed / SEEDS_A_BOOT
-            } else {
-                seed
-            }
+            shared_luck(scenario, seed)
+                .filter(|(until, _)| *until >= self.at)
+                .map_or(seed, |(_, first)| first)
         };
-        alike_until(self.scenario, scenario) >= self.at
+        alike_until(self.scenario, scenario) >= Some(self.at)
             // What would come after the time limit was not put on the agenda.
             && scenario.time_limit <= self.scenario.time_limit
             && kept(options) == kept(self.options)
@@ -100,21 +98,20 @@ fn common_steps(one: &Scenario, other: &Scenario) -> usize {
     one.steps.iter().zip(&other.steps).take_while(|(one, other)| said(one) == said(other)).count()
 }
 
-/// Before which moment the steps behind the `common` ones make no difference.
-pub(crate) fn first_influence(scenario: &Scenario, common: usize) -> Duration {
+/// Before which moment the steps behind the `common` ones make no difference. `None` if a run prepares for one.
+pub(crate) fn first_influence(scenario: &Scenario, common: usize) -> Option<Duration> {
     let moments = earliest(&scenario.steps);
     let influence = |(ix, step): (usize, &Step)| match step.start {
-        // A run prepares for these from its start.
-        _ if step.action.args.config("config").is_some() || step.action.is("replay_frames") => Duration::ZERO,
-        Start::At(at) => at,
-        Start::AfterStep(before, _) => moments[before.0],
-        Start::AfterEvent(..) => ix.checked_sub(1).map_or(Duration::ZERO, |before| moments[before]),
+        _ if step.action.args.config("config").is_some() || step.action.is("replay_frames") => None,
+        Start::At(at) => Some(at),
+        Start::AfterStep(before, _) => Some(moments[before.0]),
+        Start::AfterEvent(..) => Some(ix.checked_sub(1).map_or(Duration::ZERO, |before| moments[before])),
     };
-    scenario.steps.iter().enumerate().skip(common).map(influence).fold(scenario.time_limit, Duration::min)
+    scenario.steps.iter().enumerate().skip(common).map(influence).fold(Some(scenario.time_limit), Option::min)
 }
 
-/// Before which moment two scenarios run alike, given the same luck.
-pub(crate) fn alike_until(one: &Scenario, other: &Scenario) -> Duration {
+/// Before which moment two scenarios run alike, given the same luck. `None` if they do not even begin alike.
+pub(crate) fn alike_until(one: &Scenario, other: &Scenario) -> Option<Duration> {
     let setting = |it: &Scenario| {
         // The deadlines of these expectations end with the time limit.
         let limit = it
@@ -141,6 +138,6 @@ pub(crate) fn alike_until(one: &Scenario, other: &Scenario) -> Duration {
     if setting(one) == setting(other) {
         first_influence(one, common).min(first_influence(other, common))
     } else {
-        Duration::ZERO
+        None
     }
 }

@@ -6,7 +6,11 @@
 
 use firedrill_world::{HostIx, HostState, Rng};
 
+use crate::scenario::stack::ANY_OF;
 use crate::scenario::{Action, Need, Target, Value};
+
+/// Whether a symbol that draws, or means everybody, may take a host.
+type Among<'a> = &'a dyn Fn(&str, HostIx) -> bool;
 
 /// The hosts at the moment a step fires.
 pub struct Hosts<'a> {
@@ -39,32 +43,43 @@ impl Hosts<'_> {
     }
 
     /// Whom a symbol may draw: those up; where the verb wants somebody who is down, those that are.
-    fn urn(&self, need: Need) -> Vec<HostIx> {
+    fn urn(&self, need: Need, is_meant: impl Fn(HostIx) -> bool) -> Vec<HostIx> {
         match need {
             Need::Nothing | Need::Up | Need::Running => self.those(Need::Up),
             Need::Paused | Need::New => self.those(need),
             Need::Booted => {
                 let booted = self.those(Need::Booted);
-                let gone: Vec<HostIx> = booted.iter().copied().filter(|host| self.is_down(*host)).collect();
+                let gone: Vec<HostIx> =
+                    booted.iter().copied().filter(|host| self.is_down(*host) && is_meant(*host)).collect();
                 if gone.is_empty() { self.those(Need::Up) } else { gone }
             }
         }
     }
 
     /// Settles a target. Symbols draw nobody of `taken`.
-    fn resolve(&self, target: &Target, need: Need, taken: &[HostIx], rng: &mut Rng) -> Vec<HostIx> {
+    fn resolve(
+        &self,
+        target: &Target,
+        (need, among): (Need, Among<'_>),
+        taken: &[HostIx],
+        rng: &mut Rng,
+    ) -> Vec<HostIx> {
         let symbol = match target {
             Target::Hosts(hosts) => {
                 return hosts.iter().copied().filter(|&host| self.meets(host, need)).collect();
             }
-            Target::Symbol(symbol) if symbol == "all" => return self.those(need),
+            Target::Symbol(symbol) if symbol == "all" => {
+                return self.those(need).into_iter().filter(|host| among(symbol, *host)).collect();
+            }
             Target::Symbol(symbol) if symbol == "down" => {
                 return self.those(need).into_iter().filter(|host| self.is_down(*host)).collect();
             }
             Target::Symbol(symbol) => symbol.as_ref(),
         };
-        let mut urn = self.urn(need);
+        let mut urn = self.urn(need, |host| among(symbol, host));
+        urn.retain(|host| among(symbol, *host));
         let count = match symbol {
+            any if any.starts_with(ANY_OF) => 1,
             "any" => 1,
             "minority" => urn.len().saturating_sub(1) / 2,
             "majority" => urn.len() / 2 + 1,
@@ -80,13 +95,17 @@ impl Hosts<'_> {
     /// Puts hosts in place of every symbol, and leaves out those that the verb cannot act on. A symbol that stands behind others
     /// draws nobody of them.
     pub fn settle(&self, action: &Action, rng: &mut Rng) -> Action {
+        self.settle_among(action, &|_, _| true, rng)
+    }
+
+    pub(super) fn settle_among(&self, action: &Action, among: Among<'_>, rng: &mut Rng) -> Action {
         let (mut settled, mut taken) = (action.clone(), Vec::new());
         // Both ends of a link: who sends is drawn first, as people write it.
         let mut values: Vec<(&str, &mut Value)> =
             settled.args.0.iter_mut().map(|(key, value)| (*key, value)).collect();
         values.sort_by_key(|(key, _)| *key == "to");
         for target in values.into_iter().flat_map(|(_, value)| value.targets_mut()) {
-            let hosts = self.resolve(target, action.verb.need, &taken, rng);
+            let hosts = self.resolve(target, (action.verb.need, among), &taken, rng);
             taken.extend(&hosts);
             *target = Target::Hosts(hosts);
         }
@@ -120,7 +139,7 @@ mod tests {
 
     fn resolve(hosts: &Hosts<'_>, target: &Target, need: Need, seed: u64) -> Vec<usize> {
         let mut rng = Seed::from_u64(seed).rng();
-        hosts.resolve(target, need, &[], &mut rng).into_iter().map(|host| host.0).collect()
+        hosts.resolve(target, (need, &|_, _| true), &[], &mut rng).into_iter().map(|host| host.0).collect()
     }
 
     #[test]
@@ -162,8 +181,8 @@ mod tests {
     fn a_second_draw_leaves_out_the_first() {
         let hosts = hosts(&[(Up, true), (Up, true)]);
         let mut rng = Seed::from_u64(3).rng();
-        let first = hosts.resolve(&Target::ANY, Need::Nothing, &[], &mut rng);
-        let second = hosts.resolve(&Target::ANY, Need::Nothing, &first, &mut rng);
+        let first = hosts.resolve(&Target::ANY, (Need::Nothing, &|_, _| true), &[], &mut rng);
+        let second = hosts.resolve(&Target::ANY, (Need::Nothing, &|_, _| true), &first, &mut rng);
         assert_ne!(first, second);
         assert_eq!(second.len(), 1);
     }

@@ -2,7 +2,7 @@
 //!
 //! A file may `include` others, by paths relative to itself. Tables merge key by key and the includer wins;
 //! arrays of tables (`[[step]]`, `[[workload]]`, `[[expect]]`) are joined, the included ones first. A file
-//! that is included twice is read once.
+//! that is included twice is read once. `stack` includes a file without what belongs to its own drill.
 //!
 //! Everything downstream reads a [`Node`]: one tree for all files, whose spans say which file they point
 //! into.
@@ -22,6 +22,8 @@ use super::span::{SourceFile, Span};
 
 /// Most files a scenario may be spread over.
 const FILES_MAX: usize = 64;
+/// The keys that a file does not get from its `stack`.
+pub(crate) const OF_A_DRILL: [&str; 5] = ["seed", "step", "expect", "fails", "fuzz"];
 
 /// A value and where it stands.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -177,13 +179,36 @@ impl Files {
     /// One tree over all files.
     pub fn merge(&self, documents: &[DeTable<'_>]) -> Table {
         let mut merged = Table::default();
+        let own = self.included_by(0, documents);
         for &file in &self.order {
             if let Some(document) = documents.get(file) {
                 let len = self.files.get(file).map_or(0, |file| file.text.len());
-                merged.merge(table(document, Span { file, start: 0, end: len.min(1) }));
+                let mut top = table(document, Span { file, start: 0, end: len.min(1) });
+                let is_of_stack =
+                    !own.contains(&file) && documents.iter().any(|file| file.contains_key("stack"));
+                top.entries.retain(|entry| !is_of_stack || !OF_A_DRILL.contains(&&*entry.key));
+                merged.merge(top);
             }
         }
         merged
+    }
+
+    /// A file, and those that `include` leads to from it.
+    fn included_by(&self, file: usize, documents: &[DeTable<'_>]) -> Vec<usize> {
+        let (mut found, mut left) = (Vec::new(), vec![file]);
+        while let Some(file) = left.pop() {
+            let names =
+                documents.get(file).and_then(|document| document.get("include")?.get_ref().as_array());
+            for name in
+                names.into_iter().flat_map(|names| names.iter()).filter_map(|name| name.get_ref().as_str())
+            {
+                let path = normal(&beside(Path::new(&self.files[file].path), name));
+                let included = self.files.iter().position(|other| Path::new(&other.path) == path);
+                left.extend(included.filter(|_| !found.contains(&file)));
+            }
+            found.push(file);
+        }
+        found
     }
 }
 
@@ -214,10 +239,27 @@ impl Gather<'_, '_> {
                     )
                     .help("parsing stopped here; the rest of the file may have more problems");
             }
-            Ok(document) => self.includes(path, file, document.get_ref()),
+            Ok(document) => {
+                self.stack(path, file, document.get_ref());
+                self.includes(path, file, document.get_ref());
+            }
         }
         self.open.pop();
         self.order.push(file);
+    }
+
+    /// A finding names its stack from the working directory, as the stack names its programs, so it can be moved.
+    fn stack(&mut self, path: &Path, file: usize, document: &DeTable<'_>) {
+        let Some(stack) = document.get("stack") else { return };
+        let span = at(file, stack.span());
+        let Some(name) = stack.get_ref().as_str() else {
+            self.problems.add(span, "`stack` wants a path", "not a path").help("write stack = \"shop.toml\"");
+            return;
+        };
+        let near = normal(&beside(path, name));
+        let is_near = near != normal(path) && (self.resolver)(&near).is_ok();
+        let help = "a stack is looked for beside this file, and in the directory in which you call firedrill";
+        self.include(if is_near { &near } else { Path::new(name) }, span, help);
     }
 
     fn includes(&mut self, path: &Path, file: usize, document: &DeTable<'_>) {
@@ -231,7 +273,11 @@ impl Gather<'_, '_> {
         for item in items.iter() {
             let span = at(file, item.span());
             match item.get_ref().as_str() {
-                Some(name) => self.include(&path.parent().unwrap_or(Path::new("")).join(name), span),
+                Some(name) => self.include(
+                    &beside(path, name),
+                    span,
+                    "paths are relative to the file that includes them",
+                ),
                 None => {
                     self.problems.add(span, "`include` wants a list of paths", "not a path");
                 }
@@ -239,7 +285,7 @@ impl Gather<'_, '_> {
         }
     }
 
-    fn include(&mut self, path: &Path, span: Span) {
+    fn include(&mut self, path: &Path, span: Span, help: &str) {
         let path = normal(path);
         if let Some(&known) = self.seen.get(&path) {
             if self.open.contains(&known) {
@@ -264,12 +310,14 @@ impl Gather<'_, '_> {
         match (self.resolver)(&path) {
             Ok(text) => self.add(&path, text),
             Err(error) => {
-                self.problems
-                    .add(span, refusal::reading(&path, &error), "included here")
-                    .help("paths are relative to the file that includes them");
+                self.problems.add(span, refusal::reading(&path, &error), "included here").help(help);
             }
         }
     }
+}
+
+fn beside(file: &Path, name: &str) -> PathBuf {
+    file.parent().unwrap_or(Path::new("")).join(name)
 }
 
 /// The path without `.` and, where a folder comes before it, `..`; symbolic links are not followed.

@@ -23,6 +23,7 @@ use std::io;
 use std::path::Path;
 
 pub use de::configured;
+pub(crate) use document::OF_A_DRILL;
 pub use document::{Entry, Files, Node, Resolver, Table, Value, at};
 pub use fields::{
     Fields, entry_table, id, list, misplaced, mistyped, out_of_range, place_of, suggestion, text, texts,

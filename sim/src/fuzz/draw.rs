@@ -12,7 +12,7 @@ use firedrill_world::{HostIx, Rng, Seed};
 use crate::file::{Form, Key, Span, Table};
 use crate::scenario::{
     ANSWERS, Act, Action, Pattern, Scenario, SettingRow, Severe, Start, Step, Subject, Target, Value, Verb,
-    Vocabulary,
+    Vocabulary, is_for_programs,
 };
 
 /// Fewest and most faults, those that bring a node back aside.
@@ -26,10 +26,6 @@ const CALM_MS: u64 = 5_000;
 const SEVERE: [&str; 3] = ["disk_error", "corrupt_file", "truncate_file"];
 /// The verbs after which a node is down.
 pub(crate) const GOES_DOWN: [&str; 3] = ["kill", "stop", "crash"];
-
-pub(super) fn is_for_programs(words: &Vocabulary) -> bool {
-    words.verb("fail_sync").is_some()
-}
 
 /// Whether a node may give up after this verb, as many do when their disk fails.
 pub(super) fn may_give_up(verb: &str) -> bool {
@@ -49,6 +45,7 @@ pub(super) fn is_drawn(verb: &Verb, words: &Vocabulary) -> bool {
     let survives = |severe| words.survives.contains(&severe);
     match verb.name {
         "restart" | "add_node" => false,
+        "run" if is_for_programs(words) => false,
         "corrupt_frames" => survives(Severe::CorruptMessages),
         "replay_frames" => survives(Severe::ReplayedMessages),
         name if SEVERE.contains(&name) && is_for_programs(words) => false,
@@ -227,7 +224,10 @@ impl Draw<'_> {
             return;
         }
         let answers = self.words.event(ANSWERS.name).filter(|_| step.action.is("kill"));
-        let event = answers.unwrap_or_else(|| self.one_of(&self.words.events));
+        let mut events = self.words.events.clone();
+        // Most programs never have these.
+        events.retain(|event| !is_for_programs(self.words) || !["asserts", "ran"].contains(&event.name));
+        let event = answers.unwrap_or_else(|| self.one_of(&events));
         let delay = if self.one_in(2).is_some() { Duration::ZERO } else { self.span(1, 3) };
         let about = if event.has_text { Subject::Text(String::new()) } else { Subject::Any };
         step.start = Start::AfterEvent(Pattern { event: event.name, about, on: None }, delay);

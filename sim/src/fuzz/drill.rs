@@ -4,11 +4,12 @@ use std::time::Duration;
 
 use firedrill_world::{LinkSpec, Seed};
 
-use super::draw::{Draw, at, calm_ms, in_order, is_for_programs, may_end_below_quorum, may_give_up};
-use super::programs;
+use super::draw::{Draw, at, calm_ms, in_order, may_end_below_quorum, may_give_up};
+use super::{programs, stack};
 use crate::file::Table;
+use crate::scenario::stack::Stack;
 use crate::scenario::{
-    Action, CHECKED, ClientLoad, Host, Scenario, Start, Step, Target, Vocabulary, made_up,
+    Action, CHECKED, ClientLoad, Host, Scenario, Start, Step, Target, Vocabulary, is_for_programs, made_up,
 };
 
 /// Fewest and most hosts of a drawn drill.
@@ -45,7 +46,11 @@ pub(crate) fn drawn(seed: u64, words: &Vocabulary, like: Option<&Scenario>) -> S
     };
     scenario.time_limit = Duration::from_millis(limit_ms);
     let mut calm_ms = calm_ms(limit_ms);
-    if is_for_programs(words) {
+    let stack = Stack::of(&scenario);
+    if stack.is_some() {
+        // It is whole when the drill begins.
+        calm_ms /= 5;
+    } else if is_for_programs(words) {
         let calm = programs::share_boot(&mut scenario, Duration::from_millis(calm_ms));
         calm_ms = u64::try_from(calm.as_millis()).unwrap_or(u64::MAX).min(limit_ms - limit_ms / 10);
     }
@@ -58,13 +63,17 @@ pub(crate) fn drawn(seed: u64, words: &Vocabulary, like: Option<&Scenario>) -> S
     // The first step has its moment: an event that it waited for would come before the cluster is whole.
     scenario.steps.iter_mut().skip(1).for_each(|step| draw.aim(step));
     // These wait for no event, which may never come.
-    for step in in_order(in_turn.unwrap_or_default()) {
+    let commands = stack.iter().flat_map(|stack| stack::commands(stack, seed, words, (calm_ms, limit_ms)));
+    for step in in_order(in_turn.into_iter().flatten().chain(commands).collect()) {
         let is_later = |other: &Step| matches!((&other.start, &step.start), (Start::At(other), Start::At(own)) if other > own);
         let place = scenario.steps.iter().position(is_later).unwrap_or(scenario.steps.len());
         scenario.steps.insert(place, step);
     }
+    stack.iter().for_each(|stack| stack::aim(&mut scenario, stack, words));
     end_in_time(&mut scenario, words);
-    if let Some(restart) = words.verb("restart").filter(|_| may_end_below_quorum(&scenario, words)) {
+    if stack.is_some() {
+        stack::bring_back(&mut scenario, words);
+    } else if let Some(restart) = words.verb("restart").filter(|_| may_end_below_quorum(&scenario, words)) {
         let again = Action::new(restart).with("target", Target::DOWN);
         scenario.steps.push(at(Duration::from_millis(limit_ms - 1), again));
     }

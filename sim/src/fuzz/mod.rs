@@ -5,6 +5,7 @@ mod draw;
 mod drill;
 mod programs;
 mod spare;
+mod stack;
 mod timed;
 
 pub use self::campaign::{Found, Limits, Pace, Played, Progress, campaign, campaign_with};
@@ -13,4 +14,5 @@ pub(crate) use self::draw::{GOES_DOWN, may_end_below_quorum};
 pub use self::drill::draw;
 pub(crate) use self::drill::drawn;
 pub(crate) use self::spare::spare;
+pub(crate) use self::stack::fit_to_stack;
 pub(crate) use self::timed::Timed;

@@ -10,7 +10,7 @@ use crate::scenario::{Action, Scenario, Start, Target, Vocabulary};
 
 /// Aims the faults that end a program away from the `spared` hosts. Targets become names, so that the drill is still a file.
 pub(crate) fn spare(drill: &mut Scenario, spared: &[HostIx], words: &Vocabulary) {
-    let Some(restart) = words.verb("restart") else { return };
+    let Some(restart) = words.verb("restart").filter(|_| !drill.is_stack()) else { return };
     let hosts = drill.hosts.len();
     let last = |target| {
         at(

@@ -16,6 +16,8 @@ mod net;
 mod read;
 mod scene;
 mod scope;
+#[doc(hidden)]
+pub mod stack;
 mod steps;
 mod values;
 mod verb;
@@ -40,6 +42,7 @@ pub use model::{
 };
 pub use net::{NET, net, write_net};
 pub use read::TOP;
+pub(crate) use read::{is_for_programs, top};
 pub use scene::{Ids, Scene, within_limit};
 pub use scope::HOSTS_MAX;
 pub use steps::{STEP, Steps, earliest, ids, steps};

@@ -10,10 +10,11 @@ use super::hosts::{NODES, hosts};
 use super::model::{Host, Scenario};
 use super::net::{NET, net};
 use super::scope::Scope;
+use super::stack;
 use super::steps::{STEP, Steps, ids, steps};
 use super::words::{NO_PANIC, TIME_GOES_ON, Vocabulary};
 use crate::file::{
-    Fields, Files, Form, Key, Kind, Problems, Table, entry_table, key, need, suggestion, text,
+    Fields, Files, Form, Key, Kind, Problems, Table, Value, entry_table, key, need, suggestion, text,
 };
 
 /// The top of a scenario file.
@@ -57,27 +58,56 @@ const LIVENESS: &[Key] = &[key(
 /// The seed of a scenario that names none.
 pub(super) const SEED_DEFAULT: u64 = 1;
 
+pub(crate) fn is_for_programs(words: &Vocabulary) -> bool {
+    words.verb("fail_sync").is_some()
+}
+
+/// The top of a file with these words.
+pub(crate) fn top(words: &Vocabulary) -> &'static [Key] {
+    if is_for_programs(words) { &stack::TOP_OF_PROGRAMS } else { TOP }
+}
+
 /// Reads and checks everything.
 pub(super) fn scenario(files: &Files, words: &Vocabulary, problems: &mut Problems) -> Option<Scenario> {
     let merged = files.merge(&files.documents());
-    let top = Fields::open(&merged, TOP, "a scenario", merged.span, problems);
+    let top = Fields::open(&merged, top(words), "a scenario", merged.span, problems);
     let name = top.id("name", problems);
     let about = top.text("about", problems);
     let seed = top.count("seed", problems).unwrap_or(SEED_DEFAULT);
     let time_limit = top.period("time_limit", problems);
-    let (hosts, later) = hosts(&top, words, problems);
+    let sections = stack::sections(&merged).filter(|_| is_for_programs(words));
+    let mut stack = sections.as_ref().map(|sections| stack::read(sections, problems)).unwrap_or_default();
+    let (mut hosts, later) = hosts(&top, words, problems);
+    if let Some(nodes) = top.entry("nodes").filter(|_| !stack.hosts.is_empty()) {
+        problems
+            .add(nodes.key_span, "[nodes] and the services both say which hosts there are", "one too many")
+            .help("leave out [nodes]; a service has `replicas`");
+    } else if is_for_programs(words) && sections.is_none() && top.entry("nodes").is_none() {
+        problems
+            .add(merged.span, "a scenario needs `nodes`", "`nodes` is missing")
+            .help("write [nodes] with count = 3, or a [service.NAME] for each part of a stack");
+    }
+    hosts.splice(
+        ..0,
+        stack.hosts.iter().map(|(name, _)| Host { name: name.clone(), from_start: true, wall_offset_us: 0 }),
+    );
+    let config_for = config_for(&top, &hosts, problems);
+    stack.read_faults_of_hosts(&config_for, problems);
     let tables = top.tables("step", problems);
     let names = hosts.iter().map(|host| host.name.clone()).collect();
-    let scope = Scope { words, hosts: names, later, steps: ids(&tables, problems), time_limit };
+    let scope = Scope { words, hosts: names, stack, later, steps: ids(&tables, problems), time_limit };
     let Steps { steps, earliest, .. } = steps(&tables, &scope, problems);
     let expects = expects(&top, &scope, &earliest, problems);
-    let config = top.table("config", problems).map(|(_, table)| table.clone()).unwrap_or_default();
+    let mut config = top.table("config", problems).map(|(_, table)| table.clone()).unwrap_or_default();
+    if let Some(sections) = sections {
+        config.merge(stack::table(sections.span, [(stack::SECTIONS, Value::Table(sections))]));
+    }
     let Demands { fails, campaign, .. } = Demands::read(&top, &invariants(words), problems);
     Some(Scenario {
         net: net(&top, problems),
         clients: clients(&top, words.clients, problems),
         config,
-        config_for: config_for(&top, &hosts, problems),
+        config_for,
         off: off(&top, words, problems),
         settle_within: settle_within(&top, problems),
         fails,
@@ -118,7 +148,9 @@ fn off(top: &Fields<'_>, words: &Vocabulary, problems: &mut Problems) -> BTreeMa
     let mut off = BTreeMap::new();
     for entry in &reasons.entries {
         let name = entry.key.as_str();
-        if [NO_PANIC.name, TIME_GOES_ON.name].contains(&name) {
+        if [NO_PANIC.name, TIME_GOES_ON.name].contains(&name)
+            || name == stack::SETUP.name && is_for_programs(words)
+        {
             problems
                 .add(entry.key_span, format!("`{name}` cannot be turned off"), "this ends the run")
                 .help(format!("for a defect that you know, write fails = \"{name}\" at the top of the file"));

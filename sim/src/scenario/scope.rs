@@ -8,6 +8,7 @@ use super::args::Target;
 use super::claim::claim;
 use super::model::{Fact, Pattern, Subject};
 use super::scene::{Ids, Scene};
+use super::stack::Stack;
 use super::values::Names;
 use super::verb::Verb;
 use super::words::Vocabulary;
@@ -24,6 +25,8 @@ pub(super) struct Scope<'s> {
     pub(super) words: &'s Vocabulary,
     /// The names of the hosts.
     pub(super) hosts: Vec<String>,
+    /// Empty unless the file has services.
+    pub(super) stack: Stack,
     /// Those that only a step starts, with the places of their names.
     pub(super) later: Vec<(HostIx, Span)>,
     pub(super) steps: Ids,
@@ -36,7 +39,7 @@ impl Scope<'_> {
         let found = self.hosts.iter().position(|host| host == name).map(HostIx);
         if found.is_none() && !self.hosts.is_empty() {
             let known = || self.hosts.iter().map(String::as_str);
-            if self.words.symbol(name).is_some() {
+            if self.words.symbol(name).is_some() || self.stack.role(name).is_some() {
                 problems
                     .add(span, format!("the symbol `{name}` is not allowed here"), "a host's name is needed")
                     .help(format!("the hosts are {}", list(known())));
@@ -59,11 +62,12 @@ impl Names for Scope<'_> {
         let names = texts(entry, Kind::HOSTS, true, problems)?;
         let mut hosts = Vec::with_capacity(names.len());
         for (name, span) in names {
-            match self.host(name, span, problems) {
-                Some(host) if hosts.contains(&host) => {
-                    problems.add(span, format!("`{name}` is named twice"), "once more");
-                }
-                found => hosts.extend(found),
+            let replicas = self.stack.service(name).map(|service| service.hosts.clone());
+            let found = replicas.unwrap_or_else(|| Vec::from_iter(self.host(name, span, problems)));
+            if found.iter().any(|host| hosts.contains(host)) {
+                problems.add(span, format!("`{name}` is named twice"), "once more");
+            } else {
+                hosts.extend(found);
             }
         }
         Some(hosts)
@@ -87,8 +91,20 @@ impl Names for Scope<'_> {
         if let Some(host) = self.hosts.iter().position(|host| host == text) {
             return Some(Target::Hosts(vec![HostIx(host)]));
         }
+        if let Some(service) = self.stack.service(text) {
+            return Some(Target::Hosts(service.hosts.clone()));
+        }
+        let of_stack = self.stack.symbols();
+        if of_stack.contains(text) {
+            return Some(Target::Symbol(text.clone().into()));
+        }
         if !self.hosts.is_empty() {
-            let symbols = self.words.symbols.iter().map(|symbol| symbol.name);
+            let symbols = self
+                .words
+                .symbols
+                .iter()
+                .map(|symbol| symbol.name)
+                .chain(of_stack.iter().map(String::as_str));
             let known = || self.hosts.iter().map(String::as_str).chain(symbols.clone());
             problems
                 .add(entry.node.span, format!("unknown host `{text}`"), "neither a host nor a symbol")

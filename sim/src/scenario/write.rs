@@ -8,11 +8,22 @@ use super::clients::write_clients;
 use super::model::{Campaign, Expect, Fact, Moment, Pattern, Scenario, Start, Step, StepIx, Subject, Window};
 use super::net::write_net;
 use super::read::SEED_DEFAULT;
-use crate::file::{Page, Table, Written as Text, bare};
+use super::stack::{self, SECTIONS};
+use crate::file::{Page, Table, Value, Written as Text, bare};
 
 impl Scenario {
     /// The scenario as a file that begins with this comment, `# ` before each of its lines.
     pub fn to_toml(&self, comment: &str) -> String {
+        self.write(comment, None)
+    }
+
+    /// The same for a drill that differs from the file that it was drawn or shrunk from only in what it does. A stack is named,
+    /// so that a fix of it reaches the drill.
+    pub(crate) fn to_finding(&self, comment: &str) -> String {
+        self.write(comment, stack::source(&self.files).filter(|_| self.is_stack()))
+    }
+
+    fn write(&self, comment: &str, stack: Option<&str>) -> String {
         let mut page = Page::default();
         page.comment(comment);
         page.entry("name", &Text::text(&self.name));
@@ -22,20 +33,9 @@ impl Scenario {
         }
         page.entry("time_limit", &Text::duration(self.time_limit));
         self.fails.iter().for_each(|invariant| page.entry("fails", &Text::text(invariant)));
-        self.write_nodes(&mut page);
-        write_table("config", &self.config, &mut page);
-        for (host, table) in &self.config_for {
-            write_table(&format!("config_for.{}", bare(host)), table, &mut page);
-        }
-        write_net(&self.net, &mut page);
-        write_clients(&self.clients, &mut page);
-        if !self.off.is_empty() {
-            page.section("[oracles.off]");
-            self.off.iter().for_each(|(name, reason)| page.entry(&bare(name), &Text::text(reason)));
-        }
-        if let Some(within) = self.settle_within {
-            page.section("[liveness]");
-            page.entry("settle_within", &Text::duration(within));
+        match stack {
+            Some(path) => page.entry("stack", &Text::text(path)),
+            None => self.write_setting(&mut page),
         }
         if let Some(Campaign { seeds, finds }) = &self.campaign {
             page.section("[fuzz]");
@@ -45,6 +45,30 @@ impl Scenario {
         (0..self.steps.len()).for_each(|ix| self.write_step(ix, &mut page));
         self.expects.iter().for_each(|expect| self.write_expect(expect, &mut page));
         page.finish()
+    }
+
+    fn write_setting(&self, page: &mut Page) {
+        let mut config = self.config.clone();
+        config.entries.retain(|entry| entry.key != SECTIONS);
+        if let Some(Value::Table(sections)) = self.config.get(SECTIONS).map(|entry| &entry.node.value) {
+            stack::write_sections(sections, page);
+        } else {
+            self.write_nodes(page);
+        }
+        write_table("config", &config, page);
+        for (host, table) in &self.config_for {
+            write_table(&format!("config_for.{}", bare(host)), table, page);
+        }
+        write_net(&self.net, page);
+        write_clients(&self.clients, page);
+        if !self.off.is_empty() {
+            page.section("[oracles.off]");
+            self.off.iter().for_each(|(name, reason)| page.entry(&bare(name), &Text::text(reason)));
+        }
+        if let Some(within) = self.settle_within {
+            page.section("[liveness]");
+            page.entry("settle_within", &Text::duration(within));
+        }
     }
 
     fn write_nodes(&self, page: &mut Page) {

@@ -180,7 +180,7 @@ pub(crate) fn search<S: Driver>(
         wanted.is(scenario, &judged).then_some(judged.outcome)
     };
     let play = |scenario: &Scenario| play_until(scenario, stop);
-    let keep_nodes = limits.keep_nodes || S::HAS_FIXED_HOSTS;
+    let keep_nodes = limits.keep_nodes || S::HAS_FIXED_HOSTS || scenario.is_stack();
     let is_slow = S::isolation().is_some();
     let fails_at = is_slow.then(|| fails_at(&first.outcome));
     let patience = patience(&first.outcome).filter(|_| is_slow);
@@ -200,7 +200,14 @@ pub(crate) fn search<S: Driver>(
                             && patience.is_none_or(|patience| aftermath(&judged.outcome) < patience)
                     };
                     player
-                        .play(&hurried, (options, &until_decided), alike_until(candidate, least), tell)
+                        .play(
+                            &hurried,
+                            (options, &until_decided),
+                            alike_until(candidate, least)
+                                .filter(|_| !candidate.is_stack())
+                                .unwrap_or_default(),
+                            tell,
+                        )
                         .unwrap_or(false)
                 })
         };

@@ -93,8 +93,10 @@ fn end_by(scenario: &mut Scenario, end: Duration) {
     moments_mut(scenario, &mut |moment| *moment = end.min(*moment));
 }
 
-const fn no_clients(scenario: &mut Scenario) {
-    scenario.clients = ClientLoad { count: 0, ..ClientLoad::USUAL };
+fn no_clients(scenario: &mut Scenario) {
+    if !scenario.is_stack() {
+        scenario.clients = ClientLoad { count: 0, ..ClientLoad::USUAL };
+    }
 }
 
 /// What there is to try in a stage.
@@ -144,6 +146,10 @@ fn simpler(scenario: &Scenario, verbs: &[&'static Verb]) -> Vec<Edit<Scenario>> 
     }
     for host in scenario.config_for.clone().into_keys() {
         edits.push(Box::new(move |scenario| drop(scenario.config_for.remove(&host))));
+    }
+    // A finding takes all that from its stack's file.
+    if scenario.is_stack() {
+        edits.clear();
     }
     for (ix, step) in scenario.steps.iter().enumerate() {
         edits.push(Box::new(move |scenario| scenario.steps[ix].lasts = None));

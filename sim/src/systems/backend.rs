@@ -80,9 +80,25 @@ impl<S: Driver> Backend for Systems<S> {
         for file in request.corpus {
             let mut drill = self.read(file, request.settings)?;
             // The campaign is about today's program and settings, not about those of the night that kept the file.
-            if let Some(Scenario { mut config, off, files, .. }) =
-                like.clone().filter(|_| steer::is_generated(&file.path))
-            {
+            let like = like.clone().filter(|_| steer::is_generated(&file.path));
+            if let Some(like) = like.clone().filter(|like| like.is_stack() || drill.is_stack()) {
+                let Scenario { name, about, seed, time_limit, steps, expects, hosts, .. } = drill;
+                // Its steps are for other hosts.
+                if hosts != like.hosts {
+                    continue;
+                }
+                drill = Scenario {
+                    name,
+                    about,
+                    seed,
+                    time_limit,
+                    steps,
+                    expects,
+                    fails: None,
+                    campaign: None,
+                    ..like
+                };
+            } else if let Some(Scenario { mut config, off, files, .. }) = like {
                 // That is a part of its luck.
                 config.entries.retain(|entry| entry.key != SHARED_BOOT);
                 config.entries.extend(drill.config.get(SHARED_BOOT).cloned());

@@ -9,7 +9,7 @@ use super::drill::Loaded;
 use crate::backend::{Drill, Halt};
 use crate::campaign::{Coverage, Draws, Kept, Reach, Report, Tested, Tester};
 use crate::drill::{Driver, Judged, Options, Player, Random, first_influence, shared_boot, words};
-use crate::fuzz::{may_end_below_quorum, spare};
+use crate::fuzz::{fit_to_stack, may_end_below_quorum, spare};
 use crate::outcome::Failure;
 use crate::scenario::{CHECKED, Demands, Fact, Pattern, Scenario, Vocabulary};
 use crate::steer::{self, Drills, Outline, Reached, reached};
@@ -108,7 +108,9 @@ impl<S: Driver> Drills for RandomDrills<S> {
             campaign: None,
             ..drill.clone()
         };
-        if !self.spared.is_empty() {
+        if self.has_setup() {
+            fit_to_stack(&mut drill, words);
+        } else if !self.spared.is_empty() {
             spare(&mut drill, &self.spared, words);
         } else if may_end_below_quorum(&drill, words) {
             return None;
@@ -146,7 +148,8 @@ impl<S: Driver> Draws for RandomDrills<S> {
         let mut player = Player::new(&self.system);
         Box::new(move |seed, drill, for_corpus, stop| {
             let (with_goals, options) = self.prepared(drill, for_corpus);
-            let booted = shared_boot(drill).unwrap_or_default().min(first_influence(drill, 0));
+            let booted =
+                shared_boot(drill).unwrap_or_default().min(first_influence(drill, 0).unwrap_or_default());
             Ok(player.play(&with_goals, (options, stop), booted, |judged| {
                 self.tested(seed, drill, for_corpus, judged)
             })?)
@@ -163,5 +166,9 @@ impl<S: Driver> Draws for RandomDrills<S> {
 
     fn apart(&self) -> Option<Apart> {
         S::isolation()
+    }
+
+    fn has_setup(&self) -> bool {
+        self.like.as_ref().is_some_and(Scenario::is_stack)
     }
 }

@@ -51,6 +51,10 @@ impl<S: Driver> Drill for Loaded<S> {
         self.scenario.to_toml("")
     }
 
+    fn finding(&self) -> String {
+        self.scenario.to_finding("")
+    }
+
     fn play(&self, play: &Play) -> Result<Outcome, Halt> {
         let Play { seed, story, trace, record, .. } = *play;
         let options = Options { seed, story: story || record, trace, marks: record, ..Options::default() };
@@ -119,7 +123,7 @@ impl<S: Driver> Drill for Loaded<S> {
             (false, true) => Ended::Stopped,
             (false, false) => Ended::RunsMax,
         };
-        let text = small.to_toml(&comment);
+        let text = small.to_finding(&comment);
         let drill = Arc::new(Self::new(self.system.clone(), small));
         Ok(Some(Shrunk { drill, text, flags: String::new(), runs: shrunk.runs, ended }))
     }

@@ -4,14 +4,14 @@ use std::io::{self, Write};
 
 use crate::drill::Driver;
 use crate::file::{Form, Key};
-use crate::scenario::TOP;
+use crate::scenario::top;
 
 /// A title, and rows of a word and what it means.
 type Section = (String, Vec<(&'static str, &'static str)>);
 
 pub(super) fn list<S: Driver>(out: &mut dyn Write) -> io::Result<()> {
     let words = S::vocabulary();
-    for (title, rows) in tables() {
+    for (title, rows) in tables(top(&words)) {
         section(&title, &rows, out)?;
     }
     section("[config] and [config_for.HOST]", S::settings(), out)?;
@@ -28,9 +28,12 @@ pub(super) fn list<S: Driver>(out: &mut dyn Write) -> io::Result<()> {
 }
 
 /// The keys of a file and of each of its tables.
-fn tables() -> Vec<Section> {
+fn tables(top: &'static [Key]) -> Vec<Section> {
     let keys = |keys: &'static [Key]| rows(keys, |key| (key.name, key.doc));
     let table = |key: &'static Key| {
+        if let Form::Named(each) = key.kind.form {
+            return (format!("[{}.NAME]", key.name), keys(each.keys()));
+        }
         let name = if let Form::Tables(_) = key.kind.form {
             format!("[[{}]]", key.name)
         } else {
@@ -38,7 +41,7 @@ fn tables() -> Vec<Section> {
         };
         (name, keys(key.kind.keys()))
     };
-    std::iter::once(("A file".to_owned(), keys(TOP))).chain(TOP.iter().map(table)).collect()
+    std::iter::once(("A file".to_owned(), keys(top))).chain(top.iter().map(table)).collect()
 }
 
 fn rows<T>(of: &[T], row: impl Fn(&T) -> (&'static str, &'static str)) -> Vec<(&'static str, &'static str)> {

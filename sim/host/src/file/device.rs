@@ -1,13 +1,14 @@
 //! Character devices: those that keep nothing, and the console, whose lines go into the story of a drill.
 
 use std::cell::RefCell;
+use std::collections::BTreeMap;
 
 use rustix::io::Errno;
 
 use super::{File, OpenFile, Style};
-use crate::abi::OUT;
+use crate::abi::{OUT, Tid};
 use crate::fs::{Device, Pin};
-use crate::kernel::{Channel, Kernel, Place};
+use crate::kernel::{Channel, Kernel, Outlet, Place};
 
 pub(crate) struct Special {
     pub(crate) device: Device,
@@ -24,7 +25,11 @@ impl File for Special {
         Ok(match self.device {
             Device::Random => k.random_bytes(room),
             Device::Zero | Device::Full => vec![0; room],
-            Device::Null | Device::Terminal | Device::Pseudoterminals | Device::Absent => Vec::new(),
+            Device::Null
+            | Device::Assertions
+            | Device::Terminal
+            | Device::Pseudoterminals
+            | Device::Absent => Vec::new(),
         })
     }
 
@@ -41,15 +46,22 @@ impl File for Special {
     }
 }
 
-/// Standard output or standard error of a node.
-#[derive(Default)]
+/// Standard output or standard error of a node or a job, or the file of assertions.
 pub(crate) struct Console {
-    line: RefCell<Vec<u8>>,
+    pub(crate) outlet: Outlet,
+    /// Unfinished lines. An SDK may write an assertion in pieces, so there each thread has its own.
+    lines: RefCell<BTreeMap<Option<Tid>, Vec<u8>>>,
+}
+
+impl Console {
+    pub(crate) fn to(outlet: Outlet) -> Self {
+        Self { outlet, lines: RefCell::default() }
+    }
 }
 
 impl File for Console {
     fn style(&self) -> Style {
-        Style::Stream
+        if self.outlet == Outlet::Assertions { Style::Seekable } else { Style::Stream }
     }
 
     fn name(&self) -> String {
@@ -62,11 +74,12 @@ impl File for Console {
 
     fn write(&self, k: &mut Kernel, _: &OpenFile, data: &[u8], _: Option<u64>) -> Result<usize, Errno> {
         k.count_output(data.len());
+        let mut lines = self.lines.borrow_mut();
+        let line = lines.entry((self.outlet == Outlet::Assertions).then_some(k.current.tid)).or_default();
         for part in data.split_inclusive(|byte| *byte == b'\n') {
-            self.line.borrow_mut().extend(part);
-            if part.ends_with(b"\n") {
-                let line = self.line.take();
-                k.print(String::from_utf8_lossy(&line[..line.len() - 1]).into_owned());
+            line.extend(part);
+            if line.pop_if(|last| *last == b'\n').is_some() {
+                k.emit(self.outlet, &std::mem::take(line));
             }
         }
         Ok(data.len())
@@ -86,9 +99,11 @@ impl File for Console {
 
     /// Last words need no end of line.
     fn release(&self, k: &mut Kernel) {
-        let line = self.line.take();
-        if !line.is_empty() {
-            k.print(String::from_utf8_lossy(&line).into_owned());
+        for line in self.lines.take().into_values().filter(|line| !line.is_empty()) {
+            // An assertion that a signal has cut short is no mistake of the program.
+            if self.outlet != Outlet::Assertions || line.ends_with(b"}}") {
+                k.emit(self.outlet, &line);
+            }
         }
     }
 }

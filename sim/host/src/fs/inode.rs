@@ -37,6 +37,8 @@ pub(crate) enum Device {
     Random,
     /// `/dev/tty`: no process has a terminal.
     Terminal,
+    /// What is written there goes to the drill at once, beyond the reach of any fault.
+    Assertions,
     /// `/dev/ptmx`
     Pseudoterminals,
     /// A device of the real machine, which others use.
@@ -52,7 +54,7 @@ impl Device {
             Self::Random => 0x109,
             Self::Terminal => 0x500,
             Self::Pseudoterminals => 0x502,
-            Self::Absent => 0,
+            Self::Assertions | Self::Absent => 0,
         }
     }
 }

@@ -401,6 +401,11 @@ impl FileSystem {
         self.journal.ended_at = Some(self.now);
     }
 
+    /// Takes that back.
+    pub(crate) const fn stay_up(&mut self) {
+        self.journal.ended_at = None;
+    }
+
     /// Programs start. Returns what is lost, if the power was gone. Otherwise the machine has written back what is old enough.
     pub(crate) fn start(&mut self, promises: Promises, rng: &mut firedrill_world::Rng) -> Loss {
         match self.journal.ended_at.take() {

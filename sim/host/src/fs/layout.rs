@@ -13,6 +13,13 @@ pub(crate) const USER: u32 = 1000;
 /// names is a second way to a real directory, from the working directory upwards, so `..` leads where it does outside.
 pub(crate) const ALIASES: [&str; 5] = ["_cwd", "_1", "_2", "_3", "drill"];
 
+pub(crate) fn working_directory() -> String {
+    ALIASES.iter().rev().fold(String::new(), |path, name| format!("{path}/{name}"))
+}
+
+/// Where programs write their assertions.
+pub(crate) const ASSERTIONS: &str = "/dev/assertions/sdk.jsonl";
+
 const DEVICES: [(&str, Device); 7] = [
     ("null", Device::Null),
     ("zero", Device::Zero),
@@ -65,11 +72,12 @@ impl FileSystem {
         for (name, device) in DEVICES {
             self.install(&Path::new("/dev").join(name), Body::Device(device), 0o666);
         }
+        self.install(Path::new(ASSERTIONS), Body::Device(Device::Assertions), 0o666);
         self.mount_volatile();
         for (path, target) in LINKS {
             self.install(Path::new(path), Body::Symlink(target.into()), 0o777);
         }
-        let home = ALIASES.iter().rev().fold(String::new(), |path, name| format!("{path}/{name}"));
+        let home = working_directory();
         let passwd = accounts("/etc/passwd") + &format!("drill:x:{USER}:{USER}::{home}:/bin/sh\n");
         let group = accounts("/etc/group") + &format!("drill:x:{USER}:\n");
         for (path, text) in TEXTS.into_iter().chain([("/etc/passwd", &*passwd), ("/etc/group", &*group)]) {

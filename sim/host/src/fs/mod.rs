@@ -27,7 +27,7 @@ pub(crate) use self::data::{Data, Page};
 pub(crate) use self::inode::{Body, Device, Directory, Ino, Inode, Name, Pin};
 use self::journal::Journal;
 pub(crate) use self::journal::{Loss, Promises, Sync};
-pub(crate) use self::layout::{ALIASES, USER};
+pub(crate) use self::layout::{ALIASES, ASSERTIONS, USER, working_directory};
 use crate::abi::{Nanos, PAGE, Stat, require};
 
 /// An open file of the real machine, and what tells it from all others.
@@ -93,6 +93,8 @@ pub(crate) struct FileSystem {
     has_started: bool,
     /// Whether a drill has damaged a file.
     pub(crate) is_damaged: bool,
+    /// Whether `setup` has succeeded on this disk.
+    pub(crate) is_set_up: bool,
     /// `Some` while somebody watches.
     pub(crate) events: Option<Vec<Event>>,
     last_cookie: u32,

@@ -8,8 +8,8 @@ use rustix::io::Errno;
 use super::credentials::Credentials;
 use super::process::{COMM_BYTES, INIT, Inherited, Process, Thread};
 use super::signal::Actions;
-use super::{Kernel, Launch, Place};
-use crate::abi::{Fd, PAGE, SigStack, require};
+use super::{Kernel, Launch, Outlet, Place};
+use crate::abi::{Fd, PAGE, Pid, SigStack, require};
 use crate::file::device::Console;
 use crate::fs::{Body, FileSystem, Ino};
 use crate::loader::elf::{self, Elf, Problem};
@@ -23,12 +23,14 @@ const STACK_BYTES_MAX: u64 = 1 << 30;
 const STACK_BYTES_MIN: u64 = 128 << 10;
 
 impl Kernel {
-    pub(super) fn start_first_process(&mut self, launch: &Launch, user: u32) -> Result<(), Errno> {
+    /// Makes a child of init without a program, and switches to it.
+    pub(super) fn add_first_process(&mut self) -> Pid {
         let pid = self.new_pid();
         let inherited = Inherited {
             group: pid,
             session: INIT,
-            credentials: Credentials::of(user),
+            credentials: Credentials::of(self.init.node.user),
+            job: None,
             root: Place::on_disk(FileSystem::ROOT),
             cwd: Place::Disk { ino: self.fs.aliased[0], is_aliased: true },
             umask: 0o022,
@@ -42,11 +44,18 @@ impl Kernel {
         self.processes
             .insert(pid, Box::new(Process::new(inherited, INIT, space, Rc::default(), self.clock.uptime())));
         self.add_thread(pid, Thread::new(pid, Context::new(0, 0)));
-        self.init.main = pid;
         self.switch_to(pid);
+        pid
+    }
 
+    pub(super) fn start_first_process(&mut self, launch: &Launch) -> Result<(), Errno> {
+        self.init.main = self.add_first_process();
         let null = self.resolve_path(Fd::CWD, b"/dev/null", true)?;
-        let standard = [self.open_place(null, libc::O_RDONLY)?, self.open_console(), self.open_console()];
+        let standard = [
+            self.open_place(null, libc::O_RDONLY)?,
+            self.open_console(Outlet::Story),
+            self.open_console(Outlet::Story),
+        ];
         standard.into_iter().enumerate().for_each(|(fd, file)| self.install_at(fd, file, 0));
         // As it was named, so that the program does not see where firedrill was called.
         let program = &launch.program;
@@ -54,16 +63,14 @@ impl Kernel {
             launch.folder.join(&program.name).canonicalize().is_ok_and(|found| found == program.path());
         let name = if is_found { program.name.as_os_str() } else { program.path().as_os_str() }.as_bytes();
         let args = launch.args.iter().map(|arg| arg.clone().into_bytes()).collect();
-        let environment: Vec<_> =
-            launch.environment.iter().map(|(name, value)| format!("{name}={value}").into_bytes()).collect();
         let place = self.resolve_path(Fd::CWD, name, true)?;
         // A drill may name a file that nobody has made executable.
         place.ino().into_iter().for_each(|ino| self.fs[ino].permissions |= 0o100);
-        self.exec(place, name, args, &environment)
+        self.exec(place, name, args, &launch.variables())
     }
 
-    pub(super) fn open_console(&mut self) -> Rc<crate::file::OpenFile> {
-        self.files.open(Rc::new(Console::default()), libc::O_RDWR)
+    pub(super) fn open_console(&mut self, outlet: Outlet) -> Rc<crate::file::OpenFile> {
+        self.files.open(Rc::new(Console::to(outlet)), libc::O_RDWR)
     }
 
     /// The inode of a file that the current process may run, and its first bytes.

@@ -6,21 +6,21 @@
 use std::rc::Rc;
 
 use super::process::{Death, INIT, Life};
-use super::{Channel, End, Kernel};
+use super::{Captured, Channel, End, Kernel, Node};
 use crate::abi::{ANY, Pid, SigInfo, Tid};
 
 pub(super) struct Init {
+    /// 0 while the program does not run.
     pub(super) main: Pid,
-    /// Whether the node is over with its first process.
-    ends: bool,
+    pub(super) node: Node,
     is_stopping: bool,
     /// How the node ends, once that is decided.
     pub(super) end: Option<End>,
 }
 
 impl Init {
-    pub(super) const fn new(ends: bool) -> Self {
-        Self { main: 0, ends, is_stopping: false, end: None }
+    pub(super) const fn new(node: Node) -> Self {
+        Self { main: 0, node, is_stopping: false, end: None }
     }
 }
 
@@ -28,7 +28,24 @@ impl Kernel {
     /// An operator stops the node: its main process gets `SIGTERM`, and when that has ended, the orphans do.
     pub(crate) fn stop(&mut self) {
         self.init.is_stopping = true;
-        self.terminate(self.init.main);
+        if self.init.main != 0 {
+            return self.terminate(self.init.main);
+        }
+        self.end_node(End::Signal(libc::SIGTERM));
+        self.shut_down_if_over();
+    }
+
+    fn shut_down_if_over(&mut self) {
+        if self.processes.is_empty() && self.init.end.is_some() {
+            self.fs.shut_down();
+            self.outbox.end = self.init.end.take();
+        }
+    }
+
+    /// The machine stays up after the end of its program, for commands or another start.
+    pub(crate) fn stay_up(&mut self) {
+        self.init = Init::new(self.init.node);
+        self.fs.stay_up();
     }
 
     fn terminate(&mut self, pid: Pid) {
@@ -110,6 +127,9 @@ impl Kernel {
         if let (End::Crash(_), true) = (&end, pid != self.init.main) {
             self.log(&format!("{}[{pid}] {end}", String::from_utf8_lossy(&self.process().name)));
         }
+        if self.process().job == Some(pid) {
+            self.outbox.captured.push(Captured::End(pid, end.clone()));
+        }
         self.give_children_away(pid);
         self.hang_up_orphaned(
             groups.into_iter().zip(was_orphaned).filter(|(_, was)| !was).map(|(group, _)| group),
@@ -119,10 +139,7 @@ impl Kernel {
         if pid == self.init.main {
             self.lose_main(end);
         }
-        if self.processes.is_empty() {
-            self.fs.shut_down();
-            self.outbox.end = self.init.end.take();
-        }
+        self.shut_down_if_over();
     }
 
     /// Tells the parent of a zombie, and reaps it for one that never waits.
@@ -194,8 +211,9 @@ impl Kernel {
     }
 
     fn lose_main(&mut self, end: End) {
-        let orphans = self.children_of(INIT);
-        let has_daemonized = end == End::Exit(0) && !self.init.ends;
+        let mut orphans = self.children_of(INIT);
+        orphans.retain(|pid| self.processes[pid].job.is_none());
+        let has_daemonized = end == End::Exit(0) && !self.init.node.ends;
         match orphans.iter().min_by_key(|pid| self.processes[pid].began) {
             Some(oldest) if self.init.end.is_none() && (has_daemonized || self.init.is_stopping) => {
                 self.init.main = *oldest;

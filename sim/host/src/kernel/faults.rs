@@ -190,6 +190,7 @@ impl Kernel {
         let is_meant = |pid: &Pid| match (victim, &self.processes[pid]) {
             (_, process) if process.is_zombie() => false,
             (Victim::All, _) => true,
+            (_, process) if process.job.is_some() => false,
             (Victim::Named(name), process) => {
                 let name = name.rsplit('/').next().unwrap_or_default().as_bytes();
                 process.name == name || program(pid).is_some_and(|ino| self.fs[ino].name == name)

@@ -12,6 +12,7 @@ mod exit;
 mod faults;
 pub(crate) mod futex;
 pub(crate) mod ipc;
+mod jobs;
 mod limits;
 mod path;
 pub(crate) mod process;
@@ -34,6 +35,7 @@ use rustix::io::Errno;
 
 pub(crate) use self::clock::{Clock, ClockId, earliest};
 pub(crate) use self::faults::{Ailment, Blow, KERNEL_SAYS, Victim};
+pub(crate) use self::jobs::{Captured, JobId, Outlet};
 pub(crate) use self::limits::{MEMORY, PROCESSORS, REFUSED};
 pub(crate) use self::path::{Follow, Lookup, Place};
 use self::process::{Process, Thread};
@@ -66,6 +68,12 @@ pub struct Launch {
     pub disk: Arc<Mutex<Disk>>,
     /// All hosts, and which of them this is.
     pub hosts: Hosts,
+}
+
+impl Launch {
+    fn variables(&self) -> Vec<Vec<u8>> {
+        self.environment.iter().map(|(name, value)| format!("{name}={value}").into_bytes()).collect()
+    }
 }
 
 /// How a process ended.
@@ -119,6 +127,7 @@ pub(crate) type SysResult = Result<u64, Error>;
 #[derive(Debug, Default)]
 pub(crate) struct Outbox {
     pub(crate) lines: Vec<String>,
+    pub(crate) captured: Vec<Captured>,
     /// Syncs that the disk has to do, by a number that its answer names.
     pub(crate) syncs: Vec<u64>,
     pub(crate) end: Option<End>,
@@ -130,8 +139,13 @@ pub(crate) struct Outbox {
 
 impl Outbox {
     pub(crate) const fn is_empty(&self) -> bool {
-        let Self { lines, syncs, end, felt, unsupported } = self;
-        lines.is_empty() && syncs.is_empty() && end.is_none() && felt.is_empty() && unsupported.is_empty()
+        let Self { lines, captured, syncs, end, felt, unsupported } = self;
+        lines.is_empty()
+            && captured.is_empty()
+            && syncs.is_empty()
+            && end.is_none()
+            && felt.is_empty()
+            && unsupported.is_empty()
     }
 }
 
@@ -221,18 +235,22 @@ impl Kernel {
             call: Call::default(),
             trace: Trace::of_environment(&hostname),
             hostname: hostname.into_bytes(),
-            init: exit::Init::new(node.ends),
+            init: exit::Init::new(node),
             limits: limits::Usage::default(),
             outbox: Outbox::default(),
         };
         kernel.install_names();
-        if let Err(error) = kernel.start_first_process(launch, node.user) {
-            kernel.give_up(
+        (kernel, lost)
+    }
+
+    /// Starts the main process of the node.
+    pub(crate) fn start_program(&mut self, launch: &Launch) {
+        if let Err(error) = self.start_first_process(launch) {
+            self.give_up(
                 &format!("does not start: {} cannot be loaded: {error}", launch.program.path().display()),
                 "Check that it runs outside of a drill.",
             );
         }
-        (kernel, lost)
     }
 
     /// Moves the clocks. Comes before anything else that happens at this moment.

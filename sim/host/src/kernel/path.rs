@@ -353,7 +353,7 @@ impl Kernel {
         if let Some(file) = self.object_at(&place) {
             return match (file.as_kind::<PipeEnd>(), file.as_kind::<Console>()) {
                 (Some(end), _) => Ok(PipeEnd::open(self, &end.pipe, flags, None)),
-                (_, Some(_)) => Ok(self.open_console()),
+                (_, Some(console)) => Ok(self.open_console(console.outlet)),
                 _ => Err(Errno::NXIO),
             };
         }
@@ -381,6 +381,7 @@ impl Kernel {
                 return Ok(PipeEnd::open(self, &pipe, flags, Some((place, pin))));
             }
             (_, pin, _) => match pin.as_ref().map(|pin| &self.fs[pin.ino()].body) {
+                Some(Body::Device(Device::Assertions)) => Rc::new(Console::to(super::Outlet::Assertions)),
                 Some(Body::Device(Device::Pseudoterminals)) => {
                     self.refuse("opens a pseudoterminal", Errno::NXIO);
                     return Err(Errno::NXIO);

@@ -55,6 +55,8 @@ pub(crate) enum Life {
 pub(crate) struct Inherited {
     pub(crate) group: Pid,
     pub(crate) session: Pid,
+    /// `None` for the processes of the node's program.
+    pub(crate) job: Option<super::JobId>,
     pub(crate) credentials: Credentials,
     pub(crate) root: Place,
     pub(crate) cwd: Place,

@@ -209,6 +209,10 @@ impl Scheduler {
         self.turn == 0
     }
 
+    pub(crate) const fn has_ready(&self) -> bool {
+        !self.ready.is_empty()
+    }
+
     pub(super) fn next_wake(&self) -> Option<Instant> {
         self.timeouts.first().map(|(at, _)| *at)
     }
@@ -287,6 +291,11 @@ impl Kernel {
         self.scheduler.timeouts.extend(until.map(|until| (until, tid)));
         self.thread_mut().state =
             State::Waiting { tickets, until, is_interruptible: on_signal != OnSignal::Wait };
+    }
+
+    /// Draws anew how often threads are preempted: many seeds share the set-up of a stack.
+    pub(crate) fn draw_turns(&mut self) {
+        self.scheduler.turn_max = Scheduler::new(self.scheduler.turn_max.is_some(), &mut self.rng).turn_max;
     }
 
     /// `sched_yield`

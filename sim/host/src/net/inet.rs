@@ -172,6 +172,7 @@ impl Network {
         id: SocketId,
         mut to: SocketAddr,
     ) -> Result<(SocketAddr, SocketAddr), Errno> {
+        to.set_ip(self.hosts.behind(to.ip(), id.0));
         let loopback: IpAddr =
             if to.is_ipv4() { Ipv4Addr::LOCALHOST.into() } else { Ipv6Addr::LOCALHOST.into() };
         let bound =

@@ -102,12 +102,43 @@ pub(crate) fn is_for_many(address: IpAddr) -> bool {
 pub struct Hosts {
     names: Arc<[(String, Ipv4Addr)]>,
     own: HostIx,
+    /// The services with several replicas.
+    balanced: Vec<(String, Vec<usize>)>,
 }
 
 impl Hosts {
     /// Names and addresses, and which of them is its own.
     pub const fn new(names: Arc<[(String, Ipv4Addr)]>, own: HostIx) -> Self {
-        Self { names, own }
+        Self { names, own, balanced: Vec::new() }
+    }
+
+    /// Gives each of these services an address of its own, as a load balancer has.
+    pub(crate) fn balance(&mut self, services: impl Iterator<Item = (String, Vec<usize>)>) {
+        self.balanced = services.filter(|(_, replicas)| replicas.len() > 1).collect();
+    }
+
+    fn balancers(&self) -> impl Iterator<Item = (Ipv4Addr, &(String, Vec<usize>))> {
+        (Ipv4Addr::new(10, 254, 0, 1).to_bits()..).map(Ipv4Addr::from_bits).zip(&self.balanced)
+    }
+
+    /// Where a socket gets to by an address: to one of the replicas, if it is that of a service.
+    pub(crate) fn behind(&self, address: IpAddr, socket: u64) -> IpAddr {
+        let Some((_, (_, replicas))) = self.balancers().find(|(own, _)| *own == address.to_canonical())
+        else {
+            return address;
+        };
+        // Not in turns: a client may open as many sockets for a request as there are replicas.
+        let drawn = xxhash_rust::xxh3::xxh3_64_with_seed(&socket.to_le_bytes(), self.own.0 as u64);
+        let replica = self.names[replicas[drawn as usize % replicas.len()]].1;
+        if address.is_ipv4() { replica.into() } else { replica.to_ipv6_mapped().into() }
+    }
+
+    pub(crate) fn name(&self, index: usize) -> &str {
+        &self.names[index].0
+    }
+
+    pub(crate) fn count(&self) -> usize {
+        self.names.len()
     }
 
     pub(crate) fn own_name(&self) -> &str {
@@ -120,12 +151,6 @@ impl Hosts {
 
     pub(crate) const fn own_index(&self) -> usize {
         self.own.0
-    }
-
-    /// The names of all, or of all others.
-    pub(crate) fn others(&self, with_itself: bool) -> Vec<&str> {
-        let wanted = |(ix, _): &(usize, &(String, Ipv4Addr))| with_itself || *ix != self.own.0;
-        self.names.iter().enumerate().filter(wanted).map(|(_, (name, _))| name.as_str()).collect()
     }
 
     /// Whether an address leads to this host. That of nobody in particular does.
@@ -144,6 +169,11 @@ impl Hosts {
             // Writing to a string never fails.
             let _ = writeln!(text, "{address} {name}");
         }
+        text.extend(
+            self.balancers()
+                .filter(|_| with_others)
+                .map(|(address, (name, _))| format!("{address} {name}\n")),
+        );
         text
     }
 }

@@ -6,15 +6,27 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use base64::prelude::{BASE64_STANDARD, Engine as _};
+use firedrill::scenario::stack::Section;
 use serde::Deserialize;
 
 use crate::fs::Promises;
 use crate::loader::{Program, elf};
+use crate::net::packet::Hosts;
 
 /// The keys of [`Config`], for people.
 pub(crate) const KEYS: &[(&str, &str)] = &[
     ("program", "The command line, in which {node}, {index}, {ip}, {nodes} and {peers:PORT} are filled in."),
     ("env", "Environment variables. The program inherits none."),
+    (
+        "path",
+        "Directories to put in front of its PATH, such as \".venv/bin\" or \"/usr/lib/postgresql/*/bin\".",
+    ),
+    ("setup", "A shell command that runs before the program, once for each disk."),
+    (
+        "restart",
+        "When a supervisor starts it again, a second after its end: \"no\", \"on-failure\" or \"always\" [default: no].",
+    ),
     ("files", "Files to create in its working directory, by name."),
     ("root", "Whether it starts as root. Otherwise it is an ordinary user, who owns all files."),
     (
@@ -37,11 +49,16 @@ pub(crate) const KEYS: &[(&str, &str)] = &[
     ),
     (
         "ready",
-        "A request that succeeds once it can serve: \"GET /health\", \"REDIS PING\" or \"TCP :11211 version\".",
+        "A request that succeeds once it can serve: \"GET /health\", \"REDIS PING\" or \"TCP :11211 version\". Or a shell \
+         command: { run = \"pg_isready\" }.",
     ),
     ("state", "Named requests whose responses show its state, such as its role."),
     ("write", "How clients write {value} under {key}: \"PUT /keys/{key} {value}\"."),
     ("read", "How clients read what is under {key}: \"GET /keys/{key}\"."),
+    (
+        "headers",
+        "HTTP headers of all these requests. In `write`, `read` and `value`, {key:base64} and {value:base64} are encoded.",
+    ),
     ("value", "The pattern around {value} in the response to a read [default: its last number]."),
     (
         "refused",
@@ -59,6 +76,15 @@ pub struct Config {
     /// Variables of its environment; it sees no others.
     #[serde(default)]
     pub(crate) env: BTreeMap<String, String>,
+    #[serde(default)]
+    pub(crate) path: Vec<String>,
+    pub(crate) setup: Option<String>,
+    #[serde(default)]
+    pub(crate) restart: Restart,
+    /// The testbed adds this for the hosts of a stack.
+    pub(crate) member: Option<Member>,
+    #[serde(default)]
+    pub(crate) headers: BTreeMap<String, String>,
     /// Files that it finds in its folder, by their names.
     #[serde(default)]
     pub(crate) files: BTreeMap<String, String>,
@@ -77,7 +103,7 @@ pub struct Config {
     #[serde(rename = "shared_boot")]
     _shared_boot: Option<Moment>,
     /// A request that is answered with success once the program can serve.
-    pub(crate) ready: Option<Exchange>,
+    pub(crate) ready: Option<Probe>,
     /// Requests whose answers say what the program is up to, by names for people.
     #[serde(default)]
     pub(crate) state: BTreeMap<String, Exchange>,
@@ -96,6 +122,57 @@ impl Config {
     /// The user and the group of the first process.
     pub(crate) const fn user(&self) -> u32 {
         if self.root { 0 } else { crate::fs::USER }
+    }
+}
+
+/// A host's place in its stack.
+#[derive(Debug, Clone, Deserialize)]
+pub(crate) struct Member {
+    pub(crate) service: String,
+    pub(crate) section: Section,
+    /// The hosts of every service.
+    pub(crate) services: BTreeMap<String, Vec<usize>>,
+    pub(crate) roles: BTreeMap<String, Probe>,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Restart {
+    #[default]
+    No,
+    OnFailure,
+    Always,
+}
+
+/// How a node is asked something.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(try_from = "WrittenProbe")]
+pub(crate) enum Probe {
+    Request(Exchange),
+    Run(String),
+}
+
+#[derive(Deserialize)]
+#[serde(
+    untagged,
+    deny_unknown_fields,
+    expecting = "write a request such as \"GET /health\", or { run = \"COMMAND\" }"
+)]
+enum WrittenProbe {
+    Request(String),
+    Run { run: String },
+}
+
+impl TryFrom<WrittenProbe> for Probe {
+    type Error = String;
+
+    fn try_from(written: WrittenProbe) -> Result<Self, String> {
+        match written {
+            WrittenProbe::Request(text) => {
+                text.try_into().map(Self::Request).map_err(|why| format!("{why}; a command goes under `run`"))
+            }
+            WrittenProbe::Run { run } => Ok(Self::Run(run)),
+        }
     }
 }
 
@@ -123,29 +200,38 @@ impl TryFrom<String> for Moment {
 /// What stands before and behind a value.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "String")]
-pub(crate) struct Around(String, String);
+pub(crate) struct Around {
+    before: String,
+    behind: String,
+    is_base64: bool,
+}
 
 impl TryFrom<String> for Around {
     type Error = String;
 
     fn try_from(text: String) -> Result<Self, String> {
+        let is_base64 = text.contains("{value:base64}");
         let (before, behind) = text
-            .split_once("{value}")
+            .split_once(if is_base64 { "{value:base64}" } else { "{value}" })
             .filter(|(before, _)| !before.is_empty())
             .ok_or("write the pattern around {value} in a response, such as '\"value\":{value}'")?;
-        Ok(Self(before.to_owned(), behind.to_owned()))
+        Ok(Self { before: before.to_owned(), behind: behind.to_owned(), is_base64 })
     }
 }
 
 impl Around {
     /// The value in an answer.
     pub(crate) fn find(&self, answer: &str) -> Option<u64> {
-        let Self(before, behind) = self;
+        let Self { before, behind, is_base64 } = self;
+        let is_digit = |char: char| {
+            char.is_ascii_digit() || *is_base64 && (char.is_ascii_alphabetic() || "+/=".contains(char))
+        };
         let after = answer.split(before.as_str()).skip(1);
         after
             .filter_map(|rest| {
-                let digits = rest.len() - rest.trim_start_matches(|char: char| char.is_ascii_digit()).len();
-                rest[digits..].starts_with(behind.as_str()).then(|| rest[..digits].parse().ok())?
+                let (digits, rest) = rest.split_at(rest.len() - rest.trim_start_matches(is_digit).len());
+                let digits = if *is_base64 { BASE64_STANDARD.decode(digits).ok()? } else { digits.into() };
+                String::from_utf8(digits).ok()?.parse().ok().filter(|_| rest.starts_with(behind.as_str()))
             })
             .next()
     }
@@ -168,6 +254,15 @@ impl TryFrom<String> for CommandLine {
         let mut args = shlex::split(&line).ok_or("it has an unclosed quote")?;
         let name = args.first().ok_or("it names no program")?;
         args.iter().try_for_each(|arg| check_words(arg, &["node", "ip", "index", "nodes", "peers"]))?;
+        // The lines of a stack begin so. Any other file may mean such a word literally.
+        if let Some(word) = args
+            .iter()
+            .find(|arg| name == "/usr/bin/env" && ["&&", "||", "|", ">", ">>", "2>&1"].contains(&&***arg))
+        {
+            return Err(format!(
+                "no shell reads this line, so {word} would be an argument; write sh -c '…; exec PROGRAM'"
+            ));
+        }
         let mut path = find(name)?;
         let file = path.file_name().unwrap_or_default().display().to_string();
         if !name.contains('/') {
@@ -302,10 +397,17 @@ impl TryFrom<String> for Exchange {
 
 /// A node, as the texts of a configuration can speak of it.
 pub(crate) struct Place<'a> {
-    pub(crate) hosts: &'a crate::net::packet::Hosts,
+    hosts: &'a Hosts,
+    /// Those of its service, or all.
+    group: Vec<usize>,
 }
 
-impl Place<'_> {
+impl<'a> Place<'a> {
+    pub(crate) fn of(hosts: &'a Hosts, config: &Config) -> Self {
+        let service = config.member.as_ref().and_then(|member| member.services.get(&member.service));
+        Self { hosts, group: service.cloned().unwrap_or_else(|| (0..hosts.count()).collect()) }
+    }
+
     /// Puts names and addresses into a text: `{node}`, `{ip}`, `{index}`, `{nodes}`, `{peers}`, and `{peers:PORT}` with a port
     /// behind each name.
     pub(crate) fn fill(&self, text: &str) -> String {
@@ -331,15 +433,19 @@ impl Place<'_> {
     fn word(&self, word: &str) -> Option<String> {
         let (name, port) = word.split_once(':').map_or((word, None), |(name, port)| (name, Some(port)));
         let list = |with_itself| {
-            let names = self.hosts.others(with_itself);
+            let names = self
+                .group
+                .iter()
+                .filter(|host| with_itself || **host != self.hosts.own_index())
+                .map(|host| self.hosts.name(*host));
             let with_port =
                 |name: &str| port.map_or_else(|| name.to_owned(), |port| format!("{name}:{port}"));
-            names.into_iter().map(with_port).collect::<Vec<_>>().join(",")
+            names.map(with_port).collect::<Vec<_>>().join(",")
         };
         Some(match name {
             "node" => self.hosts.own_name().to_owned(),
             "ip" => self.hosts.own_address().to_string(),
-            "index" => self.hosts.own_index().to_string(),
+            "index" => self.group.iter().position(|host| *host == self.hosts.own_index())?.to_string(),
             "nodes" => list(true),
             "peers" => list(false),
             _ => return None,

@@ -3,6 +3,8 @@
 use firedrill::file::{Key, Kind, key, need};
 use firedrill::scenario::{Action, Need, Objection, Verb, WHO};
 
+use super::commands::{Command, TIMEOUT};
+use super::report::Task;
 use crate::kernel::{Ailment, Blow, Victim};
 
 const PORT: Key =
@@ -131,6 +133,23 @@ pub(super) const VERBS: &[Verb] = &[
         ends: Some("ends"),
         ..Verb::PLAIN
     },
+    Verb {
+        name: "run",
+        keys: &[
+            need(
+                "on",
+                Kind::TARGET,
+                "Where. On a host that is down, it runs at the next start, before the program.",
+            ),
+            need("command", Kind::TEXT, "A shell command, with the environment of the program."),
+            key("may_fail", Kind::BOOL, "Its failure does not fail the drill."),
+            key("timeout", Kind::DURATION, "It is killed after this long, and has failed; 1min when absent."),
+        ],
+        words: "run on {on}: {command}",
+        example: "run = { on = \"b\", command = \"pg_ctl promote\" }",
+        doc: "Starts a command beside the program. It has to succeed, which is the event `ran`.",
+        ..Verb::PLAIN
+    },
 ];
 
 /// What the kernel has to hear before it runs next.
@@ -139,6 +158,7 @@ pub(super) enum Order {
     Strike(Blow),
     Begin(Ailment),
     End,
+    Run(Command),
 }
 
 impl Order {
@@ -166,6 +186,15 @@ impl Order {
             }
             "short_reads" => Self::Begin(Ailment::Pieces),
             "dns_failure" => Self::Begin(Ailment::NoNames),
+            "run" => {
+                let (task, timeout) =
+                    (Task::Step { may_fail: args.truth("may_fail") }, args.duration("timeout"));
+                Self::Run(Command::new(
+                    task,
+                    args.text("command").unwrap_or_default(),
+                    timeout.unwrap_or(TIMEOUT),
+                ))
+            }
             other => unreachable!("{other} is not in the table"),
         }
     }

@@ -1,15 +1,22 @@
 //! A simulated program as a machine of the simulator, with its clients.
 
+mod supervisor;
+
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::{Arc, Mutex};
 
+use base64::prelude::{BASE64_STANDARD, Engine as _};
 use firedrill::scenario::Action;
 use firedrill_world::{
     DiskHealth, Duration, Effects, FaultId, Input, Instant, Machine, Now, RequestId, Rng, WriteId,
 };
 
-use super::config::{Config, Exchange, Speaks};
+pub(super) use self::supervisor::Instruction;
+use self::supervisor::{Life, Supervisor, report};
+use super::commands::{Command, Commands, title};
+use super::config::{Config, Exchange, Probe, Speaks};
 use super::faults::Order;
+use super::report::{Ending, MARK, Report, Task};
 use super::visit::{Purpose, Told, Visit};
 use crate::fs::{Disk, Loss};
 use crate::kernel::{End, KERNEL_SAYS, Kernel, Launch, Node, earliest};
@@ -29,7 +36,7 @@ const LINGER: Duration = Duration::from_secs(1);
 
 /// Begins what the kernel says of the data that a power loss took.
 pub(super) const UNSYNCED_LOST: &str = "after the power loss, ";
-pub(super) const GIVES_UP: &str = "it gives up, as it may after that fault";
+const GIVES_UP: &str = "it gives up, as it may after that fault";
 const NO_PORT: &str = "it listens on no port";
 /// What `refused` says of a program that closes its port on purpose, as some standbys do.
 const NOT_LISTENING: &str = "not listening";
@@ -56,6 +63,21 @@ pub enum Seen {
     Unsupported(String),
 }
 
+impl Seen {
+    /// The line, unless it carries a report.
+    pub(super) fn printed(&self) -> Option<&str> {
+        if let Self::Line(line) = self { Some(&**line).filter(|line| !line.starts_with(MARK)) } else { None }
+    }
+
+    pub(super) fn report(&self) -> Option<Report> {
+        if let Self::Line(line) = self { Report::of(line) } else { None }
+    }
+
+    pub(super) fn gives_up(&self) -> bool {
+        self.printed().and_then(|line| line.strip_prefix(KERNEL_SAYS)) == Some(GIVES_UP)
+    }
+}
+
 /// A disk, which outlives the processes of its host.
 pub type SharedDisk = Arc<Mutex<Disk>>;
 
@@ -65,7 +87,9 @@ pub struct Host {
     /// Once its processes have ended: when it stops waiting for its peers to get their last bytes.
     departs_by: Option<Instant>,
     config: Config,
-    disk: SharedDisk,
+    launch: Launch,
+    supervisor: Supervisor,
+    commands: Commands,
     /// What the last power loss took back, until the boot has told it.
     lost: Option<Loss>,
     /// What the drill has done to it since it last ran.
@@ -80,7 +104,7 @@ pub struct Host {
     /// What came of the last question whether it is.
     probed: String,
     /// The last request of a client, if it was not carried out, and what came back; and whether the program had it.
-    unserved: Option<(String, bool)>,
+    pub(super) unserved: Option<(String, bool)>,
     /// The last read that it served, and its answer.
     pub(crate) last_read: Option<String>,
     /// What the program last said of itself, in the order of its configuration.
@@ -95,8 +119,14 @@ impl Host {
         let preempts = config.preempt.unwrap_or(true);
         let node = Node { user: config.user(), ends: config.ends, promises: config.file_system, preempts };
         let (kernel, lost) = Kernel::boot(&launch, node, rng, now);
-        Self {
-            next_probe: (config.ready.is_some() || !config.state.is_empty()).then_some(now.instant),
+        let mut supervisor = Supervisor::default();
+        // The hosts of a stack wait for each other.
+        let is_free = config.member.is_none();
+        (supervisor.may_prepare, supervisor.may_start, supervisor.keeps_probing) =
+            (is_free, is_free, is_free);
+        let mut host = Self {
+            next_probe: (matches!(config.ready, Some(Probe::Request(_))) || !config.state.is_empty())
+                .then_some(now.instant),
             state: vec![String::new(); config.state.len()],
             is_ready: config.ready.is_none(),
             probed: String::new(),
@@ -106,14 +136,18 @@ impl Host {
             kernel,
             departs_by: None,
             config,
-            disk: launch.disk,
+            launch,
+            supervisor,
+            commands: Commands::default(),
             lost: Some(lost),
             orders: Vec::new(),
             addresses,
             visits: Vec::new(),
             next_client: 1024,
             is_asked_to_stop: false,
-        }
+        };
+        host.plan_setup();
+        host
     }
 
     /// A fault of [`super::faults`] begins, or it ends.
@@ -124,7 +158,7 @@ impl Host {
     /// Comes before every input.
     fn catch_up(&mut self, now: Now, effects: &mut Effects<Self>) {
         self.kernel.set_time(now);
-        if self.lost.is_none() && self.orders.is_empty() {
+        if self.lost.is_none() && self.orders.is_empty() && self.supervisor.instructions.is_empty() {
             return;
         }
         let lost = self.lost.take();
@@ -137,18 +171,38 @@ impl Host {
                 .iter()
                 .for_each(|files| self.kernel.log(&format!("{UNSYNCED_LOST}{files}")));
         }
+        if lost.is_some() && self.config.member.is_some() {
+            report(&Report::Booted, effects);
+        }
+        let is_command = |(_, order): &(FaultId, Order)| matches!(order, Order::Run(_));
+        // Before the faults that wait for this boot, which may be meant for its processes.
+        if lost.is_some() && !self.orders.iter().any(is_command) {
+            self.supervise(now.instant);
+        }
+        for instruction in std::mem::take(&mut self.supervisor.instructions) {
+            self.follow(instruction, now, effects);
+        }
         for (id, order) in std::mem::take(&mut self.orders) {
             match order {
                 Order::Strike(blow) => self.kernel.strike(id, &blow),
                 Order::Begin(ailment) => self.kernel.begin_ailment(id, ailment, lost.is_some()),
                 Order::End => self.kernel.end_ailment(id),
+                Order::Run(command) if lost.is_some() => {
+                    self.supervisor.prelude.push_back(Command { step: Some(id), ..command })
+                }
+                Order::Run(command) => self.add_command(Command { step: Some(id), ..command }),
             }
         }
     }
 
     /// Whether the program has yet to end by itself.
     pub(crate) const fn has_work(&self) -> bool {
-        self.config.ends && self.departs_by.is_none()
+        self.config.ends && !matches!(self.supervisor.life, Life::Ended)
+    }
+
+    /// Whether its processes have ended, and it only sends their last bytes.
+    pub(super) const fn is_departing(&self) -> bool {
+        self.departs_by.is_some()
     }
 
     /// What the program says of itself, each answer behind the name of its request.
@@ -159,7 +213,7 @@ impl Host {
 
     /// Whether the program says that it can serve.
     pub const fn is_ready(&self) -> bool {
-        self.is_ready
+        self.is_ready && matches!(self.supervisor.life, Life::Running | Life::Ended)
     }
 
     /// Why a fact says nothing of the program.
@@ -174,8 +228,12 @@ impl Host {
 
     /// What was asked to see whether it can serve, and what came back.
     pub(crate) fn probed(&self) -> String {
-        let asked = self.config.ready.as_ref().map_or("", |exchange| &exchange.text);
-        format!("{asked}: {}", self.probed)
+        match (self.supervisor.life, &self.config.ready) {
+            (Life::RestartsAt(_), _) => "its program keeps ending".to_owned(),
+            (Life::Unstarted, _) | (_, None) => "its program has not started".to_owned(),
+            (_, Some(Probe::Request(Exchange { text, .. }))) => format!("{text}: {}", self.probed),
+            (_, Some(Probe::Run(command))) => format!("`{}`: {}", title(command), self.probed),
+        }
     }
 
     /// What it was last asked by a client and did not do, and what came back.
@@ -207,13 +265,16 @@ impl Host {
                     send(packet, &self.addresses, effects)
                 }
             }
-            if to_clients.is_empty() {
+            to_clients.iter().for_each(|packet| self.answer_client(now, packet, effects));
+            if !to_clients.is_empty() {
+                continue;
+            }
+            if !self.kernel.outbox.is_empty() {
+                self.empty_outbox(now, effects);
+            }
+            if !self.supervise(now.instant) && !self.kernel.scheduler.has_ready() {
                 break;
             }
-            to_clients.iter().for_each(|packet| self.answer_client(now, packet, effects));
-        }
-        if !self.kernel.outbox.is_empty() {
-            self.empty_outbox(now, effects);
         }
         // Taken, or it would look like a timer that is due again at once.
         let is_lingering = self.departs_by.is_some() && self.kernel.net.is_any_lingering();
@@ -225,7 +286,7 @@ impl Host {
     fn empty_outbox(&mut self, now: Now, effects: &mut Effects<Self>) {
         let outbox = &mut self.kernel.outbox;
         for number in outbox.syncs.drain(..) {
-            effects.persist(WriteId(number), Arc::clone(&self.disk));
+            effects.persist(WriteId(number), Arc::clone(&self.launch.disk));
         }
         outbox.felt.drain(..).for_each(|fault| effects.feel(fault));
         for line in outbox.lines.drain(..) {
@@ -233,8 +294,19 @@ impl Host {
             line.into_iter().for_each(|line| effects.event(Seen::Line(line)));
         }
         outbox.unsupported.drain(..).for_each(|what| effects.event(Seen::Unsupported(what)));
-        if let Some(end) = outbox.end.take() {
+        for captured in std::mem::take(&mut outbox.captured) {
+            self.hear(captured, now.instant, effects);
+        }
+        if let Some(end) = self.kernel.outbox.end.take() {
             let gives_up = self.kernel.is_excused(&end);
+            if self.restarts(&end, now.instant) {
+                self.kernel.stay_up();
+                effects.event(Seen::End(end, true));
+                if !gives_up {
+                    report(&Report::Restarts, effects);
+                }
+                return;
+            }
             if gives_up
                 && !self.is_asked_to_stop
                 && end != End::Signal(libc::SIGKILL)
@@ -249,11 +321,20 @@ impl Host {
                     "error: the process exits before its function has returned".to_owned(),
                 ));
             }
-            let has_finished = self.config.ends && end == End::Exit(0) && !is_cut_short;
+            let is_stopped = self.supervisor.is_stopping_program
+                && [End::Signal(libc::SIGTERM), End::Exit(128 + libc::SIGTERM)].contains(&end);
+            let has_finished =
+                (self.config.ends || self.is_client()) && end == End::Exit(0) && !is_cut_short || is_stopped;
             // The host of a test may give up by an error, but it may never panic.
             let has_panicked = self.proof.as_ref().is_some_and(Proof::has_panicked);
             let was_meant = (self.is_asked_to_stop || gives_up) && !has_panicked || has_finished;
             effects.event(Seen::End(end, was_meant));
+            // Checks read its files.
+            if has_finished && self.config.member.is_some() && !self.is_asked_to_stop {
+                (self.is_ready, self.next_probe) = (true, None);
+                return self.kernel.stay_up();
+            }
+            self.commands = Commands::default();
             self.departs_by = Some(now.instant.after(if has_finished { LINGER_FINISHED } else { LINGER }));
             self.next_probe = None;
         }
@@ -264,7 +345,7 @@ impl Host {
         let server = self.kernel.net.address_for_clients(exchange.port).ok_or(Told::Refused)?;
         self.next_client = self.next_client.checked_add(1).unwrap_or(1024);
         let ends = ((CLIENTS, self.next_client).into(), server);
-        let (visit, packets) = Visit::begin(purpose, ends, exchange, now.instant);
+        let (visit, packets) = Visit::begin(purpose, ends, exchange, &self.config.headers, now.instant);
         self.visits.push(visit);
         packets.iter().for_each(|packet| self.kernel.deliver(packet));
         Ok(())
@@ -288,6 +369,14 @@ impl Host {
                 (self.is_ready, self.probed) = (told == Told::Done, visit.came_back());
             }
             (Purpose::State(place), Some(Told::Says(said))) => self.state[place] = said,
+            (Purpose::Role(number), Some(told)) => {
+                let (code, output) =
+                    if let Told::Says(said) = told { (Some(0), said) } else { Default::default() };
+                report(
+                    &Report::Ended(Task::Role(number), Ending { code, output, ..Ending::default() }),
+                    effects,
+                );
+            }
             // Who does not answer says nothing new.
             (Purpose::State(_), Some(_)) | (_, None) => {}
         }
@@ -320,7 +409,7 @@ impl Host {
             (self.is_ready, self.probed) = (false, late.came_back());
         }
         self.visits.retain(|visit| !matches!(visit.purpose, Purpose::Probe | Purpose::State(_)));
-        if let Some(exchange) = self.config.ready.clone()
+        if let Some(Probe::Request(exchange)) = self.config.ready.clone()
             && self.visit(now, Purpose::Probe, &exchange).is_err()
         {
             (self.is_ready, self.probed) = (false, NO_PORT.to_owned());
@@ -352,8 +441,13 @@ fn first_few(lost: &[String], separator: &str) -> Option<String> {
 fn with(exchange: &Exchange, key: u64, value: u64) -> Exchange {
     let (key, value) = (key.to_string(), value.to_string());
     let length = value.len().to_string();
-    let fill =
-        |text: &String| text.replace("{key}", &key).replace("{value}", &value).replace("{length}", &length);
+    let fill = |text: &String| {
+        text.replace("{key:base64}", &BASE64_STANDARD.encode(&key))
+            .replace("{value:base64}", &BASE64_STANDARD.encode(&value))
+            .replace("{key}", &key)
+            .replace("{value}", &value)
+            .replace("{length}", &length)
+    };
     let speaks = match &exchange.speaks {
         Speaks::Http { method, path, body } => {
             Speaks::Http { method: method.clone(), path: fill(path), body: fill(body) }
@@ -380,7 +474,7 @@ impl Machine for Host {
         self.catch_up(now, effects);
         match input {
             // Whoever boots next finds the same disk, unless it is lost.
-            Input::Boot => effects.persist(WriteId(0), Arc::clone(&self.disk)),
+            Input::Boot => effects.persist(WriteId(0), Arc::clone(&self.launch.disk)),
             Input::Deliver { message, .. } => self.kernel.deliver(&message),
             Input::Request { id, request } => self.ask(now, id, request, effects),
             Input::Persisted(WriteId(number), _) => self.kernel.synced(number),
@@ -391,7 +485,14 @@ impl Machine for Host {
     }
 
     fn next_wake(&self) -> Option<Instant> {
-        earliest([self.kernel.next_wake(), self.next_probe, self.departs_by])
+        let restart = if let Life::RestartsAt(at) = self.supervisor.life { Some(at) } else { None };
+        earliest([
+            self.kernel.next_wake(),
+            self.next_probe,
+            self.departs_by,
+            self.commands.next_wake(),
+            restart,
+        ])
     }
 
     fn stop(&mut self, now: Now, effects: &mut Effects<Self>) {

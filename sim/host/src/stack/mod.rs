@@ -1,8 +1,13 @@
 //! Programs as nodes of a drill: their configuration, their clients, and what is checked of them.
 
+mod assertion;
+mod commands;
 pub(crate) mod config;
+mod environment;
 mod faults;
 pub(crate) mod host;
 mod last_words;
+mod orchestrator;
+mod report;
 pub(crate) mod system;
 pub(crate) mod visit;

@@ -5,14 +5,20 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::{Arc, Mutex};
 
-use firedrill::scenario::Action;
+use firedrill::orchestrator::Orchestrator;
+use firedrill::scenario::stack::{ASSERTION, CHECK, SETUP};
+use firedrill::scenario::{Action, Scenario};
 use firedrill::system::InACopy;
 use firedrill::{About, Answer, Apart, Belief, Boot, Clients, Invariants, Note, Role, Sort, System, Words};
 use firedrill_world::{FaultId, Instant};
 
+use super::commands::{ADD_TO_PATH, NOT_FOUND};
 use super::config::{Config, Place, folder};
-use super::host::{Ask, GIVES_UP, Host, Seen, SharedDisk, UNSYNCED_LOST};
+use super::environment::environment;
+use super::host::{Ask, Host, Seen, SharedDisk, UNSYNCED_LOST};
 use super::last_words::LastWords;
+use super::orchestrator::{COMMAND, DRIVER, Orchestration};
+use super::report::{Report, Task};
 use super::visit::Told;
 use crate::fs::Disk;
 use crate::kernel::{End, KERNEL_SAYS, Launch, REFUSED};
@@ -41,14 +47,14 @@ impl System for Programs {
             IpAddr::V6(_) => Ipv4Addr::UNSPECIFIED,
         };
         let names = boot.names.iter().cloned().zip(boot.hosts.iter().map(ip)).collect();
-        let hosts = Hosts::new(names, boot.host);
-        let place = Place { hosts: &hosts };
-        let config = boot.config.clone();
+        let (mut hosts, config) = (Hosts::new(names, boot.host), boot.config.clone());
+        hosts.balance(config.member.iter().flat_map(|member| member.services.clone()));
+        let place = Place::of(&hosts, &config);
         let disk = boot.recovered.last().cloned().unwrap_or_else(|| new_disk(&config, &place));
         let launch = Launch {
             program: Arc::clone(&config.program.program),
             args: config.program.args.iter().map(|arg| place.fill(arg)).collect(),
-            environment: config.env.iter().map(|(name, value)| (name.clone(), place.fill(value))).collect(),
+            environment: environment(&config, &place),
             folder: folder(),
             disk,
             hosts: hosts.clone(),
@@ -58,9 +64,8 @@ impl System for Programs {
 
     fn words(words: &mut Words<Self>) {
         super::faults::VERBS.iter().for_each(|verb| words.fault(verb));
-        words.line("log", "A program printed a line with this in it.", |seen| match seen {
-            Seen::Line(line) => Some(About::Line(line.clone())),
-            Seen::End(..) | Seen::Forgets(_) | Seen::Unsupported(_) => None,
+        words.line("log", "A program printed a line with this in it.", |seen| {
+            Some(About::Line(seen.printed()?.to_owned()))
         });
         words.line("ends", "A program ended. The text says how: `exits with code 1`.", |seen| match seen {
             Seen::End(end, _) => Some(About::Line(end.to_string())),
@@ -72,6 +77,15 @@ impl System for Programs {
             Seen::Forgets(names) => Some(About::Line(names.clone())),
             Seen::Line(_) | Seen::End(..) | Seen::Unsupported(_) => None,
         });
+        words.line("asserts", "A program reached an assertion with this in its name, and it held.", |seen| {
+            let Report::Assertion(assertion) = seen.report()? else { return None };
+            (assertion.holds == Some(true)).then(|| About::Line(format!("✓ {}", assertion.name)))
+        });
+        words.line("ran", "A step's command with this in its first line has succeeded.", |seen| {
+            let Report::Ended(Task::Step { .. }, ending) = seen.report()? else { return None };
+            ending.is_success().then(|| About::Line(format!("✓ {}", ending.command)))
+        });
+        [SETUP, CHECK, ASSERTION, COMMAND, DRIVER].into_iter().for_each(|row| words.invariant(row));
         words.fact("ready", "Whether the program answers `ready` with success.", Sort::Truth, |host| {
             Belief::Truth(host.is_ready())
         });
@@ -95,7 +109,7 @@ impl System for Programs {
             "a program ends only when it is asked to, or with success where it `ends`",
             move |cluster| {
                 for (host, seen) in cluster.events() {
-                    if let Seen::Line(line) = seen {
+                    if let Some(line) = seen.printed() {
                         if !line.starts_with(KERNEL_SAYS) || line.contains("crashes") {
                             last_words.note(*host, cluster.now(), line);
                         }
@@ -103,7 +117,12 @@ impl System for Programs {
                         let uptime = cluster.clock(*host).instant.since(Instant::ZERO);
                         let cause = last_words.cause(*host, cluster.now(), uptime);
                         let cause = cause.map_or_else(String::new, |cause| format!(": {cause}"));
-                        return Err(format!("{} {end}{cause}", cluster.name(*host)));
+                        let hint = if *end == End::Exit(NOT_FOUND) && cause.contains("/usr/bin/env") {
+                            ADD_TO_PATH
+                        } else {
+                            ""
+                        };
+                        return Err(format!("{} {end}{cause}{hint}", cluster.name(*host)));
                     }
                 }
                 Ok(())
@@ -111,6 +130,10 @@ impl System for Programs {
         );
         invariants.settled("ends", "every program that `ends` has done so", |cluster| {
             match cluster.running().find(|(_, program)| program.has_work()) {
+                Some((host, program)) if program.is_client() => Err(format!(
+                    "{} has not ended; let it end once /run/drill-over exists, or write ends = false",
+                    cluster.name(host)
+                )),
                 Some((host, _)) => Err(format!("{} has not ended", cluster.name(host))),
                 None => Ok(()),
             }
@@ -140,12 +163,15 @@ impl System for Programs {
         let of_test =
             config.env.get(HOST_VAR).map(|host| host.trim_end_matches(|char: char| !char.is_alphabetic()));
         (role.kind, role.ends) = (of_test.unwrap_or(&config.program.name).to_owned(), config.ends);
+        config.member.iter().for_each(|member| role.kind.clone_from(&member.service));
         role.lacks = match (&config.write, &config.read) {
             (Some(_), None) => Some("has `write` and no `read`; add it".to_owned()),
             (None, Some(_)) => Some("has `read` and no `write`; add it".to_owned()),
             (Some(write), Some(read)) => {
                 let needs = [("write", write, "{key}"), ("write", write, "{value}"), ("read", read, "{key}")];
-                let lacks = needs.into_iter().find(|(_, request, word)| !request.text.contains(word));
+                let lacks = needs
+                    .into_iter()
+                    .find(|(_, request, word)| !request.text.replace(":base64}", "}").contains(word));
                 lacks.map(|(name, _, word)| format!("has no {word} in `{name}`; add it"))
             }
             (None, None) => None,
@@ -156,9 +182,7 @@ impl System for Programs {
     fn note(seen: &Seen) -> Option<Note> {
         match seen {
             Seen::End(End::Exit(0), _) => Some(Note::Finished),
-            Seen::Line(line) if line.strip_prefix(KERNEL_SAYS) == Some(GIVES_UP) => {
-                Some(Note::Excused("stays_up"))
-            }
+            Seen::Line(_) if seen.gives_up() => Some(Note::Excused("stays_up")),
             Seen::Forgets(_) => Some(BY_POSIX),
             Seen::Line(line) if line.strip_prefix(KERNEL_SAYS).is_some_and(is_about_storage) => {
                 Some(BY_POSIX)
@@ -209,6 +233,10 @@ impl System for Programs {
 
     fn in_a_copy() -> Option<InACopy> {
         Some(in_a_copy)
+    }
+
+    fn orchestrator(scenario: &Scenario) -> Option<Box<dyn Orchestrator<Host>>> {
+        Some(Box::new(Orchestration::new(scenario)))
     }
 
     fn suffer(host: &mut Host, fault: FaultId, action: Option<&Action>) {

@@ -1,5 +1,6 @@
 //! A client's visit to a program: one connection, one request, one answer.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use firedrill_world::{Duration, Instant, RequestId};
@@ -32,6 +33,8 @@ pub(crate) enum Purpose {
     Probe,
     /// To hear what it says of itself, by the place of the request.
     State(usize),
+    /// To see whether it has a role, by the number of the question.
+    Role(u64),
 }
 
 pub(crate) struct Visit {
@@ -56,6 +59,7 @@ impl Visit {
         purpose: Purpose,
         (client, server): (SocketAddr, SocketAddr),
         exchange: &Exchange,
+        headers: &BTreeMap<String, String>,
         now: Instant,
     ) -> (Self, Vec<Packet>) {
         let mut segments = Vec::new();
@@ -63,10 +67,19 @@ impl Visit {
         let unsent = match &exchange.speaks {
             Speaks::Lines(line) => format!("{line}\r\n"),
             Speaks::Redis(words) => redis(words),
-            Speaks::Http { method, path, body } => format!(
-                "{method} {path} HTTP/1.1\r\nHost: {server}\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{body}",
-                body.len()
-            ),
+            Speaks::Http { method, path, body } => {
+                let usual = [
+                    ("Host", server.to_string()),
+                    ("Connection", "close".to_owned()),
+                    ("Content-Length", body.len().to_string()),
+                ];
+                let usual = usual
+                    .into_iter()
+                    .filter(|(name, _)| !headers.keys().any(|own| own.eq_ignore_ascii_case(name)));
+                let all = usual.chain(headers.iter().map(|(name, value)| (&**name, value.clone())));
+                let lines: String = all.map(|(name, value)| format!("{name}: {value}\r\n")).collect();
+                format!("{method} {path} HTTP/1.1\r\n{lines}\r\n{body}")
+            }
         };
         let is_http = matches!(exchange.speaks, Speaks::Http { .. });
         let visit = Self {
@@ -183,7 +196,11 @@ impl Visit {
         };
         let value = config.value.as_ref();
         match (self.purpose, status) {
-            (Purpose::State(_), 200..300) => Some(Told::Says(body.trim().to_owned())),
+            // Redis says what it is on a later line.
+            (Purpose::Role(_), 200..300) if !self.is_http => {
+                Some(Told::Says(String::from_utf8_lossy(&self.answer).into_owned()))
+            }
+            (Purpose::State(_) | Purpose::Role(_), 200..300) => Some(Told::Says(body.trim().to_owned())),
             _ if config.refused.iter().any(is_named) => Some(Told::Refused),
             (_, 500..) => Some(Told::Unknown),
             (_, 200..300) if is_error => Some(Told::Unknown),
@@ -193,7 +210,9 @@ impl Visit {
             (Purpose::Read(_), _) => {
                 Some(Told::Value(value.map_or_else(|| last_number(&body), |value| value.find(&body))))
             }
-            (Purpose::Write(_) | Purpose::Probe | Purpose::State(_), _) => Some(Told::Done),
+            (Purpose::Write(_) | Purpose::Probe | Purpose::State(_) | Purpose::Role(_), _) => {
+                Some(Told::Done)
+            }
         }
     }
 }

@@ -8,6 +8,7 @@ use super::Simulated;
 use crate::clients::Entry;
 use crate::drill::shared_boot::shared_boot;
 use crate::outcome::Violation;
+use crate::scenario::stack::Section;
 use crate::scenario::{
     ANSWERS_CLIENTS, CHECKED, CONVERGES, Claim, ClientLoad, Fact, LINEARIZABLE, NO_PANIC, STAYS_UP, Scenario,
     TIME_GOES_ON,
@@ -176,6 +177,12 @@ impl<S: System> Simulated<'_, S> {
         }
         let Some(traffic) = &self.traffic else {
             let why = "no node says how clients write and read".to_owned();
+            // A stack may bring its own.
+            if load == ClientLoad::USUAL
+                && self.settings.stack.services.iter().any(|it| it.section == Section::Client)
+            {
+                return;
+            }
             return if load == ClientLoad::USUAL {
                 self.basis.skip("clients", why)
             } else {

@@ -8,6 +8,7 @@ use super::basis::READ_BACK;
 use super::{Simulated, Turn};
 use crate::clients::{self, Entry, Finding, Reply, Workload};
 use crate::drill::agenda::Agenda;
+use crate::drill::levers::Levers;
 use crate::drill::traffic::Traffic;
 use crate::outcome::{EntryKind, Violation};
 use crate::say::time;
@@ -32,7 +33,7 @@ impl<S: System> Simulated<'_, S> {
     /// Every client has its first turn.
     pub(in crate::drill) fn admit_clients(&mut self, agenda: &mut Agenda<Turn>) {
         let Some(traffic) = &self.traffic else { return };
-        let (now, round) = (self.sim.now(), traffic.round());
+        let (now, round) = (self.now(), traffic.round());
         (0..traffic.len()).for_each(|client| agenda.add(now, Turn { client, round }));
     }
 
@@ -96,7 +97,7 @@ impl<S: System> Simulated<'_, S> {
         } else {
             return Ok(());
         };
-        let violation = ANSWERS_CLIENTS.broken(self.sim.now(), seen);
+        let violation = ANSWERS_CLIENTS.broken(self.now(), seen);
         Err(Box::new(Violation { liveness: true, ..violation }))
     }
 
@@ -208,7 +209,7 @@ impl<S: System> Simulated<'_, S> {
         );
         let last = self.traffic.as_ref().map(|traffic| self.last_refusal(traffic)).unwrap_or_default();
         let seen = format!("in the final reads, {who} for key {key}{last}");
-        Err(Box::new(Violation { liveness: true, ..ANSWERS_CLIENTS.broken(self.sim.now(), seen) }))
+        Err(Box::new(Violation { liveness: true, ..ANSWERS_CLIENTS.broken(self.now(), seen) }))
     }
 
     /// Whether all nodes have given the same answers, where they may differ for a while.
@@ -235,7 +236,7 @@ impl<S: System> Simulated<'_, S> {
                     nodes: found.hosts.into_iter().map(name).collect(),
                     contradiction: found.but + &self.doubt_reads(traffic),
                     liveness: true,
-                    ..CONVERGES.broken(self.sim.now(), found.fact)
+                    ..CONVERGES.broken(self.now(), found.fact)
                 }));
             }
         }

@@ -24,16 +24,23 @@ pub(in crate::drill) fn judged<S: System>(
         broken.nodes = vec![scenario.name_of(host).to_owned()];
     }
     let history = cluster.traffic.as_mut().map(Traffic::take_history).unwrap_or_default();
+    let mut passages = cluster.sim.take_traffic(Instant::FAR_FUTURE);
+    passages.retain(|passage| passage.sent >= cluster.origin);
+    for passage in &mut passages {
+        (passage.sent, passage.ended) = (cluster.in_drill(passage.sent), cluster.in_drill(passage.ended));
+    }
+    let mut marks = std::mem::take(&mut cluster.watch.trail).into_marks();
+    marks.iter_mut().for_each(|mark| mark.at = cluster.in_drill(mark.at));
     let outcome = Outcome {
         recovered_us: phases.recovered.map(micros),
         recovers_within_us: micros(phases.within),
         drill_end: phases.drill_end,
         stats: cluster.sim.stats(),
         digest: cluster.watch.digest(),
-        passages: cluster.sim.take_traffic(Instant::FAR_FUTURE),
+        passages,
         history: clients::operations(&history),
         expectations: cluster.events.results(),
-        marks: cluster.watch.trail.into_marks(),
+        marks,
         violation: cluster.events.violation,
         story: cluster.events.story,
         beliefs: cluster.beliefs,

@@ -1,0 +1,84 @@
+//! Jobs: processes that the drill starts beside a node's program, such as a check or a driver. They do not keep the node up.
+
+use std::rc::Rc;
+
+use rustix::io::Errno;
+
+use super::process::Death;
+use super::{End, Kernel, Launch};
+use crate::abi::{Fd, Pid};
+use crate::file::OpenFile;
+use crate::file::pipe::{Pipe, PipeEnd};
+
+/// The id of a job's first process. All its descendants have it too.
+pub(crate) type JobId = Pid;
+
+/// Where a console's lines go.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Outlet {
+    #[default]
+    Story,
+    Stdout(JobId),
+    Stderr(JobId),
+    Assertions,
+}
+
+/// What goes to the drill, and not straight into the story.
+#[derive(Debug)]
+pub(crate) enum Captured {
+    Line(Outlet, String),
+    End(JobId, End),
+}
+
+impl Kernel {
+    /// Starts a job with the environment of the program. Returns also its standard input, which ends when that is dropped.
+    pub(crate) fn start_job(
+        &mut self,
+        args: &[String],
+        launch: &Launch,
+    ) -> Result<(JobId, Rc<OpenFile>), Errno> {
+        let job = self.add_first_process();
+        self.process_mut().job = Some(job);
+        let pipe = Pipe::new(self);
+        let [input, stdin] =
+            [libc::O_WRONLY, libc::O_RDONLY].map(|flags| PipeEnd::open(self, &pipe, flags, None));
+        let standard =
+            [stdin, self.open_console(Outlet::Stdout(job)), self.open_console(Outlet::Stderr(job))];
+        standard.into_iter().enumerate().for_each(|(fd, file)| self.install_at(fd, file, 0));
+        let name = args[0].as_bytes();
+        let args = args.iter().map(|arg| arg.clone().into_bytes()).collect();
+        let started = self
+            .resolve_path(Fd::CWD, name, true)
+            .and_then(|place| self.exec(place, name, args, &launch.variables()));
+        started.inspect_err(|_| self.kill_job(job)).map(|()| (job, input))
+    }
+
+    /// Writes a line of less than a page to a job. It is lost if the job does not read.
+    pub(crate) fn feed(&mut self, input: &OpenFile, line: &str) {
+        if input.as_kind::<PipeEnd>().is_some_and(|end| end.pipe.readers.open.get() > 0) {
+            let _lost = input.object.write(self, input, format!("{line}\n").as_bytes(), None);
+        }
+    }
+
+    pub(crate) fn kill_job(&mut self, job: JobId) {
+        let members = self.processes.iter().filter(|(_, process)| process.job == Some(job));
+        for pid in members.map(|(pid, _)| *pid).collect::<Vec<_>>() {
+            self.kill(pid, Death::Signal(libc::SIGKILL, None));
+        }
+    }
+
+    pub(crate) fn emit(&mut self, outlet: Outlet, line: &[u8]) {
+        let line = String::from_utf8_lossy(line).into_owned();
+        if outlet == Outlet::Story {
+            self.print(line)
+        } else {
+            self.outbox.captured.push(Captured::Line(outlet, line))
+        }
+    }
+
+    /// Makes everything durable at once: no fault takes a set-up back.
+    pub(crate) fn flush_disk(&mut self) {
+        self.write_back_all_views();
+        self.fs.end_sync(self.fs.begin_sync_of_everything());
+    }
+}

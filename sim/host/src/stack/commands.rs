@@ -1,0 +1,203 @@
+//! The shell commands of one node, and the processes of a driver.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use firedrill_world::{Duration, FaultId, HostIx, Instant};
+
+use super::assertion::quoted;
+use super::last_words::LastWords;
+use super::report::{Ending, Report, Task};
+use crate::file::OpenFile;
+use crate::kernel::{End, JobId, Kernel, Launch};
+
+/// How long a command may take, unless its step says otherwise.
+pub(super) const TIMEOUT: Duration = Duration::from_secs(60);
+/// By this code a shell says that there is no such program.
+pub(super) const NOT_FOUND: i32 = 127;
+pub(super) const ADD_TO_PATH: &str = "; if it is installed, add its directory to `path`";
+
+#[derive(Debug)]
+pub(super) struct Command {
+    pub(super) task: Task,
+    pub(super) text: String,
+    pub(super) delay: Duration,
+    pub(super) timeout: Duration,
+    /// The step that has an effect if it succeeds.
+    pub(super) step: Option<FaultId>,
+}
+
+impl Command {
+    pub(super) fn new(task: Task, text: &str, timeout: Duration) -> Self {
+        Self { task, text: text.to_owned(), delay: Duration::ZERO, timeout, step: None }
+    }
+}
+
+/// The first line of a command.
+pub(super) fn title(text: &str) -> String {
+    text.trim().split_once('\n').map_or_else(|| text.trim().to_owned(), |(first, _)| format!("{first} …"))
+}
+
+/// What a job has printed.
+#[derive(Default)]
+struct Printed {
+    last_words: LastWords,
+    last_line: Option<String>,
+}
+
+impl Printed {
+    fn note(&mut self, line: &str, now: Instant) {
+        self.last_words.note(HostIx(0), now, line);
+        if !line.trim().is_empty() {
+            self.last_line = Some(line.trim().to_owned());
+        }
+    }
+
+    fn ending(self, how: &str, code: Option<i32>, now: Instant) -> Ending {
+        let cause = self.last_words.cause(HostIx(0), now, Duration::MAX).or(self.last_line);
+        let cause = cause.map_or_else(String::new, |cause| format!(": {}", quoted(&cause)));
+        let hint = if code == Some(NOT_FOUND) { ADD_TO_PATH } else { "" };
+        Ending { how: format!("{how}{cause}{hint}"), code, ..Ending::default() }
+    }
+}
+
+struct Running {
+    command: Command,
+    /// `None` once it has been killed for taking too long.
+    deadline: Option<Instant>,
+    printed: Printed,
+    output: String,
+}
+
+/// The process of one client. It has one request at a time.
+struct Driver {
+    client: usize,
+    input: Rc<OpenFile>,
+    request: Option<u64>,
+    printed: Printed,
+}
+
+#[derive(Default)]
+pub(super) struct Commands {
+    waiting: Vec<(Instant, Command)>,
+    running: BTreeMap<JobId, Running>,
+    drivers: BTreeMap<JobId, Driver>,
+}
+
+fn start(args: &[String], launch: &Launch, kernel: &mut Kernel) -> Option<(JobId, Rc<OpenFile>)> {
+    let started = kernel.start_job(args, launch);
+    let to_do = "Check that it runs outside of a drill.";
+    started.inspect_err(|error| kernel.give_up(&format!("cannot start {}: {error}", args[0]), to_do)).ok()
+}
+
+impl Commands {
+    pub(super) fn add(&mut self, command: Command, now: Instant) {
+        self.waiting.push((now.after(command.delay), command));
+    }
+
+    /// Those that wait or run.
+    pub(super) fn all(&self) -> impl Iterator<Item = &Command> {
+        self.waiting
+            .iter()
+            .map(|(_, command)| command)
+            .chain(self.running.values().map(|running| &running.command))
+    }
+
+    /// Ends those of a task without a report.
+    pub(super) fn cancel(&mut self, task: Task, kernel: &mut Kernel) {
+        self.waiting.retain(|(_, command)| command.task != task);
+        self.running
+            .extract_if(.., |_, running| running.command.task == task)
+            .for_each(|(job, _)| kernel.kill_job(job));
+    }
+
+    #[inline]
+    pub(super) fn next_wake(&self) -> Option<Instant> {
+        if self.waiting.is_empty() && self.running.is_empty() {
+            return None;
+        }
+        let deadlines = self.running.values().filter_map(|running| running.deadline);
+        self.waiting.iter().map(|(due, _)| *due).chain(deadlines).min()
+    }
+
+    /// Starts what is due, and kills what is overdue.
+    pub(super) fn pass_time(&mut self, launch: &Launch, kernel: &mut Kernel) {
+        let now = kernel.clock.now();
+        for (_, command) in self.waiting.extract_if(.., |(due, _)| *due <= now) {
+            // A line that fails in the middle of a check must not pass.
+            let args = ["/bin/sh", "-ec", &command.text].map(str::to_owned);
+            let Some((job, _)) = start(&args, launch, kernel) else { continue };
+            let deadline = Some(now.after(command.timeout));
+            self.running.insert(
+                job,
+                Running { command, deadline, printed: Printed::default(), output: String::new() },
+            );
+        }
+        for (job, running) in &mut self.running {
+            if running.deadline.take_if(|deadline| *deadline <= now).is_some() {
+                kernel.kill_job(*job);
+            }
+        }
+    }
+
+    /// Gives a client a new process, unless it has one that is free.
+    pub(super) fn start_driver(&mut self, client: usize, launch: &Launch, kernel: &mut Kernel) {
+        // Its client has given up waiting.
+        let stuck =
+            self.drivers.extract_if(.., |_, driver| driver.client == client && driver.request.is_some());
+        stuck.for_each(|(job, _)| kernel.kill_job(job));
+        if self.drivers.values().all(|driver| driver.client != client)
+            && let Some((job, input)) = start(&launch.args, launch, kernel)
+        {
+            self.drivers.insert(job, Driver { client, input, request: None, printed: Printed::default() });
+        }
+    }
+
+    pub(super) fn request(&mut self, client: usize, id: u64, line: &str, kernel: &mut Kernel) {
+        if let Some(driver) = self.drivers.values_mut().find(|driver| driver.client == client) {
+            driver.request = Some(id);
+            kernel.feed(&driver.input, line);
+        }
+    }
+
+    /// A job has printed a line. Returns what the node says for it: probes stay out of the story.
+    pub(super) fn hear(&mut self, job: JobId, line: String, is_stdout: bool, now: Instant) -> Option<String> {
+        if let Some(driver) = self.drivers.get_mut(&job) {
+            // Libraries print too.
+            if let Some(id) = driver.request.take_if(|_| is_stdout && line.starts_with('{')) {
+                return Some(Report::Reply(id, line).line());
+            }
+            driver.printed.note(&line, now);
+        } else if let Some(Running { command, printed, output, .. }) = self.running.get_mut(&job) {
+            printed.note(&line, now);
+            if is_stdout && matches!(command.task, Task::Role(_)) {
+                output.extend([&line, "\n"]);
+            }
+            return (!matches!(command.task, Task::Ready | Task::Role(_))).then_some(line);
+        }
+        Some(line)
+    }
+
+    /// The first process of a job has ended. Returns also the step that has had its effect by that.
+    pub(super) fn end(&mut self, job: JobId, end: &End, now: Instant) -> Option<(Report, Option<FaultId>)> {
+        let code = if let End::Exit(code) = end { Some(*code) } else { None };
+        if let Some(Driver { request, printed, .. }) = self.drivers.remove(&job) {
+            return Some((Report::DriverEnded(request, printed.ending(&end.to_string(), code, now)), None));
+        }
+        let Running { command, deadline, printed, output } = self.running.remove(&job)?;
+        let how = match deadline {
+            Some(_) => end.to_string(),
+            None => format!("does not end within {}", firedrill::say::time(command.timeout)),
+        };
+        let (is_late, is_killed) =
+            (deadline.is_none(), deadline.is_some() && *end == End::Signal(libc::SIGKILL));
+        let ending = Ending {
+            is_late,
+            is_killed,
+            command: title(&command.text),
+            output,
+            ..printed.ending(&how, code, now)
+        };
+        Some((Report::Ended(command.task, ending), command.step.filter(|_| code == Some(0))))
+    }
+}

@@ -1,0 +1,35 @@
+//! The environment of a node's program and commands. Nothing of the caller's is in it, so a seed repeats for everybody.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use super::assertion;
+use super::config::{Config, Place};
+use crate::fs::working_directory;
+
+const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+
+pub(super) fn environment(config: &Config, place: &Place<'_>) -> Vec<(String, String)> {
+    let mut all = BTreeMap::from(assertion::variables());
+    if config.member.is_some() {
+        // Python holds lines back unless it prints to a terminal, and the story would get them late or never.
+        let usual = [("PATH", PATH), ("HOME", &working_directory()), ("PYTHONUNBUFFERED", "1")];
+        all.extend(usual.map(|(name, value)| (name.to_owned(), value.to_owned())));
+    }
+    all.extend(config.env.iter().map(|(name, value)| (name.clone(), place.fill(value))));
+    for directory in config.path.iter().rev().flat_map(|pattern| matches(pattern)) {
+        let path = all.entry("PATH".to_owned()).or_insert_with(|| PATH.to_owned());
+        path.insert_str(0, &format!("{}:", Path::new(&working_directory()).join(directory).display()));
+    }
+    all.into_iter().collect()
+}
+
+/// The directories that a path with `/*/` in it stands for, in the order of their names.
+fn matches(pattern: &str) -> Vec<PathBuf> {
+    let Some((parent, rest)) = pattern.split_once("/*/") else { return vec![pattern.into()] };
+    let entries = std::fs::read_dir(parent).into_iter().flatten().flatten();
+    let mut found: Vec<PathBuf> =
+        entries.map(|entry| entry.path().join(rest)).filter(|path| path.is_dir()).collect();
+    found.sort();
+    found
+}

@@ -1,0 +1,282 @@
+//! What a node does around its program: `setup` before it, commands beside it, and a new start after it.
+
+use std::collections::VecDeque;
+
+use firedrill::scenario::stack::Section;
+use firedrill_world::{Duration, Effects, Instant, Now};
+
+use super::{Host, PROBE_EVERY, PROBE_READY_EVERY, Seen};
+use crate::kernel::{Captured, End, Outlet};
+use crate::stack::assertion;
+use crate::stack::commands::{Command, title};
+use crate::stack::config::{Place, Probe, Restart};
+use crate::stack::report::{Ending, Report, Task};
+use crate::stack::visit::Purpose;
+
+/// Tells clients that faults are over.
+const DRILL_OVER: &str = "/run/drill-over";
+const RESTART_AFTER: Duration = Duration::from_secs(1);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(10);
+/// The orchestrator watches the first set-up, and the time for recovery limits a later one.
+const SETUP_TIMEOUT: Duration = Duration::from_secs(86_400);
+
+/// What the orchestrator tells a node.
+#[derive(Debug)]
+pub(in crate::stack) enum Instruction {
+    /// Runs `setup` if the disk is new.
+    Prepare,
+    /// Then starts the program: of a driver, a process for each client.
+    Start {
+        clients: usize,
+        keeps_probing: bool,
+    },
+    BeginDrill,
+    EndFaults,
+    /// For a client that does not end by itself.
+    StopProgram,
+    Run(Command),
+    /// By the name of a role, and the number of the question.
+    AskRole(String, u64),
+    Request {
+        client: usize,
+        id: u64,
+        line: String,
+    },
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum Life {
+    #[default]
+    Unstarted,
+    Running,
+    RestartsAt(Instant),
+    Ended,
+}
+
+#[derive(Default)]
+pub(super) struct Supervisor {
+    pub(super) life: Life,
+    pub(super) instructions: Vec<Instruction>,
+    /// What runs before the program, one after the other: `setup`, and the steps that found the node down.
+    pub(super) prelude: VecDeque<Command>,
+    pub(super) may_prepare: bool,
+    pub(super) may_start: bool,
+    /// Whether a command for `ready` is run again after its success. That costs as much as many a server does.
+    pub(super) keeps_probing: bool,
+    pub(super) is_stopping_program: bool,
+    clients: usize,
+    failed_probes: u32,
+}
+
+impl Host {
+    pub(in crate::stack) fn instruct(&mut self, instruction: Instruction) {
+        self.supervisor.instructions.push(instruction);
+    }
+
+    pub(in crate::stack) fn is_running(&self) -> bool {
+        self.supervisor.life == Life::Running
+    }
+
+    pub(in crate::stack) fn has_step(&self) -> bool {
+        self.commands.all().any(|command| command.step.is_some())
+    }
+
+    /// The command of `setup` or of a step that has yet to end.
+    pub(in crate::stack) fn unfinished(&self) -> Option<String> {
+        let mut all = self.commands.all().chain(&self.supervisor.prelude);
+        all.find(|command| matches!(command.task, Task::Setup | Task::Step { .. }))
+            .map(|command| title(&command.text))
+    }
+
+    pub(in crate::stack) fn is_client(&self) -> bool {
+        self.section() == Some(Section::Client)
+    }
+
+    fn section(&self) -> Option<Section> {
+        self.config.member.as_ref().map(|member| member.section)
+    }
+
+    pub(super) fn plan_setup(&mut self) {
+        let setup = self.config.setup.as_ref().filter(|_| !self.kernel.fs.is_set_up);
+        self.supervisor.prelude.extend(setup.map(|text| Command::new(Task::Setup, text, SETUP_TIMEOUT)));
+    }
+
+    pub(super) fn add_command(&mut self, command: Command) {
+        let text = Place::of(&self.launch.hosts, &self.config).fill(&command.text);
+        self.commands.add(Command { text, ..command }, self.kernel.clock.now());
+    }
+
+    pub(super) fn follow(&mut self, instruction: Instruction, now: Now, effects: &mut Effects<Self>) {
+        match instruction {
+            Instruction::Prepare => self.supervisor.may_prepare = true,
+            Instruction::Start { clients, keeps_probing } => {
+                let it = &mut self.supervisor;
+                (it.may_prepare, it.may_start, it.clients, it.keeps_probing) =
+                    (true, true, clients, keeps_probing);
+            }
+            Instruction::BeginDrill => {
+                self.kernel.flush_disk();
+                self.kernel.draw_turns();
+            }
+            Instruction::EndFaults => {
+                self.kernel.fs.install_file(DRILL_OVER.as_ref(), "");
+                if !self.supervisor.keeps_probing && self.is_running() {
+                    self.probe_by_command(Duration::ZERO);
+                }
+            }
+            Instruction::StopProgram if self.is_running() => {
+                self.supervisor.is_stopping_program = true;
+                self.kernel.stop();
+            }
+            Instruction::StopProgram => self.supervisor.life = Life::Ended,
+            Instruction::Run(command) => {
+                if let Task::Check(place, true) = command.task {
+                    self.commands.cancel(Task::Check(place, false), &mut self.kernel);
+                }
+                self.add_command(command);
+            }
+            Instruction::AskRole(name, number) => {
+                match self.config.member.as_ref().and_then(|member| member.roles.get(&name)).cloned() {
+                    Some(Probe::Run(text)) => {
+                        self.add_command(Command::new(Task::Role(number), &text, PROBE_TIMEOUT))
+                    }
+                    Some(Probe::Request(exchange))
+                        if self.visit(now, Purpose::Role(number), &exchange).is_ok() => {}
+                    Some(Probe::Request(_)) | None => {
+                        report(&Report::Ended(Task::Role(number), Ending::default()), effects)
+                    }
+                }
+            }
+            Instruction::Request { client, id, line } => {
+                self.commands.start_driver(client, &self.launch, &mut self.kernel);
+                self.commands.request(client, id, &line, &mut self.kernel);
+            }
+        }
+    }
+
+    /// Starts what is due. Returns whether there was anything.
+    #[inline]
+    pub(super) fn supervise(&mut self, now: Instant) -> bool {
+        let has_started = !self.is_running() && self.start_next(now);
+        let is_due = self.commands.next_wake().is_some_and(|due| due <= now);
+        if is_due {
+            self.commands.pass_time(&self.launch, &mut self.kernel);
+        }
+        has_started || is_due
+    }
+
+    fn start_next(&mut self, now: Instant) -> bool {
+        match self.supervisor.life {
+            Life::Unstarted => {
+                let is_busy = self
+                    .commands
+                    .all()
+                    .any(|command| matches!(command.task, Task::Setup | Task::Step { .. }));
+                if is_busy || !self.supervisor.may_prepare {
+                    return false;
+                }
+                if let Some(command) = self.supervisor.prelude.pop_front() {
+                    self.add_command(command);
+                    return true;
+                }
+                if !self.supervisor.may_start {
+                    return false;
+                }
+            }
+            Life::RestartsAt(at) if at <= now => {}
+            Life::RestartsAt(_) | Life::Running | Life::Ended => return false,
+        }
+        self.start_program();
+        true
+    }
+
+    pub(super) fn start_program(&mut self) {
+        (self.supervisor.life, self.supervisor.failed_probes) = (Life::Running, 0);
+        if self.section() == Some(Section::Driver) {
+            (0..self.supervisor.clients)
+                .for_each(|client| self.commands.start_driver(client, &self.launch, &mut self.kernel));
+        } else {
+            self.kernel.start_program(&self.launch);
+        }
+        self.is_ready = self.config.ready.is_none();
+        self.probe_by_command(PROBE_EVERY);
+    }
+
+    /// If `ready` is a command, the node is not ready until that has succeeded once more.
+    fn probe_by_command(&mut self, delay: Duration) {
+        if let Some(Probe::Run(text)) = &self.config.ready {
+            let command = Command { delay, ..Command::new(Task::Ready, text, PROBE_TIMEOUT) };
+            self.commands.cancel(Task::Ready, &mut self.kernel);
+            self.add_command(command);
+            self.is_ready = false;
+        }
+    }
+
+    /// The program has ended. Returns whether it is started again. A supervisor does not excuse a segmentation fault.
+    pub(super) fn restarts(&mut self, end: &End, now: Instant) -> bool {
+        let restarts = match (self.config.restart, end) {
+            _ if self.is_asked_to_stop || self.supervisor.is_stopping_program => false,
+            (Restart::No, _) | (_, End::Crash(_) | End::Unsupported(_)) => false,
+            (restart, End::Exit(0)) => restart == Restart::Always && !self.config.ends,
+            (_, End::Exit(_) | End::Signal(_)) => true,
+        };
+        self.supervisor.life = match (restarts, self.supervisor.life) {
+            (false, _) => Life::Ended,
+            (true, Life::Unstarted) => Life::Unstarted,
+            (true, _) => Life::RestartsAt(now.after(RESTART_AFTER)),
+        };
+        self.commands.cancel(Task::Ready, &mut self.kernel);
+        restarts
+    }
+
+    pub(super) fn hear(&mut self, captured: Captured, now: Instant, effects: &mut Effects<Self>) {
+        match captured {
+            Captured::Line(outlet @ (Outlet::Stdout(job) | Outlet::Stderr(job)), line) => {
+                let line = self.commands.hear(job, line, outlet == Outlet::Stdout(job), now);
+                line.into_iter().for_each(|line| effects.event(Seen::Line(line)));
+            }
+            Captured::Line(Outlet::Assertions | Outlet::Story, line) => match assertion::parse(&line) {
+                Ok(all) => {
+                    all.into_iter().for_each(|assertion| report(&Report::Assertion(assertion), effects))
+                }
+                Err(why) => report(&Report::Malformed(why), effects),
+            },
+            Captured::End(job, end) => {
+                let Some((ended, step)) = self.commands.end(job, &end, now) else { return };
+                step.into_iter().for_each(|step| effects.feel(step));
+                if let Report::Ended(Task::Ready, ending) = &ended {
+                    return self.note_probe(ending);
+                }
+                if let Report::Ended(Task::Setup, ending) = &ended {
+                    self.note_setup(ending);
+                }
+                report(&ended, effects);
+            }
+        }
+    }
+
+    fn note_setup(&mut self, ending: &Ending) {
+        if ending.is_success() {
+            self.kernel.fs.is_set_up = true;
+            self.kernel.flush_disk();
+        } else if ending.is_killed {
+            self.plan_setup();
+        } else {
+            self.supervisor.life = Life::Ended;
+        }
+    }
+
+    fn note_probe(&mut self, ending: &Ending) {
+        self.supervisor.failed_probes += u32::from(!ending.is_success());
+        if !ending.is_success() {
+            self.probe_by_command((PROBE_EVERY * self.supervisor.failed_probes).min(PROBE_READY_EVERY * 2));
+        } else if self.supervisor.keeps_probing {
+            self.probe_by_command(PROBE_READY_EVERY);
+        }
+        (self.is_ready, self.probed) = (ending.is_success(), format!("it {}", ending.how));
+    }
+}
+
+pub(super) fn report(report: &Report, effects: &mut Effects<Host>) {
+    effects.event(Seen::Line(report.line()));
+}

@@ -1,0 +1,299 @@
+//! Acts across the nodes of a run: by [instructions](Instruction) to them, on their [reports](Report).
+
+mod checks;
+mod setup;
+
+use std::collections::BTreeMap;
+
+use firedrill::clients::{parse_reply, request_line};
+use firedrill::orchestrator::{Finding, Orchestrator, Phase};
+use firedrill::outcome::Violation;
+use firedrill::scenario::stack::{ASSERTION, Role, SETUP, Section, Stack};
+use firedrill::scenario::{Expect, Fact, InvariantRow, Scenario};
+use firedrill::{Op, Reply};
+use firedrill_world::{Duration, HostIx, HostState, Instant, RequestId};
+
+use super::assertion::{Assertion, quoted};
+use super::commands::{NOT_FOUND, TIMEOUT};
+use super::host::{Host, Instruction, Seen};
+use super::report::{Ending, Report, Task};
+
+type Sim = firedrill_world::Sim<Host>;
+
+pub(super) const COMMAND: InvariantRow =
+    InvariantRow { name: "command", demands: "the command of a step succeeds, unless it `may_fail`" };
+pub(super) const DRIVER: InvariantRow =
+    InvariantRow { name: "driver", demands: "the driver answers each operation as its workload says" };
+
+/// A node that takes longer to answer does not have the role.
+const ROLE_WITHIN: Duration = Duration::from_secs(2);
+
+/// Who has a role, while the nodes are asked.
+struct Question {
+    number: u64,
+    asked: Instant,
+    contains: String,
+    unanswered: Vec<HostIx>,
+    found: Vec<HostIx>,
+}
+
+pub(super) struct Orchestration {
+    /// Empty if the file has `[nodes]`.
+    stack: Stack,
+    names: Vec<String>,
+    clients: usize,
+    /// Whether an expectation looks at `ready`.
+    keeps_probing: bool,
+    /// How long a check may take.
+    timeout: Duration,
+    phase: Phase,
+    setup: setup::Progress,
+    checks: checks::Progress,
+    questions: BTreeMap<String, Question>,
+    requests: BTreeMap<u64, (HostIx, Op)>,
+    /// Of questions and requests.
+    last_number: u64,
+    /// Who has ended after a fault that allows it.
+    gave_up: Vec<HostIx>,
+    has_met_malformed: bool,
+    findings: Vec<Finding>,
+}
+
+fn instruct(sim: &mut Sim, host: HostIx, instruction: Instruction) -> bool {
+    sim.change_machine(host, |node| node.instruct(instruction))
+}
+
+impl Orchestration {
+    pub(super) fn new(scenario: &Scenario) -> Self {
+        let stack = Stack::of(scenario).unwrap_or_default();
+        let is_on_ready =
+            |expect: &Expect| matches!(&expect.fact, Fact::Claim(claim) if claim.subject == "ready");
+        Self {
+            names: scenario.hosts.iter().map(|host| host.name.clone()).collect(),
+            clients: scenario.clients.count,
+            keeps_probing: scenario.expects.iter().any(is_on_ready),
+            timeout: scenario.settle_within.unwrap_or_default().max(TIMEOUT),
+            phase: if stack.services.is_empty() { Phase::Drill } else { Phase::Setup },
+            setup: setup::Progress::new(&stack),
+            checks: checks::Progress::default(),
+            questions: BTreeMap::new(),
+            requests: BTreeMap::new(),
+            last_number: 0,
+            gave_up: Vec::new(),
+            has_met_malformed: false,
+            findings: Vec::new(),
+            stack,
+        }
+    }
+
+    fn hosts(&self) -> impl Iterator<Item = HostIx> + use<> {
+        (0..self.stack.hosts.len()).map(HostIx)
+    }
+
+    const fn start(&self) -> Instruction {
+        Instruction::Start { clients: self.clients, keeps_probing: self.keeps_probing }
+    }
+
+    /// The fact follows the name of the host.
+    fn violation(&self, row: InvariantRow, host: HostIx, fact: &str) -> Violation {
+        row.broken(Instant::ZERO, format!("{} {fact}", self.names[host.0]))
+    }
+
+    fn fail(&mut self, row: InvariantRow, host: HostIx, fact: &str) {
+        self.findings.push(Finding::Broken(self.violation(row, host, fact)));
+    }
+
+    /// A check or an assertion fails under its own name.
+    fn fail_property(&mut self, row: InvariantRow, name: &str, host: HostIx, fact: &str) {
+        // A violation wants a name that lasts, and it ends the run.
+        let demands = name.replace(char::is_control, " ").leak();
+        self.fail(InvariantRow { demands, ..row }, host, fact);
+    }
+
+    fn hear(&mut self, host: HostIx, report: Report, sim: &mut Sim) {
+        let name = &self.names[host.0];
+        match report {
+            Report::Booted if self.phase == Phase::Setup => {}
+            Report::Booted => {
+                instruct(sim, host, self.start());
+                if self.phase > Phase::Drill {
+                    instruct(sim, host, Instruction::EndFaults);
+                }
+                self.begin_checks_on(host, sim);
+            }
+            Report::Restarts => {
+                let why = format!("{name} ended by itself, and its supervisor started it again");
+                self.findings.push(Finding::Skipped("stays_up", why));
+            }
+            Report::Assertion(assertion) => self.hear_assertion(host, assertion),
+            Report::Malformed(_) if self.has_met_malformed => {}
+            Report::Malformed(why) => {
+                self.has_met_malformed = true;
+                self.findings.push(Finding::Missed(
+                    ASSERTION.name,
+                    format!("{name} wrote a line that is no assertion: {why}"),
+                ));
+            }
+            Report::Ended(task, ending) => self.hear_end(host, task, &ending, sim),
+            Report::Reply(id, line) => self.hear_reply(host, id, &line, sim),
+            Report::DriverEnded(_, Ending { how, .. }) if self.phase == Phase::Setup => {
+                self.fail(
+                    SETUP,
+                    host,
+                    &format!("{how}; it has to read operations from its standard input, a line each"),
+                );
+            }
+            Report::DriverEnded(id, Ending { how, .. }) => {
+                let why = "a process of it ended, so its operation counts as unknown".to_owned();
+                self.findings.push(Finding::Skipped(DRIVER.name, why));
+                id.into_iter().for_each(|id| self.reply(id, Reply::Unknown, &how, sim));
+            }
+        }
+    }
+
+    fn hear_assertion(
+        &mut self,
+        host: HostIx,
+        Assertion { name, holds, required, circumstances }: Assertion,
+    ) {
+        if holds == Some(false) {
+            self.fail_property(ASSERTION, &name, host, &format!("fails this assertion{circumstances}"));
+        }
+        self.findings.extend(holds.map(|_| Finding::Checked(ASSERTION.name)));
+        self.findings.push(Finding::Property { name, holds, required });
+    }
+
+    fn hear_end(&mut self, host: HostIx, task: Task, ending: &Ending, sim: &mut Sim) {
+        let Ending { command, how, .. } = ending;
+        let failure = format!("runs `{command}`, which {how}");
+        match task {
+            Task::Check(place, is_last) => self.hear_check(place, is_last, ending, sim),
+            Task::Role(number) => {
+                let question = self.questions.iter_mut().find(|(_, question)| question.number == number);
+                let Some((role, question)) = question else { return };
+                question.unanswered.retain(|other| *other != host);
+                question.found.extend(
+                    (ending.is_success() && ending.output.contains(&question.contains)).then_some(host),
+                );
+                if ending.code == Some(NOT_FOUND) {
+                    self.findings.push(Finding::Missed("role", format!("`{role}` {failure}")));
+                }
+            }
+            Task::Bootstrap if ending.is_success() => self.setup.note_bootstrap(host),
+            Task::Step { .. } if ending.is_success() => self.findings.push(Finding::Checked(COMMAND.name)),
+            Task::Step { may_fail } if may_fail && ending.code != Some(NOT_FOUND) || ending.is_killed => {
+                self.findings.push(Finding::Skipped(
+                    COMMAND.name,
+                    format!("`{command}` did not succeed, which a fault may cause"),
+                ));
+            }
+            Task::Step { .. } => self.fail(COMMAND, host, &failure),
+            Task::Setup | Task::Bootstrap
+                if !ending.is_success() && (self.phase == Phase::Setup || !ending.is_killed) =>
+            {
+                self.fail(SETUP, host, &failure)
+            }
+            Task::Setup | Task::Bootstrap | Task::Ready => {}
+        }
+    }
+
+    fn hear_reply(&mut self, host: HostIx, id: u64, line: &str, sim: &mut Sim) {
+        let Some((driver, (_, op))) = self.stack.driver.as_ref().zip(self.requests.get(&id)) else { return };
+        match parse_reply(driver.workload, op, line) {
+            Ok(reply) => self.reply(id, reply, &format!("says {}", quoted(line)), sim),
+            Err(why) => self.fail(DRIVER, host, &format!("gives a reply that cannot be read; {why}")),
+        }
+    }
+
+    fn reply(&mut self, id: u64, reply: Reply, how: &str, sim: &mut Sim) {
+        let Some((server, op)) = self.requests.remove(&id) else { return };
+        let is_served = !matches!(reply, Reply::Refused | Reply::Unknown);
+        note_unserved(sim, server, &op, (!is_served).then_some(how));
+        self.findings.push(Finding::Reply(server, RequestId(id), reply));
+    }
+}
+
+/// For the verdict, if nobody is served.
+fn note_unserved(sim: &mut Sim, server: HostIx, op: &Op, how: Option<&str>) {
+    if let Some(node) = sim.machine_mut(server) {
+        node.unserved =
+            how.map(|how| (format!("was asked {}, and the driver {how}", request_line(op)), true));
+    }
+}
+
+impl Orchestrator<Host> for Orchestration {
+    fn enter(&mut self, phase: Phase, sim: &mut Sim) {
+        self.phase = phase;
+        self.checks.since = Some(sim.now());
+        for host in self.hosts() {
+            let is_client =
+                self.stack.service_of(host).is_some_and(|service| service.section == Section::Client);
+            match phase {
+                Phase::Drill => {
+                    instruct(sim, host, Instruction::BeginDrill);
+                    instruct(sim, host, self.start());
+                    self.begin_checks_on(host, sim);
+                }
+                Phase::Recovery => _ = instruct(sim, host, Instruction::EndFaults),
+                Phase::Checks if is_client => _ = instruct(sim, host, Instruction::StopProgram),
+                Phase::Checks | Phase::Setup => {}
+            }
+        }
+    }
+
+    fn advance(&mut self, sim: &mut Sim) -> bool {
+        if self.phase == Phase::Setup { self.advance_setup(sim) } else { self.advance_checks(sim) }
+    }
+
+    fn look(&mut self, events: &[(HostIx, Seen)], sim: &mut Sim) -> Vec<Finding> {
+        for (host, seen) in events {
+            self.gave_up.extend(seen.gives_up().then_some(*host));
+            seen.report().into_iter().for_each(|report| self.hear(*host, report, sim));
+        }
+        std::mem::take(&mut self.findings)
+    }
+
+    fn find(&mut self, role: &Role, sim: &mut Sim) -> Option<Vec<HostIx>> {
+        let question = self.questions.entry(role.name.clone()).or_insert_with(|| {
+            self.last_number += 1;
+            let (number, mut unanswered) = (self.last_number, role.hosts.clone());
+            unanswered.retain(|host| {
+                sim.state(*host) == HostState::Up
+                    && instruct(sim, *host, Instruction::AskRole(role.name.clone(), number))
+            });
+            Question {
+                number,
+                asked: sim.now(),
+                contains: role.contains.clone(),
+                unanswered,
+                found: Vec::new(),
+            }
+        });
+        question.unanswered.retain(|host| sim.state(*host) == HostState::Up);
+        if !question.unanswered.is_empty() && sim.now().since(question.asked) < ROLE_WITHIN {
+            return None;
+        }
+        if question.found.is_empty() {
+            self.findings
+                .push(Finding::Skipped("role", format!("no host was `{}` when a step asked", role.name)));
+        }
+        self.questions.remove(&role.name).map(|question| question.found)
+    }
+
+    fn request(&mut self, client: usize, host: HostIx, op: &Op, sim: &mut Sim) -> Option<RequestId> {
+        let (driver, server) = (self.stack.driver.as_ref()?.host, sim.machine(host)?);
+        if server.unserved.is_none() {
+            note_unserved(
+                sim,
+                host,
+                op,
+                Some("says nothing: it waits for the server, or has not flushed its reply"),
+            );
+        }
+        self.last_number += 1;
+        let (id, fields) = (self.last_number, request_line(op));
+        let line = format!("{{\"node\":\"{}\",{}", self.names[host.0], &fields[1..]);
+        self.requests.insert(id, (host, op.clone()));
+        instruct(sim, driver, Instruction::Request { client, id, line }).then_some(RequestId(id))
+    }
+}

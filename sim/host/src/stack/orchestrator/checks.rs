@@ -1,0 +1,108 @@
+//! `[[check]]`: some run again and again, and all run once the stack has recovered, one after the other.
+
+use firedrill::orchestrator::{Finding, Phase};
+use firedrill::scenario::stack::{CHECK, Check, Section};
+use firedrill_world::{Duration, HostIx, Instant};
+
+use super::{Orchestration, Sim, instruct};
+use crate::stack::commands::{Command, NOT_FOUND};
+use crate::stack::host::{Host, Instruction};
+use crate::stack::report::{Ending, Task};
+
+/// `EX_TEMPFAIL`: the check cannot tell yet.
+const TRY_AGAIN: i32 = 75;
+const TRY_AGAIN_AFTER: Duration = Duration::from_secs(1);
+/// How long checks wait for a client that was asked to stop.
+const STOPS_WITHIN: Duration = Duration::from_secs(10);
+
+#[derive(Default)]
+pub(super) struct Progress {
+    /// When the phase began, or the present check.
+    pub(super) since: Option<Instant>,
+    /// How many checks have been started after the recovery, and how many are over.
+    started: usize,
+    over: usize,
+}
+
+impl Orchestration {
+    fn run_check(&self, place: usize, is_last: bool, delay: Duration, sim: &mut Sim) {
+        let Check { command, host, .. } = &self.stack.checks[place];
+        let command = Command { delay, ..Command::new(Task::Check(place, is_last), command, self.timeout) };
+        instruct(sim, *host, Instruction::Run(command));
+    }
+
+    /// When the drill begins, and after each boot.
+    pub(super) fn begin_checks_on(&mut self, host: HostIx, sim: &mut Sim) {
+        for (place, check) in self.stack.checks.iter().enumerate().filter(|(_, check)| check.host == host) {
+            self.findings.push(Finding::Property { name: check.name.clone(), holds: None, required: true });
+            check.every.into_iter().for_each(|every| self.run_check(place, false, every, sim));
+        }
+    }
+
+    fn waited(&self, sim: &Sim) -> Duration {
+        self.checks.since.map_or(Duration::ZERO, |since| sim.now().since(since))
+    }
+
+    pub(super) fn advance_checks(&mut self, sim: &mut Sim) -> bool {
+        // The commands of steps end first. Each has a timeout.
+        let is_at_work = |node: &Host| !node.is_departing() && node.has_step();
+        if (0..self.names.len()).any(|host| sim.machine(HostIx(host)).is_some_and(is_at_work)) {
+            return false;
+        }
+        let Some(Check { name, host, .. }) = self.stack.checks.get(self.checks.over) else { return true };
+        let clients = self.stack.services.iter().filter(|service| service.section == Section::Client);
+        let busy = clients
+            .flat_map(|client| &client.hosts)
+            .find(|host| sim.machine(**host).is_some_and(Host::is_running));
+        let hindrance = match busy {
+            Some(_) if self.waited(sim) < STOPS_WITHIN => return false,
+            Some(client) => Some(format!("{} does not end on SIGTERM", self.names[client.0])),
+            None if sim.machine(*host).is_none_or(Host::is_departing) => {
+                Some(format!("{} is down; add a step restart = \"down\"", self.names[host.0]))
+            }
+            None => None,
+        };
+        if let Some(why) = hindrance {
+            self.findings.push(Finding::Missed(CHECK.name, format!("{name:?} cannot run, as {why}")));
+            self.checks.over += 1;
+        } else if self.checks.started <= self.checks.over {
+            (self.checks.started, self.checks.since) = (self.checks.over + 1, Some(sim.now()));
+            self.run_check(self.checks.over, true, Duration::ZERO, sim);
+        }
+        false
+    }
+
+    pub(super) fn hear_check(&mut self, place: usize, is_last: bool, ending: &Ending, sim: &mut Sim) {
+        let Check { name, host, every, .. } = self.stack.checks[place].clone();
+        let cannot_tell = ending.code == Some(TRY_AGAIN) || ending.is_killed;
+        if is_last && cannot_tell && self.waited(sim) < self.timeout {
+            return self.run_check(place, true, TRY_AGAIN_AFTER, sim);
+        }
+        if let Some(every) = every.filter(|_| self.phase < Phase::Checks) {
+            self.run_check(place, false, every, sim);
+        }
+        // A fault may hold it up. It is judged in the end.
+        if !is_last && (cannot_tell || ending.is_late || ending.code == Some(NOT_FOUND)) {
+            return;
+        }
+        self.checks.over += usize::from(is_last);
+        let failure = format!("runs `{}`, which {}", ending.command, ending.how);
+        if ending.code == Some(NOT_FOUND) {
+            return self.findings.push(Finding::Missed(CHECK.name, format!("{name:?} {failure}")));
+        }
+        if !ending.is_success() {
+            if let Some(down) =
+                self.gave_up.iter().find(|host| is_last && sim.machine(**host).is_none_or(Host::is_departing))
+            {
+                let why = format!(
+                    "{name:?} fails, but {} has given up after a fault and is still down",
+                    self.names[down.0]
+                );
+                return self.findings.push(Finding::Missed(CHECK.name, why));
+            }
+            self.fail_property(CHECK, &name, host, &failure);
+        }
+        self.findings.push(Finding::Checked(CHECK.name));
+        self.findings.push(Finding::Property { name, holds: Some(ending.is_success()), required: true });
+    }
+}

@@ -1,0 +1,106 @@
+//! Brings a stack up: each service after those it depends on, and then the clients' disks and the driver.
+
+use firedrill::say::time;
+use firedrill::scenario::stack::{SETUP, Section, Service, Stack};
+use firedrill_world::{Duration, HostIx, Instant};
+
+use super::{Orchestration, Sim, instruct};
+use crate::stack::commands::Command;
+use crate::stack::host::Instruction;
+use crate::stack::report::Task;
+
+/// How long a program without `ready` gets to start.
+const SETTLES: Duration = Duration::from_secs(1);
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Stage {
+    Waits,
+    /// When it began, and when it was last seen not to be ready.
+    Starts(Instant, Instant),
+    Bootstraps(HostIx),
+    Done,
+}
+
+/// The stage of each service.
+pub(super) struct Progress(Vec<Stage>);
+
+impl Progress {
+    pub(super) fn new(stack: &Stack) -> Self {
+        Self(vec![Stage::Waits; stack.services.len()])
+    }
+
+    pub(super) fn note_bootstrap(&mut self, host: HostIx) {
+        self.0
+            .iter_mut()
+            .filter(|stage| **stage == Stage::Bootstraps(host))
+            .for_each(|stage| *stage = Stage::Done);
+    }
+}
+
+/// A host that is not ready, and why.
+fn laggard(service: &Service, sim: &Sim) -> Option<(HostIx, String)> {
+    service.hosts.iter().find_map(|host| {
+        // It has done its work, as a migration does. Any other end has failed the run.
+        let node = sim.machine(*host)?;
+        let why = match node.unfinished() {
+            Some(command) => format!("its `{command}` has not ended"),
+            None if service.section == Section::Client => return None,
+            None if node.has_work() => "its program `ends`, and has not".to_owned(),
+            None if node.is_ready() => return None,
+            None => node.probed(),
+        };
+        Some((*host, why))
+    })
+}
+
+impl Orchestration {
+    pub(super) fn advance_setup(&mut self, sim: &mut Sim) -> bool {
+        for place in 0..self.stack.services.len() {
+            match self.next_stage(place, sim) {
+                Ok(stage) => self.setup.0[place] = stage,
+                Err((host, why)) => self.fail(SETUP, host, &why),
+            }
+        }
+        self.setup.0.iter().all(|stage| *stage == Stage::Done)
+    }
+
+    fn next_stage(&self, place: usize, sim: &mut Sim) -> Result<Stage, (HostIx, String)> {
+        let (service, stage, now) = (&self.stack.services[place], self.setup.0[place], sim.now());
+        let first = service.hosts[0];
+        Ok(match stage {
+            Stage::Waits if service.depends_on.iter().all(|other| self.setup.0[*other] == Stage::Done) => {
+                for host in &service.hosts {
+                    instruct(
+                        sim,
+                        *host,
+                        if service.section == Section::Client { Instruction::Prepare } else { self.start() },
+                    );
+                }
+                Stage::Starts(now, now)
+            }
+            Stage::Starts(began, lagged) => match (laggard(service, sim), &service.bootstrap) {
+                (Some((host, why)), _) if now.since(began) > service.start_within => {
+                    let within = time(service.start_within);
+                    return Err((
+                        host,
+                        format!(
+                            "is not ready within {within}: {why}; if it needs longer, raise `start_within`"
+                        ),
+                    ));
+                }
+                (Some(_), _) => Stage::Starts(began, now),
+                (None, _) if now.since(lagged) < SETTLES => stage,
+                (None, Some(text)) => {
+                    let command = Command::new(Task::Bootstrap, text, service.start_within);
+                    instruct(sim, first, Instruction::Run(command));
+                    Stage::Bootstraps(first)
+                }
+                (None, None) => Stage::Done,
+            },
+            Stage::Bootstraps(_) if sim.machine(first).is_none() => {
+                return Err((first, "has ended, so its `bootstrap` cannot run".to_owned()));
+            }
+            Stage::Waits | Stage::Bootstraps(_) | Stage::Done => stage,
+        })
+    }
+}

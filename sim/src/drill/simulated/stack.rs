@@ -1,0 +1,128 @@
+//! The [orchestrator](crate::orchestrator) in a run.
+//!
+//! The set-up of a stack takes simulated time, and none of the drill's: all that it leaves in an outcome stands at moment zero.
+
+use std::time::Duration;
+
+use firedrill_world::{HostIx, Instant};
+
+use super::Simulated;
+use crate::drill::expect::Expectations;
+use crate::drill::levers::{Levers, Run};
+use crate::orchestrator::{Finding, Phase};
+use crate::outcome::{EntryKind, Violation};
+use crate::say::time;
+use crate::scenario::Action;
+use crate::scenario::stack::{ANY_OF, ASSERTION, SETUP};
+use crate::system::System;
+
+/// How often the set-up is moved on.
+const ADVANCE_EVERY: Duration = Duration::from_millis(100);
+
+impl<S: System> Simulated<'_, S> {
+    /// A moment of the simulator as one of the drill.
+    pub(super) fn in_drill(&self, at: Instant) -> Instant {
+        Instant::from_micros(at.as_micros().saturating_sub(self.origin.as_micros()))
+    }
+
+    pub(in crate::drill) fn enter(&mut self, phase: Phase) {
+        self.orchestrator.iter_mut().for_each(|orchestrator| orchestrator.enter(phase, &mut self.sim));
+    }
+
+    /// Whether the present phase has nothing left to do.
+    pub(in crate::drill) fn advance(&mut self) -> bool {
+        let is_over =
+            self.orchestrator.as_mut().is_none_or(|orchestrator| orchestrator.advance(&mut self.sim));
+        self.hear_orchestrator();
+        is_over
+    }
+
+    /// Plays the set-up, if there is one.
+    pub(in crate::drill) fn set_up(&mut self) -> Run {
+        if !self.scenario.is_stack() {
+            return Run::Continue(());
+        }
+        if self.play_setup().is_break() {
+            let is_of_setup = |broken: &&mut Violation| broken.oracle != ASSERTION.name;
+            if let Some(broken) = self.events.violation.as_mut().filter(is_of_setup) {
+                *broken = Violation {
+                    liveness: true,
+                    ..SETUP.broken(self.sim.now(), std::mem::take(&mut broken.fact))
+                };
+            }
+            return Run::Break(());
+        }
+        (self.origin, self.watch.inputs) = (self.sim.now(), 0);
+        self.events.story.iter_mut().for_each(|entry| entry.at_us = 0);
+        for changes in self.beliefs.iter_mut().flat_map(|beliefs| beliefs.values_mut()) {
+            *changes = Vec::from_iter(changes.pop().map(|(_, belief)| (0, belief)));
+        }
+        self.events.expectations = Expectations::new(&self.scenario.expects);
+        let took = time(self.origin.since(Instant::ZERO));
+        self.tell(None, EntryKind::Phase, || format!("the set-up took {took}; the drill begins"));
+        self.enter(Phase::Drill);
+        Run::Continue(())
+    }
+
+    fn play_setup(&mut self) -> Run {
+        // Its events are no part of the drill.
+        self.events.expectations = Expectations::new(&[]);
+        loop {
+            let until = self.now().after(ADVANCE_EVERY);
+            while self.now() < until {
+                self.run_until(until);
+                self.goes_on()?;
+            }
+            if self.advance() {
+                return self.goes_on();
+            }
+        }
+    }
+
+    pub(super) fn hear_orchestrator(&mut self) {
+        let Some(orchestrator) = &mut self.orchestrator else { return };
+        for finding in orchestrator.look(&self.watch.events, &mut self.sim) {
+            match finding {
+                Finding::Broken(Violation { oracle: name, .. })
+                | Finding::Checked(name)
+                | Finding::Missed(name, _)
+                    if self.scenario.off.contains_key(name) => {}
+                Finding::Broken(broken) => {
+                    self.break_off(Violation { at_us: self.now().as_micros(), ..broken })
+                }
+                Finding::Property { name, holds, required } => {
+                    self.basis.properties.note(&name, holds, required)
+                }
+                Finding::Checked(name) if self.basis.checked.contains(&name.into()) => {}
+                Finding::Checked(name) => self.basis.checked.push(name.into()),
+                Finding::Skipped(name, why) => self.basis.skip_once(name, crate::inert::line(&why)),
+                Finding::Missed(name, why) => self.basis.miss(name, crate::inert::line(&why)),
+                Finding::Reply(host, id, reply) => self.answered(host, id, reply, true),
+            }
+        }
+    }
+
+    /// Asks for the roles that an action names. Returns whether all are known.
+    pub(super) fn find_roles(&mut self, action: &Action) -> bool {
+        let mut are_known = true;
+        for role in action.args.targets().filter_map(|target| self.settings.stack.role(target.symbol()?)) {
+            if !self.roles.contains_key(&role.name) {
+                let hosts = self
+                    .orchestrator
+                    .as_mut()
+                    .and_then(|orchestrator| orchestrator.find(role, &mut self.sim));
+                are_known &= hosts.is_some();
+                self.roles.extend(hosts.map(|hosts| (role.name.clone(), hosts)));
+            }
+        }
+        are_known
+    }
+
+    /// Whether a symbol such as `any` may take a host.
+    pub(super) fn may_take(&self, symbol: &str, action: &Action, host: HostIx) -> bool {
+        match symbol.strip_prefix(ANY_OF).and_then(|name| self.settings.stack.service(name)) {
+            Some(service) => service.hosts.contains(&host),
+            None => !self.spares(action, host),
+        }
+    }
+}

@@ -1,0 +1,44 @@
+//! `faults`: what random drills may do to a part of a stack.
+
+use crate::file::{Entry, Kind, Problems, suggestion, texts};
+
+/// The kinds of fault, each with its verbs.
+const KINDS: [(&str, &str); 5] = [
+    (
+        "network",
+        "partition isolate cut hold link corrupt_frames replay_frames reset half_open delay_connection short_reads dns_failure",
+    ),
+    ("power", "kill restart"),
+    ("process", "crash stop pause starve"),
+    ("disk", "disk fail_sync disk_error corrupt_file truncate_file"),
+    ("clock", "clock_step clock_rate clock_freeze"),
+];
+
+/// Kinds of fault and single verbs.
+#[derive(Debug, Clone, Default)]
+pub struct Faults(Vec<String>);
+
+impl Faults {
+    pub(super) fn all() -> Self {
+        Self(KINDS.iter().map(|(kind, _)| (*kind).to_owned()).collect())
+    }
+
+    pub(super) fn read(entry: &Entry, problems: &mut Problems) -> Self {
+        let names = texts(entry, Kind::TEXTS, false, problems).unwrap_or_default();
+        let known = || {
+            KINDS.iter().map(|(kind, _)| *kind).chain(KINDS.iter().flat_map(|(_, verbs)| verbs.split(' ')))
+        };
+        for (name, span) in names.iter().filter(|(name, _)| known().all(|known| known != *name)) {
+            problems
+                .add(*span, format!("unknown fault `{name}`"), "neither a kind of fault nor its verb")
+                .help(suggestion(name, known, "the faults"));
+        }
+        Self(names.into_iter().map(|(name, _)| name.to_owned()).collect())
+    }
+
+    /// Whether a verb is among them. One that only ends a fault always is.
+    pub(crate) fn has(&self, verb: &str) -> bool {
+        let kind = KINDS.iter().find(|(_, verbs)| verbs.split(' ').any(|known| known == verb));
+        kind.is_none_or(|(kind, _)| self.0.iter().any(|name| name == kind || name == verb))
+    }
+}

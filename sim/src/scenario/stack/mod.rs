@@ -1,0 +1,236 @@
+//! Stacks: services, clients, a driver and checks, in place of `[nodes]`.
+//!
+//! [`Scenario`] is released and cannot grow. So these sections stay in its `config` as they were written, under [`SECTIONS`], and
+//! [`Stack::of`] reads them again.
+//!
+//! Absent: what a node runs. Those keys are the configuration of the system that plays programs.
+
+mod faults;
+mod keys;
+mod read;
+mod write;
+
+use std::time::Duration;
+
+use firedrill_world::HostIx;
+
+pub use self::faults::Faults;
+pub(crate) use self::keys::TOP_OF_PROGRAMS;
+pub(super) use self::read::{read, sections};
+pub(super) use self::write::{source, write_sections};
+use super::model::Scenario;
+use super::words::InvariantRow;
+use crate::clients::Workload;
+use crate::file::{Entry, Node, Problems, Span, Table, Value};
+
+/// The key of `config` that holds the sections.
+pub(crate) const SECTIONS: &str = "[stack]";
+/// Begins a target that means one replica of a service: `any web`.
+pub(crate) const ANY_OF: &str = "any ";
+
+/// The stack comes up.
+pub const SETUP: InvariantRow =
+    InvariantRow { name: "setup", demands: "every service starts and gets ready before the first fault" };
+/// A `[[check]]` of the file. Its violation has the check's own name for what it demands.
+pub const CHECK: InvariantRow = InvariantRow { name: "check", demands: "every [[check]] succeeds" };
+/// An assertion of a program, likewise.
+pub const ASSERTION: InvariantRow =
+    InvariantRow { name: "assertion", demands: "no assertion of a program fails" };
+
+/// What a file says in place of `[nodes]`.
+#[derive(Debug, Clone, Default)]
+#[non_exhaustive]
+pub struct Stack {
+    /// Services, then clients, then the driver.
+    pub services: Vec<Service>,
+    /// The name of each host, and the faults that may be drawn for it.
+    pub hosts: Vec<(String, Faults)>,
+    /// `[driver]`
+    pub driver: Option<Driver>,
+    /// `[role.NAME]`
+    pub roles: Vec<Role>,
+    /// `[[check]]`
+    pub checks: Vec<Check>,
+    /// `[[command]]`
+    pub(crate) commands: Vec<Offered>,
+}
+
+/// Which section describes a [`Service`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Deserialize)]
+#[serde(rename_all = "lowercase")]
+#[expect(missing_docs, reason = "the names of the sections")]
+pub enum Section {
+    Service,
+    Client,
+    Driver,
+}
+
+/// Hosts that run the same program.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Service {
+    /// Its name.
+    pub name: String,
+    /// Its section.
+    pub section: Section,
+    /// Its replicas.
+    pub hosts: Vec<HostIx>,
+    /// The services that are set up before it, by their places.
+    pub depends_on: Vec<usize>,
+    /// Runs once, on its first replica, when all are ready.
+    pub bootstrap: Option<String>,
+    /// How long its set-up may take.
+    pub start_within: Duration,
+    table: Table,
+}
+
+/// The program through which the testbed's clients speak.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Driver {
+    /// Where it runs.
+    pub host: HostIx,
+    /// What it is asked.
+    pub workload: Workload,
+    /// The hosts that it asks.
+    pub servers: Vec<HostIx>,
+}
+
+/// A target that the nodes are asked for.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Role {
+    /// Its name.
+    pub name: String,
+    /// Who may have it.
+    pub hosts: Vec<HostIx>,
+    /// What the answer or the output has in it.
+    pub contains: String,
+    pub(crate) faults: Option<Faults>,
+    /// A request, or a command under `run`.
+    probe: Node,
+}
+
+/// A command whose exit code says whether a rule holds.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Check {
+    /// The rule.
+    pub name: String,
+    /// The command.
+    pub command: String,
+    /// Where it runs.
+    pub host: HostIx,
+    /// The pause between two runs, if it runs during the drill too.
+    pub every: Option<Duration>,
+}
+
+/// A command that random drills draw.
+#[derive(Debug, Clone)]
+pub(crate) struct Offered {
+    pub(crate) command: String,
+    pub(crate) on: super::Target,
+}
+
+impl Scenario {
+    pub(crate) fn is_stack(&self) -> bool {
+        self.config.get(SECTIONS).is_some()
+    }
+}
+
+impl Stack {
+    /// The stack of a scenario, if it has one.
+    pub fn of(scenario: &Scenario) -> Option<Self> {
+        let Value::Table(sections) = &scenario.config.get(SECTIONS)?.node.value else { return None };
+        let mut stack = read(sections, &mut Problems::default());
+        stack.read_faults_of_hosts(&scenario.config_for, &mut Problems::default());
+        Some(stack)
+    }
+
+    /// The service, client or driver that a host belongs to.
+    pub fn service_of(&self, host: HostIx) -> Option<&Service> {
+        self.services.iter().find(|service| service.hosts.contains(&host))
+    }
+
+    pub(crate) fn service(&self, name: &str) -> Option<&Service> {
+        self.services.iter().find(|service| service.name == name)
+    }
+
+    /// The role of this name.
+    pub fn role(&self, name: &str) -> Option<&Role> {
+        self.roles.iter().find(|role| role.name == name)
+    }
+
+    /// The targets that it adds to those of every system.
+    pub(crate) fn symbols(&self) -> Vec<String> {
+        let any = self.services.iter().map(|service| format!("{ANY_OF}{}", service.name));
+        self.roles.iter().map(|role| role.name.clone()).chain(any).collect()
+    }
+
+    /// Whether a draw may choose this host for this verb.
+    pub(crate) fn admits(&self, verb: &str, host: HostIx) -> bool {
+        if verb == "run" {
+            return self.service_of(host).is_some_and(|service| service.section == Section::Service);
+        }
+        self.hosts.get(host.0).is_some_and(|(_, faults)| faults.has(verb))
+    }
+
+    /// Whether a host keeps its links unless a step names it.
+    pub(crate) fn keeps_links(&self, verb: &str, host: HostIx) -> bool {
+        self.service_of(host).is_some_and(|service| service.section != Section::Service)
+            && !self.admits(verb, host)
+    }
+
+    /// Lays the keys of a host's service over `[config]`.
+    pub(crate) fn configure(&self, host: HostIx, config: &mut Table) {
+        config.entries.retain(|entry| entry.key != SECTIONS);
+        let Some(service) = self.service_of(host) else { return };
+        let span = service.table.span;
+        if service.section == Section::Client {
+            config.merge(table(
+                span,
+                [("ends", Value::Bool(true)), ("program", Value::Text("true".to_owned()))],
+            ));
+        }
+        let mut own = service.table.clone();
+        own.entries.retain(|entry| keys::of(service.section).iter().all(|key| key.name != entry.key));
+        config.merge(own);
+    }
+
+    /// A host's configuration as the system reads it: with its place in the stack under `member`.
+    pub(crate) fn complete(&self, host: HostIx, mut config: Table) -> Table {
+        let Some(service) = self.service_of(host) else { return config };
+        let span = config.span;
+        config.entries.retain(|entry| entry.key != keys::FAULTS.name);
+        for entry in config.entries.iter_mut().filter(|entry| entry.key == "program") {
+            // The node looks for it, as for any command: `setup` may make it, and `path` may lead to it.
+            if let Value::Text(line) = &mut entry.node.value {
+                line.insert_str(0, "/usr/bin/env ");
+            }
+        }
+        let replicas = |service: &Service| {
+            let number = |host: &HostIx| Node { span, value: Value::Int(host.0.try_into().ok()) };
+            Value::List(service.hosts.iter().map(number).collect())
+        };
+        let services = table(span, self.services.iter().map(|service| (&*service.name, replicas(service))));
+        let probe = |role: &Role| Entry { key: role.name.clone(), key_span: span, node: role.probe.clone() };
+        let roles = Table { span, entries: self.roles.iter().map(probe).collect() };
+        let member = [
+            ("service", Value::Text(service.name.clone())),
+            ("section", Value::Text(keys::name(service.section).to_owned())),
+            ("services", Value::Table(services)),
+            ("roles", Value::Table(roles)),
+        ];
+        config.merge(table(span, [("member", Value::Table(table(span, member)))]));
+        config
+    }
+}
+
+pub(super) fn table<'k>(span: Span, entries: impl IntoIterator<Item = (&'k str, Value)>) -> Table {
+    let entry = |(key, value): (&str, Value)| Entry {
+        key: key.to_owned(),
+        key_span: span,
+        node: Node { span, value },
+    };
+    Table { span, entries: entries.into_iter().map(entry).collect() }
+}
