@@ -16,6 +16,7 @@ mod released;
 mod replay;
 mod report;
 mod scenarios;
+mod stacks;
 mod surroundings;
 mod teeth;
 mod why;

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::property::Properties;
 use crate::results::Fact;
+use crate::scenario::stack::{ASSERTION, CHECK};
 use crate::terminal::style::count as grouped;
 
 /// More checks are counted.
@@ -139,6 +140,10 @@ fn checked(acknowledged: u64, names: Vec<&str>) -> Option<Fact> {
         1..=NAMED_MAX => names.join(", "),
         many => format!("{many} invariants"),
     };
+    // Clients and rules of the user's own have operations that firedrill does not count.
+    if acknowledged == 0 && names.iter().any(|name| [CHECK.name, ASSERTION.name].contains(name)) {
+        return Some(("checked", checks));
+    }
     let s = if acknowledged == 1 { "" } else { "s" };
     Some(("checked", format!("{checks}; {} operation{s} acknowledged", grouped(acknowledged))))
 }

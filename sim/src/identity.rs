@@ -34,8 +34,8 @@ pub fn of(
 }
 
 /// A check or an assertion is known by its name, whatever its details are.
-fn is_named_by_user(broken: &Violation) -> bool {
-    [CHECK.name, ASSERTION.name].contains(&broken.oracle) && !broken.liveness
+pub(crate) fn is_named_by_user(broken: &Violation) -> bool {
+    [CHECK.name, ASSERTION.name].contains(&broken.oracle)
 }
 
 /// The name of the rule that a failure breaks.

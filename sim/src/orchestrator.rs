@@ -50,7 +50,7 @@ pub trait Orchestrator<M: Machine> {
     /// A phase begins.
     fn enter(&mut self, phase: Phase, sim: &mut Sim<M>);
 
-    /// Moves the set-up or the checks on. Returns whether they are over.
+    /// Moves the phase on. Returns whether nothing is left to wait for.
     fn advance(&mut self, sim: &mut Sim<M>) -> bool;
 
     /// Hears what nodes have reported. Returns what it has found since the last call.

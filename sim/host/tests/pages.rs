@@ -28,12 +28,21 @@ fn finds_what_the_page_shows(page: &str, name: &str, program: &str, server: &str
 fn drills_of_servers_in_the_pages_print_what_the_pages_show() {
     let drills = [
         ("README.md", "redis", "redis-server", "FIREDRILL_TEST_REDIS"),
-        ("docs/guides/servers.md", "redis", "redis-server", "FIREDRILL_TEST_REDIS"),
-        ("docs/guides/servers.md", "etcd", "etcd", "FIREDRILL_TEST_ETCD"),
+        ("docs/reference/programs.md", "redis", "redis-server", "FIREDRILL_TEST_REDIS"),
+        ("docs/reference/programs.md", "etcd", "etcd", "FIREDRILL_TEST_ETCD"),
     ];
     for (page, name, program, variable) in drills {
         if let Some(server) = server(variable) {
             finds_what_the_page_shows(page, name, program, &server);
         }
+    }
+}
+
+#[test]
+fn the_guide_shows_the_shop_as_it_is() {
+    let shop = include_str!("../../../examples/shop/shop.toml");
+    let blocks = include_str!("../../../docs/guides/servers.md").split("```toml\n").skip(1);
+    for section in blocks.flat_map(|block| block.split("```").next().unwrap().split("\n\n")) {
+        assert!(shop.contains(section), "{section}");
     }
 }

@@ -83,3 +83,30 @@ fn clients_write_to_memcached_and_read_it() {
     let lost = play(&drill(1, &format!("{server} -l 0.0.0.0"), &format!("{speaks}{power_loss}")), 1);
     assert_eq!(lost.violation.map(|broken| broken.oracle), Some("linearizable"), "it has no disk");
 }
+
+#[test]
+fn headers_are_sent_in_place_of_the_usual_ones() {
+    if !has_python() {
+        return;
+    }
+    let answer = "'HTTP/1.0 %d -\\r\\n' % (200 if 'X-Key: 7' in line and line.lower().count('host: ') == 1 and 'host: shop' in line else 401)";
+    assert_eq!(answers(answer, "ready = 'GET /'\nheaders = { X-Key = '7', host = 'shop' }").failure(), None);
+    assert!(answers(answer, "ready = 'GET /'").failure().is_some());
+}
+
+#[test]
+fn clients_speak_the_v3_api_of_etcd() {
+    let Some(etcd) = server("FIREDRILL_TEST_ETCD") else { return };
+    let page = include_str!("../../../docs/reference/programs.md");
+    let speaks = page[page.find("write = 'POST :2379/v3").unwrap()..].split("```").next().unwrap();
+    let program =
+        format!("{etcd} --listen-client-urls http://0.0.0.0:2379 --advertise-client-urls http://a:2379");
+    let outcome = play(&drill(1, &program, speaks), 1);
+    assert_eq!(outcome.violation, None);
+    assert!(
+        outcome
+            .history
+            .iter()
+            .any(|read| matches!(read.answer, Some((_, firedrill::Answer::Value(Some(10..))))))
+    );
+}

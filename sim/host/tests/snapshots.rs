@@ -102,3 +102,22 @@ fn one_seed_of_eight_has_faults_during_a_long_boot() {
     let early: Vec<u64> = (0..16).filter(|seed| random(*seed).steps.iter().any(is_early)).collect();
     assert_eq!(early, [7, 15]);
 }
+
+#[test]
+fn a_thousand_seeds_share_the_setup_of_a_stack() {
+    let stack = crate::parse(
+        "name = 'stack'\nabout = '-'\ntime_limit = '3s'
+service.db = { program = 'sleep 1000', replicas = 2, setup = 'od -N8 /dev/urandom', ready.run = 'true' }
+client.user.program = 'od -N8 /dev/urandom'
+role.first.run = 'test {index} = 0'
+check = [{ name = 'nothing', always = 'true' }]
+step = [{ when.log = '0', restart = 'first' }, { at = '0s', restart = 'any' }]",
+    )
+    .unwrap();
+    let random = Programs.random(Some(&stack));
+    let drills =
+        [stack.clone(), Scenario { seed: 999, ..stack.clone() }].into_iter().chain((0..8).map(random));
+    let digests =
+        assert_alike(Duration::ZERO, &Vec::from_iter(drills.map(|drill| (drill, Options::default()))));
+    assert_ne!(digests[0], digests[1]);
+}

@@ -19,7 +19,12 @@ pub trait Drill: Send + Sync {
     /// The scenario as one file that includes nothing.
     fn text(&self) -> String;
 
-    /// The same for a random drill that is kept. It may refer to the file that it was drawn from.
+    /// Passes over seeds that are known to pass, where there is a quicker way than to play each from its start. Returns the next.
+    fn skip_passing(&self, seeds: std::ops::Range<u64>, _stop: &Stop) -> u64 {
+        seeds.start
+    }
+
+    /// The text of a random drill that is kept. It may refer to the file that it was drawn from.
     fn finding(&self) -> String {
         self.text()
     }

@@ -13,6 +13,7 @@ use super::why::SearchArgs;
 use crate::backend::Backend;
 use crate::file::has_extension;
 use crate::results::Format;
+use crate::scenario::stack::WORKLOADS;
 use crate::seeds::{SEEDS_VAR, Seeds};
 use crate::terminal::Speed;
 
@@ -378,6 +379,9 @@ pub(crate) struct InitArgs {
     /// Write a drill of this program, given as a command line
     #[arg(long, value_name = "COMMAND", conflicts_with = "system")]
     pub(crate) program: Option<String>,
+    /// Write a stack, and a driver in Python for this workload
+    #[arg(long, value_name = "WORKLOAD", conflicts_with = "system", value_parser = WORKLOADS)]
+    pub(crate) driver: Option<String>,
     /// Write a test target that drills a state machine of your own, not the cluster that comes with firedrill
     #[arg(long)]
     pub(crate) system: bool,

@@ -3,6 +3,8 @@
 //! An existing file stays as it is and is named, unless `--force` is given. Each file is written completely, or the
 //! command ends with the error; files written until then stay, and are reported.
 
+mod driver;
+
 use std::collections::BTreeMap;
 use std::fs::{self, OpenOptions};
 use std::io::{self, ErrorKind, Write};
@@ -67,6 +69,9 @@ fn workflow(args: &InitArgs) -> Template {
     let url = args.from.as_deref().filter(|from| is_url(from)).unwrap_or(REPOSITORY);
     let install = include_str!("init/install.yml").replace("REPOSITORY", url);
     let steps = match &args.program {
+        _ if args.driver.is_some() => {
+            install + &include_str!("init/program.yml").replace("first-drill", "stack")
+        }
         Some(_) => install + include_str!("init/program.yml"),
         None if args.system => include_str!("init/system.yml").to_owned(),
         None => install + include_str!("init/scenarios.yml"),
@@ -116,9 +121,12 @@ enum Became {
 
 /// Writes the files and prints what to do next.
 pub(super) fn init(context: &mut Context<'_>, args: &InitArgs) -> Result<Exit, Halt> {
-    let Starter { mut templates, next, program, advice } = match &args.program {
-        Some(command) => of_a_program(command),
-        None => context.default_backend().starter().filter(|_| !args.system).unwrap_or_else(of_a_system),
+    let Starter { mut templates, next, program, advice } = match (&args.driver, &args.program) {
+        (Some(workload), program) => driver::starter(workload, program.as_deref()),
+        (None, Some(command)) => of_a_program(command),
+        (None, None) => {
+            context.default_backend().starter().filter(|_| !args.system).unwrap_or_else(of_a_system)
+        }
     };
     if let Some(from) = args.from.as_deref().filter(|from| !is_url(from) && !args.system) {
         let why = "the workflow installs firedrill from it, so it has to be a git URL with its scheme, such as ssh://git@host/repo";

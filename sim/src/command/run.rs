@@ -102,7 +102,7 @@ impl<'b> Teller<'_, 'b> {
             files::put(to, &traced.page(&played.elsewhere, None))?;
         }
         if let Some(to) = &args.history {
-            if played.outcome.history.entries.is_empty() {
+            if played.outcome.history.entries.is_empty() && played.outcome.violation.is_none() {
                 return Err(format!(
                     "{} has no clients that write and read: leave out --history",
                     path.display()
@@ -121,7 +121,7 @@ impl<'b> Teller<'_, 'b> {
     /// Of several seeds the first that fails is told, or the last one if none does.
     fn seed(&self, context: &mut Context<'_>, case: &Case<'_>) -> Result<Option<u64>, Halt> {
         let Some(seeds) = self.args.seeds else { return Ok(self.args.seed) };
-        for seed in seeds.from..seeds.to - 1 {
+        for seed in case.drill.skip_passing(seeds.from..seeds.to - 1, &context.stop)..seeds.to - 1 {
             let how = Play { story: false, ..context.how(case, Some(seed)) };
             if context.play(case, "run", &how, false)?.exit() != Exit::Pass {
                 return Ok(Some(seed));

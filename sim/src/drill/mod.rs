@@ -55,7 +55,7 @@ pub use play::{check, is_outcome, run};
 pub(crate) use player::Player;
 pub(crate) use repeat::parting;
 pub use repeat::{Parting, run_twice};
-pub(crate) use shared_boot::{SEEDS_A_BOOT, SHARED_BOOT, shared_boot};
+pub(crate) use shared_boot::{SEEDS_A_BOOT, SEEDS_A_SETUP, SHARED_BOOT, shared_boot};
 #[doc(hidden)]
 pub use snapshot::Snapshot;
 pub(crate) use snapshot::{alike_until, first_influence};

@@ -116,6 +116,8 @@ pub struct Judged {
     pub labels: Vec<String>,
     /// See [`Note::Strict`](crate::Note::Strict).
     pub(crate) kinder: Option<&'static str>,
+    /// How many nodes are down in the end.
+    pub(crate) down: usize,
 }
 
 impl Judged {
@@ -141,6 +143,7 @@ impl Judged {
             void: None,
             labels: Vec::new(),
             kinder: None,
+            down: 0,
         }
     }
 

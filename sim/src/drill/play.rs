@@ -77,10 +77,11 @@ pub(super) fn judge<S: System>(
     let words = Words::of_system();
     match Playing::begin(system, scenario, &words, options, stop, false)? {
         Ok(playing) => playing.finish(),
-        Err(panic) => Ok(Judged::of(
-            scenario,
-            Outcome { violation: Some(*panic), ..Outcome::blank(options.seed.unwrap_or(scenario.seed)) },
-        )),
+        Err(panic) => {
+            let outcome =
+                Outcome { violation: Some(*panic), ..Outcome::blank(options.seed.unwrap_or(scenario.seed)) };
+            Ok(Judged { void: own_panic::<S>(scenario, &outcome), ..Judged::of(scenario, outcome) })
+        }
     }
 }
 
@@ -190,10 +191,23 @@ impl<'s, S: System> Playing<'s, S> {
         let unsupported = cluster.unsupported.clone();
         let mut judged = judged(self.conductor, &phases);
         let fails = judged.outcome.failure().is_some() && !judged.outcome.is_as_told(scenario);
-        judged.void =
-            unsupported.filter(|_| fails).map(|lack| no_outcome(scenario, judged.outcome.seed, &lack));
+        judged.void = unsupported
+            .filter(|_| fails)
+            .map(|lack| no_outcome(scenario, judged.outcome.seed, &lack))
+            .or_else(|| own_panic::<S>(scenario, &judged.outcome));
         Ok(judged)
     }
+}
+
+/// Where nodes are programs, only firedrill can panic.
+fn own_panic<S: System>(scenario: &Scenario, outcome: &Outcome) -> Option<Report> {
+    let panic =
+        S::in_a_copy().and(outcome.violation.as_ref()).filter(|broken| broken.oracle == NO_PANIC.name)?;
+    let mut problems = Problems::default();
+    problems
+        .add(scenario.config.span, format!("with seed {}: {}", outcome.seed, panic.fact), "configured here")
+        .help("the simulated machine has failed, not your program; unless the message says what to do, please report it");
+    problems.finish::<()>(&scenario.files, None).err().map(Report::after_a_run)
 }
 
 /// Why a run that failed says nothing of the system.
@@ -259,14 +273,20 @@ fn after_the_drill<'s, S: System>(
     cluster.tell(None, EntryKind::Phase, || {
         "the drill is over: faults end, and the cluster has to recover".to_owned()
     });
+    wait_for_commands(conductor)?;
     recover(conductor, phases)?;
     conductor.pass_deadlines()?;
     read_back(conductor, phases.within)?;
     conductor.levers.enter(Phase::Checks);
+    wait_for_commands(conductor)?;
+    conductor.levers.end_run();
+    Run::Continue(())
+}
+
+fn wait_for_commands<'s, S: System>(conductor: &mut Conductor<'s, Simulated<'s, S>>) -> Run {
     while !conductor.levers.advance() {
         conductor.run_to(conductor.levers.now().after(LOOK_EVERY))?;
     }
-    conductor.levers.end_run();
     Run::Continue(())
 }
 
@@ -319,7 +339,9 @@ fn recover<'s, S: System>(conductor: &mut Conductor<'s, Simulated<'s, S>>, phase
             }
             Err(violation) if now >= until && cluster.excuse(&violation) => since = None,
             Err(violation) if now >= until => {
-                cluster.break_off(*violation);
+                // A service that is not ready says more than the clients that it does not serve.
+                let cause = cluster.is_stack().then(|| cluster.check(When::Settled).err()).flatten();
+                cluster.break_off(*cause.unwrap_or(violation));
                 return Run::Break(());
             }
             Err(_) => since = None,

@@ -10,7 +10,7 @@ pub(crate) const SHARED_BOOT: &str = "shared_boot";
 /// How many do. Programs seed their generators at boot, so a campaign needs many boots too.
 pub(crate) const SEEDS_A_BOOT: u64 = 8;
 /// How many seeds share the set-up of a stack, which costs as much as several drills, and has no faults.
-const SEEDS_A_SETUP: u64 = 1000;
+pub(crate) const SEEDS_A_SETUP: u64 = 1000;
 
 /// Up to when a drill of programs runs as the first seed of its group.
 pub(crate) fn shared_boot(scenario: &Scenario) -> Option<Duration> {

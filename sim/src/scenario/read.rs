@@ -100,6 +100,9 @@ pub(super) fn scenario(files: &Files, words: &Vocabulary, problems: &mut Problem
     let expects = expects(&top, &scope, &earliest, problems);
     let mut config = top.table("config", problems).map(|(_, table)| table.clone()).unwrap_or_default();
     if let Some(sections) = sections {
+        if let Some(faults) = config.get("faults") {
+            problems.add(faults.key_span, "`faults` is no key of [config]", "write it for each service");
+        }
         config.merge(stack::table(sections.span, [(stack::SECTIONS, Value::Table(sections))]));
     }
     let Demands { fails, campaign, .. } = Demands::read(&top, &invariants(words), problems);

@@ -107,13 +107,14 @@ pub(crate) struct Wanted {
     failure: Failure,
     identity: Option<String>,
     missed: BTreeSet<String>,
+    down: usize,
 }
 
 impl Wanted {
     /// That of this run, if it failed.
     pub(crate) fn of(scenario: &Scenario, judged: &Judged) -> Option<Self> {
         let (identity, missed) = (judged.identity.clone(), missed(scenario, &judged.outcome));
-        Some(Self { failure: judged.outcome.failure()?, identity, missed })
+        Some(Self { failure: judged.outcome.failure()?, identity, missed, down: judged.down })
     }
 
     /// Whether a drill has what it takes to show it.
@@ -128,6 +129,8 @@ impl Wanted {
     /// Whether a run shows it. The words of an expectation change as it shrinks, so that is known by what it is about.
     pub(crate) fn is(&self, scenario: &Scenario, judged: &Judged) -> bool {
         judged.void.is_none()
+// Most checks fail under the same name if a service is left down.
+&& (!scenario.is_stack() || judged.down <= self.down)
             && fails_alike(scenario, &judged.outcome, &self.failure, &self.missed)
             && (self.failure == Failure::Expectation || judged.identity == self.identity)
     }

@@ -11,7 +11,7 @@ use xxhash_rust::xxh3::xxh3_128;
 use super::numbers::TIMES;
 use super::tree::{Edit, Part, Shape, Stage, Tree};
 use super::values::{Unit, visit};
-use crate::drill::SHARED_BOOT;
+use crate::drill::{SEEDS_A_SETUP, SHARED_BOOT};
 use crate::file::Form;
 use crate::scenario::{
     Action, ClientLoad, Fact, Host, Moment, Pattern, Scenario, Start, Step, StepIx, Subject, Target, Value,
@@ -20,6 +20,7 @@ use crate::scenario::{
 
 /// Beyond so many steps, pairs of them are too many to try.
 const PAIRS_STEPS_MAX: usize = 16;
+const HOSTS_STAGE: usize = 1;
 const LAST_STAGE: usize = 9;
 
 /// A scenario that fails, as a whole. With `keep_nodes`, every proposal has its hosts. Where runs are slow, `fails_at` is the moment
@@ -81,9 +82,34 @@ fn frugal_stage(
         ])]);
     };
     match stage(scenario, usual, verbs) {
+        // A stack keeps its hosts.
+        _ if usual == HOSTS_STAGE && scenario.is_stack() => {
+            Stage::Parts(vec![Part::Edits(with_other_luck(scenario))])
+        }
         Stage::Again if usual < LAST_STAGE => Stage::Parts(Vec::new()),
         stage @ (Stage::Parts(_) | Stage::Again | Stage::End) => stage,
     }
+}
+
+/// Each step alone, and all but each, with other seeds of the same set-up. Every step moves the timing of real programs, so most
+/// that a race seems to need only happen to put it in place.
+fn with_other_luck(scenario: &Scenario) -> Vec<Edit<Scenario>> {
+    let mut edits: Vec<Edit<Scenario>> = Vec::new();
+    for (is_alone, shift) in [(true, 1), (true, 2), (false, 1), (true, 3), (false, 2)] {
+        for ix in (0..scenario.steps.len()).rev() {
+            edits.push(Box::new(move |scenario| {
+                let less = without_steps(scenario, |other| (other == ix) == is_alone);
+                let place = scenario.seed % SEEDS_A_SETUP;
+                if (1..scenario.steps.len()).contains(&less.steps.len()) {
+                    *scenario = Scenario {
+                        seed: (less.seed - place).wrapping_add((place + shift) % SEEDS_A_SETUP),
+                        ..less
+                    };
+                }
+            }));
+        }
+    }
+    edits
 }
 
 /// Leaves out what comes after a moment.
@@ -109,7 +135,7 @@ fn stage(scenario: &Scenario, number: usize, verbs: &[&'static Verb]) -> Stage<S
     };
     Stage::Parts(match number {
         0 => vec![Part::List(steps(), keep_steps())],
-        1 => vec![Part::List(Box::new(|scenario| scenario.hosts.len()), Box::new(keep_hosts))],
+        HOSTS_STAGE => vec![Part::List(Box::new(|scenario| scenario.hosts.len()), Box::new(keep_hosts))],
         2 => vec![Part::List(
             Box::new(|scenario| scenario.expects.len()),
             Box::new(|scenario, kept| {

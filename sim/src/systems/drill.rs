@@ -51,6 +51,22 @@ impl<S: Driver> Drill for Loaded<S> {
         self.scenario.to_toml("")
     }
 
+    fn skip_passing(&self, mut seeds: std::ops::Range<u64>, stop: &Stop) -> u64 {
+        if !self.scenario.is_stack() || self.scenario.fails.is_some() {
+            return seeds.start;
+        }
+        let mut player = Player::new(&self.system);
+        let mut passes = |seed| {
+            let options = Options { seed: Some(seed), ..Options::default() };
+            player
+                .play(&self.scenario, (options, stop), Duration::ZERO, |judged| {
+                    judged.outcome.failure().is_none()
+                })
+                .unwrap_or(false)
+        };
+        seeds.find(|seed| !passes(*seed)).unwrap_or(seeds.end)
+    }
+
     fn finding(&self) -> String {
         self.scenario.to_finding("")
     }

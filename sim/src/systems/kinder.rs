@@ -36,6 +36,7 @@ pub(super) fn with_kinder_setting<S: Driver>(
         _ if wanted.is(&kinder, &again) => "fails in the same way",
         Some(_) => "fails in another way",
         None if again.outcome.idle.len() > judged.outcome.idle.len() => "passes, but a fault has no effect",
+        None if scenario.is_stack() => "passes, perhaps only because its timing differs",
         None => "passes",
     };
     Some(format!("{setting} in [config], this seed {ends}"))

@@ -10,7 +10,8 @@ use serde_json::{Map, json};
 
 use crate::backend::Story;
 use crate::clients::{self, Answer, Call, Operation};
-use crate::drill::{BOOTS, Beliefs, Driver, HAS_LEFT, IS_DOWN, Judged, Options, Outcome, words};
+use crate::drill::{BOOTS, Beliefs, Driver, HAS_LEFT, IS_DOWN, Judged, Options, Outcome, Player, words};
+use crate::identity::is_named_by_user;
 use crate::outcome::{Entry, EntryKind};
 use crate::page::{Believed, Explanation};
 use crate::say::{counted, seconds};
@@ -146,7 +147,12 @@ pub(super) fn explanation(scenario: &Scenario, outcome: &Outcome, why: Why) -> E
 /// What led to the end. Of a long story, what the nodes concerned saw matters most.
 fn happened(outcome: &Outcome, at_us: u64) -> Vec<Entry> {
     let all = matters(&outcome.story, &[], at_us);
-    let nodes = outcome.violation.as_ref().map_or(&[][..], |broken| &broken.nodes);
+    // Where a check or an assertion noticed it says little of where it began.
+    let nodes = outcome
+        .violation
+        .as_ref()
+        .filter(|broken| !is_named_by_user(broken))
+        .map_or(&[][..], |broken| &broken.nodes);
     if all.len() > STORY_MAX { matters(&outcome.story, nodes, at_us) } else { all }
 }
 
@@ -261,10 +267,13 @@ fn what_it_takes<S: Driver>(
     (wanted, seed): (&Wanted, u64),
     stop: &Stop,
 ) -> Takes {
-    let fails = |scenario: &Scenario, seed, stop: &Stop| {
+    let mut player = Player::new(system);
+    let mut fails = |scenario: &Scenario, seed, stop: &Stop| {
         let options = Options { seed: Some(seed), ..Options::default() };
         // What cannot be played does not fail.
-        system.judge(scenario, options, stop).is_ok_and(|judged| wanted.is(scenario, &judged))
+        player
+            .play(scenario, (options, stop), Duration::ZERO, |judged| wanted.is(scenario, &judged))
+            .unwrap_or(false)
     };
     let mut steps = Vec::new();
     for (ix, step) in scenario.steps.iter().enumerate() {

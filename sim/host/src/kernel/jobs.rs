@@ -31,17 +31,22 @@ pub(crate) enum Captured {
 }
 
 impl Kernel {
-    /// Starts a job with the environment of the program. Returns also its standard input, which ends when that is dropped.
+    /// Starts a job with the environment of the program. Returns also a pipe, which is its standard input if it `is_fed`.
     pub(crate) fn start_job(
         &mut self,
         args: &[String],
         launch: &Launch,
+        is_fed: bool,
     ) -> Result<(JobId, Rc<OpenFile>), Errno> {
         let job = self.add_first_process();
         self.process_mut().job = Some(job);
         let pipe = Pipe::new(self);
         let [input, stdin] =
             [libc::O_WRONLY, libc::O_RDONLY].map(|flags| PipeEnd::open(self, &pipe, flags, None));
+        let null = self
+            .resolve_path(Fd::CWD, b"/dev/null", true)
+            .and_then(|null| self.open_place(null, libc::O_RDONLY));
+        let stdin = null.ok().filter(|_| !is_fed).unwrap_or(stdin);
         let standard =
             [stdin, self.open_console(Outlet::Stdout(job)), self.open_console(Outlet::Stderr(job))];
         standard.into_iter().enumerate().for_each(|(fd, file)| self.install_at(fd, file, 0));

@@ -94,6 +94,7 @@ impl Memory {
         if let Backing::Real { file, is_shared: false, .. } = &backing
             && let Some(id) = self.joinable_text(space, file, &range, prot)
         {
+            self.spaces[space.0].inodes.extend(file.real.map(|(real, _)| (real, file.pin.clone())));
             return Ok(self.join(space, id, prot));
         }
         self.vacate(&range);
@@ -353,7 +354,11 @@ impl Memory {
             let segment = &self.segments[mapping.segment];
             let range = range.start.max(*start)..range.end.min(mapping.end);
             let mut file = segment.file.clone();
-            file.iter_mut().for_each(|file| file.offset += range.start - start);
+            if let Some(file) = &mut file {
+                file.offset += range.start - start;
+                let own = file.real.and_then(|(real, _)| self.spaces[space.0].inodes.get(&real));
+                own.into_iter().for_each(|own| file.pin = own.clone());
+            }
             let role = if self.spaces[space.0].heap.contains(start) { Role::Heap } else { segment.role };
             Region {
                 range,

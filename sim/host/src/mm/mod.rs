@@ -27,7 +27,7 @@ pub(crate) use self::map::{Backing, Inherit, Placement, Region};
 use self::ranges::Ranges;
 use self::segment::{Kind, Segment};
 pub(crate) use self::segment::{MappedFile, Role};
-use crate::fs::FileSystem;
+use crate::fs::{FileSystem, Pin};
 use crate::platform::runner::Runner;
 use crate::platform::{PARKING, memory as host};
 
@@ -101,6 +101,8 @@ struct Space {
     processes: u32,
     /// How many signals each call site has cost.
     sites: BTreeMap<u64, u32>,
+    /// Its own inodes of the real files whose code it shares. A segment has those of its first user, perhaps on another node.
+    inodes: BTreeMap<(u64, u64), Pin>,
 }
 
 /// Values with small numbers, which are used again.

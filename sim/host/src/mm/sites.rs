@@ -4,8 +4,8 @@
 
 use libc::{PROT_EXEC, PROT_READ, PROT_WRITE};
 
-use super::segment::{Kind, Role, Segment};
-use super::{Backing, Memory, Placement, SegmentId, SpaceId};
+use super::segment::{Kind, Role};
+use super::{Backing, Memory, Placement, Region, SegmentId, SpaceId};
 use crate::abi::PAGE;
 use crate::fs::FileSystem;
 use crate::loader::elf;
@@ -38,7 +38,7 @@ impl Memory {
         fs: &mut FileSystem,
     ) -> Option<()> {
         let id = self.mapping(space, start)?.1.segment;
-        let Segment { range, file, .. } = &self.segments[id];
+        let Region { range, file, .. } = self.regions(space, self.segments[id].range.clone()).pop()?;
         let file = file.as_ref().filter(|file| fs[file.pin.ino()].name.starts_with(b"libstdc++.so"))?;
         let (real, length) = file.real?;
         let find = || elf::exported(&fs.peek(file.pin.ino(), 0, length as usize), RANDOM_DEVICE);

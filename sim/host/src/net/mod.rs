@@ -217,6 +217,10 @@ impl Network {
         }
     }
 
+    pub(crate) fn listens_on(&self, port: u16) -> bool {
+        self.bound.get(&(libc::SOCK_STREAM, port)).into_iter().flatten().any(|id| self.is_listening(*id))
+    }
+
     pub(crate) fn accept(&mut self, id: SocketId) -> Result<SocketId, Errno> {
         let Socket { protocol, kind, is_read_shut, .. } = &mut self[id];
         let listener = match protocol {

@@ -36,8 +36,8 @@ pub(crate) fn apart(work: &mut (dyn FnMut() -> Vec<u8> + Send)) -> Vec<u8> {
     let copy = Copy::start(&mut || {
         // The copy is alone by nature.
         drop(Alone);
-        // On a new thread: how Linux treats system calls of a thread is not inherited.
-        std::thread::scope(|scope| scope.spawn(&mut *work).join()).ok()
+        // Never on a new thread: glibc would give it the stack of one that the copy lacks, from which `work` may borrow.
+        Some(work())
     });
     drop(alone);
     copy.said()
@@ -46,7 +46,7 @@ pub(crate) fn apart(work: &mut (dyn FnMut() -> Vec<u8> + Send)) -> Vec<u8> {
 /// The same while a simulation is under way on this thread, which is [`Alone`]. The copy has all its memory: a snapshot.
 pub(crate) fn in_a_copy(work: &mut dyn FnMut() -> Vec<u8>) -> Vec<u8> {
     let copy = Copy::start(&mut || {
-        let _runner = super::runner::Runner::after_fork();
+        let _runner = super::runner::Runner::new();
         Some(work())
     });
     copy.said()

@@ -51,6 +51,8 @@ thread_local!(static ANCHOR: *mut Anchor = prepare_thread());
 impl Runner {
     pub(crate) fn new() -> Self {
         ANCHOR.with(|_| ());
+        // The child of a `fork` has the anchor, but neither this nor the timer.
+        dispatch().expect("`check` has tried it");
         let every = libc::timespec { tv_sec: 0, tv_nsec: TICK.subsec_nanos().into() };
         let mut timer = std::ptr::null_mut();
         // SAFETY: all pointers are to locals, and zeros are a valid `sigevent`.
@@ -64,12 +66,6 @@ impl Runner {
             libc::timer_settime(timer, 0, &raw const times, std::ptr::null_mut());
         }
         Self { timer, _on_this_thread: PhantomData }
-    }
-
-    /// The child of a `fork` has neither the timer nor the dispatch of system calls.
-    pub(super) fn after_fork() -> Self {
-        dispatch().expect("the parent had it");
-        Self::new()
     }
 }
 
@@ -176,7 +172,6 @@ fn prepare_thread() -> *mut Anchor {
         // Whoever started us may have blocked them.
         libc::pthread_sigmask(libc::SIG_UNBLOCK, &raw const all, std::ptr::null_mut());
     }
-    dispatch().expect("`check` has tried it");
     anchor
 }
 

@@ -38,22 +38,22 @@ pub(super) fn title(text: &str) -> String {
     text.trim().split_once('\n').map_or_else(|| text.trim().to_owned(), |(first, _)| format!("{first} …"))
 }
 
-/// What a job has printed.
+/// What a job or a program has printed.
 #[derive(Default)]
-struct Printed {
+pub(super) struct Printed {
     last_words: LastWords,
     last_line: Option<String>,
 }
 
 impl Printed {
-    fn note(&mut self, line: &str, now: Instant) {
+    pub(super) fn note(&mut self, line: &str, now: Instant) {
         self.last_words.note(HostIx(0), now, line);
         if !line.trim().is_empty() {
             self.last_line = Some(line.trim().to_owned());
         }
     }
 
-    fn ending(self, how: &str, code: Option<i32>, now: Instant) -> Ending {
+    pub(super) fn ending(self, how: &str, code: Option<i32>, now: Instant) -> Ending {
         let cause = self.last_words.cause(HostIx(0), now, Duration::MAX).or(self.last_line);
         let cause = cause.map_or_else(String::new, |cause| format!(": {}", quoted(&cause)));
         let hint = if code == Some(NOT_FOUND) { ADD_TO_PATH } else { "" };
@@ -84,8 +84,13 @@ pub(super) struct Commands {
     drivers: BTreeMap<JobId, Driver>,
 }
 
-fn start(args: &[String], launch: &Launch, kernel: &mut Kernel) -> Option<(JobId, Rc<OpenFile>)> {
-    let started = kernel.start_job(args, launch);
+fn start(
+    args: &[String],
+    is_fed: bool,
+    launch: &Launch,
+    kernel: &mut Kernel,
+) -> Option<(JobId, Rc<OpenFile>)> {
+    let started = kernel.start_job(args, launch, is_fed);
     let to_do = "Check that it runs outside of a drill.";
     started.inspect_err(|error| kernel.give_up(&format!("cannot start {}: {error}", args[0]), to_do)).ok()
 }
@@ -126,7 +131,7 @@ impl Commands {
         for (_, command) in self.waiting.extract_if(.., |(due, _)| *due <= now) {
             // A line that fails in the middle of a check must not pass.
             let args = ["/bin/sh", "-ec", &command.text].map(str::to_owned);
-            let Some((job, _)) = start(&args, launch, kernel) else { continue };
+            let Some((job, _)) = start(&args, false, launch, kernel) else { continue };
             let deadline = Some(now.after(command.timeout));
             self.running.insert(
                 job,
@@ -147,7 +152,7 @@ impl Commands {
             self.drivers.extract_if(.., |_, driver| driver.client == client && driver.request.is_some());
         stuck.for_each(|(job, _)| kernel.kill_job(job));
         if self.drivers.values().all(|driver| driver.client != client)
-            && let Some((job, input)) = start(&launch.args, launch, kernel)
+            && let Some((job, input)) = start(&launch.args, true, launch, kernel)
         {
             self.drivers.insert(job, Driver { client, input, request: None, printed: Printed::default() });
         }

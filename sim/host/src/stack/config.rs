@@ -50,7 +50,7 @@ pub(crate) const KEYS: &[(&str, &str)] = &[
     (
         "ready",
         "A request that succeeds once it can serve: \"GET /health\", \"REDIS PING\" or \"TCP :11211 version\". Or a shell \
-         command: { run = \"pg_isready\" }.",
+         command: { run = \"pg_isready\" }. Or { port = 5432 }, once it listens.",
     ),
     ("state", "Named requests whose responses show its state, such as its role."),
     ("write", "How clients write {value} under {key}: \"PUT /keys/{key} {value}\"."),
@@ -130,6 +130,7 @@ impl Config {
 pub(crate) struct Member {
     pub(crate) service: String,
     pub(crate) section: Section,
+    pub(crate) has_driver: bool,
     /// The hosts of every service.
     pub(crate) services: BTreeMap<String, Vec<usize>>,
     pub(crate) roles: BTreeMap<String, Probe>,
@@ -150,17 +151,19 @@ pub(crate) enum Restart {
 pub(crate) enum Probe {
     Request(Exchange),
     Run(String),
+    Port(u16),
 }
 
 #[derive(Deserialize)]
 #[serde(
     untagged,
     deny_unknown_fields,
-    expecting = "write a request such as \"GET /health\", or { run = \"COMMAND\" }"
+    expecting = "write a request such as \"GET /health\", { run = \"COMMAND\" } or { port = 8000 }"
 )]
 enum WrittenProbe {
     Request(String),
     Run { run: String },
+    Port { port: u16 },
 }
 
 impl TryFrom<WrittenProbe> for Probe {
@@ -172,6 +175,7 @@ impl TryFrom<WrittenProbe> for Probe {
                 text.try_into().map(Self::Request).map_err(|why| format!("{why}; a command goes under `run`"))
             }
             WrittenProbe::Run { run } => Ok(Self::Run(run)),
+            WrittenProbe::Port { port } => Ok(Self::Port(port)),
         }
     }
 }

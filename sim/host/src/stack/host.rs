@@ -14,7 +14,7 @@ use firedrill_world::{
 pub(super) use self::supervisor::Instruction;
 use self::supervisor::{Life, Supervisor, report};
 use super::commands::{Command, Commands, title};
-use super::config::{Config, Exchange, Probe, Speaks};
+use super::config::{Config, Exchange, Probe, Restart, Speaks};
 use super::faults::Order;
 use super::report::{Ending, MARK, Report, Task};
 use super::visit::{Purpose, Told, Visit};
@@ -125,8 +125,9 @@ impl Host {
         (supervisor.may_prepare, supervisor.may_start, supervisor.keeps_probing) =
             (is_free, is_free, is_free);
         let mut host = Self {
-            next_probe: (matches!(config.ready, Some(Probe::Request(_))) || !config.state.is_empty())
-                .then_some(now.instant),
+            next_probe: (matches!(config.ready, Some(Probe::Request(_) | Probe::Port(_)))
+                || !config.state.is_empty())
+            .then_some(now.instant),
             state: vec![String::new(); config.state.len()],
             is_ready: config.ready.is_none(),
             probed: String::new(),
@@ -229,9 +230,10 @@ impl Host {
     /// What was asked to see whether it can serve, and what came back.
     pub(crate) fn probed(&self) -> String {
         match (self.supervisor.life, &self.config.ready) {
-            (Life::RestartsAt(_), _) => "its program keeps ending".to_owned(),
+            (Life::RestartsAt(_), _) => format!("it keeps ending, and {}", self.supervisor.last_end),
             (Life::Unstarted, _) | (_, None) => "its program has not started".to_owned(),
             (_, Some(Probe::Request(Exchange { text, .. }))) => format!("{text}: {}", self.probed),
+            (_, Some(Probe::Port(port))) => format!("nothing listens on port {port}"),
             (_, Some(Probe::Run(command))) => format!("`{}`: {}", title(command), self.probed),
         }
     }
@@ -290,6 +292,9 @@ impl Host {
         }
         outbox.felt.drain(..).for_each(|fault| effects.feel(fault));
         for line in outbox.lines.drain(..) {
+            if self.config.restart != Restart::No && !line.starts_with(KERNEL_SAYS) {
+                self.supervisor.printed.note(&line, now.instant);
+            }
             let line = if let Some(proof) = &mut self.proof { proof.hear(line) } else { Some(line) };
             line.into_iter().for_each(|line| effects.event(Seen::Line(line)));
         }
@@ -409,6 +414,9 @@ impl Host {
             (self.is_ready, self.probed) = (false, late.came_back());
         }
         self.visits.retain(|visit| !matches!(visit.purpose, Purpose::Probe | Purpose::State(_)));
+        if let Some(Probe::Port(port)) = self.config.ready {
+            self.is_ready = self.kernel.net.listens_on(port);
+        }
         if let Some(Probe::Request(exchange)) = self.config.ready.clone()
             && self.visit(now, Purpose::Probe, &exchange).is_err()
         {

@@ -242,7 +242,13 @@ impl Orchestrator<Host> for Orchestration {
     }
 
     fn advance(&mut self, sim: &mut Sim) -> bool {
-        if self.phase == Phase::Setup { self.advance_setup(sim) } else { self.advance_checks(sim) }
+        // The command of a step may still do harm. Each has a timeout.
+        let is_at_work = |host| sim.machine(HostIx(host)).is_some_and(Host::has_step);
+        match self.phase {
+            Phase::Setup => self.advance_setup(sim),
+            Phase::Drill | Phase::Recovery => !(0..self.names.len()).any(is_at_work),
+            Phase::Checks => self.advance_checks(sim),
+        }
     }
 
     fn look(&mut self, events: &[(HostIx, Seen)], sim: &mut Sim) -> Vec<Finding> {

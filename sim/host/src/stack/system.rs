@@ -164,7 +164,11 @@ impl System for Programs {
             config.env.get(HOST_VAR).map(|host| host.trim_end_matches(|char: char| !char.is_alphabetic()));
         (role.kind, role.ends) = (of_test.unwrap_or(&config.program.name).to_owned(), config.ends);
         config.member.iter().for_each(|member| role.kind.clone_from(&member.service));
+        let has_driver = config.member.as_ref().is_some_and(|member| member.has_driver);
         role.lacks = match (&config.write, &config.read) {
+            (Some(_), _) if has_driver => {
+                Some("has `write`, but clients speak through the driver; leave out one".to_owned())
+            }
             (Some(_), None) => Some("has `write` and no `read`; add it".to_owned()),
             (None, Some(_)) => Some("has `read` and no `write`; add it".to_owned()),
             (Some(write), Some(read)) => {

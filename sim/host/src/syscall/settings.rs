@@ -116,6 +116,7 @@ pub(super) fn prlimit(k: &mut Kernel, pid: Pid, resource: u32, new: Addr, old: A
 }
 
 pub(super) fn prctl(k: &mut Kernel, option: i32, argument: u64) -> SysResult {
+    const PR_GET_AUXV: i32 = 0x4155_5856;
     const PR_SET_VMA: i32 = 0x5356_4d41;
     /// Options that read back, each with the one that reads it, and its default.
     const READ_BACK: [(i32, i32, u64); 5] = [
@@ -169,6 +170,8 @@ pub(super) fn prctl(k: &mut Kernel, option: i32, argument: u64) -> SysResult {
         libc::PR_CAP_AMBIENT => require(argument != libc::PR_CAP_AMBIENT_RAISE as u64, Errno::PERM)?,
         // Many kernels are built without names for mappings.
         PR_SET_VMA => return Err(Errno::INVAL.into()),
+        // As before Linux 6.4. Callers then read `/proc/self/auxv`.
+        PR_GET_AUXV => return Err(Errno::INVAL.into()),
         _ => return Err(k.refuse(&format!("calls prctl with the option {option}"), Errno::INVAL)),
     }
     Ok(0)

@@ -10,6 +10,7 @@ use crate::command::called::{is_test, unseeded};
 use crate::command::played::Played;
 use crate::exit::Exit;
 use crate::outcome::{ExpectationResult, Numbers, Violation};
+use crate::scenario::stack::SETUP;
 use crate::terminal::style::{BAD, FAINT, GOOD, STRONG, bytes, count, moment, paint, plural, ratio, span};
 use crate::terminal::wrap::{INDENT, hanging, labelled};
 
@@ -143,6 +144,11 @@ pub(super) fn verdict(f: &mut fmt::Formatter<'_>, played: &Played, cells: usize)
         Exit::Invalid => "it failed after the simulation could not do something".to_owned(),
         Exit::NotDeterministic => "two runs of one seed differ".to_owned(),
         Exit::Liveness if is_test() => "the test did not end in time once faults were over".to_owned(),
+        Exit::Liveness
+            if outcome.violation.as_ref().is_some_and(|broken| broken.invariant == SETUP.demands) =>
+        {
+            "the stack did not come up".to_owned()
+        }
         Exit::Liveness => "the cluster did not converge within its bound".to_owned(),
         Exit::Violated if outcome.violation.is_some() => "an invariant broke".to_owned(),
         Exit::Violated | Exit::Internal | Exit::Interrupted => {

@@ -69,7 +69,7 @@ impl<S: System> Simulated<'_, S> {
     }
 
     /// The nodes that ran and are down now, except for those that end by themselves.
-    fn missing(&self) -> Vec<HostIx> {
+    pub(super) fn missing(&self) -> Vec<HostIx> {
         let is_missing = |host: &HostIx| {
             self.booted[host.0] && self.sim.state(*host) == HostState::Down && !self.role(*host).ends
         };

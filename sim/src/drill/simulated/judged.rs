@@ -24,6 +24,7 @@ pub(in crate::drill) fn judged<S: System>(
         broken.nodes = vec![scenario.name_of(host).to_owned()];
     }
     let history = cluster.traffic.as_mut().map(Traffic::take_history).unwrap_or_default();
+    let down = cluster.missing().len();
     let mut passages = cluster.sim.take_traffic(Instant::FAR_FUTURE);
     passages.retain(|passage| passage.sent >= cluster.origin);
     for passage in &mut passages {
@@ -49,5 +50,5 @@ pub(in crate::drill) fn judged<S: System>(
     // A check that is missed is nobody's fault.
     let kind = if outcome.failure().is_some() { &kind } else { "" };
     let (events, kinder) = (cluster.events.kinds, cluster.kinder);
-    Judged { history, culprit, events, kinder, ..Judged::new(scenario, outcome, cluster.basis, kind) }
+    Judged { history, culprit, events, kinder, down, ..Judged::new(scenario, outcome, cluster.basis, kind) }
 }

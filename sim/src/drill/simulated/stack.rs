@@ -25,6 +25,10 @@ impl<S: System> Simulated<'_, S> {
         Instant::from_micros(at.as_micros().saturating_sub(self.origin.as_micros()))
     }
 
+    pub(in crate::drill) fn is_stack(&self) -> bool {
+        self.scenario.is_stack()
+    }
+
     pub(in crate::drill) fn enter(&mut self, phase: Phase) {
         self.orchestrator.iter_mut().for_each(|orchestrator| orchestrator.enter(phase, &mut self.sim));
     }
@@ -45,6 +49,9 @@ impl<S: System> Simulated<'_, S> {
         if self.play_setup().is_break() {
             let is_of_setup = |broken: &&mut Violation| broken.oracle != ASSERTION.name;
             if let Some(broken) = self.events.violation.as_mut().filter(is_of_setup) {
+                if broken.fact.contains("No such file") {
+                    broken.fact.push_str("; paths count from the directory in which you call firedrill");
+                }
                 *broken = Violation {
                     liveness: true,
                     ..SETUP.broken(self.sim.now(), std::mem::take(&mut broken.fact))

@@ -14,7 +14,7 @@ const KINDS: [(&str, &str); 5] = [
     ("clock", "clock_step clock_rate clock_freeze"),
 ];
 
-/// Kinds of fault and single verbs.
+/// Kinds of fault and single verbs. One with a minus in front is excepted.
 #[derive(Debug, Clone, Default)]
 pub struct Faults(Vec<String>);
 
@@ -28,7 +28,10 @@ impl Faults {
         let known = || {
             KINDS.iter().map(|(kind, _)| *kind).chain(KINDS.iter().flat_map(|(_, verbs)| verbs.split(' ')))
         };
-        for (name, span) in names.iter().filter(|(name, _)| known().all(|known| known != *name)) {
+        for (name, span) in names
+            .iter()
+            .filter(|(name, _)| known().all(|known| known != name.strip_prefix('-').unwrap_or(name)))
+        {
             problems
                 .add(*span, format!("unknown fault `{name}`"), "neither a kind of fault nor its verb")
                 .help(suggestion(name, known, "the faults"));
@@ -39,6 +42,10 @@ impl Faults {
     /// Whether a verb is among them. One that only ends a fault always is.
     pub(crate) fn has(&self, verb: &str) -> bool {
         let kind = KINDS.iter().find(|(_, verbs)| verbs.split(' ').any(|known| known == verb));
-        kind.is_none_or(|(kind, _)| self.0.iter().any(|name| name == kind || name == verb))
+        let Some((kind, _)) = kind else { return true };
+        let is_meant = |name: &str| name == *kind || name == verb;
+        let excepted: Vec<&str> = self.0.iter().filter_map(|name| name.strip_prefix('-')).collect();
+        let is_all_but = !excepted.is_empty() && excepted.len() == self.0.len();
+        (is_all_but || self.0.iter().any(|name| is_meant(name))) && !excepted.into_iter().any(is_meant)
     }
 }

@@ -6,6 +6,9 @@ use super::Section;
 use crate::file::{Form, Key, Kind, key, need};
 use crate::scenario::TOP;
 
+pub(crate) const WORKLOADS: [&str; 8] =
+    ["register", "cas-register", "set", "log", "queue", "bank", "lock", "list-append"];
+
 const REPLICAS: Key = key(
     "replicas",
     Kind::count(1, 100),
@@ -14,7 +17,8 @@ const REPLICAS: Key = key(
 pub(super) const FAULTS: Key = key(
     "faults",
     Kind::TEXTS,
-    "What random drills may do to it: \"network\", \"power\", \"process\", \"disk\", \"clock\", or single verbs. When absent: all to a \
+    "What random drills may do to it: \"network\", \"power\", \"process\", \"disk\", \"clock\", or single verbs; \
+     [\"-clock\"] is all but that. When absent: all to a \
      service, none to a client or the driver, and to a role what its hosts allow.",
 );
 
@@ -35,11 +39,7 @@ const SERVICE: &[Key] = &[
 ];
 const CLIENT: &[Key] = &[REPLICAS, FAULTS];
 const DRIVER: &[Key] = &[
-    need(
-        "workload",
-        Kind::choice(&["register", "cas-register", "set", "log", "queue", "bank", "lock", "list-append"]),
-        "The operations that it is handed, and their checker.",
-    ),
+    need("workload", Kind::choice(&WORKLOADS), "The operations that it is handed, and their checker."),
     key("service", Kind::HOSTS, "The services or hosts that it asks; needed if there are several services."),
     FAULTS,
 ];

@@ -15,7 +15,7 @@ use std::time::Duration;
 use firedrill_world::HostIx;
 
 pub use self::faults::Faults;
-pub(crate) use self::keys::TOP_OF_PROGRAMS;
+pub(crate) use self::keys::{TOP_OF_PROGRAMS, WORKLOADS};
 pub(super) use self::read::{read, sections};
 pub(super) use self::write::{source, write_sections};
 use super::model::Scenario;
@@ -218,6 +218,7 @@ impl Stack {
         let member = [
             ("service", Value::Text(service.name.clone())),
             ("section", Value::Text(keys::name(service.section).to_owned())),
+            ("has_driver", Value::Bool(self.driver.is_some())),
             ("services", Value::Table(services)),
             ("roles", Value::Table(roles)),
         ];

@@ -112,6 +112,11 @@ impl Stack {
         let all = || [Section::Service, Section::Driver].into_iter().flat_map(keys::of);
         own.entries.retain(|entry| all().any(|key| strsim::osa_distance(key.name, &entry.key) <= 1));
         let fields = Fields::open(&own, keys, &format!("a {}", keys::name(section)), span, problems);
+        if let Some(survives) = table.get("survives") {
+            problems
+                .add(survives.key_span, "`survives` is about the whole stack", "belongs into [config]")
+                .help("move it there; `faults` keeps those faults from a service");
+        }
         let is_service = section == Section::Service;
         let faults = match fields.entry(FAULTS.name) {
             Some(faults) => Faults::read(faults, problems),

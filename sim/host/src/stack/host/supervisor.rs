@@ -8,7 +8,7 @@ use firedrill_world::{Duration, Effects, Instant, Now};
 use super::{Host, PROBE_EVERY, PROBE_READY_EVERY, Seen};
 use crate::kernel::{Captured, End, Outlet};
 use crate::stack::assertion;
-use crate::stack::commands::{Command, title};
+use crate::stack::commands::{Command, Printed, title};
 use crate::stack::config::{Place, Probe, Restart};
 use crate::stack::report::{Ending, Report, Task};
 use crate::stack::visit::Purpose;
@@ -64,6 +64,9 @@ pub(super) struct Supervisor {
     /// Whether a command for `ready` is run again after its success. That costs as much as many a server does.
     pub(super) keeps_probing: bool,
     pub(super) is_stopping_program: bool,
+    /// Of a program that is restarted, and how it last ended.
+    pub(super) printed: Printed,
+    pub(super) last_end: String,
     clients: usize,
     failed_probes: u32,
 }
@@ -142,7 +145,7 @@ impl Host {
                     }
                     Some(Probe::Request(exchange))
                         if self.visit(now, Purpose::Role(number), &exchange).is_ok() => {}
-                    Some(Probe::Request(_)) | None => {
+                    Some(Probe::Request(_) | Probe::Port(_)) | None => {
                         report(&Report::Ended(Task::Role(number), Ending::default()), effects)
                     }
                 }
@@ -226,6 +229,9 @@ impl Host {
             (true, _) => Life::RestartsAt(now.after(RESTART_AFTER)),
         };
         self.commands.cancel(Task::Ready, &mut self.kernel);
+        let code = if let End::Exit(code) = end { Some(*code) } else { None };
+        self.supervisor.last_end =
+            std::mem::take(&mut self.supervisor.printed).ending(&end.to_string(), code, now).how;
         restarts
     }
 

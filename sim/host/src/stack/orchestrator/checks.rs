@@ -44,11 +44,6 @@ impl Orchestration {
     }
 
     pub(super) fn advance_checks(&mut self, sim: &mut Sim) -> bool {
-        // The commands of steps end first. Each has a timeout.
-        let is_at_work = |node: &Host| !node.is_departing() && node.has_step();
-        if (0..self.names.len()).any(|host| sim.machine(HostIx(host)).is_some_and(is_at_work)) {
-            return false;
-        }
         let Some(Check { name, host, .. }) = self.stack.checks.get(self.checks.over) else { return true };
         let clients = self.stack.services.iter().filter(|service| service.section == Section::Client);
         let busy = clients

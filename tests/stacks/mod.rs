@@ -1,0 +1,90 @@
+//! Stacks through the command. Their services are shell lines, so that the tests are quick; `examples` has real servers.
+#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#![expect(clippy::unwrap_used, reason = "a panic fails the test")]
+
+mod assertions;
+mod campaigns;
+mod checks;
+mod drivers;
+mod services;
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use serde_json::Value;
+
+/// A service that does nothing.
+const IDLE: &str = "program = 'sleep 1000'";
+
+/// The folder of a test, with `stack.toml` in it.
+struct Stack(PathBuf);
+
+impl Stack {
+    fn new(text: &str) -> Self {
+        let folder = Path::new(env!("CARGO_TARGET_TMPDIR"))
+            .join(std::thread::current().name().unwrap().replace("::", "-"));
+        let _absent = fs::remove_dir_all(&folder);
+        fs::create_dir_all(&folder).unwrap();
+        Self(folder).with("stack.toml", &format!("name = 'stack'\nabout = '-'\ntime_limit = '5s'\n{text}"))
+    }
+
+    fn with(self, name: &str, text: &str) -> Self {
+        fs::write(self.0.join(name), text).unwrap();
+        self
+    }
+
+    fn read(&self, name: &str) -> String {
+        fs::read_to_string(self.0.join(name)).unwrap()
+    }
+
+    /// The exit code, standard output and standard error.
+    fn call(&self, args: &str) -> (i32, String, String) {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_firedrill"));
+        let output = command
+            .args(args.split(' '))
+            .current_dir(&self.0)
+            .env_remove("GITHUB_STEP_SUMMARY")
+            .output()
+            .unwrap();
+        let [out, err] = [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
+        (output.status.code().unwrap(), out, err)
+    }
+
+    #[track_caller]
+    fn json(&self, args: &str, exit_code: i32) -> Value {
+        let (code, out, err) = self.call(&format!("{args} --format json"));
+        assert_eq!(code, exit_code, "{out}{err}");
+        serde_json::from_str(&out).unwrap()
+    }
+
+    #[track_caller]
+    fn run(&self, exit_code: i32) -> Value {
+        self.json("run stack.toml", exit_code)
+    }
+}
+
+/// The lines of a story with this in them, each as `SECOND HOST TEXT`.
+fn lines(run: &Value, part: &str) -> Vec<String> {
+    let line = |entry: &Value| {
+        let [node, text] = ["node", "text"].map(|key| entry[key].as_str().unwrap_or("-"));
+        text.contains(part).then(|| format!("{} {node} {text}", entry["at_us"].as_u64().unwrap() / 1_000_000))
+    };
+    run["timeline"].as_array().unwrap().iter().filter_map(line).collect()
+}
+
+#[track_caller]
+fn assert_has(value: &Value, part: &str) {
+    let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+    assert!(text.contains(part), "{part:?} is not in {text}");
+}
+
+/// Debian's Python, which `.ci/servers` installs.
+#[expect(clippy::print_stderr, reason = "a test says that it was skipped")]
+fn has_python() -> bool {
+    let has = Path::new("/usr/bin/python3").exists();
+    if !has {
+        eprintln!("skipped: there is no /usr/bin/python3");
+    }
+    has
+}
