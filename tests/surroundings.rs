@@ -114,3 +114,16 @@ config.program = "sh -c 'sleep 1 & echo waiting; while :; do n=$((n + 1)); done'
         printed.lines().find(|line| line.starts_with("warning: a thread of a has computed for 1 s"));
     assert!(warning.is_some_and(|line| line.ends_with("last line: \"waiting\"")), "{printed}");
 }
+
+#[test]
+fn a_power_loss_takes_the_same_in_any_folder() {
+    let drill = "name = 'loss'\nabout = '-'\ntime_limit = '2s'\nnodes.count = 1\nstep = [{ at = '1s', restart = 'a' }]
+config.program = \"sh -c 'cat [0-9]*; touch $(seq 20); sync; for n in $(seq 20); do echo $n >$n; done; exec sleep 99'\"";
+    let play = |name: &str| {
+        let folder = folder(name);
+        fs::write(folder.join("drill.toml"), drill).unwrap();
+        json(&folder, "firedrill run drill.toml")["timeline"].to_string()
+    };
+    assert!(play("loss").contains("after the power loss"));
+    assert_eq!(play("loss"), play("the same/loss/further down"));
+}

@@ -42,6 +42,18 @@ fn a_check_that_cannot_tell_or_cannot_run_is_no_pass() {
     assert_has(&stack("always = 'exit 75'", "").run(1)["violation"]["fact"], "code 75");
     assert_has(&stack("after_recovery = 'sleep 100'", "").run(1)["violation"]["fact"], "does not end");
     assert_has(&stack("always = 'no-such-audit'", "").run(4)["basis"]["skipped"], "not found");
+    assert_has(&stack("always = './stack.toml'", "").run(4)["basis"]["skipped"], "Permission denied");
+    assert_has(
+        &stack("always = 'test -e /run/drill-over || exit 75'", "").run(4)["basis"]["skipped"],
+        "never had an answer",
+    );
+    stack("always = 'test -e /run/drill-over || { sleep 8; false; }'", "").run(1);
     let down = stack("after_recovery = 'true'", "step = [{ at = '1s', kill = 'db' }]");
     assert_has(&down.run(4)["basis"]["skipped"], "db is down");
+}
+
+#[test]
+fn a_fault_that_strikes_the_check_itself_breaks_no_rule() {
+    stack("always = 'echo ok >scratch'", "step = [{ at = '2s', disk = { target = 'db', state = 'full' } }]")
+        .run(0);
 }

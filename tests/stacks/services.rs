@@ -121,7 +121,7 @@ fn a_command_has_to_succeed_and_waits_for_a_host_that_is_down() {
         "`false` did not succeed",
     );
     let cut_short = format!("{}, {{ at = '3s', restart = 'db' }}", run("'sleep 2'"));
-    assert_has(&stack(&cut_short).run(0)["ineffective_steps"], "sleep 2");
+    assert_has(&stack(&cut_short).run(4)["basis"]["skipped"], "step 1 never came to its end");
 }
 
 #[test]
@@ -179,4 +179,41 @@ service.b.depends_on = ['a']",
             ["0 a = /usr/bin/python3", "0 b = /usr/bin/python3"]
         );
     }
+}
+
+#[test]
+fn a_role_that_nobody_has_is_no_pass() {
+    let stack = Stack::new(&format!(
+        "service.db = {{ {IDLE} }}\nrole.primary.run = 'false'\nstep = [{{ at = '1s', kill = 'primary' }}]"
+    ));
+    assert_has(&stack.run(4)["basis"]["skipped"], "no host was `primary`");
+    assert_has(&stack.json("fuzz stack.toml --seeds 0..10", 4)["missed"], "some host is `primary`");
+}
+
+#[test]
+fn a_service_on_loopback_is_named() {
+    if has_python() {
+        let run = Stack::new("service.web.program = 'python3 -m http.server -b 127.0.0.1'").run(0);
+        assert_has(&run["basis"]["skipped"], "web listens only on loopback");
+    }
+}
+
+#[test]
+fn a_service_that_ignores_a_stop_is_killed_and_a_restart_of_what_is_down_waits_for_it() {
+    let service = r#"service.db.program = "sh -c 'trap \"\" TERM; echo = up; exec sleep 1000'""#;
+    let run = Stack::new(&format!(
+        "{service}\nstep = [{{ at = '1s', stop = 'db' }}, {{ at = '2s', restart = 'down' }}]"
+    ))
+    .run(0);
+    assert_eq!(lines(&run, "= up"), ["0 db = up", "31 db = up"]);
+    assert_has(&run["basis"]["skipped"], "db did not end on SIGTERM");
+}
+
+#[test]
+fn a_loop_of_forks_takes_time() {
+    let client = r#"client.user.program = "sh -c 'for n in $(seq 1100); do (:); done; echo = done'""#;
+    assert_eq!(
+        lines(&Stack::new(&format!("service.db = {{ {IDLE} }}\n{client}")).run(0), "= "),
+        ["1 user = done"]
+    );
 }

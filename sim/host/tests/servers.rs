@@ -49,11 +49,6 @@ fn postgresql_with_a_replica() {
 }
 
 #[test]
-fn redis_with_replicas_and_sentinels() {
-    does_its_job("redis-sentinel", IN_CI);
-}
-
-#[test]
 fn nginx_with_workers() {
     does_its_job("nginx", AT_NIGHT);
 }

@@ -69,6 +69,8 @@ pub(super) struct Simulated<'s, S: System> {
     watch: Watch<S::Node>,
     /// Who was asked to stop, and has not booted since.
     stopping: BTreeSet<HostIx>,
+    /// Those of a stack that `restart = "down"` has found still stopping. They start when they have left.
+    awaited: BTreeSet<HostIx>,
     /// Who ever ran.
     booted: Vec<bool>,
     events: Events<'s>,
@@ -179,6 +181,7 @@ impl<'s, S: System> Simulated<'s, S> {
                     .then(|| Pulse::new(&scenario.name, options.seed.unwrap_or(scenario.seed))),
             ),
             stopping: BTreeSet::new(),
+            awaited: BTreeSet::new(),
             booted: scenario.hosts.iter().map(|host| host.from_start).collect(),
             clients,
             traffic,
@@ -410,8 +413,12 @@ impl<S: System> Levers for Simulated<'_, S> {
         self.sim.run_until(self.origin.after(until.since(Instant::ZERO)), &mut self.watch);
     }
 
-    fn look(&mut self, _agenda: &mut Agenda<Turn>) -> Run {
+    fn look(&mut self, agenda: &mut Agenda<Turn>) -> Run {
         self.goes_on()?;
+        while let Some(host) = self.awaited.iter().find(|host| self.sim.machine(**host).is_none()) {
+            self.apply(Fault::start(*host), agenda);
+            self.goes_on()?;
+        }
         let is_decided =
             self.stop.decided.is_some_and(|decided| self.events.expectations.are(decided, self.now()));
         if is_decided { Run::Break(()) } else { Run::Continue(()) }
@@ -454,13 +461,14 @@ impl<S: System> Levers for Simulated<'_, S> {
 
     fn fires(
         &mut self,
-        _step: StepIx,
+        step: StepIx,
         action: &Action,
         text: &dyn Fn() -> String,
         _agenda: &mut Agenda<Turn>,
     ) {
         self.settings.lay_over(&action.args);
         self.roles.clear();
+        self.await_stopping(step);
         self.tell(None, EntryKind::Fault, text);
         self.last_fault = self.now();
     }
@@ -474,6 +482,7 @@ impl<S: System> Levers for Simulated<'_, S> {
             self.booted[host.0] = true;
             self.note_unstopped(host);
             self.stopping.remove(&host);
+            self.awaited.remove(&host);
         } else if let Fault::Stop(host) = fault {
             self.stopping.insert(host);
         }

@@ -13,6 +13,7 @@ use super::tree::{Edit, Part, Shape, Stage, Tree};
 use super::values::{Unit, visit};
 use crate::drill::{SEEDS_A_SETUP, SHARED_BOOT};
 use crate::file::Form;
+use crate::scenario::stack::Stack;
 use crate::scenario::{
     Action, ClientLoad, Fact, Host, Moment, Pattern, Scenario, Start, Step, StepIx, Subject, Target, Value,
     Verb, Vocabulary, Window, earliest, made_up,
@@ -36,9 +37,16 @@ pub(super) fn tree(
         scenario.hosts.iter().map(|host| host.name.clone()).collect()
     };
     let kept = keep_nodes.then(|| names(&scenario));
+    // A finding has to pass once its defect is fixed, and a check that had no time to run is no pass.
+    let periods =
+        Stack::of(&scenario).into_iter().flat_map(|stack| stack.checks).filter_map(|check| check.every);
+    let shortest = (periods.max().unwrap_or_default() * 2).min(scenario.time_limit);
     // Whatever the reader would not take is none.
     let settle = move |candidate: Scenario| {
         if kept.as_ref().is_some_and(|kept| *kept != names(&candidate)) {
+            return None;
+        }
+        if candidate.time_limit < shortest {
             return None;
         }
         let none = |_: &Path| Err(std::io::ErrorKind::NotFound.into());

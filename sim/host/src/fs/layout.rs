@@ -39,7 +39,8 @@ const LINKS: [(&str, &str); 6] = [
 ];
 const TEXTS: [(&str, &str); 3] = [
     ("/etc/timezone", "Etc/UTC\n"),
-    ("/etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files\n"),
+    // No name server answers. Without `dns`, Go finds no address and no error either, which no outage of one does.
+    ("/etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files dns\n"),
     ("/etc/resolv.conf", "options attempts:1 timeout:1\n"),
 ];
 
@@ -72,7 +73,10 @@ impl FileSystem {
         for (name, device) in DEVICES {
             self.install(&Path::new("/dev").join(name), Body::Device(device), 0o666);
         }
-        self.install(Path::new(ASSERTIONS), Body::Device(Device::Assertions), 0o666);
+        let assertions = self.install(Path::new(ASSERTIONS), Body::Device(Device::Assertions), 0o666);
+        // Nobody would read a file with a misspelt name.
+        let directory = self[assertions].parent;
+        self[directory].permissions = 0o555;
         self.mount_volatile();
         for (path, target) in LINKS {
             self.install(Path::new(path), Body::Symlink(target.into()), 0o777);

@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use firedrill_world::Duration;
 use libc::{CLONE_FILES, CLONE_FS, CLONE_SIGHAND, CLONE_THREAD, CLONE_VM};
 use rustix::io::Errno;
 
@@ -12,6 +13,9 @@ use crate::file::event::PidFd;
 
 /// `kernel.pid_max`
 pub(super) const PID_MAX: Pid = 4_194_304;
+/// Beyond a burst of so many, each new process takes so long.
+const FREE_FORKS: u32 = 500;
+const FORK_TAKES: Duration = Duration::from_millis(2);
 const CLONE_CLEAR_SIGHAND: u64 = 1 << 32;
 const NAMESPACES: i32 = libc::CLONE_NEWNS
     | libc::CLONE_NEWCGROUP
@@ -59,6 +63,9 @@ impl Kernel {
             self.copy_process(pid, args);
         }
         self.copy_thread(tid, pid, args);
+        if !has(CLONE_THREAD) {
+            self.pace_forks(pid);
+        }
         // As on Linux, a bad address for the ID is no error.
         if has(libc::CLONE_PARENT_SETTID) {
             let _ = self.write(args.parent_tid, &tid);
@@ -78,6 +85,22 @@ impl Kernel {
             return Err(Wait::uninterruptible().into());
         }
         Ok(tid as u64)
+    }
+
+    /// Holds a new process back if the node forks faster than a machine can. PostgreSQL on a full disk crashes and recovers in a
+    /// loop without a pause, which would stop the clocks.
+    fn pace_forks(&mut self, child: Pid) {
+        let now = self.clock.now();
+        self.forks_paid_at = self.forks_paid_at.max(now).after(FORK_TAKES);
+        if let Some(wait) =
+            self.forks_paid_at.since(now).checked_sub(FORK_TAKES * FREE_FORKS).filter(|wait| !wait.is_zero())
+        {
+            let parent = self.current;
+            self.withdraw(child);
+            self.switch_to(child);
+            self.block(Wait { until: Some(now.after(wait)), ..Wait::uninterruptible() });
+            self.current = parent;
+        }
     }
 
     fn copy_process(&mut self, pid: Pid, args: &CloneArgs) {

@@ -226,7 +226,7 @@ impl Kernel {
     }
 
     /// Kills every process. The node is over when they have ended.
-    pub(super) fn end_node(&mut self, end: End) {
+    pub(crate) fn end_node(&mut self, end: End) {
         self.init.end.get_or_insert(end);
         for pid in self.processes.keys().copied().collect::<Vec<_>>() {
             self.kill(pid, Death::Signal(libc::SIGKILL, None));

@@ -191,6 +191,7 @@ pub(crate) struct Kernel {
     pub(crate) hostname: Vec<u8>,
     boot_id: [u8; 16],
     init: exit::Init,
+    forks_paid_at: Instant,
     limits: limits::Usage,
     pub(crate) trace: Option<Trace>,
     pub(crate) outbox: Outbox,
@@ -236,6 +237,7 @@ impl Kernel {
             trace: Trace::of_environment(&hostname),
             hostname: hostname.into_bytes(),
             init: exit::Init::new(node),
+            forks_paid_at: now.instant,
             limits: limits::Usage::default(),
             outbox: Outbox::default(),
         };

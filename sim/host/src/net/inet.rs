@@ -236,6 +236,11 @@ impl Network {
         }
     }
 
+    pub(crate) fn listens_only_on_loopback(&self) -> bool {
+        let listeners = || self.bound.keys().flat_map(|(_, port)| self.listeners(*port));
+        listeners().next().is_some() && !listeners().any(|id| self[id].hears(self.hosts.own_address().into()))
+    }
+
     pub(super) fn connect_tcp(&mut self, id: SocketId, target: &Target) -> Result<(), Errno> {
         let Target::Inet(to) = target else {
             self.stop_listening(id);

@@ -23,7 +23,7 @@ pub(super) struct Command {
     pub(super) text: String,
     pub(super) delay: Duration,
     pub(super) timeout: Duration,
-    /// The step that has an effect if it succeeds.
+    /// The step that has an effect if it succeeds, or fails the drill.
     pub(super) step: Option<FaultId>,
 }
 
@@ -106,6 +106,10 @@ impl Commands {
             .iter()
             .map(|(_, command)| command)
             .chain(self.running.values().map(|running| &running.command))
+    }
+
+    pub(super) fn is_running(&self, task: Task) -> bool {
+        self.running.values().any(|running| running.command.task == task)
     }
 
     /// Ends those of a task without a report.
@@ -203,6 +207,11 @@ impl Commands {
             output,
             ..printed.ending(&how, code, now)
         };
-        Some((Report::Ended(command.task, ending), command.step.filter(|_| code == Some(0))))
+        Some((
+            Report::Ended(command.task, ending),
+            command
+                .step
+                .filter(|_| code == Some(0) || !is_killed && command.task == Task::Step { may_fail: false }),
+        ))
     }
 }

@@ -12,8 +12,10 @@ const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 pub(super) fn environment(config: &Config, place: &Place<'_>) -> Vec<(String, String)> {
     let mut all = BTreeMap::from(assertion::variables());
     if config.member.is_some() {
+        let user = if config.root { "root" } else { "drill" };
         // Python holds lines back unless it prints to a terminal, and the story would get them late or never.
-        let usual = [("PATH", PATH), ("HOME", &working_directory()), ("PYTHONUNBUFFERED", "1")];
+        let usual =
+            [("PATH", PATH), ("HOME", &working_directory()), ("USER", user), ("PYTHONUNBUFFERED", "1")];
         all.extend(usual.map(|(name, value)| (name.to_owned(), value.to_owned())));
     }
     all.extend(config.env.iter().map(|(name, value)| (name.clone(), place.fill(value))));

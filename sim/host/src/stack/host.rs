@@ -12,7 +12,7 @@ use firedrill_world::{
 };
 
 pub(super) use self::supervisor::Instruction;
-use self::supervisor::{Life, Supervisor, report};
+use self::supervisor::{Life, STOP_GRACE, Supervisor, report};
 use super::commands::{Command, Commands, title};
 use super::config::{Config, Exchange, Probe, Restart, Speaks};
 use super::faults::Order;
@@ -214,7 +214,10 @@ impl Host {
 
     /// Whether the program says that it can serve.
     pub const fn is_ready(&self) -> bool {
-        self.is_ready && matches!(self.supervisor.life, Life::Running | Life::Ended)
+        let is_booting = self.lost.is_some() && self.config.member.is_none();
+        self.is_ready
+            && self.supervisor.kills_at.is_none()
+            && (is_booting || matches!(self.supervisor.life, Life::Running | Life::Ended))
     }
 
     /// Why a fact says nothing of the program.
@@ -230,6 +233,7 @@ impl Host {
     /// What was asked to see whether it can serve, and what came back.
     pub(crate) fn probed(&self) -> String {
         match (self.supervisor.life, &self.config.ready) {
+            _ if self.supervisor.kills_at.is_some() => "it was asked to stop, and has not ended".to_owned(),
             (Life::RestartsAt(_), _) => format!("it keeps ending, and {}", self.supervisor.last_end),
             (Life::Unstarted, _) | (_, None) => "its program has not started".to_owned(),
             (_, Some(Probe::Request(Exchange { text, .. }))) => format!("{text}: {}", self.probed),
@@ -486,25 +490,29 @@ impl Machine for Host {
             Input::Deliver { message, .. } => self.kernel.deliver(&message),
             Input::Request { id, request } => self.ask(now, id, request, effects),
             Input::Persisted(WriteId(number), _) => self.kernel.synced(number),
-            Input::Wake => {}
+            Input::Wake => self.kill_if_overdue(now.instant, effects),
         }
         self.probe(now);
         self.run(now, effects);
     }
 
     fn next_wake(&self) -> Option<Instant> {
-        let restart = if let Life::RestartsAt(at) = self.supervisor.life { Some(at) } else { None };
+        let supervisor =
+            if let Life::RestartsAt(at) = self.supervisor.life { Some(at) } else { self.supervisor.kills_at };
         earliest([
             self.kernel.next_wake(),
             self.next_probe,
             self.departs_by,
             self.commands.next_wake(),
-            restart,
+            supervisor,
         ])
     }
 
     fn stop(&mut self, now: Now, effects: &mut Effects<Self>) {
         self.is_asked_to_stop = true;
+        if self.config.member.is_some() {
+            self.supervisor.kills_at.get_or_insert(now.instant.after(STOP_GRACE));
+        }
         self.catch_up(now, effects);
         self.kernel.stop();
         self.run(now, effects);

@@ -14,7 +14,7 @@ use firedrill::{Op, Reply};
 use firedrill_world::{Duration, HostIx, HostState, Instant, RequestId};
 
 use super::assertion::{Assertion, quoted};
-use super::commands::{NOT_FOUND, TIMEOUT};
+use super::commands::TIMEOUT;
 use super::host::{Host, Instruction, Seen};
 use super::report::{Ending, Report, Task};
 
@@ -125,6 +125,9 @@ impl Orchestration {
                 let why = format!("{name} ended by itself, and its supervisor started it again");
                 self.findings.push(Finding::Skipped("stays_up", why));
             }
+            Report::Unstopped => self
+                .findings
+                .push(Finding::Skipped("stop", format!("{name} did not end on SIGTERM, and was killed"))),
             Report::Assertion(assertion) => self.hear_assertion(host, assertion),
             Report::Malformed(_) if self.has_met_malformed => {}
             Report::Malformed(why) => {
@@ -175,13 +178,13 @@ impl Orchestration {
                 question.found.extend(
                     (ending.is_success() && ending.output.contains(&question.contains)).then_some(host),
                 );
-                if ending.code == Some(NOT_FOUND) {
+                if ending.has_not_started() {
                     self.findings.push(Finding::Missed("role", format!("`{role}` {failure}")));
                 }
             }
             Task::Bootstrap if ending.is_success() => self.setup.note_bootstrap(host),
             Task::Step { .. } if ending.is_success() => self.findings.push(Finding::Checked(COMMAND.name)),
-            Task::Step { may_fail } if may_fail && ending.code != Some(NOT_FOUND) || ending.is_killed => {
+            Task::Step { may_fail } if may_fail && !ending.has_not_started() || ending.is_killed => {
                 self.findings.push(Finding::Skipped(
                     COMMAND.name,
                     format!("`{command}` did not succeed, which a fault may cause"),
@@ -225,11 +228,21 @@ impl Orchestrator<Host> for Orchestration {
     fn enter(&mut self, phase: Phase, sim: &mut Sim) {
         self.phase = phase;
         self.checks.since = Some(sim.now());
+        if phase == Phase::Recovery {
+            self.checks.faults_end = Some(sim.now());
+        }
         for host in self.hosts() {
             let is_client =
                 self.stack.service_of(host).is_some_and(|service| service.section == Section::Client);
             match phase {
                 Phase::Drill => {
+                    if sim.machine(host).is_some_and(Host::listens_only_on_loopback) {
+                        let why = format!(
+                            "{} listens only on loopback, so no other host reaches it",
+                            self.names[host.0]
+                        );
+                        self.findings.push(Finding::Skipped("network", why));
+                    }
                     instruct(sim, host, Instruction::BeginDrill);
                     instruct(sim, host, self.start());
                     self.begin_checks_on(host, sim);
@@ -279,9 +292,11 @@ impl Orchestrator<Host> for Orchestration {
         if !question.unanswered.is_empty() && sim.now().since(question.asked) < ROLE_WITHIN {
             return None;
         }
+        let (name, holds) = (format!("some host is `{}`", role.name), question.found.first().map(|_| true));
+        self.findings.push(Finding::Property { name, holds, required: true });
         if question.found.is_empty() {
             self.findings
-                .push(Finding::Skipped("role", format!("no host was `{}` when a step asked", role.name)));
+                .push(Finding::Missed("role", format!("no host was `{}` when a step asked", role.name)));
         }
         self.questions.remove(&role.name).map(|question| question.found)
     }

@@ -15,6 +15,8 @@ pub(super) enum Report {
     Booted,
     /// The program has ended unasked, and its supervisor starts it again.
     Restarts,
+    /// It has not ended on `SIGTERM` in time, and is killed.
+    Unstopped,
     Assertion(Assertion),
     /// A line in the file of assertions is none, for this reason.
     Malformed(String),
@@ -50,6 +52,8 @@ pub(super) struct Ending {
     pub(super) is_late: bool,
     /// Whether it was killed before that, with all processes of its node.
     pub(super) is_killed: bool,
+    /// Whether a fault of its own host may be the reason.
+    pub(super) is_excused: bool,
     /// In words that follow the command, with its last words.
     pub(super) how: String,
     /// Kept for a role only.
@@ -59,6 +63,11 @@ pub(super) struct Ending {
 impl Ending {
     pub(super) fn is_success(&self) -> bool {
         self.code == Some(0)
+    }
+
+    /// Whether the shell says that the program is not there, or not executable.
+    pub(super) const fn has_not_started(&self) -> bool {
+        matches!(self.code, Some(126 | 127))
     }
 }
 

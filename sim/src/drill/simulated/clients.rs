@@ -80,7 +80,12 @@ impl<S: System> Simulated<'_, S> {
             let (name, since) = (self.scenario.name_of(host), at(since));
             let last = self.sim.machine(host).and_then(S::unserved);
             let last = last.map_or_else(String::new, |last| {
-                format!("; it {last}; if that is a refusal, name it in `refused`")
+                let to_do = if self.settings.stack.driver.is_some() {
+                    "reply \"refused\""
+                } else {
+                    "name it in `refused`"
+                };
+                format!("; it {last}; if that is a refusal, {to_do}")
             });
             format!(
                 "{name} has served clients before, and has neither served nor refused one since {since}{last}"

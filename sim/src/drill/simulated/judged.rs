@@ -17,6 +17,7 @@ pub(in crate::drill) fn judged<S: System>(
     let scenario = conductor.levers.scenario;
     let steps = conductor.outcome(conductor.levers.options.seed.unwrap_or(scenario.seed));
     let mut cluster = conductor.levers;
+    cluster.miss_commands(&steps.firings);
     cluster.close_basis(phases.has_settled);
     let blamed = cluster.events.violation.as_ref().or(cluster.unsupported.as_deref());
     let (culprit, kind) = blamed.map(|broken| cluster.culprit(broken)).unwrap_or_default();

@@ -9,11 +9,12 @@ use firedrill_world::{HostIx, Instant};
 use super::Simulated;
 use crate::drill::expect::Expectations;
 use crate::drill::levers::{Levers, Run};
+use crate::drill::outcome::Firing;
 use crate::orchestrator::{Finding, Phase};
 use crate::outcome::{EntryKind, Violation};
 use crate::say::time;
-use crate::scenario::Action;
 use crate::scenario::stack::{ANY_OF, ASSERTION, SETUP};
+use crate::scenario::{Action, StepIx, Target};
 use crate::system::System;
 
 /// How often the set-up is moved on.
@@ -106,6 +107,33 @@ impl<S: System> Simulated<'_, S> {
                 Finding::Missed(name, why) => self.basis.miss(name, crate::inert::line(&why)),
                 Finding::Reply(host, id, reply) => self.answered(host, id, reply, true),
             }
+        }
+    }
+
+    /// A command that has to succeed, and that never came to its end, has not.
+    pub(super) fn miss_commands(&mut self, firings: &[Firing]) {
+        if self.orchestrator.is_none()
+            || self.events.violation.is_some()
+            || self.scenario.off.contains_key("command")
+        {
+            return;
+        }
+        for Firing { step, .. } in firings.iter().filter(|firing| !firing.acted) {
+            let action = &self.scenario.steps[step.0].action;
+            if action.is("run") && !action.args.truth("may_fail") {
+                let why = "never came to its end, as its host was down or went down; if that is meant, add may_fail = true";
+                self.basis.miss("command", format!("that of step {} {why}", step.0 + 1));
+            }
+        }
+    }
+
+    pub(super) fn await_stopping(&mut self, step: StepIx) {
+        let action = &self.scenario.steps[step.0].action;
+        if self.is_stack()
+            && action.is("restart")
+            && action.args.targets().any(|target| *target == Target::DOWN)
+        {
+            self.awaited.extend(&self.stopping);
         }
     }
 

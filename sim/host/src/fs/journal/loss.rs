@@ -121,11 +121,11 @@ impl FileSystem {
         for (ino, file) in files {
             let is_flushed = |moment: &Moment| promises == Promises::Ext4 && !lost.contains(moment);
             let flushed = file.replaced_at.filter(is_flushed).unwrap_or(0);
-            let mut rng = seed.fork_index("file", ino.0 as u64).rng();
+            // Not by its inode, which depends on how deep the working directory lies, and on what else is in it.
+            let path = if self[ino].links > 0 { self.shown_path(ino) } else { String::new() };
+            let mut rng = seed.fork("file").fork(&path).rng();
             let told = self.lose_data(ino, file, (promises, flushed), &mut rng);
-            loss.files.extend(
-                told.filter(|_| self[ino].links > 0).map(|told| format!("{} {told}", self.shown_path(ino))),
-            );
+            loss.files.extend(told.filter(|_| self[ino].links > 0).map(|told| format!("{path} {told}")));
         }
         let undone: Vec<NameChange> =
             names.into_iter().filter(|change| lost.contains(&change.moment)).collect();

@@ -16,6 +16,8 @@ use crate::stack::visit::Purpose;
 /// Tells clients that faults are over.
 const DRILL_OVER: &str = "/run/drill-over";
 const RESTART_AFTER: Duration = Duration::from_secs(1);
+/// How long a service gets to end on `SIGTERM`, as under Kubernetes. PostgreSQL would wait for its last client.
+pub(super) const STOP_GRACE: Duration = Duration::from_secs(30);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The orchestrator watches the first set-up, and the time for recovery limits a later one.
 const SETUP_TIMEOUT: Duration = Duration::from_secs(86_400);
@@ -67,6 +69,7 @@ pub(super) struct Supervisor {
     /// Of a program that is restarted, and how it last ended.
     pub(super) printed: Printed,
     pub(super) last_end: String,
+    pub(super) kills_at: Option<Instant>,
     clients: usize,
     failed_probes: u32,
 }
@@ -78,6 +81,14 @@ impl Host {
 
     pub(in crate::stack) fn is_running(&self) -> bool {
         self.supervisor.life == Life::Running
+    }
+
+    pub(in crate::stack) fn is_checking(&self, place: usize) -> bool {
+        self.commands.is_running(Task::Check(place, false))
+    }
+
+    pub(in crate::stack) fn listens_only_on_loopback(&self) -> bool {
+        self.kernel.net.listens_only_on_loopback()
     }
 
     pub(in crate::stack) fn has_step(&self) -> bool {
@@ -154,6 +165,13 @@ impl Host {
                 self.commands.start_driver(client, &self.launch, &mut self.kernel);
                 self.commands.request(client, id, &line, &mut self.kernel);
             }
+        }
+    }
+
+    pub(super) fn kill_if_overdue(&mut self, now: Instant, effects: &mut Effects<Self>) {
+        if self.supervisor.kills_at.take_if(|at| *at <= now).is_some() && self.is_running() {
+            self.kernel.end_node(End::Signal(libc::SIGKILL));
+            report(&Report::Unstopped, effects);
         }
     }
 
@@ -248,13 +266,16 @@ impl Host {
                 Err(why) => report(&Report::Malformed(why), effects),
             },
             Captured::End(job, end) => {
-                let Some((ended, step)) = self.commands.end(job, &end, now) else { return };
+                let Some((mut ended, step)) = self.commands.end(job, &end, now) else { return };
                 step.into_iter().for_each(|step| effects.feel(step));
                 if let Report::Ended(Task::Ready, ending) = &ended {
                     return self.note_probe(ending);
                 }
                 if let Report::Ended(Task::Setup, ending) = &ended {
                     self.note_setup(ending);
+                }
+                if let Report::Ended(_, ending) = &mut ended {
+                    ending.is_excused = !ending.is_success() && self.kernel.is_excused(&end);
                 }
                 report(&ended, effects);
             }

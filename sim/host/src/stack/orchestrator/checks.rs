@@ -1,11 +1,13 @@
 //! `[[check]]`: some run again and again, and all run once the stack has recovered, one after the other.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use firedrill::orchestrator::{Finding, Phase};
 use firedrill::scenario::stack::{CHECK, Check, Section};
 use firedrill_world::{Duration, HostIx, Instant};
 
 use super::{Orchestration, Sim, instruct};
-use crate::stack::commands::{Command, NOT_FOUND};
+use crate::stack::commands::Command;
 use crate::stack::host::{Host, Instruction};
 use crate::stack::report::{Ending, Task};
 
@@ -22,10 +24,15 @@ pub(super) struct Progress {
     /// How many checks have been started after the recovery, and how many are over.
     started: usize,
     over: usize,
+    pub(super) faults_end: Option<Instant>,
+    /// When each was last due, and those that have had an answer about the time of the faults.
+    due: BTreeMap<usize, Instant>,
+    answered: BTreeSet<usize>,
 }
 
 impl Orchestration {
-    fn run_check(&self, place: usize, is_last: bool, delay: Duration, sim: &mut Sim) {
+    fn run_check(&mut self, place: usize, is_last: bool, delay: Duration, sim: &mut Sim) {
+        self.checks.due.insert(place, sim.now().after(delay));
         let Check { command, host, .. } = &self.stack.checks[place];
         let command = Command { delay, ..Command::new(Task::Check(place, is_last), command, self.timeout) };
         instruct(sim, *host, Instruction::Run(command));
@@ -33,7 +40,9 @@ impl Orchestration {
 
     /// When the drill begins, and after each boot.
     pub(super) fn begin_checks_on(&mut self, host: HostIx, sim: &mut Sim) {
-        for (place, check) in self.stack.checks.iter().enumerate().filter(|(_, check)| check.host == host) {
+        for (place, check) in
+            self.stack.checks.clone().into_iter().enumerate().filter(|(_, check)| check.host == host)
+        {
             self.findings.push(Finding::Property { name: check.name.clone(), holds: None, required: true });
             check.every.into_iter().for_each(|every| self.run_check(place, false, every, sim));
         }
@@ -55,6 +64,9 @@ impl Orchestration {
             None if sim.machine(*host).is_none_or(Host::is_departing) => {
                 Some(format!("{} is down; add a step restart = \"down\"", self.names[host.0]))
             }
+            None if sim.machine(*host).is_some_and(|node| node.is_checking(self.checks.over)) => {
+                return false;
+            }
             None => None,
         };
         if let Some(why) = hindrance {
@@ -70,19 +82,20 @@ impl Orchestration {
     pub(super) fn hear_check(&mut self, place: usize, is_last: bool, ending: &Ending, sim: &mut Sim) {
         let Check { name, host, every, .. } = self.stack.checks[place].clone();
         let cannot_tell = ending.code == Some(TRY_AGAIN) || ending.is_killed;
+        let is_of_drill = self.checks.faults_end.is_none_or(|end| self.checks.due[&place] < end);
         if is_last && cannot_tell && self.waited(sim) < self.timeout {
             return self.run_check(place, true, TRY_AGAIN_AFTER, sim);
         }
         if let Some(every) = every.filter(|_| self.phase < Phase::Checks) {
             self.run_check(place, false, every, sim);
         }
-        // A fault may hold it up. It is judged in the end.
-        if !is_last && (cannot_tell || ending.is_late || ending.code == Some(NOT_FOUND)) {
+        // A fault may hold it up, or strike the check itself. It is judged in the end.
+        if !is_last && (cannot_tell || ending.is_late || ending.is_excused || ending.has_not_started()) {
             return;
         }
         self.checks.over += usize::from(is_last);
         let failure = format!("runs `{}`, which {}", ending.command, ending.how);
-        if ending.code == Some(NOT_FOUND) {
+        if ending.has_not_started() {
             return self.findings.push(Finding::Missed(CHECK.name, format!("{name:?} {failure}")));
         }
         if !ending.is_success() {
@@ -96,6 +109,11 @@ impl Orchestration {
                 return self.findings.push(Finding::Missed(CHECK.name, why));
             }
             self.fail_property(CHECK, &name, host, &failure);
+        }
+        self.checks.answered.extend(is_of_drill.then_some(place));
+        if ending.is_success() && every.is_some() && !self.checks.answered.contains(&place) {
+            let why = format!("{name:?} holds in the end, but never had an answer during the drill");
+            return self.findings.extend(is_last.then_some(Finding::Missed(CHECK.name, why)));
         }
         self.findings.push(Finding::Checked(CHECK.name));
         self.findings.push(Finding::Property { name, holds: Some(ending.is_success()), required: true });
