@@ -57,7 +57,7 @@ mod code {
 }
 
 /// What every session is set to: a server with any other setting is not meant for money.
-const SETTINGS: [Setting; 8] = [
+const SETTINGS: [Setting; 11] = [
     // Nodes are found by this name, to which PgBouncer may have added the client's address.
     ("application_name", NAME),
     // As when it connected: a session that was reset may have the database's.
@@ -70,6 +70,11 @@ const SETTINGS: [Setting; 8] = [
     // for that reason must not be compiled.
     ("enable_seqscan", "off"),
     ("jit", "off"),
+    // The server notices within 11 s that a machine has gone. By default its sessions stay for two hours: they hold the lock on
+    // its rows, count towards `max_connections`, and keep a restore, `--seal` and `--repair` out.
+    ("tcp_keepalives_idle", "5"),
+    ("tcp_keepalives_interval", "2"),
+    ("tcp_keepalives_count", "3"),
 ];
 
 /// Gives a session a mark that no other has had, and reads it.
@@ -94,7 +99,7 @@ pub(super) struct Options {
 
 impl Options {
     /// With these settings, too.
-    pub(super) fn options(mut self, settings: impl IntoIterator<Item = Setting>) -> Self {
+    fn options(mut self, settings: impl IntoIterator<Item = Setting>) -> Self {
         self.set.extend(settings.into_iter().map(|(name, value)| format!("SET {name} = '{value}';")));
         self
     }

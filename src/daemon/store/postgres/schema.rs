@@ -28,9 +28,6 @@ const MIGRATIONS: [(i64, &str, &str); 2] = [
     (1, "rows", include_str!("../../migrations/postgres_rows/1_rows.sql")),
     (2, "seals", include_str!("../../migrations/postgres_rows/2_seals.sql")),
 ];
-/// The server notices after this many seconds that a machine has gone, and ends its transaction and its lock.
-const GONE_AFTER: [(&str, &str); 3] =
-    [("tcp_keepalives_idle", "5"), ("tcp_keepalives_interval", "2"), ("tcp_keepalives_count", "3")];
 /// How often a node that starts tries to get the lock, and how long it waits in between.
 const TRIES: u32 = 10;
 const PAUSE: Duration = Duration::from_millis(500);
@@ -57,7 +54,7 @@ pub struct Schema {
 impl Schema {
     /// Opens the schema of a node, creates it if it does not exist, and updates its tables.
     async fn open(url: &str, node: &NodeId, seals: Seals) -> Result<Self, StoreError> {
-        let options = options(url)?.options(GONE_AFTER);
+        let options = options(url)?;
         let name = format!("issuance {node}");
         if name.len() > NAME_BYTES_MAX {
             return Err(StoreError(format!(

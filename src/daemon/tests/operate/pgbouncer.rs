@@ -75,7 +75,7 @@ const WITNESS: &str = r#"
     CREATE FUNCTION public.see() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
         INSERT INTO public.seen VALUES (TG_TABLE_NAME, concat_ws(', ', current_setting('synchronous_commit'),
             current_setting('default_transaction_isolation'), current_setting('idle_in_transaction_session_timeout'),
-            current_setting('lock_timeout')));
+            current_setting('lock_timeout'), current_setting('tcp_keepalives_idle')));
         RETURN NULL;
     END $$;
     CREATE TRIGGER see AFTER INSERT ON postings FOR EACH ROW EXECUTE FUNCTION public.see();
@@ -108,7 +108,7 @@ async fn in_session_mode_a_node_works_and_keeps_its_settings_and_its_lock() {
                 .unwrap();
         }
         let expected =
-            ["postings", "spine"].map(|table| (table.to_owned(), "on, read committed, 3s, 5s".to_owned()));
+            ["postings", "spine"].map(|table| (table.to_owned(), "on, read committed, 3s, 5s, 5".to_owned()));
         assert_eq!(seen, expected);
         let locks = "SELECT count(*) FROM pg_locks JOIN pg_database ON oid = database \
                      WHERE locktype = 'advisory' AND mode = 'ExclusiveLock' AND datname = current_database()";
