@@ -26,7 +26,10 @@ follow)
 start)
   # A power loss can leave an empty pid file, on which PostgreSQL does not start.
   rm -f data/postmaster.pid
-  exec postgres -D data
+  postgres -D data &
+  # A fast shutdown, as its packages do. After SIGTERM it would refuse new sessions, and wait for ever for those in a pool.
+  trap 'kill -INT $!; wait $!; exit' TERM
+  wait $!
   ;;
 *) exit 2 ;;
 esac
