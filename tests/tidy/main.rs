@@ -53,7 +53,10 @@ fn files(extensions: &[&str]) -> Vec<File> {
         for entry in fs::read_dir(&folder).expect("a folder of the repository can be read") {
             let path = entry.expect("an entry can be read").path();
             let name = path.file_name().expect("an entry has a name").to_string_lossy().into_owned();
-            let is_ours = !(name.starts_with('.') && name != ".ci" && name != ".cargo") && name != "target";
+            // Examples install their servers into `opt`.
+            let is_ours = !(name.starts_with('.') && name != ".ci" && name != ".cargo")
+                && name != "target"
+                && name != "opt";
             if path.is_dir() && is_ours {
                 folders.push(path);
             } else if path.is_file() && is_ours && has_extension(&path, extensions) {

@@ -140,7 +140,7 @@ where
             })
         };
         let served = draws.apart().filter(|_| has_workers(draws, &self.1)).map(|apart| {
-            with_worker(apart, &start, &mut |play| {
+            with_worker(apart, &start, |play| {
                 thread(&mut |batch| {
                     let played = if stops.begin.is_due() { Some(Ok(Vec::new())) } else { play(batch[0].1) };
                     played.unwrap_or_else(|| ended_early(batch, &stops.all)).map_err(|why| unplayable(&why))

@@ -15,7 +15,7 @@ pub(super) type Plays<'a, T> = Box<dyn FnMut(u64) -> T + 'a>;
 pub(super) fn with_worker<'a, T: Serialize + DeserializeOwned>(
     apart: Apart,
     start: &(dyn Fn() -> Plays<'a, T> + Sync),
-    user: &mut dyn FnMut(&mut dyn FnMut(u64) -> Option<T>),
+    user: impl FnOnce(&mut dyn FnMut(u64) -> Option<T>),
 ) -> io::Result<()> {
     // The workers of other threads inherit these, so neither ever closes. An empty line stands for the end.
     let ((seeds, seeds_in), (results, results_in)) = (io::pipe()?, io::pipe()?);

@@ -415,6 +415,22 @@ mod tests {
     }
 
     #[test]
+    fn a_search_has_its_answer_only_from_an_expectation_that_is_decided() {
+        let missed = |after_us| Decided::Missed { place: 0, after_us };
+        for (window, answers) in [
+            (Window::Never, [false, true, false]),
+            (Window::Sometimes, [true, false, false]),
+            (Window::AtEnd, [false; 3]),
+        ] {
+            let expects = expect(window, Fact::Event);
+            let mut all = Expectations::new(&expects);
+            all.open(0, Instant::ZERO);
+            all.event(AT, |_| true, String::new);
+            assert_eq!([Decided::AllHeld, missed(6), missed(7)].map(|decided| all.are(decided, AT)), answers);
+        }
+    }
+
+    #[test]
     fn what_never_began_to_count_did_not_hold() {
         let never = expect(Window::Never, Fact::State);
         let mut all = Expectations::new(&never);

@@ -180,8 +180,11 @@ else: pieces = list(iter(lambda: peer.recv(999), b'')); print('pieces', len(piec
 #[test]
 fn names_resolve_again_when_their_failure_is_over() {
     let code = "for second in (2, 4): until(second); print(me, second, [attempt(socket.gethostbyname, name) for name in 'ab'])";
-    let expected =
-        ["a 2 ['done', 'Name or service not known']", "b 2 ['done', 'done']", "a 4 ['done', 'done']"];
+    let expected = [
+        "a 2 ['done', 'Temporary failure in name resolution']",
+        "b 2 ['done', 'done']",
+        "a 4 ['done', 'done']",
+    ];
     assert_story(2, code, &["'1s'; dns_failure = 'a'; for = '2s'"], &expected);
 }
 
