@@ -38,6 +38,12 @@ pub(crate) fn is_named_by_user(broken: &Violation) -> bool {
     [CHECK.name, ASSERTION.name].contains(&broken.oracle)
 }
 
+/// What a check said when it failed, without what differs from run to run. It may fail for many reasons under one name.
+pub(crate) fn reason_of_check(violation: Option<&Violation>, hosts: &[&str]) -> Option<String> {
+    let broken = violation.filter(|broken| broken.oracle == CHECK.name)?;
+    Some(words(broken.fact.split_once("`, which ")?.1, hosts))
+}
+
 /// The name of the rule that a failure breaks.
 pub(crate) fn rule(failure: &Failure) -> &str {
     match failure {

@@ -57,3 +57,19 @@ fn a_fault_that_strikes_the_check_itself_breaks_no_rule() {
     stack("always = 'echo ok >scratch'", "step = [{ at = '2s', disk = { target = 'db', state = 'full' } }]")
         .run(0);
 }
+
+#[test]
+fn the_end_of_a_client_is_judged_without_any_check() {
+    for (handler, exit_code) in [("sleep 1; exit 1", 1), ("", 4)] {
+        let stack = Stack::new(&format!(
+            "service.db = {{ {IDLE} }}\nclient.user = {{ ends = false, program = 'sh user.sh' }}"
+        ));
+        stack.with("user.sh", &format!("trap '{handler}' TERM; while sleep 1; do :; done")).run(exit_code);
+    }
+}
+
+#[test]
+fn shrinking_keeps_the_reason_for_which_a_check_fails() {
+    let steps = "step = [{ at = '1s', run = { on = 'db', command = 'echo a job is lost >x' } }]";
+    assert!(stack("after_recovery = 'cat x; false'", steps).call("shrink stack.toml").1.contains("[[step]]"));
+}

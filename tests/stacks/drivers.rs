@@ -52,3 +52,19 @@ fn the_driver_of_init_has_a_case_for_every_operation() {
         assert_eq!(run["basis"]["acknowledged"], 0);
     }
 }
+
+#[test]
+fn a_queue_from_which_no_element_ever_came_back_is_no_pass() {
+    let script = r#"left=0
+while read -r op; do
+  case $left$op in
+    *enqueue*) left=$((left + 1)); echo '{"status":"done"}' ;;
+    0*) echo '{"status":"done","value":null}' ;;
+    *) left=$((left - 1)); echo '{"status":"unknown","error":"a typo"}' ;;
+  esac
+done"#;
+    let parts = format!(
+        "service.db = {{ {IDLE} }}\ndriver = {{ program = 'sh driver.sh', workload = 'queue' }}\nclients.count = 1"
+    );
+    assert_has(&Stack::new(&parts).with("driver.sh", script).run(4)["basis"]["skipped"], "a typo");
+}

@@ -19,6 +19,7 @@ use std::time::Duration;
 
 use crate::drill::{self, Driver, Judged, Options, Outcome, Player, Unplayed, alike_until};
 use crate::file::Report;
+use crate::identity;
 use crate::outcome::{ExpectationResult, Failure};
 use crate::scenario::{Expect, Fact, Scenario};
 use crate::stop::{Decided, Stop};
@@ -108,13 +109,24 @@ pub(crate) struct Wanted {
     identity: Option<String>,
     missed: BTreeSet<String>,
     down: usize,
+    reason: Option<String>,
 }
 
 impl Wanted {
     /// That of this run, if it failed.
     pub(crate) fn of(scenario: &Scenario, judged: &Judged) -> Option<Self> {
         let (identity, missed) = (judged.identity.clone(), missed(scenario, &judged.outcome));
-        Some(Self { failure: judged.outcome.failure()?, identity, missed, down: judged.down })
+        Some(Self {
+            failure: judged.outcome.failure()?,
+            identity,
+            missed,
+            down: judged.down,
+            reason: Self::reason(scenario, judged),
+        })
+    }
+
+    fn reason(scenario: &Scenario, judged: &Judged) -> Option<String> {
+        identity::reason_of_check(judged.outcome.violation.as_ref(), &scenario.host_names())
     }
 
     /// Whether a drill has what it takes to show it.
@@ -130,7 +142,7 @@ impl Wanted {
     pub(crate) fn is(&self, scenario: &Scenario, judged: &Judged) -> bool {
         judged.void.is_none()
 // Most checks fail under the same name if a service is left down.
-&& (!scenario.is_stack() || judged.down <= self.down)
+&& (!scenario.is_stack() || judged.down <= self.down && Self::reason(scenario, judged) == self.reason)
             && fails_alike(scenario, &judged.outcome, &self.failure, &self.missed)
             && (self.failure == Failure::Expectation || judged.identity == self.identity)
     }

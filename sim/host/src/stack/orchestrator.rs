@@ -56,6 +56,9 @@ pub(super) struct Orchestration {
     /// Who has ended after a fault that allows it.
     gave_up: Vec<HostIx>,
     has_met_malformed: bool,
+    has_dequeued: bool,
+    /// What the driver last said of a dequeue with an unknown outcome. Each excuses a lost element.
+    unknown_dequeue: Option<String>,
     findings: Vec<Finding>,
 }
 
@@ -81,6 +84,8 @@ impl Orchestration {
             last_number: 0,
             gave_up: Vec::new(),
             has_met_malformed: false,
+            has_dequeued: false,
+            unknown_dequeue: None,
             findings: Vec::new(),
             stack,
         }
@@ -210,6 +215,11 @@ impl Orchestration {
 
     fn reply(&mut self, id: u64, reply: Reply, how: &str, sim: &mut Sim) {
         let Some((server, op)) = self.requests.remove(&id) else { return };
+        match (&op, &reply) {
+            (Op::Dequeue, Reply::Value(Some(_))) => self.has_dequeued = true,
+            (Op::Dequeue, Reply::Unknown) => self.unknown_dequeue = Some(how.to_owned()),
+            _ => {}
+        }
         let is_served = !matches!(reply, Reply::Refused | Reply::Unknown);
         note_unserved(sim, server, &op, (!is_served).then_some(how));
         self.findings.push(Finding::Reply(server, RequestId(id), reply));
@@ -230,6 +240,14 @@ impl Orchestrator<Host> for Orchestration {
         self.checks.since = Some(sim.now());
         if phase == Phase::Recovery {
             self.checks.faults_end = Some(sim.now());
+        }
+        if let Some(how) =
+            self.unknown_dequeue.as_ref().filter(|_| phase == Phase::Checks && !self.has_dequeued)
+        {
+            self.findings.push(Finding::Missed(
+                "read_back",
+                format!("no dequeue ever returned an element; the driver {how}"),
+            ));
         }
         for host in self.hosts() {
             let is_client =

@@ -14,8 +14,6 @@ use crate::stack::report::{Ending, Task};
 /// `EX_TEMPFAIL`: the check cannot tell yet.
 const TRY_AGAIN: i32 = 75;
 const TRY_AGAIN_AFTER: Duration = Duration::from_secs(1);
-/// How long checks wait for a client that was asked to stop.
-const STOPS_WITHIN: Duration = Duration::from_secs(10);
 
 #[derive(Default)]
 pub(super) struct Progress {
@@ -53,26 +51,26 @@ impl Orchestration {
     }
 
     pub(super) fn advance_checks(&mut self, sim: &mut Sim) -> bool {
-        let Some(Check { name, host, .. }) = self.stack.checks.get(self.checks.over) else { return true };
         let clients = self.stack.services.iter().filter(|service| service.section == Section::Client);
-        let busy = clients
-            .flat_map(|client| &client.hosts)
-            .find(|host| sim.machine(**host).is_some_and(Host::is_running));
-        let hindrance = match busy {
-            Some(_) if self.waited(sim) < STOPS_WITHIN => return false,
-            Some(client) => Some(format!("{} does not end on SIGTERM", self.names[client.0])),
-            None if sim.machine(*host).is_none_or(Host::is_departing) => {
-                Some(format!("{} is down; add a step restart = \"down\"", self.names[host.0]))
-            }
-            None if sim.machine(*host).is_some_and(|node| node.is_checking(self.checks.over)) => {
-                return false;
-            }
-            None => None,
-        };
-        if let Some(why) = hindrance {
-            self.findings.push(Finding::Missed(CHECK.name, format!("{name:?} cannot run, as {why}")));
+        let is_running = |host: &&HostIx| sim.machine(**host).is_some_and(Host::is_running);
+        // A client may have checks of its own at its end.
+        if let Some(client) = clients.flat_map(|client| &client.hosts).find(is_running) {
+            let is_overdue = self.waited(sim) >= self.timeout;
+            let why = format!("{} does not end on SIGTERM, and the checks wait for it", self.names[client.0]);
+            self.findings.extend(is_overdue.then_some(Finding::Missed(CHECK.name, why)));
+            return is_overdue;
+        }
+        let Some(Check { name, host, .. }) = self.stack.checks.get(self.checks.over) else { return true };
+        let Some(node) = sim.machine(*host).filter(|node| !node.is_departing()) else {
+            let why = format!(
+                "{name:?} cannot run, as {} is down; add a step restart = \"down\"",
+                self.names[host.0]
+            );
+            self.findings.push(Finding::Missed(CHECK.name, why));
             self.checks.over += 1;
-        } else if self.checks.started <= self.checks.over {
+            return false;
+        };
+        if self.checks.started <= self.checks.over && !node.is_checking(self.checks.over) {
             (self.checks.started, self.checks.since) = (self.checks.over + 1, Some(sim.now()));
             self.run_check(self.checks.over, true, Duration::ZERO, sim);
         }
