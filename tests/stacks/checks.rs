@@ -60,11 +60,13 @@ fn a_fault_that_strikes_the_check_itself_breaks_no_rule() {
 
 #[test]
 fn the_end_of_a_client_is_judged_without_any_check() {
-    for (handler, exit_code) in [("sleep 1; exit 1", 1), ("", 4)] {
+    for (handler, exit_code) in
+        [("sleep 1; exit 1", 1), ("kill $!; wait; exit 1", 1), ("kill -ABRT $$", 1), ("exit 0", 0), ("", 4)]
+    {
         let stack = Stack::new(&format!(
             "service.db = {{ {IDLE} }}\nclient.user = {{ ends = false, program = 'sh user.sh' }}"
         ));
-        stack.with("user.sh", &format!("trap '{handler}' TERM; while sleep 1; do :; done")).run(exit_code);
+        stack.with("user.sh", &format!("trap '{handler}' TERM; sleep 1000 & wait")).run(exit_code);
     }
 }
 

@@ -140,9 +140,10 @@ impl Wanted {
 
     /// Whether a run shows it. The words of an expectation change as it shrinks, so that is known by what it is about.
     pub(crate) fn is(&self, scenario: &Scenario, judged: &Judged) -> bool {
+        // Most checks fail under the same name if a service is left down.
+        let has_same_cause = judged.down <= self.down && Self::reason(scenario, judged) == self.reason;
         judged.void.is_none()
-// Most checks fail under the same name if a service is left down.
-&& (!scenario.is_stack() || judged.down <= self.down && Self::reason(scenario, judged) == self.reason)
+            && (has_same_cause || !scenario.is_stack())
             && fails_alike(scenario, &judged.outcome, &self.failure, &self.missed)
             && (self.failure == Failure::Expectation || judged.identity == self.identity)
     }

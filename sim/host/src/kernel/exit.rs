@@ -14,13 +14,22 @@ pub(super) struct Init {
     pub(super) main: Pid,
     pub(super) node: Node,
     is_stopping: bool,
+    /// How a main process failed while it was being stopped. The end of its orphans must not hide that.
+    failure: Option<End>,
     /// How the node ends, once that is decided.
     pub(super) end: Option<End>,
 }
 
 impl Init {
     pub(super) const fn new(node: Node) -> Self {
-        Self { main: 0, node, is_stopping: false, end: None }
+        Self { main: 0, node, is_stopping: false, failure: None, end: None }
+    }
+}
+
+impl End {
+    /// By `SIGTERM`, also as a shell or a JVM reports it.
+    pub(crate) fn is_terminated(&self) -> bool {
+        [Self::Signal(libc::SIGTERM), Self::Exit(128 + libc::SIGTERM)].contains(self)
     }
 }
 
@@ -211,6 +220,7 @@ impl Kernel {
     }
 
     fn lose_main(&mut self, end: End) {
+        let end = self.init.failure.take().unwrap_or(end);
         let mut orphans = self.children_of(INIT);
         orphans.retain(|pid| self.processes[pid].job.is_none());
         let has_daemonized = end == End::Exit(0) && !self.init.node.ends;
@@ -218,6 +228,7 @@ impl Kernel {
             Some(oldest) if self.init.end.is_none() && (has_daemonized || self.init.is_stopping) => {
                 self.init.main = *oldest;
                 if self.init.is_stopping {
+                    self.init.failure = Some(end).filter(|end| *end != End::Exit(0) && !end.is_terminated());
                     orphans.into_iter().for_each(|orphan| self.terminate(orphan));
                 }
             }

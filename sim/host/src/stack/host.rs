@@ -330,8 +330,7 @@ impl Host {
                     "error: the process exits before its function has returned".to_owned(),
                 ));
             }
-            let is_stopped = self.supervisor.is_stopping_program
-                && [End::Signal(libc::SIGTERM), End::Exit(128 + libc::SIGTERM)].contains(&end);
+            let is_stopped = self.supervisor.is_stopping_program && end.is_terminated();
             let has_finished =
                 (self.config.ends || self.is_client()) && end == End::Exit(0) && !is_cut_short || is_stopped;
             // The host of a test may give up by an error, but it may never panic.
