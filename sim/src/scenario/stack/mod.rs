@@ -1,6 +1,6 @@
 //! Stacks: services, clients, a driver and checks, in place of `[nodes]`.
 //!
-//! [`Scenario`] is released and cannot grow. So these sections stay in its `config` as they were written, under [`SECTIONS`], and
+//! [`Scenario`] is released and cannot grow. So these sections stay in its `config` as they were written, under `SECTIONS`, and
 //! [`Stack::of`] reads them again.
 //!
 //! Absent: what a node runs. Those keys are the configuration of the system that plays programs.
