@@ -228,7 +228,7 @@ impl Memory {
             .insert(start, Mapping { end, segment: id, prot, inherit: Inherit::Copy });
         if needs_watch {
             self.watch(id);
-            self.spaces[space.0].watched.insert(start);
+            self.spaces[space.0].watch(start);
             self.active = None;
         }
         if let Some(&Mapping { segment, prot, .. }) =

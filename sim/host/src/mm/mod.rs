@@ -10,6 +10,7 @@
 //! Absent: protection between processes. A stray pointer into another one's memory does not fault, though a system call refuses it.
 
 mod access;
+mod diverged;
 mod map;
 pub(crate) mod ranges;
 mod segment;
@@ -57,6 +58,8 @@ struct Mappings {
     all: BTreeMap<u64, Mapping>,
     /// The two that were last found: most arguments of system calls point into a stack or a heap.
     recent: [Cell<Option<(u64, Mapping)>>; 2],
+    /// The segments of [`Space::watched`] with their protections, until either changes.
+    watched: Option<Vec<(SegmentId, i32)>>,
 }
 
 impl Mappings {
@@ -84,7 +87,7 @@ impl std::ops::Deref for Mappings {
 
 impl std::ops::DerefMut for Mappings {
     fn deref_mut(&mut self) -> &mut Self::Target {
-        self.recent = Default::default();
+        (self.recent, self.watched) = Default::default();
         &mut self.all
     }
 }
@@ -103,6 +106,13 @@ struct Space {
     sites: BTreeMap<u64, u32>,
     /// Its own inodes of the real files whose code it shares. A segment has those of its first user, perhaps on another node.
     inodes: BTreeMap<(u64, u64), Pin>,
+}
+
+impl Space {
+    fn watch(&mut self, start: u64) {
+        self.watched.insert(start);
+        self.mappings.watched = None;
+    }
 }
 
 /// Values with small numbers, which are used again.
@@ -252,10 +262,21 @@ impl Memory {
     #[inline(never)]
     fn switch_to(&mut self, space: SpaceId) {
         self.active = Some(space);
-        if self.spaces[space.0].watched.is_empty() {
-            return;
+        let is_in_place = |(id, prot): &(SegmentId, i32)| {
+            let segment = &mut self.segments[*id];
+            let is_in_place = !segment.is_parked && segment.prot == *prot;
+            if is_in_place {
+                segment.switch_to(space);
+            }
+            is_in_place
+        };
+        if !self.spaces[space.0].mappings.watched.as_ref().is_some_and(|known| known.iter().all(is_in_place)) {
+            self.put_in_place(space);
         }
-        let mut watched = std::mem::take(&mut self.spaces[space.0].watched);
+    }
+
+    fn put_in_place(&mut self, space: SpaceId) {
+        let (mut watched, mut known) = (std::mem::take(&mut self.spaces[space.0].watched), Vec::new());
         watched.retain(|start| {
             let Some(&Mapping { mut segment, prot, .. }) = self.spaces[space.0].mappings.get(start) else {
                 return false;
@@ -263,13 +284,15 @@ impl Memory {
             if self.segments[segment].is_parked {
                 segment = self.unpark(segment);
             }
-            let segment = &mut self.segments[segment];
+            let (id, segment) = (segment, &mut self.segments[segment]);
             segment.set_prot(prot);
             segment.switch_to(space);
             segment.is_watched = !segment.is_exclusive();
+            known.extend(segment.is_watched.then_some((id, prot)));
             segment.is_watched
         });
-        self.spaces[space.0].watched = watched;
+        let space = &mut self.spaces[space.0];
+        (space.watched, space.mappings.watched) = (watched, Some(known));
     }
 
     /// From now on its users put the segment in place before they run.
@@ -277,7 +300,7 @@ impl Memory {
         let segment = &mut self.segments[id];
         if !std::mem::replace(&mut segment.is_watched, true) {
             for user in segment.users() {
-                self.spaces[user.0].watched.insert(segment.range.start);
+                self.spaces[user.0].watch(segment.range.start);
             }
         }
     }

@@ -6,24 +6,19 @@
 //! - *hot*: somebody wrote to it, so each user has a copy. That of the owner, who ran last, is in place and accessible;
 //! - *cold*: as hot, but not in use. The page is inaccessible, so a switch copies nothing, and the next access heats it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
-use std::rc::Rc;
 
 use libc::{PROT_NONE, PROT_READ, PROT_WRITE};
 
 use super::SpaceId;
+use super::diverged::Diverged;
 use super::ranges::Ranges;
 use crate::abi::PAGE;
 use crate::fs::Pin;
-use crate::platform::memory::{self as host, PageCopy};
+use crate::platform::memory as host;
 
 const READ_WRITE: i32 = PROT_READ | PROT_WRITE;
-/// After how many switches without a write a hot page goes cold. A fault costs as much as `FAULT_IN_COPIES` copies, so one
-/// that comes sooner than that after cooling doubles this.
-const PATIENCE_MIN: u16 = 8;
-const FAULT_IN_COPIES: u32 = 32;
-const PATIENCE_MAX: u16 = 2048;
 /// Each run of pages with one protection is a mapping to Linux, which allows 65,530 by default. So hot pages are limited, and with
 /// many cold ones the common pages between them are inaccessible too.
 const HOT_MAX: usize = 8192;
@@ -65,29 +60,6 @@ pub(crate) enum Role {
     SystemV(i32),
 }
 
-/// A page that differs between users.
-struct Diverged {
-    /// What those see who have no copy of their own.
-    original: Rc<PageCopy>,
-    patience: u16,
-    /// The switch at which it went cold.
-    cooled: u32,
-}
-
-impl Diverged {
-    fn from(address: u64) -> Self {
-        Self { original: page_at(address), patience: PATIENCE_MIN, cooled: 0 }
-    }
-}
-
-struct Hot {
-    /// Switches since it changed, and after how many it goes cold.
-    idle: u16,
-    patience: u16,
-}
-
-type Copies = BTreeMap<u64, Rc<PageCopy>>;
-
 pub(super) struct Segment {
     pub(super) range: Range<u64>,
     pub(super) kind: Kind,
@@ -106,27 +78,12 @@ pub(super) struct Segment {
     pub(super) swaps: u32,
     /// Whether its users look at it when they begin to run.
     pub(super) is_watched: bool,
-    users: BTreeMap<SpaceId, Copies>,
+    users: BTreeSet<SpaceId>,
     owner: Option<SpaceId>,
-    diverged: BTreeMap<u64, Diverged>,
-    hot: BTreeMap<u64, Hot>,
+    cold: BTreeMap<u64, Diverged>,
+    hot: BTreeMap<u64, Diverged>,
     is_dense: bool,
     switches: u32,
-}
-
-fn page_at(address: u64) -> Rc<PageCopy> {
-    let mut page = Rc::new(PageCopy([0; PAGE as usize]));
-    host::read(address, &mut Rc::make_mut(&mut page).0);
-    page
-}
-
-/// Brings a copy up to date, and leaves it shared as long as it is the same. Returns whether it has changed.
-fn save(address: u64, copy: &mut Rc<PageCopy>) -> bool {
-    let has_changed = !host::equals(address, &copy.0);
-    if has_changed {
-        host::read(address, &mut Rc::make_mut(copy).0);
-    }
-    has_changed
 }
 
 /// Joins neighbouring pages, to change them with one call.
@@ -150,9 +107,9 @@ impl Segment {
             is_parked: false,
             swaps: 0,
             is_watched: false,
-            users: BTreeMap::from([(user, Copies::new())]),
+            users: BTreeSet::from([user]),
             owner: None,
-            diverged: BTreeMap::new(),
+            cold: BTreeMap::new(),
             hot: BTreeMap::new(),
             is_dense: false,
             switches: 0,
@@ -176,7 +133,7 @@ impl Segment {
     }
 
     pub(super) fn users(&self) -> Vec<SpaceId> {
-        self.users.keys().copied().collect()
+        self.users.iter().copied().collect()
     }
 
     pub(super) fn is_exclusive(&self) -> bool {
@@ -184,7 +141,7 @@ impl Segment {
     }
 
     pub(super) fn has_diverged(&self) -> bool {
-        !self.diverged.is_empty()
+        !self.cold.is_empty() || !self.hot.is_empty()
     }
 
     /// Whether writes have to be noticed.
@@ -215,7 +172,7 @@ impl Segment {
             self.protect(self.range.clone(), PROT_NONE);
         } else {
             self.protect(self.range.clone(), read_only);
-            runs(self.diverged.keys().copied()).iter().for_each(|run| self.protect(run, PROT_NONE));
+            runs(self.cold.keys().copied()).iter().for_each(|run| self.protect(run, PROT_NONE));
         }
     }
 
@@ -233,8 +190,8 @@ impl Segment {
         if self.owner == Some(parent) {
             self.save_hot();
         }
-        let copies = self.users.get(&parent).cloned().unwrap_or_default();
-        self.users.insert(child, copies);
+        self.cold.values_mut().chain(self.hot.values_mut()).for_each(|page| page.inherit(child, parent));
+        self.users.insert(child);
         if self.users.len() == 2 && self.is_guarded() && self.prot & PROT_WRITE != 0 {
             self.apply();
         }
@@ -244,16 +201,16 @@ impl Segment {
     pub(super) fn remove_user(&mut self, user: SpaceId) -> usize {
         let was_guarded = self.is_guarded();
         self.users.remove(&user);
+        self.cold.values_mut().chain(self.hot.values_mut()).for_each(|page| page.forget(user));
         self.owner = self.owner.filter(|owner| *owner != user);
-        if was_guarded && self.is_exclusive() && (self.has_diverged() || self.prot & PROT_WRITE != 0) {
+        if let Some(&last) = self.users.first().filter(|_| was_guarded && self.is_exclusive())
+            && (self.has_diverged() || self.prot & PROT_WRITE != 0)
+        {
             self.protect(self.range.clone(), READ_WRITE);
-            let copies = self.users.values_mut().next().map(std::mem::take).unwrap_or_default();
-            for (page, Diverged { original, .. }) in std::mem::take(&mut self.diverged) {
-                if self.owner.is_none() || !self.hot.contains_key(&page) {
-                    host::write(self.host(page), &copies.get(&page).unwrap_or(&original).0);
-                }
+            for (page, diverged) in self.cold.iter().chain(self.hot.iter().filter(|_| self.owner.is_none())) {
+                diverged.restore(self.host(*page), last);
             }
-            (self.hot, self.owner, self.is_dense) = Default::default();
+            (self.cold, self.hot, self.owner, self.is_dense) = Default::default();
             if self.prot != READ_WRITE {
                 self.apply();
             }
@@ -263,7 +220,7 @@ impl Segment {
 
     /// Makes a page of a guarded segment accessible to `user`, who runs. Returns whether it was not.
     pub(super) fn heat(&mut self, page: u64, user: SpaceId, is_write: bool) -> bool {
-        if self.hot.contains_key(&page) || !(is_write || self.is_dense || self.diverged.contains_key(&page)) {
+        if self.hot.contains_key(&page) || !(is_write || self.is_dense || self.cold.contains_key(&page)) {
             return false;
         }
         if self.hot.len() >= HOT_MAX {
@@ -272,81 +229,66 @@ impl Segment {
         self.owner = Some(user);
         self.protect(page..page + PAGE, self.prot | READ_WRITE);
         let address = self.host(page);
-        if let Some(known) = self.diverged.get_mut(&page) {
-            let was_missed = self.switches.wrapping_sub(known.cooled) < FAULT_IN_COPIES;
-            known.patience = if was_missed { known.patience * 2 } else { known.patience / 2 }
-                .clamp(PATIENCE_MIN, PATIENCE_MAX);
-            host::write(address, &self.users[&user].get(&page).unwrap_or(&known.original).0);
-        } else {
-            self.diverged.insert(page, Diverged::from(address));
-        }
+        let known = self.cold.remove(&page).map(|mut known| {
+            known.warm(self.switches);
+            known.restore(address, user);
+            known
+        });
+        self.hot.insert(page, known.unwrap_or_else(|| Diverged::from(address)));
         if self.prot & PROT_WRITE == 0 {
             self.protect(page..page + PAGE, self.prot);
         }
-        self.hot.insert(page, Hot { idle: 0, patience: self.diverged[&page].patience });
         true
     }
 
     /// Puts the hot pages of `user` in place.
+    #[inline]
     pub(super) fn switch_to(&mut self, user: SpaceId) {
-        if self.hot.is_empty() || self.owner == Some(user) {
-            return;
+        if !self.hot.is_empty() && self.owner != Some(user) {
+            self.switch_hot_pages(user);
         }
+    }
+
+    fn switch_hot_pages(&mut self, user: SpaceId) {
         self.switches = self.switches.wrapping_add(1);
         // Replacing a read-only page costs two system calls, which is about what its next fault does.
         if self.prot & PROT_WRITE == 0 {
             return self.cool_all();
         }
         let shift = self.host(self.range.start).wrapping_sub(self.range.start);
-        let owner = self.owner.replace(user);
-        let mut saved = owner.and_then(|owner| self.users.get_mut(&owner)).map(std::mem::take);
-        let (copies, mut cooled) = (&self.users[&user], Vec::new());
+        let (owner, mut cooled) = (self.owner.replace(user), Vec::new());
         for (page, hot) in &mut self.hot {
-            let (address, original) = (page.wrapping_add(shift), || &self.diverged[page].original);
-            let next = copies.get(page).unwrap_or_else(original);
-            let mut copy =
-                saved.as_mut().map(|saved| saved.entry(*page).or_insert_with(|| Rc::clone(original())));
-            let has_changed = if let Some(own) = copy.as_deref_mut().and_then(Rc::get_mut) {
-                host::exchange(address, own, next)
-            } else {
-                let has_changed = copy.is_some_and(|copy| save(address, copy));
-                host::write(address, &next.0);
-                has_changed
-            };
-            hot.idle = if has_changed { 0 } else { hot.idle + 1 };
-            cooled.extend((hot.idle >= hot.patience).then_some(*page));
+            if hot.switch(page.wrapping_add(shift), owner, user) {
+                hot.cooled = self.switches;
+                cooled.push(*page);
+            }
         }
-        self.users.extend(owner.zip(saved));
-        for page in &cooled {
-            self.hot.remove(page);
-            self.diverged.entry(*page).and_modify(|known| known.cooled = self.switches);
-        }
-        self.freeze(cooled.into_iter());
+        self.freeze(&cooled);
     }
 
     /// Brings the owner's copies up to date.
     fn save_hot(&mut self) {
         let shift = self.host(self.range.start).wrapping_sub(self.range.start);
-        let Some(copies) = self.owner.and_then(|owner| self.users.get_mut(&owner)) else { return };
-        for page in self.hot.keys() {
-            let copy = copies.entry(*page).or_insert_with(|| Rc::clone(&self.diverged[page].original));
-            save(page.wrapping_add(shift), copy);
-        }
+        let Some(owner) = self.owner else { return };
+        self.hot.iter_mut().for_each(|(page, hot)| _ = hot.save(page.wrapping_add(shift), owner));
     }
 
     fn cool_all(&mut self) {
         self.save_hot();
-        let hot = std::mem::take(&mut self.hot);
-        self.freeze(hot.into_keys());
+        self.freeze(&Vec::from_iter(self.hot.keys().copied()));
     }
 
-    /// Takes access away from pages that were hot, and are saved.
-    fn freeze(&mut self, pages: impl Iterator<Item = u64>) {
-        if self.is_dense || self.diverged.len() <= COLD_RUNS_MAX {
-            return runs(pages).iter().for_each(|run| self.protect(run, PROT_NONE));
+    /// Takes access away from hot pages. All hot pages are saved.
+    fn freeze(&mut self, pages: &[u64]) {
+        if pages.is_empty() {
+            return;
+        }
+        self.cold.extend(pages.iter().filter_map(|page| self.hot.remove_entry(page)));
+        if self.is_dense || self.cold.len() + self.hot.len() <= COLD_RUNS_MAX {
+            return runs(pages.iter().copied()).iter().for_each(|run| self.protect(run, PROT_NONE));
         }
         self.is_dense = true;
-        self.hot.clear();
+        self.cold.append(&mut self.hot);
         self.apply();
     }
 
@@ -364,8 +306,8 @@ impl Segment {
             kind,
             file,
             parking: None,
-            users: self.users.iter_mut().map(|(user, copies)| (*user, copies.split_off(&at))).collect(),
-            diverged: self.diverged.split_off(&at),
+            users: self.users.clone(),
+            cold: self.cold.split_off(&at),
             hot: self.hot.split_off(&at),
             ..*self
         }
@@ -378,21 +320,17 @@ impl Segment {
             segment.protect(segment.range.clone(), PROT_READ);
         }
         for page in self.range.clone().step_by(PAGE as usize) {
-            let theirs = other.diverged.remove(&page);
-            let is_common = theirs.is_none() && !self.diverged.contains_key(&page);
-            let theirs = theirs.map_or_else(|| page_at(other.host(page)), |theirs| theirs.original);
-            if is_common && host::equals(self.host(page), &theirs.0) {
-                continue;
-            }
-            let ours = self.host(page);
-            self.diverged.entry(page).or_insert_with(|| Diverged::from(ours));
-            for copies in other.users.values_mut() {
-                copies.entry(page).or_insert_with(|| Rc::clone(&theirs));
+            let (ours, known) = (self.host(page), other.cold.remove(&page));
+            let is_common = known.is_none() && !self.cold.contains_key(&page);
+            let theirs = known.unwrap_or_else(|| Diverged::from(other.host(page)));
+            if !is_common || !theirs.is_at(ours) {
+                let diverged = self.cold.entry(page).or_insert_with(|| Diverged::from(ours));
+                diverged.absorb(&theirs, other.users.iter().copied());
             }
         }
         self.users.append(&mut other.users);
         self.is_pristine = false;
-        self.is_dense |= self.diverged.len() > COLD_RUNS_MAX;
+        self.is_dense |= self.cold.len() > COLD_RUNS_MAX;
         self.apply();
     }
 }

@@ -121,43 +121,71 @@ pub(crate) fn equals(at: u64, bytes: &[u8]) -> bool {
 #[repr(align(64))]
 pub(crate) struct PageCopy(pub(crate) [u8; PAGE as usize]);
 
+/// A set of the chunks of a page, one bit for each.
+pub(crate) type Chunks = u32;
+type Chunk = [__m256i; 4];
+
+impl PageCopy {
+    pub(crate) fn differences(&self, other: &Self) -> Chunks {
+        let (own, other) = (self.0.as_chunks::<{ size_of::<Chunk>() }>().0, other.0.as_chunks().0);
+        own.iter().zip(other).rev().fold(0, |chunks, (own, other)| chunks << 1 | Chunks::from(own != other))
+    }
+}
+
 /// Brings `saved` up to date with the page at `at`, and puts `next` in its place. Returns whether `saved` has changed.
 ///
-/// The three differ in few cache lines, so one pass that writes only those is much faster than comparing and copying twice.
-pub(crate) fn exchange(at: u64, saved: &mut PageCopy, next: &PageCopy) -> bool {
+/// Outside of `chunks` both equal `original`, so only those are copied. Chunks in which the page now differs are added.
+pub(crate) fn exchange(
+    at: u64,
+    (original, chunks): (&PageCopy, &mut Chunks),
+    saved: &mut PageCopy,
+    next: &PageCopy,
+) -> bool {
     if is_x86_feature_detected!("avx2") {
         // SAFETY: see the module. The processor has the instructions.
-        return unsafe { exchange_lines(checked(at, PAGE).cast(), saved, next) };
+        return unsafe { exchange_chunks(checked(at, PAGE).cast(), (original, chunks), saved, next) };
     }
     let has_changed = !equals(at, &saved.0);
     read(at, &mut saved.0);
     write(at, &next.0);
+    *chunks = Chunks::MAX;
     has_changed
 }
 
 /// # Safety
 /// `page` is a writable page that no Rust value lives in.
 #[target_feature(enable = "avx2")]
-unsafe fn exchange_lines(page: *mut [__m256i; 4], saved: &mut PageCopy, next: &PageCopy) -> bool {
-    let (saved, next) =
-        (ptr::from_mut(saved).cast::<[__m256i; 4]>(), ptr::from_ref(next).cast::<[__m256i; 4]>());
-    let differences = |[a, b, c, d]: [__m256i; 4], [e, f, g, h]: [__m256i; 4]| {
-        or(or(xor(a, e), xor(b, f)), or(xor(c, g), xor(d, h)))
+unsafe fn exchange_chunks(
+    page: *mut Chunk,
+    (original, chunks): (&PageCopy, &mut Chunks),
+    saved: &mut PageCopy,
+    next: &PageCopy,
+) -> bool {
+    let [original, next] = [original, next].map(|copy| ptr::from_ref(copy).cast::<Chunk>());
+    let saved = ptr::from_mut(saved).cast::<Chunk>();
+    let differences =
+        |[a, b, c, d]: Chunk, [e, f, g, h]: Chunk| or(or(xor(a, e), xor(b, f)), or(xor(c, g), xor(d, h)));
+    let each = |chunks: Chunks| {
+        let rests = std::iter::successors(Some(chunks), |rest| Some(rest & rest.wrapping_sub(1)));
+        rests.take_while(|rest| *rest != 0).map(|rest| rest.trailing_zeros() as usize)
     };
-    let mut changes = _mm256_setzero_si256();
-    for lines in 0..PAGE as usize / size_of::<[__m256i; 4]>() {
-        // SAFETY: all three are aligned, and a page long.
-        unsafe {
-            let (now, wanted) = (*page.add(lines), *next.add(lines));
-            let changed = differences(now, *saved.add(lines));
-            let any = or(changed, differences(now, wanted));
-            if _mm256_testz_si256(any, any) == 0 {
-                (*saved.add(lines), *page.add(lines), changes) = (now, wanted, or(changes, changed));
-            }
+    let (mut varying, mut changes) = (*chunks, _mm256_setzero_si256());
+    // SAFETY: all four are aligned, and as long as a `Chunks` has bits.
+    unsafe {
+        for chunk in each(!varying) {
+            let changed = differences(*page.add(chunk), *original.add(chunk));
+            varying |= Chunks::from(_mm256_testz_si256(changed, changed) == 0) << chunk;
+        }
+        for chunk in each(varying) {
+            let now = page.add(chunk).replace(*next.add(chunk));
+            changes = or(changes, differences(now, saved.add(chunk).replace(now)));
         }
     }
+    *chunks = varying;
     _mm256_testz_si256(changes, changes) == 0
 }
+
+const _: () = assert!(Chunks::BITS as usize * size_of::<Chunk>() == PAGE as usize);
 
 /// How much real memory this process uses, in bytes.
 pub(crate) fn resident() -> u64 {
