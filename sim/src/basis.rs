@@ -30,6 +30,9 @@ pub struct Basis {
     pub with_setting: Option<String>,
     #[serde(default, skip_serializing_if = "Properties::is_empty")]
     pub(crate) properties: Properties,
+    /// The failure of `known` in `[fuzz]` that ended the run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) known: Option<String>,
 }
 
 /// A check that did not run.
@@ -95,13 +98,16 @@ pub(crate) struct Tally {
     pub(crate) incomplete: u64,
     #[serde(default, skip_serializing_if = "Properties::is_empty")]
     pub(crate) properties: Properties,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) known: BTreeMap<String, u64>,
 }
 
 impl Tally {
     pub(crate) fn add(&mut self, basis: &Basis) {
         self.acknowledged += basis.acknowledged;
         self.properties.merge(&basis.properties);
-        self.incomplete += u64::from(basis.missed().is_some());
+        self.incomplete += u64::from(basis.missed().is_some() || basis.known.is_some());
+        basis.known.iter().for_each(|failure| count(&mut self.known, failure, 1));
         basis.checked.iter().for_each(|check| count(&mut self.checked, check, 1));
         for Skipped { check, why, .. } in &basis.skipped {
             count(&mut self.skipped, &format!("{check}: {why}"), 1);
@@ -120,13 +126,23 @@ impl Tally {
         let checked = checked(self.acknowledged, self.checked.keys().map(String::as_str).collect());
         let rest =
             self.skipped.iter().map(line("skipped")).chain(self.refused_calls.iter().map(line("refused")));
-        checked.into_iter().chain(self.properties.facts(runs)).chain(rest).collect()
+        let known = self.known.iter().map(line("known"));
+        checked.into_iter().chain(self.properties.facts(runs)).chain(known).chain(rest).collect()
+    }
+
+    /// What a campaign without findings has shown.
+    pub(crate) fn held(&self) -> String {
+        match self.known.values().sum() {
+            0 => "every invariant held".to_owned(),
+            known => format!("no new failure; {} failed in a known way", grouped(known)),
+        }
     }
 
     pub(crate) fn merge(&mut self, other: &Self) {
         self.acknowledged += other.acknowledged;
         self.incomplete += other.incomplete;
         self.properties.merge(&other.properties);
+        merge(&mut self.known, &other.known);
         merge(&mut self.checked, &other.checked);
         merge(&mut self.skipped, &other.skipped);
         merge(&mut self.refused_calls, &other.refused_calls);

@@ -46,6 +46,10 @@ impl Properties {
         }
     }
 
+    pub(crate) fn reached(&self) -> impl Iterator<Item = &str> {
+        self.0.iter().filter(|(_, it)| it.held + it.broken > 0).map(|(name, _)| name.as_str())
+    }
+
     /// Those that a campaign has to reach, each with the drills that did.
     pub(crate) fn goals(&self) -> impl Iterator<Item = (&str, u64)> {
         self.0.iter().filter(|(_, it)| it.required).map(|(name, it)| (name.as_str(), it.held + it.broken))

@@ -6,7 +6,7 @@
 use serde_json::{Map, Value, json};
 
 use crate::file::{Form, Key, Kind};
-use crate::scenario::{CLAIM, EventRow, Sort, Verb, Vocabulary, WINDOWS, top};
+use crate::scenario::{BREAKPOINT, CLAIM, EventRow, Sort, Verb, Vocabulary, WINDOWS, is_for_programs, top};
 
 /// The words that the files of one system can use.
 #[derive(Debug, Clone, Default)]
@@ -40,10 +40,14 @@ pub fn schema(words: &Vocabulary) -> Value {
         .map(|event| (event.name.to_owned(), described(about(event), event.doc)))
         .collect();
     events.insert("on".to_owned(), described(who(), "Seen on this host; on any when absent."));
+    let mut event = one_of(events, 2);
+    if is_for_programs(words) {
+        event = json!({ "anyOf": [event, language.value(Kind::table(BREAKPOINT))] });
+    }
     let mut schema = language.file(
         top(words),
         "A fire drill for a cluster: hosts, network, faults, and what must hold.",
-        &[("event", one_of(events, 2)), ("config", json!({ "type": "object" }))],
+        &[("event", event), ("config", json!({ "type": "object" }))],
     );
     // These also take the keys of `[config]`.
     for section in ["service/additionalProperties", "client/additionalProperties", "driver"] {

@@ -10,6 +10,7 @@ use firedrill_world::{FaultId, HostIx, Instant, Machine, Now, Seed, Sim, Source}
 use serde::de::DeserializeOwned;
 
 use crate::clients::Clients;
+use crate::drill::CallWatch;
 use crate::file::Table;
 use crate::orchestrator::Orchestrator;
 use crate::scenario::{
@@ -114,6 +115,10 @@ pub trait System: Clone + Send + Sync + 'static {
     /// A fault of [`Words::fault`] begins in a node, or without an action it ends. The node is woken next.
     #[doc(hidden)]
     fn suffer(_node: &mut Self::Node, _fault: FaultId, _action: Option<&Action>) {}
+
+    /// Tells a node that has just booted where to report its system calls.
+    #[doc(hidden)]
+    fn watch_calls(_node: &mut Self::Node, _watch: CallWatch) {}
 
     /// What acts across the nodes of a run.
     #[doc(hidden)]

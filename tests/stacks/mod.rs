@@ -2,6 +2,7 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 #![expect(clippy::unwrap_used, reason = "a panic fails the test")]
 
+mod aiming;
 mod assertions;
 mod campaigns;
 mod checks;

@@ -107,6 +107,8 @@ pub struct Request<'a> {
     pub steering: Steering,
     /// The files of the corpus.
     pub corpus: &'a [Source],
+    /// In place of random drills: the file's own, once for each of its crash points.
+    pub(crate) crash_points: bool,
 }
 
 /// A command line that was parsed.

@@ -18,5 +18,6 @@ pub use self::generator::{Draws, Generator, PlaysBatch, Steered, Stops, Tester};
 pub use self::kept::Kept;
 pub use self::page::page;
 pub use self::play::{Job, Plan, Progress, Wish, play};
+pub(crate) use self::report::CRASH_POINT;
 pub use self::report::{FORMAT, Failed, Found, GOALS_FROM_SEEDS, MergeError, Report, Terms, Totals};
 pub use self::tested::{Coverage, Reach, Tested};

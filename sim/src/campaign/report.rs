@@ -17,6 +17,8 @@ use crate::steer::Summary;
 
 /// The invariant that a drill breaks if it never ends, or is far busier than the others.
 pub(crate) const PROGRESS: &str = "progress";
+/// The check that a drill misses if its crash point is not reached, and the key of `mix` that counts them.
+pub(crate) const CRASH_POINT: &str = "crash_points";
 /// A campaign of fewer seeds than this cannot be expected to reach every goal of its back end, and is not asked to.
 pub const GOALS_FROM_SEEDS: u64 = 5_000;
 /// The format of a report file.
@@ -304,6 +306,11 @@ impl Report {
     /// Whether every seed stood for its own random drill, so that it can be played alone.
     pub fn follows_seeds(&self) -> bool {
         self.corpora.iter().all(Summary::follows_seeds)
+    }
+
+    /// How many crash points there are, if its seeds number those.
+    pub(crate) fn crash_points(&self) -> Option<u64> {
+        self.mix.get(CRASH_POINT)?.as_u64()
     }
 
     /// Whether this is the report of all shards.

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::called::name;
 use super::shell::quoted;
 use crate::backend::Backend;
-use crate::campaign::{Failed, Found, GOALS_FROM_SEEDS, Report, Terms};
+use crate::campaign::{CRASH_POINT, Failed, Found, GOALS_FROM_SEEDS, Report, Terms};
 use crate::exit::Exit;
 use crate::identity;
 use crate::results::{Case, Fact, Finding, Place, RULES, Results, Rule, Verdict, from_root};
@@ -99,7 +99,7 @@ impl<'a> Judged<'a> {
         };
         let of = |failed| if is_liveness(failed) { Exit::Liveness } else { Exit::Violated };
         let untested = !report.missed.is_empty()
-            || report.basis.incomplete == report.totals.seeds
+            || self.is_unchecked()
             || self.unnoticed().is_some()
             || self.missing().is_some();
         report.failures.iter().map(of).max().unwrap_or(match self.demand {
@@ -108,6 +108,17 @@ impl<'a> Judged<'a> {
             Demand::ItsShards | Demand::EveryShard if untested => Exit::NothingRan,
             Demand::ItsShards | Demand::EveryShard => Exit::Pass,
         })
+    }
+
+    /// Whether no drill ran all its checks, or a crash point was left out.
+    fn is_unchecked(&self) -> bool {
+        let report = self.report;
+        report.basis.incomplete == report.totals.seeds || self.lacks_crash_points()
+    }
+
+    pub(super) fn lacks_crash_points(&self) -> bool {
+        let is_missed = self.report.basis.skipped.keys().any(|why| why.starts_with(CRASH_POINT));
+        self.report.crash_points().is_some() && (!self.report.complete || is_missed)
     }
 
     /// The disabled guard, if no drill of the whole campaign noticed and some should have.
@@ -157,10 +168,10 @@ impl<'a> Judged<'a> {
         let mut text = match report.failures.len() {
             0 => match self.unnoticed() {
                 Some(guard) => format!("{played}: nothing noticed that the guard {guard} is off"),
-                None if !report.void.is_empty() || report.basis.incomplete == report.totals.seeds => {
+                None if !report.void.is_empty() || self.is_unchecked() => {
                     format!("{played}: nothing failed, but not everything was checked")
                 }
-                None => format!("{played}: every invariant held"),
+                None => format!("{played}: {}", report.basis.held()),
             },
             groups => {
                 let seeds: usize = report.failures.iter().map(|failed| failed.seeds.len()).sum();
@@ -198,6 +209,7 @@ impl<'a> Judged<'a> {
             ("verbs that had an effect", reached(&report.coverage.effective)),
             ("pairs of verbs", report.coverage.pairs.len().to_string()),
         ];
+        facts.extend(report.crash_points().map(|points| ("crash points", count(points))));
         facts.extend(report.sabotage.clone().map(|guard| ("guard turned off", guard)));
         facts.extend(report.basis.facts(report.totals.seeds));
         facts
@@ -219,6 +231,9 @@ impl<'a> Judged<'a> {
             let findings: Vec<_> = failed.map(|failed| self.finding(name, failed)).collect();
             let verdict = match findings.is_empty() {
                 false => Verdict::Failed,
+                true if self.report.basis.known.keys().any(|known| identity::parts(known).0 == name) => {
+                    Verdict::Skipped("it broke only in ways that `known` names".to_owned())
+                }
                 // A report of an earlier release does not say what was checked.
                 true if checked.is_empty() || checked.contains_key(name) => Verdict::Passed,
                 true => Verdict::Skipped("no drill checked it".to_owned()),

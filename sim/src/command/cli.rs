@@ -192,6 +192,10 @@ pub(crate) struct FuzzArgs {
     /// for the cluster that comes with firedrill]
     #[arg(long, value_name = "RANGE", env = SEEDS_VAR, hide_env_values = true)]
     pub(crate) seeds: Option<Seeds>,
+    /// Play the file's own drill of programs once for each call that changes a file or sends something, with a power loss right there.
+    /// --seeds then counts these points from 0
+    #[arg(long, requires = "file", conflicts_with_all = ["steer", "corpus", "until_quiet", "seed_from_commit"])]
+    pub(crate) crash_points: bool,
     /// Also draw the result as a page: failures by cause, and what was reached
     #[arg(long, value_name = "FILE")]
     pub(crate) report: Option<PathBuf>,

@@ -20,6 +20,7 @@ use crate::campaign::{self, Failed, Generator, Plan, Progress, Report, Wish};
 use crate::exit::Exit;
 use crate::file::refusal;
 use crate::replay::{self, Finding};
+use crate::scenario::USUAL_SEEDS;
 use crate::scenario::stack::SETUP;
 use crate::seeds::Seeds;
 use crate::stop::{Stop, now};
@@ -43,14 +44,23 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
     let corpus: Vec<Source> =
         options.corpus_files()?.iter().map(|file| Source::read(file)).collect::<Result<_, _>>()?;
     let like = like.as_ref().map(|like| (like, &demands));
-    let request =
-        Request { like, settings: &context.settings, steering: options.steering(), corpus: &corpus };
+    let request = Request {
+        like,
+        settings: &context.settings,
+        steering: options.steering(),
+        corpus: &corpus,
+        crash_points: args.crash_points,
+    };
     let generator = backend.generator(request, context.err)?;
     let usual = demands
         .campaign
         .as_ref()
-        .map_or(if backend.is_foreign() { 1_000 } else { 2_000 }, |asked| asked.seeds);
-    let (seeds, shard) = (options.seeds(args.seeds, Seeds { from: 0, to: usual })?, options.shard()?);
+        .map_or(if backend.is_foreign() { USUAL_SEEDS } else { 2_000 }, |asked| asked.seeds);
+    let seeds = match args.crash_points {
+        true => crash_points(generator.report().crash_points(), args.seeds)?,
+        false => options.seeds(args.seeds, Seeds { from: 0, to: usual })?,
+    };
+    let shard = options.shard()?;
     usable(&options.keep)?;
     generator.leaves_room(shard.count(seeds))?;
     let began = now();
@@ -93,6 +103,19 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
     }
 }
 
+/// The crash points to try, of so many.
+fn crash_points(all: Option<u64>, asked: Option<Seeds>) -> Result<Seeds, String> {
+    let all = all.ok_or("--crash-points is for drills of programs, and this file has none; leave it out")?;
+    let Seeds { from, to } = asked.unwrap_or(Seeds::ENDLESS);
+    match all {
+        0 => Err("this drill has no crash point: no host that may lose power changes a file or sends anything; give it clients, or allow \
+                  \"power\" in `faults`"
+            .to_owned()),
+        _ if from >= all => Err(format!("there is no crash point {from}: this drill has 0..{all}")),
+        _ => Ok(Seeds { from, to: to.min(all) }),
+    }
+}
+
 /// A campaign proves nothing unless its drills repeat.
 fn repeats(backend: &dyn Backend, generator: &dyn Generator, plan: &Plan) -> Result<(), Halt> {
     let Some(seed) = plan.shard.nth(plan.seeds, 0).filter(|_| backend.is_foreign()) else { return Ok(()) };
@@ -118,7 +141,8 @@ fn play(
     plan: &Plan,
     args: &FuzzArgs,
 ) -> Result<Report, Halt> {
-    let (quiet, ends) = (args.campaign.quiet, args.seeds.is_some() || !args.campaign.is_open_ended());
+    let (quiet, ends) =
+        (args.campaign.quiet, args.seeds.is_some() || args.crash_points || !args.campaign.is_open_ended());
     let mut meter = Meter::new("seeds", plan.shard.count(plan.seeds), quiet, ends);
     let (mut hangs, mut announced) = (Hangs::default(), BTreeSet::new());
     let (is_in_a_hurry, mut failed_at) = (super::called::is_test() && plan.budget.is_none(), None);

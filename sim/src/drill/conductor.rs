@@ -164,7 +164,9 @@ impl<'s, L: Levers> Conductor<'s, L> {
         for (ix, step) in self.script.steps.iter().enumerate().skip(first) {
             match &step.start {
                 Start::At(at) => self.schedule(StepIx(ix), Instant::ZERO.after(*at), None),
-                Start::AfterEvent(..) if ix == 0 => self.levers.arm(StepIx(0)),
+                Start::AfterEvent(..) if ix == 0 || self.levers.waits_alone(StepIx(ix)) => {
+                    self.levers.arm(StepIx(ix))
+                }
                 Start::AfterEvent(..) | Start::AfterStep(..) => {}
             }
         }
@@ -430,7 +432,11 @@ impl<'s, L: Levers> Conductor<'s, L> {
                 Start::AfterStep(after, delay) if *after == ix => {
                     self.schedule(StepIx(follower), now.after(*delay), None);
                 }
-                Start::AfterEvent(..) if follower == ix.0 + 1 => self.levers.arm(StepIx(follower)),
+                Start::AfterEvent(..)
+                    if follower == ix.0 + 1 && !self.levers.waits_alone(StepIx(follower)) =>
+                {
+                    self.levers.arm(StepIx(follower))
+                }
                 Start::At(_) | Start::AfterStep(..) | Start::AfterEvent(..) => {}
             }
         }

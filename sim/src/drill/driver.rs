@@ -7,13 +7,15 @@ use std::path::Path;
 use std::time::Duration;
 
 use firedrill_world::HostIx;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use super::outcome::{Judged, Options};
 use super::play::{Unplayed, check, judge, roles};
 use super::snapshot::{self, Snapshot};
 use crate::file::{Report, Resolver};
-use crate::fuzz::{drawn, spare};
-use crate::scenario::{Scenario, Vocabulary};
+use crate::fuzz::{Survey, drawn, spare};
+use crate::scenario::{Scenario, Tuning, Vocabulary, is_for_programs};
 use crate::stop::Stop;
 use crate::system::{Apart, System, Words};
 
@@ -75,12 +77,29 @@ pub trait Driver: Clone + Send + Sync + 'static {
     fn random(&self, like: Option<&Scenario>) -> Random {
         let spared = like.map(|like| self.spared(like)).unwrap_or_default();
         let (words, like) = (Self::vocabulary(), like.cloned());
+        let tuning = Tuning::of(like.as_ref(), &words);
+        let survey = like.as_ref().filter(|_| is_for_programs(&words) && !tuning.is_unaimed).map(|like| {
+            // If it cannot be played, the first drill says why.
+            observe(self, &Survey::drill(like, &spared, &words), |judged| Survey::of(like, &judged))
+                .unwrap_or_default()
+        });
         Box::new(move |seed| {
-            let mut drill = drawn(seed, &words, like.as_ref());
+            let mut drill = drawn(seed, &words, like.as_ref(), &tuning, survey.as_ref());
             spare(&mut drill, &spared, &words);
             drill
         })
     }
+}
+
+/// What `tell` makes of a run with its story and its calls. It has a process of its own, as that of a campaign has to stay small.
+pub(crate) fn observe<S: Driver, T: Serialize + DeserializeOwned>(
+    system: &S,
+    scenario: &Scenario,
+    tell: impl Fn(Judged) -> T + Sync,
+) -> Option<T> {
+    let play = || system.judge(scenario, Options::TOLD, &Stop::default()).ok().map(&tell);
+    let Some(apart) = S::isolation() else { return play() };
+    serde_json::from_slice(&apart(&mut || serde_json::to_vec(&play()).unwrap_or_default())).ok()?
 }
 
 impl<S: System> Driver for S {

@@ -42,6 +42,12 @@ pub trait Levers {
     /// A step waits for its event from now on; for the first, unless it fires each time.
     fn arm(&mut self, step: StepIx);
 
+    /// Whether a step waits for its event from the start, and not from the step before it.
+    #[doc(hidden)]
+    fn waits_alone(&self, _step: StepIx) -> bool {
+        false
+    }
+
     /// The steps whose event came since the last call, when and where; once for each event.
     fn take_triggered(&mut self) -> Vec<(StepIx, Instant, HostIx)>;
 

@@ -9,6 +9,7 @@
 
 mod agenda;
 mod branch;
+mod calls;
 mod conductor;
 mod driver;
 mod events;
@@ -37,7 +38,11 @@ pub(crate) mod words;
 
 pub use agenda::{Agenda, Place, Task};
 pub use branch::{Branch, Change};
+pub(crate) use calls::Call;
+#[doc(hidden)]
+pub use calls::CallWatch;
 pub use conductor::{Conductor, Script};
+pub(crate) use driver::observe;
 #[doc(hidden)]
 pub use driver::{Driver, Random};
 #[doc(hidden)]

@@ -6,6 +6,7 @@ use std::time::Duration;
 use firedrill_world::{HostIx, Instant, Passage, Stats};
 
 use super::branch::{Branch, Change};
+use super::calls::Call;
 use super::trail::Mark;
 use crate::basis::Basis;
 use crate::clients::{History, Operation};
@@ -118,6 +119,8 @@ pub struct Judged {
     pub(crate) kinder: Option<&'static str>,
     /// How many nodes are down in the end.
     pub(crate) down: usize,
+    /// What programs did to files and sent, with [`Options::trace`].
+    pub(crate) calls: Vec<Call>,
 }
 
 impl Judged {
@@ -144,6 +147,7 @@ impl Judged {
             labels: Vec::new(),
             kinder: None,
             down: 0,
+            calls: Vec::new(),
         }
     }
 

@@ -9,6 +9,7 @@ use firedrill_world::{
 };
 
 use super::agenda::{Agenda, Place, Task};
+use super::calls::{Call, Calls};
 use super::events::Events;
 use super::expect::{Demand as _, Witnesses as _};
 use super::levers::{Levers, Run, Trace};
@@ -27,8 +28,8 @@ use crate::inert;
 use crate::orchestrator::{Orchestrator, Phase};
 use crate::outcome::{EntryKind, Violation};
 use crate::scenario::{
-    ANSWERS, Action, Claim, ClientLoad, Fact, InvariantRow, Pattern, STAYS_UP, Scenario, StepIx,
-    TIME_GOES_ON, Window,
+    ANSWERS, Action, Breakpoint, Claim, ClientLoad, Fact, InvariantRow, LOG, Pattern, STAYS_UP, Scenario,
+    Start, StepIx, TIME_GOES_ON, Window,
 };
 use crate::stop::Stop;
 use crate::system::{About, Boot, Cluster, Invariant, Invariants, System, When, Words, judges};
@@ -93,6 +94,9 @@ pub(super) struct Simulated<'s, S: System> {
     /// Who has done its work.
     finished: BTreeSet<HostIx>,
     at_boot: AtBoot,
+    calls: Calls,
+    /// The calls so far, if they are kept.
+    made: Vec<Call>,
     orchestrator: Option<Box<dyn Orchestrator<S::Node>>>,
     /// When the drill began, by the simulator's time.
     origin: Instant,
@@ -125,7 +129,8 @@ impl<'s, S: System> Simulated<'s, S> {
         let configs = Arc::clone(&settings.configs);
         let names: Vec<String> = scenario.hosts.iter().map(|host| host.name.clone()).collect();
         let at_boot = AtBoot::default();
-        let faults = at_boot.clone();
+        let calls = Calls::new(options.trace);
+        let (faults, watched) = (at_boot.clone(), calls.clone());
         let boot = move |boot: firedrill_world::Boot<'_, <S::Node as Machine>::Record>| {
             let config = &configs.lock().unwrap_or_else(PoisonError::into_inner)[boot.host.0];
             let mut node = system.boot(Boot {
@@ -141,6 +146,7 @@ impl<'s, S: System> Simulated<'s, S> {
                 written_ago: boot.written_ago,
             });
             faults.hand_to::<S>(boot.host, &mut node);
+            S::watch_calls(&mut node, watched.of_host(boot.host));
             node
         };
         let servers = settings.all.iter().filter(|(_, config)| S::serves_clients(config));
@@ -197,6 +203,8 @@ impl<'s, S: System> Simulated<'s, S> {
             finished: BTreeSet::new(),
             events: Events::new(scenario, options.story),
             at_boot,
+            calls,
+            made: Vec::new(),
             orchestrator: S::orchestrator(scenario),
             origin: Instant::ZERO,
             roles: BTreeMap::new(),
@@ -209,6 +217,7 @@ impl<'s, S: System> Simulated<'s, S> {
     /// Goes on as the run of another scenario, which has been the same so far.
     pub(super) fn adopt(&mut self, scenario: &'s Scenario, common: usize, options: Options, stop: &'s Stop) {
         self.events.armed.retain(|step| step.0 < common);
+        self.calls.disarm(StepIx(common));
         (self.scenario, self.events.scenario, self.options, self.stop) = (scenario, scenario, options, stop);
     }
 
@@ -239,6 +248,7 @@ impl<'s, S: System> Simulated<'s, S> {
         }
         self.note_basis();
         self.tell_events();
+        self.note_calls();
         if !self.watch.events.is_empty() {
             self.hear_orchestrator();
         }
@@ -291,8 +301,26 @@ impl<'s, S: System> Simulated<'s, S> {
             for (row, about) in self.words.vocabulary().events.iter().zip(&self.words.events) {
                 if let Some(about) = about(event) {
                     self.events.reported(now, row.name, *on, &about);
+                    if let (LOG, About::Line(line)) = (row.name, &about) {
+                        self.calls.printed(*on, line);
+                    }
                 }
             }
+        }
+    }
+
+    /// Keeps the calls of programs, and triggers the steps whose breakpoints were hit.
+    fn note_calls(&mut self) {
+        let Some((calls, hits)) = self.calls.take() else { return };
+        let now = self.now();
+        self.made.extend(calls.into_iter().map(|call| Call { at_us: now.as_micros(), ..call }));
+        for (step, host, call) in hits {
+            let Start::AfterEvent(_, delay) = self.scenario.steps[step.0].start else { continue };
+            if now.after(delay) >= Instant::ZERO.after(Breakpoint::end(self.scenario)) {
+                continue;
+            }
+            call.into_iter().for_each(|call| self.tell(Some(host), EntryKind::Event, || inert::line(&call)));
+            self.events.triggered.push((step, now, host));
         }
     }
 
@@ -370,6 +398,7 @@ impl<'s, S: System> Simulated<'s, S> {
     pub(super) fn end_drill(&mut self) {
         let now = self.now();
         let up = self.up();
+        self.calls.disarm(StepIx(0));
         self.enter(Phase::Recovery);
         self.traffic.iter_mut().for_each(|traffic| traffic.end_faults(now, &up));
         let Self { events: Events { expectations, .. }, scenario, words, sim, .. } = self;
@@ -410,6 +439,7 @@ impl<S: System> Levers for Simulated<'_, S> {
     }
 
     fn run_until(&mut self, until: Instant) {
+        let until = self.calls.advance(self.now()).map_or(until, |from| from.min(until));
         self.sim.run_until(self.origin.after(until.since(Instant::ZERO)), &mut self.watch);
     }
 
@@ -425,7 +455,14 @@ impl<S: System> Levers for Simulated<'_, S> {
     }
 
     fn arm(&mut self, step: StepIx) {
-        self.events.armed.push(step);
+        let waits = &self.scenario.steps[step.0];
+        let Some(breakpoint) = Breakpoint::of_step(waits) else { return self.events.armed.push(step) };
+        self.calls.arm(step, breakpoint, waits.each_time);
+        self.calls.advance(self.now());
+    }
+
+    fn waits_alone(&self, step: StepIx) -> bool {
+        Breakpoint::of_step(&self.scenario.steps[step.0]).is_some_and(|breakpoint| breakpoint.from.is_some())
     }
 
     fn take_triggered(&mut self) -> Vec<(StepIx, Instant, HostIx)> {

@@ -9,7 +9,7 @@ use firedrill_world::Instant;
 use super::outcome::{Judged, Options};
 use super::play::Playing;
 use super::shared_boot::{shared_boot, shared_luck};
-use crate::scenario::{Scenario, Start, Step, Window, earliest};
+use crate::scenario::{Breakpoint, Scenario, Start, Step, Window, earliest_with_breakpoints};
 use crate::stop::Stop;
 use crate::system::{InACopy, System, Words};
 
@@ -100,12 +100,15 @@ fn common_steps(one: &Scenario, other: &Scenario) -> usize {
 
 /// Before which moment the steps behind the `common` ones make no difference. `None` if a run prepares for one.
 pub(crate) fn first_influence(scenario: &Scenario, common: usize) -> Option<Duration> {
-    let moments = earliest(&scenario.steps);
+    let moments = earliest_with_breakpoints(&scenario.steps);
     let influence = |(ix, step): (usize, &Step)| match step.start {
         _ if step.action.args.config("config").is_some() || step.action.is("replay_frames") => None,
         Start::At(at) => Some(at),
         Start::AfterStep(before, _) => Some(moments[before.0]),
-        Start::AfterEvent(..) => Some(ix.checked_sub(1).map_or(Duration::ZERO, |before| moments[before])),
+        Start::AfterEvent(..) => {
+            let from = Breakpoint::of_step(step).and_then(|breakpoint| breakpoint.from);
+            Some(from.or(ix.checked_sub(1).map(|before| moments[before])).unwrap_or_default())
+        }
     };
     scenario.steps.iter().enumerate().skip(common).map(influence).fold(Some(scenario.time_limit), Option::min)
 }

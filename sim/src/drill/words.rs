@@ -1,7 +1,9 @@
 //! Steps and facts in words, for stories and messages.
 
 use crate::say::time;
-use crate::scenario::{Action, Expect, Fact, Moment, Pattern, Scenario, Start, Step, Subject, Window};
+use crate::scenario::{
+    Action, Breakpoint, Expect, Fact, Moment, Pattern, Scenario, Start, Step, Subject, Window,
+};
 
 /// What a step does, its hosts by name: `partition [a] [b, c]`.
 pub(crate) fn action(scenario: &Scenario, action: &Action) -> String {
@@ -21,7 +23,10 @@ pub(crate) fn step(scenario: &Scenario, step: &Step) -> String {
     }
 }
 
-fn pattern(scenario: &Scenario, Pattern { event, about, on }: &Pattern) -> String {
+fn pattern(scenario: &Scenario, pattern @ Pattern { event, about, on }: &Pattern) -> String {
+    if let Some(breakpoint) = Breakpoint::of(pattern) {
+        return breakpoint.say(|host| scenario.name_of(host));
+    }
     let about = match about {
         Subject::Any => "any".to_owned(),
         Subject::Host(host) => scenario.name_of(*host).to_owned(),

@@ -11,8 +11,8 @@ use firedrill_world::{HostIx, Rng, Seed};
 
 use crate::file::{Form, Key, Span, Table};
 use crate::scenario::{
-    ANSWERS, Act, Action, Pattern, Scenario, SettingRow, Severe, Start, Step, Subject, Target, Value, Verb,
-    Vocabulary, is_for_programs,
+    ANSWERS, Act, Action, Pattern, Scenario, SettingRow, Severe, Start, Step, Subject, Target, Tuning, Value,
+    Verb, Vocabulary, is_for_programs,
 };
 
 /// Fewest and most faults, those that bring a node back aside.
@@ -68,7 +68,7 @@ fn is_mild(key: &str, value: &str, words: &Vocabulary) -> bool {
 pub fn faults<E>(seed: u64, words: &Vocabulary, hosts: usize, time_limit: Duration) -> Vec<Step<E>> {
     let mut draw = Draw { rng: Seed::from_u64(seed).fork("fuzz").rng(), words };
     let limit_ms = u64::try_from(time_limit.as_millis()).unwrap_or(u64::MAX);
-    in_order(draw.faults(hosts, (calm_ms(limit_ms), limit_ms)))
+    in_order(draw.faults(hosts, (calm_ms(limit_ms), limit_ms), &Tuning::default()))
 }
 
 pub(super) fn calm_ms(limit_ms: u64) -> u64 {
@@ -143,22 +143,43 @@ impl Draw<'_> {
         of[usize::try_from(self.rng.between(0, of.len() as u64 - 1)).unwrap_or(0)]
     }
 
+    /// One of these, the more likely the more it weighs.
+    pub(super) fn weighted<T: Copy>(&mut self, of: &[(T, u64)]) -> Option<T> {
+        let mut left = self.between((1, of.iter().map(|(_, weight)| weight).sum()));
+        let is_drawn = |(_, weight): &&(T, u64)| {
+            left = left.saturating_sub(*weight);
+            left == 0
+        };
+        of.iter().find(is_drawn).map(|(one, _)| *one)
+    }
+
     /// A duration whose order of magnitude is drawn first.
     pub(super) fn span(&mut self, least_ms: u64, orders: u64) -> Duration {
         let scale = least_ms * 10_u64.pow(u32::try_from(self.rng.between(0, orders)).unwrap_or(0));
         Duration::from_millis(self.rng.between(scale, scale * 9))
     }
 
-    pub(super) fn faults(&mut self, hosts: usize, (calm_ms, limit_ms): (u64, u64)) -> Vec<Planned> {
+    pub(super) fn faults(
+        &mut self,
+        hosts: usize,
+        (calm_ms, limit_ms): (u64, u64),
+        tuning: &Tuning,
+    ) -> Vec<Planned> {
         let mut verbs: Vec<&'static Verb> =
             self.words.verbs.iter().copied().filter(|verb| is_drawn(verb, self.words)).collect();
         if hosts == 1 {
             // One host cannot be split into groups, and no file may say that it is.
             verbs.retain(|verb| !verb.keys.iter().any(|key| matches!(key.kind.form, Form::Groups)));
         }
-        let (kill, restart) = (self.words.verb("kill"), self.words.verb("restart"));
+        verbs.retain(|verb| tuning.draws(verb.name));
+        if verbs.is_empty() {
+            return Vec::new();
+        }
+        let (kill, restart) =
+            (self.words.verb("kill").filter(|_| tuning.draws("kill")), self.words.verb("restart"));
+        let usual = if is_for_programs(self.words) { FAULTS_OF_PROGRAMS } else { FAULTS };
         let mut planned = Vec::new();
-        for _ in 0..self.between(if is_for_programs(self.words) { FAULTS_OF_PROGRAMS } else { FAULTS }) {
+        for _ in 0..self.between(tuning.intensity.map_or(usual, |most| (most.div_ceil(2), most))) {
             // Power losses are what most systems get wrong.
             let verb = kill.filter(|_| self.one_in(3).is_some()).unwrap_or_else(|| self.one_of(&verbs));
             let at_ms = self.between((calm_ms, limit_ms - limit_ms / 10));

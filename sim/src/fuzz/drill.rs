@@ -4,12 +4,16 @@ use std::time::Duration;
 
 use firedrill_world::{LinkSpec, Seed};
 
+use super::aimed::{self, Aim};
+use super::confine::confine;
 use super::draw::{Draw, at, calm_ms, in_order, may_end_below_quorum, may_give_up};
+use super::survey::Survey;
 use super::{programs, stack};
 use crate::file::Table;
 use crate::scenario::stack::Stack;
 use crate::scenario::{
-    Action, CHECKED, ClientLoad, Host, Scenario, Start, Step, Target, Vocabulary, is_for_programs, made_up,
+    Action, Breakpoint, CHECKED, ClientLoad, Host, Scenario, Start, Step, Target, Tuning, Vocabulary,
+    is_for_programs, made_up,
 };
 
 /// Fewest and most hosts of a drawn drill.
@@ -21,15 +25,21 @@ const LASTS_MS: (u64, u64) = (20_000, 60_000);
 ///
 /// Its faults may keep a check from running. That is not the system's fault, so it does not fail the drill.
 pub fn draw(seed: u64, words: &Vocabulary, like: Option<&Scenario>) -> Scenario {
-    let mut scenario = drawn(seed, words, like);
+    let mut scenario = drawn(seed, words, like, &Tuning::of(like, words), None);
     if words.invariants.iter().any(|row| row.name == CHECKED.name) {
         scenario.off.entry(CHECKED.name.to_owned()).or_insert_with(|| "the faults are random".to_owned());
     }
     scenario
 }
 
-/// The same for a campaign, which counts the drills that missed a check.
-pub(crate) fn drawn(seed: u64, words: &Vocabulary, like: Option<&Scenario>) -> Scenario {
+/// The same for a campaign, which counts the drills that missed a check. With a survey, its faults are aimed.
+pub(crate) fn drawn(
+    seed: u64,
+    words: &Vocabulary,
+    like: Option<&Scenario>,
+    tuning: &Tuning,
+    survey: Option<&Survey>,
+) -> Scenario {
     let mut draw = Draw { rng: Seed::from_u64(seed).fork("fuzz").rng(), words };
     let mut scenario = like.cloned().unwrap_or_else(|| {
         let many = usize::try_from(draw.between(HOSTS)).unwrap_or(2);
@@ -50,26 +60,46 @@ pub(crate) fn drawn(seed: u64, words: &Vocabulary, like: Option<&Scenario>) -> S
     if stack.is_some() {
         // It is whole when the drill begins.
         calm_ms /= 5;
-    } else if is_for_programs(words) {
+    } else if is_for_programs(words) && !(survey.is_some() && aimed::strikes_boot(&scenario)) {
         let calm = programs::share_boot(&mut scenario, Duration::from_millis(calm_ms));
         calm_ms = u64::try_from(calm.as_millis()).unwrap_or(u64::MAX).min(limit_ms - limit_ms / 10);
     }
-    let mut planned = draw.faults(scenario.hosts.len(), (calm_ms, limit_ms));
-    let in_turn = is_for_programs(words)
-        .then(|| programs::in_turn(&scenario, words, (calm_ms, limit_ms), &mut planned));
+    let times = (calm_ms, limit_ms);
+    let mut planned =
+        if survey.is_some() { Vec::new() } else { draw.faults(scenario.hosts.len(), times, tuning) };
+    let [first, mut second] = if is_for_programs(words) {
+        programs::in_turn(&scenario, words, times, tuning)
+    } else {
+        Default::default()
+    };
+    for others in [&mut planned, &mut second] {
+        others.retain(|(_, _, other)| !programs::hides(&first, other));
+    }
     let mut settings = Draw { rng: Seed::from_u64(seed).fork("settings").rng(), words };
     planned.extend(settings.differ(&mut scenario).map(|(at_ms, restart)| (at_ms, None, restart)));
     scenario.steps = in_order(planned);
     // The first step has its moment: an event that it waited for would come before the cluster is whole.
     scenario.steps.iter_mut().skip(1).for_each(|step| draw.aim(step));
     // These wait for no event, which may never come.
-    let commands = stack.iter().flat_map(|stack| stack::commands(stack, seed, words, (calm_ms, limit_ms)));
-    for step in in_order(in_turn.into_iter().flatten().chain(commands).collect()) {
+    let commands: Vec<_> =
+        stack.iter().flat_map(|stack| stack::commands(stack, seed, words, times)).collect();
+    for step in in_order([&first[..], &second, &commands].concat()) {
         let is_later = |other: &Step| matches!((&other.start, &step.start), (Start::At(other), Start::At(own)) if other > own);
         let place = scenario.steps.iter().position(is_later).unwrap_or(scenario.steps.len());
         scenario.steps.insert(place, step);
     }
     stack.iter().for_each(|stack| stack::aim(&mut scenario, stack, words));
+    if let Some(survey) = survey {
+        let aim =
+            Aim::new(&draw, &scenario, stack.as_ref(), (survey, tuning), Duration::from_millis(calm_ms));
+        let mut episodes = aim.episodes(commands.iter().map(|(at_ms, ..)| Duration::from_millis(*at_ms)));
+        // What is over before the fault in turn begins cannot hide it.
+        episodes.retain(|(begins, steps)| {
+            begins.is_zero() || !steps.iter().any(|step| programs::hides(&first, &step.action))
+        });
+        scenario.steps = aimed::merge(std::mem::take(&mut scenario.steps), episodes);
+    }
+    confine(&mut scenario, tuning, words);
     end_in_time(&mut scenario, words);
     if stack.is_some() {
         stack::bring_back(&mut scenario, words);
@@ -84,6 +114,9 @@ pub(crate) fn drawn(seed: u64, words: &Vocabulary, like: Option<&Scenario>) -> S
 fn end_in_time(scenario: &mut Scenario, words: &Vocabulary) {
     let mut left = scenario.time_limit;
     for step in &mut scenario.steps {
+        if let Some(from) = Breakpoint::of_step(step).and_then(|breakpoint| breakpoint.from) {
+            left = scenario.time_limit.saturating_sub(from);
+        }
         match &mut step.start {
             Start::At(at) => left = scenario.time_limit.saturating_sub(*at),
             Start::AfterEvent(_, wait) | Start::AfterStep(_, wait) => {

@@ -1,18 +1,25 @@
 //! Fuzzing: drills drawn from seeds, and campaigns of many of them.
 
+mod aimed;
 mod campaign;
+mod confine;
+mod crash_points;
 mod draw;
 mod drill;
 mod programs;
 mod spare;
 mod stack;
+mod survey;
 mod timed;
 
 pub use self::campaign::{Found, Limits, Pace, Played, Progress, campaign, campaign_with};
+pub(crate) use self::confine::confine;
+pub(crate) use self::crash_points::CrashPoints;
 pub use self::draw::faults;
 pub(crate) use self::draw::{GOES_DOWN, may_end_below_quorum};
 pub use self::drill::draw;
 pub(crate) use self::drill::drawn;
 pub(crate) use self::spare::spare;
 pub(crate) use self::stack::fit_to_stack;
+pub(crate) use self::survey::{Survey, shape};
 pub(crate) use self::timed::Timed;

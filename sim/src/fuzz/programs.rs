@@ -10,7 +10,7 @@ use firedrill_world::{HostIx, Seed};
 use super::draw::{Draw, Planned, fells, is_drawn};
 use crate::drill::{SEEDS_A_BOOT, SHARED_BOOT, shared_boot};
 use crate::file::{Table, Value, values};
-use crate::scenario::{Act, Action, Scenario, Target, Vocabulary};
+use crate::scenario::{Act, Action, Scenario, Target, Tuning, Vocabulary};
 
 /// Faults whose damage shows when a program reads its files, or resolves its names, at its start.
 const SHOW_AT_BOOT: [&str; 6] =
@@ -43,29 +43,33 @@ pub(super) fn share_boot(scenario: &mut Scenario, calm: Duration) -> Duration {
     shared_boot(scenario).filter(|_| !is_last).map_or(calm, |until| until.max(calm))
 }
 
-/// The two faults whose turn it is with this seed. Takes out of `others` what would hide the first.
+/// The two faults whose turn it is with this seed.
 pub(super) fn in_turn(
     scenario: &Scenario,
     words: &Vocabulary,
     (calm_ms, limit_ms): (u64, u64),
-    others: &mut Vec<Planned>,
-) -> Vec<Planned> {
+    tuning: &Tuning,
+) -> [Vec<Planned>; 2] {
     let mut draw = Draw { rng: Seed::from_u64(scenario.seed).fork("in turn").rng(), words };
-    let kinds = kinds(scenario, &mut draw);
+    let mut kinds = kinds(scenario, &mut draw);
+    kinds.retain(|fault| tuning.draws(fault.verb.name));
+    if kinds.is_empty() {
+        return Default::default();
+    }
     let (round, place) = (scenario.seed / kinds.len() as u64, scenario.seed % kinds.len() as u64);
     // Each kind meets another one in each round.
-    let turns = [place, (place + 1 + round % (kinds.len() as u64 - 1)) % kinds.len() as u64];
+    let turns = [place, (place + 1 + round % (kinds.len() as u64 - 1).max(1)) % kinds.len() as u64];
     let plan = |turn: u64| {
         let fault = kinds[usize::try_from(turn).unwrap_or(0)].clone();
         planned(fault, scenario.hosts.len(), (calm_ms, limit_ms), &mut draw)
     };
-    let [first, mut second] = turns.map(plan);
-    if HIDDEN_BY_RESTARTS.contains(&first[0].2.verb.name) {
-        let keeps_nodes_up = |(_, _, action): &Planned| !action.is("restart") && !fells(action.verb.name);
-        others.retain(keeps_nodes_up);
-        second.retain(keeps_nodes_up);
-    }
-    [first, second].concat()
+    turns.map(plan)
+}
+
+/// Whether another fault would hide what the first in turn does.
+pub(super) fn hides(first: &[Planned], other: &Action) -> bool {
+    first.first().is_some_and(|(_, _, first)| HIDDEN_BY_RESTARTS.contains(&first.verb.name))
+        && (other.is("restart") || fells(other.verb.name))
 }
 
 fn kinds(scenario: &Scenario, draw: &mut Draw<'_>) -> Vec<Action> {

@@ -8,21 +8,24 @@ use super::draw::{Draw, Planned, at, fells};
 use crate::scenario::stack::{Offered, Role, Stack};
 use crate::scenario::{ANSWERS, Action, Pattern, Scenario, Start, Step, Subject, Target, Value, Vocabulary};
 
-/// Each command of the file up to twice. A fault may keep it from succeeding.
+/// The commands of the file. A fault may keep them from succeeding.
+pub(super) fn offered(stack: &Stack, words: &Vocabulary) -> impl Iterator<Item = Action> {
+    stack.commands.iter().filter_map(|Offered { command, on }| {
+        let run = Action::new(words.verb("run")?);
+        Some(run.with("on", on.clone()).with("command", &**command).with("may_fail", Value::Truth(true)))
+    })
+}
+
+/// Each of them up to twice.
 pub(super) fn commands(
     stack: &Stack,
     seed: u64,
     words: &Vocabulary,
     (calm_ms, limit_ms): (u64, u64),
 ) -> Vec<Planned> {
-    let Some(run) = words.verb("run") else { return Vec::new() };
     let mut draw = Draw { rng: Seed::from_u64(seed).fork("commands").rng(), words };
     let mut planned = Vec::new();
-    for Offered { command, on } in &stack.commands {
-        let action = Action::new(run)
-            .with("on", on.clone())
-            .with("command", &**command)
-            .with("may_fail", Value::Truth(true));
+    for action in offered(stack, words) {
         for _ in 0..draw.between((0, 2)) {
             planned.push((draw.between((calm_ms, limit_ms - limit_ms / 10)), None, action.clone()));
         }
@@ -62,11 +65,7 @@ fn aim_step(
 ) -> Option<()> {
     let (verb, all) = (action.verb.name, || (0..stack.hosts.len()).map(HostIx));
     let hosts: Vec<HostIx> = all().filter(|host| stack.admits(verb, *host)).collect();
-    let admits = |role: &&Role| match &role.faults {
-        Some(faults) => faults.has(verb),
-        None => role.hosts.iter().all(|host| hosts.contains(host)),
-    };
-    let roles: Vec<&Role> = stack.roles.iter().filter(admits).collect();
+    let roles: Vec<&Role> = stack.roles.iter().filter(|role| role.admits(verb, &hosts)).collect();
     if all().any(|host| !stack.keeps_links("kill", host) && !stack.admits("clock_step", host)) {
         action.args.0.remove("wall");
     }

@@ -17,16 +17,16 @@ pub const FAILS: Key = key(
 
 /// The key `fuzz`.
 pub const FUZZ: Key =
-    key("fuzz", Kind::table(FUZZ_KEYS), "Random drills like this one, which `fuzz FILE` plays.");
+    key("fuzz", Kind::table(&[SEEDS, FINDS]), "Random drills like this one, which `fuzz FILE` plays.");
 
-const FUZZ_KEYS: &[Key] = &[
-    need("seeds", Kind::count(1, 1_000_000), "How many random drills to play."),
-    key(
-        "finds",
-        Kind::TEXT,
-        "The invariant that one of them has to break: shows that your tests notice a defect. All have to pass when absent.",
-    ),
-];
+pub(super) const SEEDS: Key = need("seeds", Kind::count(1, 1_000_000), "How many random drills to play.");
+pub(super) const FINDS: Key = key(
+    "finds",
+    Kind::TEXT,
+    "The invariant that one of them has to break: shows that your tests notice a defect. All have to pass when absent.",
+);
+/// The drills of a campaign of a system, unless its file says otherwise.
+pub(crate) const USUAL_SEEDS: u64 = 1_000;
 
 /// What random drills do with an expectation of their file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -51,16 +51,26 @@ pub struct Demands {
 impl Demands {
     /// Reads them from the top of a file. The names of invariants go unchecked if none are given.
     pub fn read(top: &Fields<'_>, invariants: &[&str], problems: &mut Problems) -> Self {
+        Self::read_with(top, FUZZ, invariants, problems)
+    }
+
+    /// The same, where `[fuzz]` has other keys.
+    pub(super) fn read_with(
+        top: &Fields<'_>,
+        fuzz: Key,
+        invariants: &[&str],
+        problems: &mut Problems,
+    ) -> Self {
         let invariant = |fields: &Fields<'_>, key: &str, problems: &mut Problems| {
             let (text, entry) = (fields.text(key, problems)?, fields.entry(key)?);
             let rule = if key == FAILS.name { identity::parts(text).0 } else { text };
             check_invariant(rule, entry.node.span, invariants, problems);
             Some(text.to_owned())
         };
-        let campaign = top.table(FUZZ.name, problems).and_then(|(entry, table)| {
-            let fields = Fields::open(table, FUZZ_KEYS, "[fuzz]", entry.key_span, problems);
+        let campaign = top.table(FUZZ.name, problems).map(|(entry, table)| {
+            let fields = Fields::open(table, fuzz.kind.keys(), "[fuzz]", entry.key_span, problems);
             let finds = invariant(&fields, "finds", problems);
-            fields.count("seeds", problems).map(|seeds| Campaign { seeds, finds })
+            Campaign { seeds: fields.count("seeds", problems).unwrap_or(USUAL_SEEDS), finds }
         });
         // The reader of expectations says what is wrong with them.
         let told = &mut Problems::default();

@@ -6,10 +6,12 @@
 mod action;
 mod args;
 mod belief;
+mod breakpoint;
 mod claim;
 mod clients;
 mod demands;
 mod expects;
+mod fewer;
 mod hosts;
 mod model;
 mod net;
@@ -19,6 +21,7 @@ mod scope;
 #[doc(hidden)]
 pub mod stack;
 mod steps;
+mod tuning;
 mod values;
 mod verb;
 mod verbs;
@@ -30,28 +33,34 @@ use std::path::Path;
 pub use action::Action;
 pub use args::{Args, Target, Value};
 pub use belief::{Belief, Sort};
+#[doc(hidden)]
+pub use breakpoint::Operation;
+pub(crate) use breakpoint::{BREAKPOINT, Breakpoint, LOG, earliest_with_breakpoints};
 pub use claim::{CLAIM, Claim, Wanted, claim};
 pub use clients::{CLIENTS, ClientLoad};
-pub(crate) use demands::InFuzz;
 pub use demands::{Demands, FAILS, FUZZ};
+pub(crate) use demands::{InFuzz, USUAL_SEEDS};
 pub(crate) use expects::WINDOWS;
 pub use expects::{EXPECT, expects};
+pub(crate) use fewer::without_steps;
 pub(crate) use hosts::made_up;
 pub use model::{
     Campaign, Expect, Fact, Host, Moment, Pattern, Scenario, Start, Step, StepIx, Subject, Window,
 };
 pub use net::{NET, net, write_net};
 pub use read::TOP;
-pub(crate) use read::{is_for_programs, top};
+pub(crate) use read::top;
 pub use scene::{Ids, Scene, within_limit};
 pub use scope::HOSTS_MAX;
 pub use steps::{STEP, Steps, earliest, ids, steps};
+pub(crate) use tuning::Tuning;
 pub use values::{Names, action};
 pub use verb::{Act, Cast, LinkChange, Need, Objection, Setting, Verb, ways};
 pub use verbs::{FROM, TO, VERBS, WHO};
 #[doc(hidden)]
 pub use words::CHECKED;
 pub(crate) use words::WORKLOAD;
+pub(crate) use words::is_for_programs;
 pub use words::{
     ANSWERS, ANSWERS_CLIENTS, BOOTS, CONVERGES, DOWN, EXITS, EventRow, FactRow, InvariantRow, LINEARIZABLE,
     MessageRow, NEXT, NO_PANIC, STAYS_UP, SYMBOLS, SettingRow, Severe, SymbolRow, THERE, TIME_GOES_ON,

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::clients::{CLIENTS, clients};
-use super::demands::{Demands, FAILS, FUZZ, check_invariant};
+use super::demands::{Demands, FAILS, check_invariant};
 use super::expects::{EXPECT, expects};
 use super::hosts::{NODES, hosts};
 use super::model::{Host, Scenario};
@@ -12,7 +12,8 @@ use super::net::{NET, net};
 use super::scope::Scope;
 use super::stack;
 use super::steps::{STEP, Steps, ids, steps};
-use super::words::{NO_PANIC, TIME_GOES_ON, Vocabulary};
+use super::tuning::{TUNED_FUZZ, Tuning};
+use super::words::{NO_PANIC, TIME_GOES_ON, Vocabulary, is_for_programs};
 use crate::file::{
     Fields, Files, Form, Key, Kind, Problems, Table, Value, entry_table, key, need, suggestion, text,
 };
@@ -38,7 +39,7 @@ pub const TOP: &[Key] = &[
     key("oracles", Kind::table(ORACLES), "Invariants this scenario has to break."),
     key("liveness", Kind::table(LIVENESS), "How the run ends."),
     FAILS,
-    FUZZ,
+    TUNED_FUZZ,
 ];
 
 /// `[oracles]`.
@@ -57,10 +58,6 @@ const LIVENESS: &[Key] = &[key(
 
 /// The seed of a scenario that names none.
 pub(super) const SEED_DEFAULT: u64 = 1;
-
-pub(crate) fn is_for_programs(words: &Vocabulary) -> bool {
-    words.verb("fail_sync").is_some()
-}
 
 /// The top of a file with these words.
 pub(crate) fn top(words: &Vocabulary) -> &'static [Key] {
@@ -105,7 +102,8 @@ pub(super) fn scenario(files: &Files, words: &Vocabulary, problems: &mut Problem
         }
         config.merge(stack::table(sections.span, [(stack::SECTIONS, Value::Table(sections))]));
     }
-    let Demands { fails, campaign, .. } = Demands::read(&top, &invariants(words), problems);
+    let Demands { fails, campaign, .. } = Demands::read_with(&top, TUNED_FUZZ, &invariants(words), problems);
+    Tuning::read(&top, &scope, problems);
     Some(Scenario {
         net: net(&top, problems),
         clients: clients(&top, words.clients, problems),

@@ -5,6 +5,7 @@ use std::time::Duration;
 use firedrill_world::HostIx;
 
 use super::args::Target;
+use super::breakpoint::Breakpoint;
 use super::claim::claim;
 use super::model::{Fact, Pattern, Subject};
 use super::scene::{Ids, Scene};
@@ -12,6 +13,7 @@ use super::stack::Stack;
 use super::values::Names;
 use super::verb::Verb;
 use super::words::Vocabulary;
+use super::words::is_for_programs;
 use crate::file::{
     Entry, Kind, Problems, Span, Table, Value as Written, entry_table, list, suggestion, text, texts,
 };
@@ -135,6 +137,27 @@ impl Scene for Scope<'_> {
     }
 
     fn event(&self, table: &Table, place: Span, problems: &mut Problems) -> Option<Pattern> {
+        if is_for_programs(self.words) && Breakpoint::is_in(table) {
+            problems
+                .add(
+                    place,
+                    "only a step can wait for a `call`, or for a line by `nth`, `from` or several hosts",
+                    "not here",
+                )
+                .help("write it in the `when` of a step, and give that an id which the expectation names");
+            return None;
+        }
+        pattern(table, place, self, problems)
+    }
+
+    fn counts_from(&self, trigger: &Pattern) -> Option<Duration> {
+        Breakpoint::of(trigger)?.from
+    }
+
+    fn trigger(&self, table: &Table, place: Span, problems: &mut Problems) -> Option<Pattern> {
+        if is_for_programs(self.words) && Breakpoint::is_in(table) {
+            return Some(Breakpoint::read(table, place, self, problems)?.pattern());
+        }
         pattern(table, place, self, problems)
     }
 

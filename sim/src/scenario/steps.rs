@@ -213,7 +213,9 @@ impl<E> Steps<E> {
             Some(Start::AfterStep(step, after)) => {
                 self.earliest.get(step.0).copied().unwrap_or_default().saturating_add(*after)
             }
-            Some(Start::AfterEvent(_, after)) => last.saturating_add(*after),
+            Some(Start::AfterEvent(event, after)) => {
+                scene.counts_from(event).unwrap_or(last).saturating_add(*after)
+            }
             None => last,
         };
         if let Some(entry) = fields.entry("after").filter(|_| start.is_some()) {
@@ -311,7 +313,7 @@ fn when_fires<S: Scene>(
 ) -> Option<Start<S::Event>> {
     match &entry.node.value {
         Written::Table(table) => {
-            scene.event(table, entry.key_span, problems).map(|event| Start::AfterEvent(event, after))
+            scene.trigger(table, entry.key_span, problems).map(|event| Start::AfterEvent(event, after))
         }
         Written::Text(id) => {
             let step = step(id, entry, scene, problems)?;
@@ -454,6 +456,14 @@ fn name<S: Scene>(scene: &S, host: HostIx) -> String {
 
 /// The earliest moment at which each step can fire, as far as the file tells.
 pub fn earliest<E>(steps: &[Step<E>]) -> Vec<Duration> {
+    earliest_from(steps, |_| None)
+}
+
+/// The same, if some steps wait for their event `from` a moment of their own.
+pub(super) fn earliest_from<E>(
+    steps: &[Step<E>],
+    from: impl Fn(&Step<E>) -> Option<Duration>,
+) -> Vec<Duration> {
     let mut moments: Vec<Duration> = Vec::with_capacity(steps.len());
     for step in steps {
         moments.push(match &step.start {
@@ -461,7 +471,9 @@ pub fn earliest<E>(steps: &[Step<E>]) -> Vec<Duration> {
             Start::AfterStep(before, after) => {
                 moments.get(before.0).copied().unwrap_or_default().saturating_add(*after)
             }
-            Start::AfterEvent(_, after) => moments.last().copied().unwrap_or_default().saturating_add(*after),
+            Start::AfterEvent(_, after) => {
+                from(step).or(moments.last().copied()).unwrap_or_default().saturating_add(*after)
+            }
         });
     }
     moments

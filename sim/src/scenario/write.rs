@@ -4,6 +4,7 @@
 
 use firedrill_world::HostIx;
 
+use super::breakpoint::Breakpoint;
 use super::clients::write_clients;
 use super::model::{Campaign, Expect, Fact, Moment, Pattern, Scenario, Start, Step, StepIx, Subject, Window};
 use super::net::write_net;
@@ -164,7 +165,10 @@ impl Scenario {
         }
     }
 
-    fn pattern(&self, Pattern { event, about, on }: &Pattern) -> Text {
+    fn pattern(&self, pattern @ Pattern { event, about, on }: &Pattern) -> Text {
+        if let Some(breakpoint) = Breakpoint::of(pattern) {
+            return breakpoint.written(|host| self.name_of(host));
+        }
         let one = |host: &Option<HostIx>| host.map_or_else(|| Text::text("any"), |host| self.host(host));
         let about = match about {
             Subject::Any => Text::text("any"),

@@ -3,6 +3,7 @@
 //! A [`Tree`] of searches proposes one smaller drill after the other. The search goes on from whatever still fails.
 //! What it keeps fails by its faults: if the drill that came in passes without its steps, so does every one that is kept.
 
+mod cause;
 mod lists;
 pub mod numbers;
 mod plainer;
@@ -10,7 +11,6 @@ mod search;
 mod tree;
 pub mod values;
 
-pub(crate) use self::plainer::without_steps;
 pub use self::search::Search;
 pub use self::tree::{Edit, Part, Shape, Stage, Tree};
 use std::cell::Cell;
@@ -21,7 +21,7 @@ use crate::drill::{self, Driver, Judged, Options, Outcome, Player, Unplayed, ali
 use crate::file::Report;
 use crate::identity;
 use crate::outcome::{ExpectationResult, Failure};
-use crate::scenario::{Expect, Fact, Scenario};
+use crate::scenario::{Expect, Fact, Scenario, without_steps};
 use crate::stop::{Decided, Stop};
 use crate::system::System;
 
@@ -110,6 +110,7 @@ pub(crate) struct Wanted {
     missed: BTreeSet<String>,
     down: usize,
     reason: Option<String>,
+    ignored_faults: BTreeSet<String>,
 }
 
 impl Wanted {
@@ -122,6 +123,7 @@ impl Wanted {
             missed,
             down: judged.down,
             reason: Self::reason(scenario, judged),
+            ignored_faults: cause::ignored_faults(scenario, judged),
         })
     }
 
@@ -146,6 +148,13 @@ impl Wanted {
             && (has_same_cause || !scenario.is_stack())
             && fails_alike(scenario, &judged.outcome, &self.failure, &self.missed)
             && (self.failure == Failure::Expectation || judged.identity == self.identity)
+    }
+
+    /// The same, and by the same [cause]. Of several faults that were ignored, one is enough.
+    fn is_by_its_cause(&self, scenario: &Scenario, judged: &Judged) -> bool {
+        self.is(scenario, judged)
+            && (self.ignored_faults.is_empty()
+                || !self.ignored_faults.is_disjoint(&cause::ignored_faults(scenario, judged)))
     }
 }
 
@@ -212,7 +221,7 @@ pub(crate) fn search<S: Driver>(
                         Scenario { settle_within: patience.or(candidate.settle_within), ..candidate.clone() };
                     // A run that has used up its patience would have gone on otherwise with the file's own.
                     let tell = |judged: Judged| {
-                        wanted.is(candidate, &judged)
+                        wanted.is_by_its_cause(candidate, &judged)
                             && patience.is_none_or(|patience| aftermath(&judged.outcome) < patience)
                     };
                     player
@@ -227,7 +236,7 @@ pub(crate) fn search<S: Driver>(
                         .unwrap_or(false)
                 })
         };
-        let calm = |scenario: &Scenario| plainer::without_steps(scenario, |_| false);
+        let calm = |scenario: &Scenario| without_steps(scenario, |_| false);
         let by_itself = fails(&calm(&least), &least);
         let mut tree = plainer::tree(least.clone(), keep_nodes, fails_at, &S::vocabulary());
         let mut goes_on = tree.simplify();

@@ -15,8 +15,8 @@ use crate::drill::{SEEDS_A_SETUP, SHARED_BOOT};
 use crate::file::Form;
 use crate::scenario::stack::Stack;
 use crate::scenario::{
-    Action, ClientLoad, Fact, Host, Moment, Pattern, Scenario, Start, Step, StepIx, Subject, Target, Value,
-    Verb, Vocabulary, Window, earliest, made_up,
+    Action, Breakpoint, ClientLoad, Fact, Host, Moment, Pattern, Scenario, Start, Step, Subject, Target,
+    Value, Verb, Vocabulary, Window, earliest_with_breakpoints, made_up, without_steps,
 };
 
 /// Beyond so many steps, pairs of them are too many to try.
@@ -122,7 +122,7 @@ fn with_other_luck(scenario: &Scenario) -> Vec<Edit<Scenario>> {
 
 /// Leaves out what comes after a moment.
 fn end_by(scenario: &mut Scenario, end: Duration) {
-    let moments = earliest(&scenario.steps);
+    let moments = earliest_with_breakpoints(&scenario.steps);
     *scenario = without_steps(scenario, |ix| moments[ix] < end);
     moments_mut(scenario, &mut |moment| *moment = end.min(*moment));
 }
@@ -193,6 +193,9 @@ fn simpler(scenario: &Scenario, verbs: &[&'static Verb]) -> Vec<Edit<Scenario>> 
         edits.push(Box::new(move |scenario| {
             (scenario.steps[ix].each_time, scenario.steps[ix].until) = (false, None);
         }));
+        if Breakpoint::of_step(step).is_some() {
+            edits.push(Box::new(move |scenario| Breakpoint::edit(&mut scenario.steps[ix], |it| it.nth = 1)));
+        }
         for less in step.action.milder(verbs) {
             edits.push(Box::new(move |scenario| scenario.steps[ix].action.clone_from(&less)));
         }
@@ -272,6 +275,7 @@ fn moments_mut(scenario: &mut Scenario, change: &mut dyn FnMut(&mut Duration)) {
             end.iter_mut().for_each(&mut *change);
             step.lasts = end.map(|end| end.saturating_sub(*at));
         }
+        Breakpoint::edit(step, |breakpoint| breakpoint.from.iter_mut().for_each(&mut *change));
         step.until.iter_mut().for_each(&mut *change);
         for key in step.action.verb.keys.iter().filter(|key| matches!(key.kind.form, Form::Stretch)) {
             if let Some(Value::Range(from, until)) = step.action.args.0.get_mut(key.name) {
@@ -329,29 +333,6 @@ fn keep_hosts(scenario: &mut Scenario, kept: &[usize]) {
     }
 }
 
-/// The same drill with fewer steps. Who counted from one that is gone fires when it would have.
-pub(crate) fn without_steps(scenario: &Scenario, keep: impl Fn(usize) -> bool) -> Scenario {
-    let moments = earliest(&scenario.steps);
-    let place = |StepIx(ix): StepIx| keep(ix).then(|| StepIx((0..ix).filter(|ix| keep(*ix)).count()));
-    let mut less = scenario.clone();
-    less.steps = Vec::new();
-    for (ix, step) in scenario.steps.iter().enumerate().filter(|(ix, _)| keep(*ix)) {
-        let mut step = step.clone();
-        if let Start::AfterStep(before, delay) = step.start {
-            step.start =
-                place(before).map_or(Start::At(moments[ix]), |before| Start::AfterStep(before, delay));
-        }
-        less.steps.push(step);
-    }
-    less.expects.retain_mut(|expect| {
-        [&mut expect.from, &mut expect.until].into_iter().all(|moment| match moment {
-            Some(Moment::Step(step)) => place(*step).map(|place| *step = place).is_some(),
-            Some(Moment::At(_) | Moment::Event(_)) | None => true,
-        })
-    });
-    less
-}
-
 /// The same drill without a host, and without what was about it alone.
 fn without_host(scenario: &Scenario, gone: HostIx) -> Scenario {
     let remap = |host: HostIx| (host != gone).then(|| HostIx(host.0 - usize::from(host > gone)));
@@ -377,6 +358,10 @@ fn without_host(scenario: &Scenario, gone: HostIx) -> Scenario {
     let mut kept = vec![true; scenario.steps.len()];
     let mut less = scenario.clone();
     for (step, kept) in less.steps.iter_mut().zip(&mut kept) {
+        Breakpoint::edit(step, |Breakpoint { on, .. }| {
+            *kept = *on != [gone.0];
+            *on = on.iter().filter_map(|host| Some(remap(HostIx(*host))?.0)).collect();
+        });
         let start = match &step.start {
             Start::AfterEvent(event, delay) => pattern(event).map(|event| Start::AfterEvent(event, *delay)),
             other @ (Start::At(_) | Start::AfterStep(..)) => Some(other.clone()),

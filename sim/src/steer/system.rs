@@ -1,9 +1,11 @@
-//! What a run of any system has reached, read from its story and from what its nodes believed.
+//! What a run of any system has reached, read from its story, from what its nodes believed, and from the calls of programs.
 
 use std::time::Duration;
 
 use super::drills::{Reached, faults, pairs};
-use crate::drill::{Firing, Outcome};
+use crate::basis::Basis;
+use crate::drill::{Call, Firing, Outcome};
+use crate::fuzz::shape;
 use crate::outcome::EntryKind;
 use crate::scenario::Scenario;
 
@@ -13,16 +15,24 @@ pub(crate) const NEAR: Duration = Duration::from_secs(2);
 const WORDS_MAX: usize = 10;
 
 /// Of a run that was played with [`Options::TOLD`](crate::drill::Options::TOLD).
-pub(crate) fn reached(scenario: &Scenario, outcome: &Outcome) -> Reached {
+pub(crate) fn reached(scenario: &Scenario, outcome: &Outcome, calls: &[Call], basis: &Basis) -> Reached {
     let events = outcome.story.iter().filter(|entry| entry.kind == EntryKind::Event);
     let events = events.map(|entry| general(&entry.text, scenario));
     let beliefs = outcome.beliefs.iter().flatten().flat_map(|(subject, changes)| {
         changes.iter().map(move |(_, belief)| general(&format!("{subject} {belief}"), scenario))
     });
+    let sites =
+        calls.iter().map(|call| format!("{} {} by {}", call.operation.name(), shape(call), call.site));
+    let assertions = basis.properties.reached().map(|name| format!("the assertion {name}"));
     let acted: Vec<Firing> = outcome.firings.iter().filter(|firing| firing.acted).copied().collect();
     let effective = acted.iter().map(|firing| scenario.steps[firing.step.0].action.verb.name).collect();
     Reached {
-        states: events.chain(beliefs).filter(|state| !state.is_empty()).collect(),
+        states: events
+            .chain(beliefs)
+            .chain(sites)
+            .chain(assertions)
+            .filter(|state| !state.is_empty())
+            .collect(),
         faults: faults(&effective, &pairs(&scenario.steps, &acted, NEAR)),
         cost: outcome.stats.events,
     }

@@ -8,7 +8,7 @@ use super::draws::RandomDrills;
 use super::drill::Loaded;
 use super::list::list;
 use crate::backend::{Backend, Drill, Halt, Listing, Request, Settings, Source, Topic, names_program};
-use crate::campaign::{Generator, Steered};
+use crate::campaign::{Generator, Report, Steered, Terms};
 use crate::drill::{Driver, SHARED_BOOT};
 use crate::file::Table;
 use crate::results::Rule;
@@ -107,12 +107,22 @@ impl<S: Driver> Backend for Systems<S> {
             files.push((file.path.clone(), drill));
         }
         let demands = request.like.map(|(_, demands)| demands.clone()).unwrap_or_default();
-        let draws = RandomDrills::new(self.system.clone(), self.name, like, demands);
+        let draws = match like {
+            Some(like) if request.crash_points && self.name == PROGRAMS => {
+                RandomDrills::at_crash_points(self.system.clone(), self.name, like, demands)?
+            }
+            like => RandomDrills::new(self.system.clone(), self.name, like, demands),
+        };
         Ok(Arc::new(Steered(draws, Box::new(Corpus::new(request.steering, files)))))
     }
 
     fn usual_file(&self) -> Option<&Path> {
         self.usual.as_deref()
+    }
+
+    fn terms(&self, report: &Report) -> Terms {
+        let flags = if report.crash_points().is_some() { " --crash-points" } else { "" };
+        Terms { flags: flags.to_owned(), ..Terms::default() }
     }
 
     fn rules(&self) -> Vec<Rule> {

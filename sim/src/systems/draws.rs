@@ -7,11 +7,14 @@ use firedrill_world::HostIx;
 
 use super::drill::Loaded;
 use crate::backend::{Drill, Halt};
-use crate::campaign::{Coverage, Draws, Kept, Reach, Report, Tested, Tester};
-use crate::drill::{Driver, Judged, Options, Player, Random, first_influence, shared_boot, words};
-use crate::fuzz::{fit_to_stack, may_end_below_quorum, spare};
+use crate::campaign::{CRASH_POINT, Coverage, Draws, Kept, Reach, Report, Tested, Tester};
+use crate::drill::{Driver, Judged, Options, Player, Random, first_influence, observe, shared_boot, words};
+use crate::fuzz::{CrashPoints, confine, fit_to_stack, may_end_below_quorum, spare};
+use crate::identity;
 use crate::outcome::Failure;
-use crate::scenario::{CHECKED, Demands, Fact, Pattern, Scenario, Vocabulary};
+use crate::scenario::{
+    CHECKED, Demands, Fact, Pattern, Scenario, Start, Tuning, Vocabulary, earliest_with_breakpoints,
+};
 use crate::steer::{self, Drills, Outline, Reached, reached};
 use crate::stop::Stop;
 use crate::system::Apart;
@@ -24,18 +27,56 @@ pub(crate) struct RandomDrills<S: Driver> {
     /// The hosts that have to run to their end.
     spared: Vec<HostIx>,
     words: Vocabulary,
+    tuning: Tuning,
     random: Random,
+    /// How many there are, if the seeds number those.
+    crash_points: Option<u64>,
 }
 
 impl<S: Driver> RandomDrills<S> {
     pub(crate) fn new(system: S, backend: &'static str, like: Option<Scenario>, demands: Demands) -> Self {
+        let random = system.random(like.as_ref());
+        Self::of(system, backend, like, &demands, random)
+    }
+
+    /// The file's own drill, with a power loss at one of its crash points.
+    pub(super) fn at_crash_points(
+        system: S,
+        backend: &'static str,
+        file: Scenario,
+        demands: Demands,
+    ) -> Result<Self, Halt> {
+        let (drill, words) = (CrashPoints::drill(&file), S::vocabulary());
+        let seen = observe(&system, &drill, |judged| (judged.identity, judged.calls));
+        let calls = match seen {
+            Some((None, calls)) => calls,
+            Some((Some(failure), _)) => {
+                return Err(format!("the drill fails without a crash, by {failure}; make it pass first: `run` shows what happens").into());
+            }
+            None => return Err("the drill was not played to its end; `run` shows why".to_owned().into()),
+        };
+        let points =
+            CrashPoints::new(drill.clone(), calls, &system.spared(&file), &Tuning::of(Some(&file), &words));
+        let crash_points = Some(points.count());
+        let random = Box::new(move |number| points.draw(number, &words).unwrap_or_else(|| drill.clone()));
+        Ok(Self { crash_points, ..Self::of(system, backend, Some(file), &demands, random) })
+    }
+
+    fn of(
+        system: S,
+        backend: &'static str,
+        like: Option<Scenario>,
+        demands: &Demands,
+        random: Random,
+    ) -> Self {
         let expects = like
             .iter()
             .flat_map(|like| like.expects.iter().map(|expect| (expect.clone(), words::expect(like, expect))));
-        let kept = Kept::new(expects, &demands);
+        let kept = Kept::new(expects, demands);
         let spared = like.as_ref().map(|like| system.spared(like)).unwrap_or_default();
-        let random = system.random(like.as_ref());
-        Self { system, backend, like, kept, spared, words: S::vocabulary(), random }
+        let words = S::vocabulary();
+        let tuning = Tuning::of(like.as_ref(), &words);
+        Self { system, backend, like, kept, spared, words, tuning, random, crash_points: None }
     }
 
     fn prepared(&self, drill: &Scenario, for_corpus: bool) -> (Scenario, Options) {
@@ -45,11 +86,26 @@ impl<S: Driver> RandomDrills<S> {
 
     fn tested(&self, seed: u64, drill: &Scenario, for_corpus: bool, mut judged: Judged) -> Tested {
         let goals = self.kept.take_goals(&mut judged.outcome.expectations);
-        let Judged { outcome, basis, identity, void, events, .. } = judged;
+        let Judged { outcome, mut basis, identity, void, events, calls, .. } = judged;
         // A step that waits for an event in vain, and a check that could not run, are nobody's fault.
         let is_a_finding =
             |failure: &Failure| *failure != Failure::StepNeverFired && failure.to_string() != CHECKED.name;
-        let failure = outcome.failure().filter(is_a_finding);
+        let mut failure = outcome.failure().filter(is_a_finding);
+        let identity = identity.unwrap_or_default();
+        if failure.is_some()
+            && void.is_none()
+            && !identity::is_missed_before(outcome.violation.as_ref(), &outcome.expectations)
+        {
+            let is_it = |known: &&String| identity::is_named(&identity, known, &drill.host_names());
+            basis.known = self.tuning.known.iter().find(is_it).cloned();
+            failure.take_if(|_| basis.known.is_some());
+        }
+        if self.crash_points.is_some()
+            && outcome.violation.is_none()
+            && outcome.unfired.contains(&(drill.steps.len() - 2))
+        {
+            basis.miss(CRASH_POINT, "the call did not come again, so the drill does not repeat".to_owned());
+        }
         let verb = |firing: &crate::drill::Firing| drill.steps[firing.step.0].action.verb.name;
         let names =
             |names: std::collections::BTreeSet<&'static str>| names.into_iter().map(Into::into).collect();
@@ -58,7 +114,7 @@ impl<S: Driver> RandomDrills<S> {
         Tested {
             seed,
             venue: S::ENGINE.into(),
-            identity: identity.unwrap_or_default(),
+            identity,
             liveness: outcome.violation.as_ref().is_some_and(|broken| broken.liveness),
             void: void.filter(|_| failure.is_some()).map(|void| crate::command::render(&void)),
             events: outcome.stats.events,
@@ -73,7 +129,7 @@ impl<S: Driver> RandomDrills<S> {
             },
             goals,
             reached: (for_corpus && outcome.failure().is_none() && self.can_be_a_file(drill))
-                .then(|| reached(drill, &outcome)),
+                .then(|| reached(drill, &outcome, &calls, &basis)),
             basis,
             failure,
         }
@@ -95,7 +151,14 @@ impl<S: Driver> Drills for RandomDrills<S> {
     }
 
     fn outline(&self, Scenario { seed, steps, hosts, time_limit, .. }: &Scenario) -> Outline<Pattern> {
-        Outline { seed: *seed, steps: steps.clone(), hosts: hosts.len(), time_limit: *time_limit }
+        // Variations move steps, so none may count from another.
+        let mut steps = steps.clone();
+        for (moment, step) in earliest_with_breakpoints(&steps).into_iter().zip(&mut steps) {
+            if let Start::AfterStep(..) = step.start {
+                step.start = Start::At(moment);
+            }
+        }
+        Outline { seed: *seed, steps, hosts: hosts.len(), time_limit: *time_limit }
     }
 
     fn rebuild(&self, drill: &Scenario, Outline { seed, steps, .. }: Outline<Pattern>) -> Option<Scenario> {
@@ -110,9 +173,11 @@ impl<S: Driver> Drills for RandomDrills<S> {
         };
         if self.has_setup() {
             fit_to_stack(&mut drill, words);
-        } else if !self.spared.is_empty() {
+        }
+        confine(&mut drill, &self.tuning, words);
+        if !self.spared.is_empty() {
             spare(&mut drill, &self.spared, words);
-        } else if may_end_below_quorum(&drill, words) {
+        } else if !self.has_setup() && may_end_below_quorum(&drill, words) {
             return None;
         }
         self.can_be_a_file(&drill).then_some(drill)
@@ -135,6 +200,9 @@ impl<S: Driver> Draws for RandomDrills<S> {
         let coverage = Coverage { events, verbs: verbs(), effective: verbs(), ..Coverage::default() };
         let mut report =
             Report::new(self.backend, self.like.as_ref().map_or("", |like| &like.name), coverage);
+        if let Some(points) = self.crash_points {
+            report.mix = serde_json::json!({ CRASH_POINT: points });
+        }
         self.kept.begin(&mut report, self.like.as_ref().map_or(&[], |like| &like.files));
         report
     }
@@ -148,8 +216,12 @@ impl<S: Driver> Draws for RandomDrills<S> {
         let mut player = Player::new(&self.system);
         Box::new(move |seed, drill, for_corpus, stop| {
             let (with_goals, options) = self.prepared(drill, for_corpus);
-            let booted =
-                shared_boot(drill).unwrap_or_default().min(first_influence(drill, 0).unwrap_or_default());
+            let booted = match self.crash_points {
+                Some(_) => first_influence(drill, drill.steps.len() - 2).unwrap_or_default(),
+                None => {
+                    shared_boot(drill).unwrap_or_default().min(first_influence(drill, 0).unwrap_or_default())
+                }
+            };
             Ok(player.play(&with_goals, (options, stop), booted, |judged| {
                 self.tested(seed, drill, for_corpus, judged)
             })?)

@@ -1,8 +1,11 @@
 //! Whether a failure needs the strictest reading of what a machine promises.
 
+use firedrill_world::HostIx;
+
 use crate::drill::{Driver, Judged, Options};
 use crate::file::Table;
 use crate::scenario::Scenario;
+use crate::scenario::stack::{Section, Stack};
 use crate::shrink::Wanted;
 use crate::stop::Stop;
 
@@ -15,15 +18,22 @@ pub(super) fn with_kinder_setting<S: Driver>(
 ) -> Option<String> {
     let (setting, wanted) = (judged.kinder?, Wanted::of(scenario, judged).filter(|_| judged.void.is_none())?);
     let (mut kinder, line) = (scenario.clone(), Table::parse(setting).ok()?);
-    let has_it = |config: &Table| {
-        line.entries.iter().all(|wanted| {
-            config
-                .get(&wanted.key)
-                .or(scenario.config.get(&wanted.key))
-                .is_some_and(|entry| entry.node.value == wanted.node.value)
-        })
+    let stack = Stack::of(scenario);
+    let has_it = |host: HostIx| {
+        let mut config = scenario.config.clone();
+        stack.iter().for_each(|stack| stack.configure(host, &mut config));
+        config.merge(scenario.config_for.get(scenario.name_of(host)).cloned().unwrap_or_default());
+        line.entries
+            .iter()
+            .all(|wanted| config.get(&wanted.key).is_some_and(|entry| entry.node.value == wanted.node.value))
     };
-    if scenario.config_for.values().chain([&scenario.config]).all(has_it) {
+    let serves = |host: &HostIx| {
+        stack
+            .as_ref()
+            .and_then(|stack| stack.service_of(*host))
+            .is_none_or(|it| it.section == Section::Service)
+    };
+    if (0..scenario.hosts.len()).map(HostIx).filter(serves).all(has_it) {
         return None;
     }
     for config in kinder.config_for.values_mut().chain([&mut kinder.config]) {

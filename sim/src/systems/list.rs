@@ -4,7 +4,7 @@ use std::io::{self, Write};
 
 use crate::drill::Driver;
 use crate::file::{Form, Key};
-use crate::scenario::top;
+use crate::scenario::{BREAKPOINT, is_for_programs, top};
 
 /// A title, and rows of a word and what it means.
 type Section = (String, Vec<(&'static str, &'static str)>);
@@ -22,6 +22,9 @@ pub(super) fn list<S: Driver>(out: &mut dyn Write) -> io::Result<()> {
     section("Targets, besides host names", &rows(&words.symbols, |row| (row.name, row.doc)), out)?;
     section("Kinds of message, for `only`", &rows(&words.messages, |row| (row.name, row.doc)), out)?;
     section("Events, to wait for or to expect", &rows(&words.events, |row| (row.name, row.doc)), out)?;
+    if is_for_programs(&words) {
+        section("A breakpoint, for `when`", &rows(BREAKPOINT, |key| (key.name, key.doc)), out)?;
+    }
     section("Facts, to expect", &rows(&words.facts, |row| (row.name, row.doc)), out)?;
     let invariants: Vec<_> = words.all_invariants().collect();
     section("Invariants", &rows(&invariants, |row| (row.name, row.demands)), out)

@@ -18,10 +18,15 @@ SHOWN = Path("shown.json")
 
 
 def watch() -> None:
-    """Notes what the issuer shows last. The assertion is the cue for its power loss, anywhere between two pulls."""
+    """Notes what the issuer shows last. The assertion is the cue for its power loss, anywhere between two rounds of pulls."""
     while (rows := call(NODES[0], "/audit")["rows"]) < 45:
         time.sleep((45 - rows) * TICK_S)
-    time.sleep(random.uniform(0, PULL * TICK_S))
+    # A loss between the pulls of the two replicas would begin their silences a round apart, and the third node would hear of the
+    # takeover before it names the successor.
+    for node, tip in [(node, call(node, "/lease")["tip"]) for node in NODES[1:]]:
+        while call(node, "/lease")["tip"] == tip:
+            time.sleep(0.2)
+    time.sleep(random.uniform(0, (PULL - 2) * TICK_S))
     shown = call(NODES[0], "/audit")
     SHOWN.write_text(json.dumps(shown))
     always(shown["rows"] >= 45, "the issuer has sealed 45 rows", audit=shown)

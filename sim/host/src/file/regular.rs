@@ -3,6 +3,7 @@
 use std::cell::{Cell, RefCell};
 use std::ops::Range;
 
+use firedrill::scenario::Operation;
 use rustix::io::Errno;
 
 use super::{File, OpenFile, Style};
@@ -88,7 +89,7 @@ impl Kernel {
 
     pub(crate) fn set_file_length(&mut self, ino: Ino, length: u64) -> Result<(), Errno> {
         self.prepare_change(ino, 0..0, length)?;
-        self.fs.set_length(ino, length)
+        self.fs.set_length(ino, length).inspect(|()| self.did(Operation::Truncate, ino))
     }
 }
 
@@ -124,6 +125,7 @@ impl File for Regular {
         let end = from.saturating_add(data.len() as u64);
         k.prepare_change(ino, from..end, length.max(end))?;
         k.fs.write(ino, from, data)?;
+        k.did(Operation::Write, ino);
         if at.is_none() {
             self.offset.set(end);
         }

@@ -4,7 +4,7 @@ use rustix::io::Errno;
 
 use super::{File, OpenFile, Style};
 use crate::abi::SigInfo;
-use crate::kernel::{Channel, Kernel};
+use crate::kernel::{Channel, Effect, Kernel};
 use crate::net::{Control, SocketId, Target};
 
 #[derive(Clone, Copy)]
@@ -23,6 +23,10 @@ impl SocketFile {
         flags: i32,
     ) -> Result<usize, Errno> {
         let sent = k.net.send(self.id, data, target, control);
+        if sent.is_ok() {
+            let to = if let Some(Target::Inet(to)) = target { Some(*to) } else { None };
+            k.breakpoints.effect = Some(Effect::Sent(self.id, to));
+        }
         if sent == Err(Errno::PIPE) && self.is_stream && flags & libc::MSG_NOSIGNAL == 0 {
             k.raise(SigInfo::of_kernel(libc::SIGPIPE));
         }

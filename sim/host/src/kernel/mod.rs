@@ -4,6 +4,7 @@
 //! One thread runs at a time. Clocks move only between the calls of [`Kernel::run`]. A system call that has to wait returns a
 //! [`Wait`], and is made again from the start when one of its channels is notified; [`Call`] keeps what it has done so far.
 
+mod breakpoints;
 mod clock;
 mod clone;
 pub(crate) mod credentials;
@@ -33,6 +34,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use firedrill_world::{FaultId, Instant, Now, Rng};
 use rustix::io::Errno;
 
+pub(crate) use self::breakpoints::Effect;
 pub(crate) use self::clock::{Clock, ClockId, earliest};
 pub(crate) use self::faults::{Ailment, Blow, KERNEL_SAYS, Victim};
 pub(crate) use self::jobs::{Captured, JobId, Outlet};
@@ -194,6 +196,7 @@ pub(crate) struct Kernel {
     forks_paid_at: Instant,
     limits: limits::Usage,
     pub(crate) trace: Option<Trace>,
+    pub(crate) breakpoints: breakpoints::Breakpoints,
     pub(crate) outbox: Outbox,
 }
 
@@ -235,6 +238,7 @@ impl Kernel {
             current: Current::default(),
             call: Call::default(),
             trace: Trace::of_environment(&hostname),
+            breakpoints: breakpoints::Breakpoints::default(),
             hostname: hostname.into_bytes(),
             init: exit::Init::new(node),
             forks_paid_at: now.instant,
@@ -257,6 +261,7 @@ impl Kernel {
 
     /// Moves the clocks. Comes before anything else that happens at this moment.
     pub(crate) fn set_time(&mut self, now: Now) {
+        self.breakpoints.is_hit = false;
         let is_stepped = self.clock.set(now);
         (self.net.now, self.fs.now) = (now.instant, self.clock.wall());
         if is_stepped {
@@ -282,7 +287,7 @@ impl Kernel {
     /// one that stops time.
     pub(crate) fn next_wake(&self) -> Option<Instant> {
         earliest([
-            self.scheduler.next_wake(),
+            if self.breakpoints.is_hit { Some(self.clock.now()) } else { self.scheduler.next_wake() },
             self.timers.next_wake(),
             self.net.next_wake(),
             self.fs.next_write_back(),

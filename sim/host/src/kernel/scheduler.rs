@@ -40,10 +40,12 @@ const PROBES: [(u32, u32); 3] = [(2, 192), (8, 768), (32, 3072)];
 const FRAME: (u64, usize) = (128, 2048);
 /// Short waits end together, as Linux's timer slack has them do. A loop that sleeps for a microsecond would look like a livelock.
 const SHORT_WAIT: Duration = Duration::from_millis(1);
-const TIMER_SLACK_US: u64 = 50;
-/// For a thread that does nothing but wait briefly, as Go's `sysmon` does, the slack doubles from the first of these waits in a row
-/// to the last. It stays below the tick of a Linux without high-resolution timers.
-const DOZING: (u32, u32) = (3, 7);
+const TIMER_SLACK: Duration = Duration::from_micros(50);
+/// The slack of a thread that does nothing but wait briefly, for each of these waits in a row. It stays below the tick of a Linux
+/// without high-resolution timers at 1,000 Hz.
+const DOZING_US: &[u64] = &[50, 50, 50, 100, 200, 400, 800];
+/// A wait that is shorter than the slack only yields, as those of Go's `sysmon` do. Its slack stays below the tick at 250 Hz.
+const YIELDING_US: &[u64] = &[50, 200, 800, 3200];
 
 /// What a thread can wait for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -132,7 +134,7 @@ pub(crate) struct Slice {
     has_worked: bool,
     calls: u32,
     /// Short waits in a row, with no other call between them.
-    short_waits: u32,
+    short_waits: usize,
     /// The single steps in which it was just found to spin.
     spin_steps: u32,
 }
@@ -170,9 +172,10 @@ impl Slice {
 
     /// When a wait really ends.
     fn add_slack(&mut self, now: Instant, until: Option<Instant>) -> Option<Instant> {
-        let is_short = until.is_some_and(|until| until.since(now) < SHORT_WAIT);
-        self.short_waits = if is_short && self.calls == 1 { DOZING.1.min(self.short_waits + 1) } else { 0 };
-        let slack = if is_short { TIMER_SLACK_US << self.short_waits.saturating_sub(DOZING.0) } else { 1 };
+        let short = until.map(|until| until.since(now)).filter(|wait| *wait < SHORT_WAIT);
+        self.short_waits = if short.is_some() && self.calls == 1 { self.short_waits + 1 } else { 0 };
+        let slacks = short.map(|wait| if wait < TIMER_SLACK { YIELDING_US } else { DOZING_US });
+        let slack = slacks.map_or(1, |slacks| slacks[self.short_waits.clamp(1, slacks.len()) - 1]);
         let until = until.filter(|until| *until != Instant::FAR_FUTURE)?;
         Some(Instant::from_micros(until.as_micros().next_multiple_of(slack)))
     }
@@ -319,7 +322,8 @@ impl Kernel {
         if !self.scheduler.ready.is_empty() {
             runner::show_clocks(&self.clock.table());
         }
-        while let Some(last) = self.scheduler.ready.len().checked_sub(1) {
+        while let Some(last) = self.scheduler.ready.len().checked_sub(1).filter(|_| !self.breakpoints.is_hit)
+        {
             let drawn = if last == 0 { 0 } else { self.rng.between(0, last as u64) as usize };
             let tid = self.scheduler.ready.swap_remove(drawn);
             self.switch_to(tid);
@@ -337,6 +341,10 @@ impl Kernel {
 
     /// Takes the current thread through one system call. Returns whether it runs on.
     fn step(&mut self) -> bool {
+        if self.breakpoints.is_hit {
+            self.make_ready(self.current.tid);
+            return false;
+        }
         let process = self.process_mut();
         if let Some(death) = process.killed.take() {
             self.exit_process(death);
@@ -436,6 +444,9 @@ impl Kernel {
     /// Carries out [`Kernel::call`].
     fn execute(&mut self) -> bool {
         let result = syscall::dispatch(self);
+        if let Some(effect) = self.breakpoints.effect.take() {
+            self.report_call(effect);
+        }
         let number = self.call.request.number;
         let result = match result {
             Ok(value) => Ok(value),

@@ -1,11 +1,12 @@
 //! Syncs between a thread's call and the answer of the disk.
 
+use firedrill::scenario::Operation;
 use rustix::io::Errno;
 
 use super::faults::Ailment;
 use super::{Kernel, SysResult, Wait};
 use crate::abi::Tid;
-use crate::fs::{Ino, Sync};
+use crate::fs::{FileSystem, Ino, Sync};
 
 /// A sync that the disk works on.
 pub(super) struct Syncing {
@@ -33,6 +34,7 @@ impl Kernel {
 
     /// Blocks the current thread until the disk has done a sync. Then its call returns `value`.
     pub(crate) fn wait_for_disk(&mut self, sync: Sync, value: u64) -> SysResult {
+        self.did(Operation::Sync, sync.ino().unwrap_or(FileSystem::ROOT));
         let number = self.files.new_id();
         let failures = sync.ino().map(|ino| (self.fs[ino].pin(), self.fs[ino].failed_syncs));
         self.syncs.insert(number, Syncing { sync, tid: self.current.tid, value, failures });

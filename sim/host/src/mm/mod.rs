@@ -270,7 +270,8 @@ impl Memory {
             }
             is_in_place
         };
-        if !self.spaces[space.0].mappings.watched.as_ref().is_some_and(|known| known.iter().all(is_in_place)) {
+        if !self.spaces[space.0].mappings.watched.as_ref().is_some_and(|known| known.iter().all(is_in_place))
+        {
             self.put_in_place(space);
         }
     }

@@ -6,6 +6,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::{Arc, Mutex};
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
+use firedrill::drill::CallWatch;
 use firedrill::scenario::Action;
 use firedrill_world::{
     DiskHealth, Duration, Effects, FaultId, Input, Instant, Machine, Now, RequestId, Rng, WriteId,
@@ -156,6 +157,10 @@ impl Host {
         self.orders.push((id, action.map_or(Order::End, Order::of)));
     }
 
+    pub(crate) fn watch_calls(&mut self, watch: CallWatch) {
+        self.kernel.breakpoints.watch = Some(watch);
+    }
+
     /// Comes before every input.
     fn catch_up(&mut self, now: Now, effects: &mut Effects<Self>) {
         self.kernel.set_time(now);
@@ -278,7 +283,9 @@ impl Host {
             if !self.kernel.outbox.is_empty() {
                 self.empty_outbox(now, effects);
             }
-            if !self.supervise(now.instant) && !self.kernel.scheduler.has_ready() {
+            if self.kernel.breakpoints.is_hit
+                || !self.supervise(now.instant) && !self.kernel.scheduler.has_ready()
+            {
                 break;
             }
         }

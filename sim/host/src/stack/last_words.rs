@@ -33,9 +33,15 @@ impl LastWords {
             all.iter().filter(|(at, line)| now.since(*at) <= AT_ONCE.min(uptime) && !line.trim().is_empty());
         let mut lines: Vec<&(Instant, String)> = recent.collect();
         while lines.len() > 1 && lines.pop_if(|(_, line)| is_farewell(line)).is_some() {}
+        // Frames name functions such as `panic_fmt`. Most runtimes indent them, and Go indents the file below each.
+        let is_frame = |place: usize| {
+            lines[place].1.starts_with([' ', '\t'])
+                || lines
+                    .get(place + 1)
+                    .is_some_and(|(_, next)| next.starts_with('\t') && next.contains(".go:"))
+        };
         let alarmed = |(words, last): (&[&str], usize)| {
-            // Stack traces indent their frames, which name functions such as `panic_fmt`.
-            let own = lines.iter().enumerate().rev().filter(|(_, (_, line))| !line.starts_with([' ', '\t']));
+            let own = lines.iter().enumerate().rev().filter(|(place, _)| !is_frame(*place));
             own.take(last).find_map(|(place, (_, line))| {
                 let line = line.to_lowercase();
                 let first = words.iter().filter_map(|word| line.find(word)).min()?;
@@ -82,6 +88,10 @@ mod tests {
                 "thread 'main' panicked at src/kv.rs:9:5: torn record",
             ),
             ("panic: nil map\n\ngoroutine 1 [running]:\nmain.onError()\n\t/kv.go:9", "panic: nil map"),
+            (
+                "fatal error: fault\ngoroutine 1:\nruntime.sigpanic()\n\t/signal_unix.go:832",
+                "fatal error: fault",
+            ),
             ("# WARNING a save may fail\nBad file format", "Bad file format"),
             ("failed to detect a route\n1\n2\n3\n4\n5\nalready bootstrapped", "already bootstrapped"),
             ("error: too many warnings\nbye", "error: too many warnings"),

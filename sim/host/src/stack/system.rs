@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::{Arc, Mutex};
 
+use firedrill::drill::CallWatch;
 use firedrill::orchestrator::Orchestrator;
 use firedrill::scenario::stack::{ASSERTION, CHECK, SETUP};
 use firedrill::scenario::{Action, Scenario};
@@ -245,6 +246,10 @@ impl System for Programs {
 
     fn suffer(host: &mut Host, fault: FaultId, action: Option<&Action>) {
         host.suffer(fault, action);
+    }
+
+    fn watch_calls(host: &mut Host, watch: CallWatch) {
+        host.watch_calls(watch);
     }
 
     /// Whether a cluster serves without some of its nodes is not for us to know.

@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use firedrill::scenario::Operation;
 use firedrill_world::Instant;
 use rustix::io::Errno;
 
@@ -314,7 +315,7 @@ pub(super) fn fallocate(k: &mut Kernel, fd: Fd, mode: i32, at: i64, length: i64)
         )?;
         k.fs.allocate(ino, range)?;
     }
-    done(k.fs.set_length(ino, new_length))
+    done(k.fs.set_length(ino, new_length).inspect(|()| k.did(Operation::Truncate, ino)))
 }
 
 pub(super) fn fsync(k: &mut Kernel, fd: Fd) -> SysResult {

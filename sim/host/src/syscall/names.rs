@@ -1,5 +1,6 @@
 //! Names: opening, making, linking, removing and listing them.
 
+use firedrill::scenario::Operation;
 use libc::{O_CREAT, O_DIRECTORY, O_EXCL, O_PATH, O_TRUNC, R_OK, S_IFDIR, W_OK, X_OK};
 use rustix::io::Errno;
 
@@ -56,6 +57,7 @@ pub(super) fn create(k: &mut Kernel, lookup: &Lookup, body: Body, mode: u32) -> 
     }
     let pin = new_inode(k, parent, body, mode);
     k.fs.link(parent, &lookup.name, pin.ino());
+    k.did(Operation::Create, pin.ino());
     Ok(lookup.parent.with(pin.ino()))
 }
 
@@ -168,6 +170,7 @@ pub(super) fn linkat(k: &mut Kernel, old: (Fd, Addr), new: (Fd, Addr), flags: i3
     require(k.fs[ino].links > 0 || k.fs[ino].name.is_empty(), Errno::NOENT)?;
     require(k.fs[ino].links < LINKS_MAX, Errno::MLINK)?;
     k.fs.link(parent, &new.name, ino);
+    k.did(Operation::Create, ino);
     Ok(0)
 }
 
@@ -208,6 +211,7 @@ pub(super) fn unlinkat(k: &mut Kernel, at: Fd, path: Addr, flags: i32) -> SysRes
         require(!wants_directory && !lookup.wants_directory, Errno::NOTDIR)?;
     }
     k.fs.unlink(parent, &lookup.name, ino);
+    k.did(Operation::Remove, ino);
     Ok(0)
 }
 
@@ -248,6 +252,7 @@ pub(super) fn renameat(k: &mut Kernel, old: (Fd, Addr), new: (Fd, Addr), flags: 
         k.credentials().check(&k.fs[moved], W_OK)?;
     }
     k.fs.rename((from, &old.name), (to, &new.name), exchanges);
+    k.did(Operation::Rename, moved);
     Ok(0)
 }
 

@@ -1,5 +1,6 @@
 //! The faults of real machines.
 
+mod aimed;
 mod random_drills;
 mod steps;
 

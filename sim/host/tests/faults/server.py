@@ -9,7 +9,7 @@ import zlib
 
 DEFECT = sys.argv[1]
 LOGS = ["log", "copy"] if DEFECT == "none" else ["log"]
-PADDING = "x" * (8000 if DEFECT in ("torn", "no_checksum", "ignores_full") else 0)
+PADDING = "x" * (8000 if DEFECT in ("torn", "no_checksum", "ignores_full", "careless") else 0)
 lock = threading.Lock()
 data = {}
 shared = {}
@@ -61,7 +61,7 @@ def write_all(log, record):
 
 
 def sync(log):
-    if DEFECT == "sync_file_range":
+    if DEFECT in ("sync_file_range", "careless"):
         ctypes.CDLL(None).sync_file_range(log, ctypes.c_long(0), ctypes.c_long(0), 7)
     elif DEFECT == "impatient":
         syncing = threading.Thread(target=sync_or_give_up, args=(log,))
@@ -87,7 +87,7 @@ def store(logs, key, value):
             try:
                 write_all(log, body + b" %d\n" % zlib.crc32(body))
             except OSError as error:
-                if DEFECT != "ignores_full":
+                if DEFECT not in ("ignores_full", "careless"):
                     give_up(error)
             sync(log)
         data[key] = value

@@ -51,7 +51,17 @@ impl Display for Page<'_> {
         writeln!(f, "{}", paint(STRONG, format!("fuzz {}", report.profile).trim_end()))?;
         writeln!(f)?;
         let mut line = |label: &str, value: &str| labelled(f, label, value, cells);
-        line("seeds", &seeds(report))?;
+        match report.crash_points() {
+            Some(points) => line(
+                "crashes",
+                &format!(
+                    "the drill has {}; tried are {}",
+                    plural_count(points, "crash point"),
+                    seeds(report)
+                ),
+            )?,
+            None => line("seeds", &seeds(report))?,
+        }
         if let Some(guard) = &report.sabotage {
             line("sabotage", &format!("the guard {guard} is off"))?;
         }
@@ -156,7 +166,7 @@ impl Page<'_> {
         let drills = plural_count(report.totals.seeds, "drill");
         match judged.exit() {
             Exit::Pass => {
-                ("PASS", format!("{drills}, every invariant held{}{}", goals(judged), known(judged)))
+                ("PASS", format!("{drills}, {}{}{}", report.basis.held(), goals(judged), known(judged)))
             }
             Exit::NothingRan => {
                 if let Some(guard) = judged.unnoticed() {
@@ -171,6 +181,12 @@ impl Page<'_> {
                     )
                 } else if report.totals.seeds == 0 {
                     "no drill was played to its end".to_owned()
+                } else if judged.lacks_crash_points() {
+                    format!("nothing failed in {drills}, but not every crash point was tried")
+                } else if report.missed.is_empty() && !report.basis.known.is_empty() {
+                    format!(
+                        "nothing new failed in {drills}, but known failures kept all from running every check"
+                    )
                 } else if report.missed.is_empty() {
                     format!("nothing failed in {drills}, but none ran every check that the file asks for")
                 } else {

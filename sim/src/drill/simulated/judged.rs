@@ -50,6 +50,14 @@ pub(in crate::drill) fn judged<S: System>(
     };
     // A check that is missed is nobody's fault.
     let kind = if outcome.failure().is_some() { &kind } else { "" };
-    let (events, kinder) = (cluster.events.kinds, cluster.kinder);
-    Judged { history, culprit, events, kinder, down, ..Judged::new(scenario, outcome, cluster.basis, kind) }
+    let (events, kinder, calls) = (cluster.events.kinds, cluster.kinder, cluster.made);
+    Judged {
+        history,
+        culprit,
+        events,
+        kinder,
+        down,
+        calls,
+        ..Judged::new(scenario, outcome, cluster.basis, kind)
+    }
 }

@@ -61,6 +61,7 @@ impl<S: System> Simulated<'_, S> {
             return Run::Break(());
         }
         (self.origin, self.watch.inputs) = (self.sim.now(), 0);
+        self.made.clear();
         self.events.story.iter_mut().for_each(|entry| entry.at_us = 0);
         for changes in self.beliefs.iter_mut().flat_map(|beliefs| beliefs.values_mut()) {
             *changes = Vec::from_iter(changes.pop().map(|(_, belief)| (0, belief)));

@@ -23,7 +23,7 @@ impl Faults {
         Self(KINDS.iter().map(|(kind, _)| (*kind).to_owned()).collect())
     }
 
-    pub(super) fn read(entry: &Entry, problems: &mut Problems) -> Self {
+    pub(crate) fn read(entry: &Entry, problems: &mut Problems) -> Self {
         let names = texts(entry, Kind::TEXTS, false, problems).unwrap_or_default();
         let known = || {
             KINDS.iter().map(|(kind, _)| *kind).chain(KINDS.iter().flat_map(|(_, verbs)| verbs.split(' ')))
@@ -37,6 +37,11 @@ impl Faults {
                 .help(suggestion(name, known, "the faults"));
         }
         Self(names.into_iter().map(|(name, _)| name.to_owned()).collect())
+    }
+
+    /// Whether a verb is of one of the kinds.
+    pub(crate) fn is_fault(verb: &str) -> bool {
+        !Self::default().has(verb)
     }
 
     /// Whether a verb is among them. One that only ends a fault always is.

@@ -106,9 +106,19 @@ pub struct Role {
     pub hosts: Vec<HostIx>,
     /// What the answer or the output has in it.
     pub contains: String,
-    pub(crate) faults: Option<Faults>,
+    faults: Option<Faults>,
     /// A request, or a command under `run`.
     probe: Node,
+}
+
+impl Role {
+    /// Whether it may have a fault that these hosts may have.
+    pub(crate) fn admits(&self, verb: &str, hosts: &[HostIx]) -> bool {
+        match &self.faults {
+            Some(faults) => faults.has(verb),
+            None => self.hosts.iter().all(|host| hosts.contains(host)),
+        }
+    }
 }
 
 /// A command whose exit code says whether a rule holds.

@@ -74,7 +74,10 @@ fn revert_sectors(
         let end =
             change.written.end.min(if has_holes { data.length } else { change.length.min(data.length) });
         for sector in change.sectors() {
-            if written.contains(&sector) || !is_lost() {
+            // The sector with the old end is written as a whole before the file grows into it.
+            let has_grown =
+                !has_holes && change.length < change.written.end.min(data.length).min((sector + 1) * SECTOR);
+            if written.contains(&sector) || !is_lost() || has_grown {
                 written.insert(sector);
                 continue;
             }

@@ -130,6 +130,26 @@ fn only_posix_leaves_holes_in_what_was_appended() {
 }
 
 #[test]
+fn an_overwrite_that_grows_a_file_within_a_sector_is_whole_or_gone_on_ext4() {
+    let real = real_files("grown");
+    let found = |seed| {
+        let (mut fs, top) = over_real_files(&real);
+        let file = fs.lookup(top, b"b").unwrap();
+        fs.set_length(file, 0).unwrap();
+        fs.write(file, 0, b"old").unwrap();
+        fs.begin_sync(file).into_iter().for_each(|sync| fs.end_sync(sync));
+        fs.write(file, 0, b"longer").unwrap();
+        fs.lose_power(Promises::Ext4, &mut Seed::from_u64(seed).rng());
+        String::from_utf8(fs.peek(file, 0, usize::MAX)).unwrap()
+    };
+    assert_eq!(
+        Vec::from_iter((0..100).map(found).collect::<std::collections::BTreeSet<_>>()),
+        ["longer", "old"]
+    );
+    fs::remove_dir_all(real).unwrap();
+}
+
+#[test]
 fn only_posix_replaces_a_file_without_its_data() {
     let real = real_files("replaced");
     let is_empty = |promises, seed| {

@@ -1,0 +1,160 @@
+#!/usr/bin/env python3
+"""Fuzzes releases with public bugs, without telling the search where they are, and prints the table of docs/benchmark.md.
+
+Each result is kept in the folder as soon as it is known, so the same command resumes after Ctrl-C. The exit code is 1 if
+a fixed release fails, or if aimed faults miss a bug that the command names.
+"""
+
+import argparse
+import json
+import os
+import re
+import shutil
+import signal
+import statistics
+import subprocess
+import sys
+import time
+import tomllib
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import asdict, dataclass, field
+from pathlib import Path
+from typing import Any
+
+HERE = Path(__file__).resolve().parent
+WAYS = ["aimed", "plain", "steered", "fixed"]
+# A hunt that takes less than this is repeated with other seeds.
+REPEATED_BELOW = 120
+STARTS = 3
+SEEDS_A_START = 100_000
+FIXED_SECONDS = 180
+# Every lost write has the same identity, so `known` would hide the bug too.
+OF_HISTORY = ("linearizable", "converges")
+
+
+@dataclass
+class Hunt:
+    seconds: float = 0.0
+    drills: int = 0
+    finding: str | None = None
+    steps: int | None = None
+    # Failures that are not the bug: the identity and the file of each.
+    others: list[tuple[str, str]] = field(default_factory=list)
+
+
+def cpu_seconds(pid: int) -> float:
+    """Of a process and all below it, whether they have ended or not."""
+    try:
+        ticks = sum(map(int, Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[11:15]))
+        children = " ".join(path.read_text() for path in Path(f"/proc/{pid}/task").glob("*/children"))
+    except OSError:
+        return 0.0
+    return ticks / os.sysconf("SC_CLK_TCK") + sum(cpu_seconds(int(child)) for child in children.split())
+
+
+def fuzz(command: list[str], folder: Path, seconds: float, shrinks: bool) -> tuple[dict[str, Any], float]:
+    """The report of a campaign, and its CPU up to the first failure or the limit."""
+    report, log, used = folder / "report.json", folder / "log", 0.0
+    with report.open("w") as out, log.open("w") as err:
+        with subprocess.Popen(command, cwd=HERE, stdout=out, stderr=err) as campaign:
+            while campaign.poll() is None and used < seconds and "shrinking" not in log.read_text():
+                used = max(used, cpu_seconds(campaign.pid))
+                time.sleep(0.1)
+            if not (shrinks and "shrinking" in log.read_text()):
+                campaign.send_signal(signal.SIGINT)
+    if not report.read_text() or campaign.returncode == 130 and used < seconds:
+        sys.exit(f"{folder} has no result: {log.read_text()}")
+    return json.loads(report.read_text()), used
+
+
+def hunt(options: argparse.Namespace, bug: dict[str, Any], way: str, start: int) -> Hunt:
+    folder = options.folder / bug["name"] / f"{way}-{start}"
+    if (folder / "hunt.json").exists():
+        return Hunt(**json.loads((folder / "hunt.json").read_text()))
+    shutil.rmtree(folder, ignore_errors=True)
+    folder.mkdir(parents=True)
+    stack = HERE / bug["name"] / ("fixed.toml" if way == "fixed" else "bug.toml")
+    limit = FIXED_SECONDS if way == "fixed" else options.minutes * 60
+    seed, result = options.first_seed + start * SEEDS_A_START, Hunt()
+    while result.seconds < limit and not result.finding:
+        known = sorted({identity for identity, _ in result.others if not identity.startswith(OF_HISTORY)})
+        (folder / "fuzz.toml").write_text(
+            f'name = "{bug["name"]}"\nabout = "The benchmark."\nstack = {json.dumps(str(stack))}\n'
+            f"[fuzz]\naim = {json.dumps(way != 'plain')}\nknown = {json.dumps(known)}\n"
+        )
+        command = [options.firedrill, "fuzz", str(folder / "fuzz.toml"), "--keep", str(folder), "--format", "json"]
+        command += ["--jobs", "1", "--fail-fast", "--seeds", f"{seed}..{seed + SEEDS_A_START}"]
+        command += ["--steer"] if way == "steered" else []
+        shrinks = (way, start) == ("aimed", 0) and not options.no_shrinking
+        report, used = fuzz(command, folder, limit - result.seconds, shrinks)
+        result.seconds += used
+        result.drills += report["totals"]["seeds"]
+        for failed in report["failures"]:
+            seed = failed["seeds"][-1] + 1
+            drill = str(folder / f"{failed['found']['name']}.toml") if failed["found"] else ""
+            run = subprocess.run([options.firedrill, "run", drill], cwd=HERE, capture_output=True, text=True)
+            if re.search(bug["signature"], run.stdout):
+                result.finding, result.steps = drill, failed["found"]["steps"][1]
+            else:
+                result.others.append((failed["identity"], drill))
+    (folder / "hunt.json").write_text(json.dumps(asdict(result)))
+    print(f"{bug['name']}, {way}, start {start + 1}: {result}", file=sys.stderr)
+    return result
+
+
+def hunts(options: argparse.Namespace, bug: dict[str, Any], way: str) -> list[Hunt]:
+    if way == "fixed" and not bug["fixed"]:
+        return []
+    first = hunt(options, bug, way, 0)
+    is_repeated = way != "fixed" and first.finding and first.seconds < REPEATED_BELOW
+    return [first] + [hunt(options, bug, way, start) for start in range(1, options.starts if is_repeated else 1)]
+
+
+def cell(way: str, results: list[Hunt]) -> str:
+    if way == "fixed":
+        if not results:
+            return "no fix"
+        failures = len(results[0].others) + bool(results[0].finding)
+        return f"{failures} of {results[0].drills} drills fail" if failures else f"{results[0].drills} drills pass"
+    median = statistics.median(result.seconds if result.finding else float("inf") for result in results)
+    return "missed" if median == float("inf") else f"{median:.0f} s"
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("firedrill", type=os.path.abspath, help="an optimised build")
+    parser.add_argument("names", nargs="*", help="bugs of bugs.toml; all without one")
+    parser.add_argument("--ways", default="aimed,plain,fixed", help=f"some of {','.join(WAYS)}")
+    parser.add_argument("--minutes", type=float, default=10, help="of CPU, after which a bug counts as missed")
+    parser.add_argument("--starts", type=int, default=STARTS, help="of a hunt that takes less than two minutes")
+    parser.add_argument("--no-shrinking", action="store_true", help="saves up to a minute for each failure")
+    parser.add_argument("--first-seed", type=int, default=0)
+    parser.add_argument("--jobs", type=int, default=os.cpu_count())
+    parser.add_argument("--folder", type=lambda path: Path(path).resolve(), default=HERE / "../../../../target/bugs")
+    options = parser.parse_intermixed_args()
+    bugs, ways = tomllib.loads((HERE / "bugs.toml").read_text())["bug"], options.ways.split(",")
+    if unknown := set(ways) - set(WAYS):
+        parser.error(f"there is no way called {unknown.pop()}")
+    subprocess.run([HERE / "install", *options.names], check=True, stdout=sys.stderr)
+    bugs = [bug for bug in bugs if not options.names or bug["name"] in options.names]
+    pool = ThreadPoolExecutor(options.jobs)
+    jobs = {(bug["name"], way): pool.submit(hunts, options, bug, way) for way in ways for bug in bugs}
+    try:
+        results = {key: job.result() for key, job in jobs.items()}
+    finally:
+        pool.shutdown(cancel_futures=True)
+    print(f"| bug | release | cluster | steps | {' | '.join(ways)} |\n{'|---' * (4 + len(ways))}|")
+    for bug in bugs:
+        steps = next((result.steps for result in results.get((bug["name"], "aimed"), [])), None)
+        about = [f"[{bug['name']}]({bug['report']})", bug["release"], "yes" * bug["cluster"], str(steps or "")]
+        print(f"| {' | '.join(about + [cell(way, results[bug['name'], way]) for way in ways])} |")
+    for (name, way), found in results.items():
+        for identity, drill in dict(other for result in found for other in result.others).items():
+            print(f"\nAnother failure of {name} ({way}): {identity}\n  {drill}")
+    alarms = any(it.finding or it.others for bug in bugs for it in results.get((bug["name"], "fixed"), []))
+    misses = any(cell("aimed", results[name, "aimed"]) == "missed" for name in options.names if "aimed" in ways)
+    sys.exit(alarms or misses)
+
+
+if __name__ == "__main__":
+    main()

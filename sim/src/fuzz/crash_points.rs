@@ -1,0 +1,78 @@
+//! Every crash point of a drill: a power loss after each call that changes a file or sends something, one in each run.
+
+use std::time::Duration;
+
+use firedrill_world::{HostIx, micros};
+
+use super::draw::at;
+use crate::drill::Call;
+use crate::scenario::stack::Stack;
+use crate::scenario::{Action, Breakpoint, Scenario, Start, Step, StepIx, Target, Tuning, Value, Vocabulary};
+
+/// How long a node stays down.
+const DOWN_FOR: Duration = Duration::from_millis(100);
+
+/// A drill, and the calls that its programs make in it.
+pub(crate) struct CrashPoints {
+    drill: Scenario,
+    calls: Vec<Call>,
+}
+
+impl CrashPoints {
+    /// The drill as it is played with a crash, which may fail a command or keep an expectation from holding.
+    pub(crate) fn drill(file: &Scenario) -> Scenario {
+        let mut drill = Scenario { expects: Vec::new(), fails: None, campaign: None, ..file.clone() };
+        for step in drill.steps.iter_mut().filter(|step| step.action.is("run")) {
+            step.action.args.0.insert("may_fail", Value::Truth(true));
+        }
+        drill
+    }
+
+    /// `calls` are those of a run of that drill.
+    pub(crate) fn new(drill: Scenario, mut calls: Vec<Call>, spared: &[HostIx], tuning: &Tuning) -> Self {
+        let stack = Stack::of(&drill);
+        let admits = |host| {
+            tuning.admits("kill", host)
+                && stack.as_ref().map_or(!spared.contains(&host), |stack| stack.admits("kill", host))
+        };
+        calls.retain(|call| admits(HostIx(call.host)) && call.at_us < micros(Breakpoint::end(&drill)));
+        Self { drill, calls }
+    }
+
+    pub(crate) const fn count(&self) -> u64 {
+        self.calls.len() as u64
+    }
+
+    /// The drill with the power loss of this number. The last two steps are that and the restart.
+    pub(crate) fn draw(&self, number: u64, words: &Vocabulary) -> Option<Scenario> {
+        let (before, rest) = self.calls.split_at_checked(usize::try_from(number).ok()?)?;
+        let call = rest.first()?;
+        let (operation, from) = (call.operation, Duration::from_micros(call.at_us));
+        let mut point = Breakpoint {
+            operation,
+            object: call.object.clone(),
+            nth: 1,
+            from: Some(from),
+            on: vec![call.host],
+        };
+        let at_once = before.iter().rev().take_while(|other| other.at_us == call.at_us);
+        let counts = |other: &&Call| {
+            point.watches(HostIx(other.host), other.operation) && point.matches(&other.object)
+        };
+        point.nth += at_once.filter(counts).count() as u64;
+        let step = |start, verb| {
+            let action =
+                Action::new(words.verb(verb)?).with("target", Target::Hosts(vec![HostIx(call.host)]));
+            Some(Step { start, ..at(Duration::ZERO, action) })
+        };
+        let down_for = DOWN_FOR.min(self.drill.time_limit - from - Duration::from_micros(1));
+        let mut drill = self.drill.clone();
+        drill.steps.extend([
+            step(Start::AfterEvent(point.pattern(), Duration::ZERO), "kill")?,
+            step(Start::AfterStep(StepIx(self.drill.steps.len()), down_for), "restart")?,
+        ]);
+        (drill.name, drill.about) =
+            (format!("crash-point-{number}"), format!("Crash point {number} of {}.", self.drill.name));
+        Some(drill)
+    }
+}
