@@ -3,7 +3,7 @@
 use super::{IDLE, Stack, lines};
 
 const SYNCS: &str = "nodes.names = ['db']\nconfig.program = '''sh -c 'while sleep 0.1; do
-  echo x >>log; sync log; echo synced; echo y >new; mv new state; echo renamed; done' '''\n";
+  echo x >>log; sync log; echo synced; echo y >new; mv new state; echo moved; done' '''\n";
 
 /// Replaces a file once a second, and does not start without it. No time passes while it is gone.
 fn replaces(how: &str, more: &str) -> Stack {
@@ -23,7 +23,7 @@ fn a_step_fires_at_the_very_call() {
             format!("step = [{{ when = {when}, kill = 'there' }}, {{ at = '4999ms', restart = 'db' }}]");
         let run = Stack::new(&format!("{SYNCS}{steps}")).run(0);
         let early = |part| lines(&run, part).iter().filter(|line| line.starts_with(['0', '1'])).count();
-        (early("db synced"), early("db renamed"), early("is syncing"))
+        (early("synced"), early("moved"), early("is syncing"))
     };
     assert_eq!(counts("{ call = 'sync', file = 'l*g', nth = 3 }"), (2, 2, 1));
     assert_eq!(counts("{ call = 'rename', file = 'state', nth = 2 }"), (2, 1, 0));
@@ -138,6 +138,7 @@ fn a_call_from_another_place_is_news() {
             .as_u64()
             .unwrap()
     };
-    let by_dd = "dd if=/dev/null of=log conv=fsync,notrunc status=none";
-    assert!(reached(&format!("sync log; {by_dd}")) > reached("sync log; sync log"));
+    let by_sync = "echo >>log; sync log";
+    let by_dd = "echo >>log; dd if=/dev/null of=log conv=fsync,notrunc status=none";
+    assert!(reached(&format!("{by_sync}; {by_dd}")) > reached(&format!("{by_sync}; {by_sync}")));
 }

@@ -95,7 +95,8 @@ pub(crate) fn drawn(
         let mut episodes = aim.episodes(commands.iter().map(|(at_ms, ..)| Duration::from_millis(*at_ms)));
         // What is over before the fault in turn begins cannot hide it.
         episodes.retain(|(begins, steps)| {
-            begins.is_zero() || !steps.iter().any(|step| programs::hides(&first, &step.action))
+            let hides = steps.iter().any(|step| programs::hides(&first, &step.action));
+            begins.is_zero() || !hides && *begins >= programs::undisturbed_until(&first)
         });
         scenario.steps = aimed::merge(std::mem::take(&mut scenario.steps), episodes);
     }

@@ -20,6 +20,8 @@ const REPEATED: [&str; 3] = ["restart", "reset", "half_open"];
 const REPETITIONS: usize = 4;
 /// Faults that may leave a program stuck, which its next start would hide.
 const HIDDEN_BY_RESTARTS: [&str; 3] = ["reset", "half_open", "dns_failure"];
+/// Faults that only a program which serves its clients can feel.
+const NEED_LOAD: [&str; 3] = ["starve", "delay_connection", "disk"];
 
 fn survives(scenario: &Scenario, fault: &str) -> bool {
     let Some(Value::List(faults)) = scenario.config.get("survives").map(|entry| &entry.node.value) else {
@@ -70,6 +72,12 @@ pub(super) fn in_turn(
 pub(super) fn hides(first: &[Planned], other: &Action) -> bool {
     first.first().is_some_and(|(_, _, first)| HIDDEN_BY_RESTARTS.contains(&first.verb.name))
         && (other.is("restart") || fells(other.verb.name))
+}
+
+/// Until when other faults have to leave the programs alone, for the first in turn to show.
+pub(super) fn undisturbed_until(first: &[Planned]) -> Duration {
+    let needs_load = first.first().filter(|(_, _, first)| NEED_LOAD.contains(&first.verb.name));
+    Duration::from_millis(needs_load.map_or(0, |(at_ms, lasts_ms, _)| at_ms + lasts_ms.unwrap_or(0) / 2))
 }
 
 fn kinds(scenario: &Scenario, draw: &mut Draw<'_>) -> Vec<Action> {
@@ -123,11 +131,15 @@ fn planned(
     } else {
         SHOW_AT_BOOT.contains(&fault.verb.name).then(|| target.clone())
     };
-    let restart = again.zip(draw.words.verb("restart")).map(|(again, restart)| {
+    let again = again.zip(draw.words.verb("restart"));
+    // A power loss may happen to keep all that a disk lied about.
+    let times = if fault.args.text("state") == Some("unsynced") { REPETITIONS } else { 1 };
+    let restart = again.iter().cycle().take(times).map(|(again, restart)| {
         // A disk needs time to do its damage before the restart, and a name to be asked for after it.
         let after_ms = if fault.is("dns_failure") { (0, lasts_ms / 4) } else { (lasts_ms / 2, lasts_ms - 1) };
-        (at_ms + draw.between(after_ms), None, Action::new(restart).with("target", again))
+        (at_ms + draw.between(after_ms), None, Action::new(restart).with("target", again.clone()))
     });
+    let restart: Vec<Planned> = restart.collect();
     std::iter::once((at_ms, fault.verb.lasts().then_some(lasts_ms), fault.with("target", target)))
         .chain(restart)
         .collect()
