@@ -390,14 +390,14 @@ setpriv --reuid 7 --regid 8 --clear-groups id; exec sleep 100";
 }
 
 #[test]
-fn a_thread_that_only_dozes_oversleeps_by_less_than_a_millisecond() {
+fn a_thread_that_only_dozes_oversleeps_by_less_than_a_tick() {
     let code = "import os, time
-def longest(between):
+def longest(between, seconds):
   spans = []
   for _ in range(50):
-    began = time.monotonic(); between(); time.sleep(0.00002); spans.append(time.monotonic() - began)
+    began = time.monotonic(); between(); time.sleep(seconds); spans.append(time.monotonic() - began)
   return round(max(spans) * 1e6)
 time.sleep(1)
-print('busy', longest(os.getppid), 'dozing', longest(int))";
-    assert_told(1, code, &["busy 50 dozing 800"]);
+print('busy', longest(os.getppid, 2e-5), 'dozing', longest(int, 1e-4), 'yielding', longest(int, 2e-5))";
+    assert_told(1, code, &["busy 50 dozing 800 yielding 3200"]);
 }

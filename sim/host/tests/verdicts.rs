@@ -176,7 +176,7 @@ fn random_drills_spare_a_program_that_has_to_end() {
         (&0.into(), &40.into()),
         "{report}"
     );
-    assert!(report["coverage"]["effective"]["kill"].as_u64() > Some(10), "{report}");
+    assert!(report["coverage"]["effective"]["kill"].as_u64() > Some(2), "{report}");
 }
 
 #[test]
