@@ -27,6 +27,8 @@ pub mod identity;
 pub mod in_test;
 mod inert;
 #[doc(hidden)]
+pub mod inspect;
+#[doc(hidden)]
 pub mod orchestrator;
 pub mod outcome;
 pub mod page;

@@ -12,6 +12,7 @@ use serde::de::DeserializeOwned;
 use crate::clients::Clients;
 use crate::drill::CallWatch;
 use crate::file::Table;
+use crate::inspect::{Inspector, Look};
 use crate::orchestrator::Orchestrator;
 use crate::scenario::{
     ANSWERS, ANSWERS_CLIENTS, Action, Args, BOOTS, Belief, CHECKED, CONVERGES, EXITS, EventRow, FactRow,
@@ -124,6 +125,15 @@ pub trait System: Clone + Send + Sync + 'static {
     #[doc(hidden)]
     fn orchestrator(_scenario: &Scenario) -> Option<Box<dyn Orchestrator<Self::Node>>> {
         None
+    }
+
+    /// What follows a run that is looked into.
+    ///
+    /// # Errors
+    /// Why that is not possible.
+    #[doc(hidden)]
+    fn inspector(_scenario: &Scenario, _look: &Look) -> Result<Box<dyn Inspector<Self::Node>>, String> {
+        Err("only programs can be looked into".to_owned())
     }
 
     /// The files of the real machine that nodes read in the last run on this thread, each with a hash of its content.

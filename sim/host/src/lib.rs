@@ -17,6 +17,7 @@ mod abi;
 mod file;
 mod fs;
 mod id_map;
+mod inspect;
 mod kernel;
 mod loader;
 mod mm;

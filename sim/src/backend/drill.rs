@@ -1,6 +1,8 @@
 //! A scenario that a back end has read: it can be played, explained and shrunk.
 
 use std::fmt;
+use std::io::Write;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use serde_json::{Map, Value};
@@ -8,7 +10,9 @@ use serde_json::{Map, Value};
 use super::halt::Halt;
 use super::outcome::Outcome;
 use crate::file::SourceFile;
+use crate::inspect::{Evidence, Look};
 use crate::say::counted;
+use crate::scenario::StepIx;
 use crate::stop::Stop;
 
 /// A valid scenario, with the flags that it is played with.
@@ -46,6 +50,38 @@ pub trait Drill: Send + Sync {
     /// # Errors
     /// As [`Drill::play`]. A search that is stopped returns what it has.
     fn shrink(&self, shrink: Shrink<'_>) -> Result<Option<Shrunk>, Halt>;
+
+    /// The drill, if its nodes are programs.
+    fn inspected(&self) -> Option<&dyn Inspected> {
+        None
+    }
+}
+
+/// A drill whose nodes can be looked into.
+pub trait Inspected {
+    /// The step with this id.
+    fn step(&self, id: &str) -> Option<StepIx>;
+
+    /// Plays it up to the moment of a look.
+    ///
+    /// # Errors
+    /// Why there is nothing to see.
+    fn look(
+        &self,
+        play: &Play,
+        look: &Look,
+        out: &mut dyn Write,
+        err: &mut dyn Write,
+    ) -> Result<Evidence, Halt>;
+}
+
+/// The part of a run that a story tells in full, in place of the lines that it would choose.
+#[derive(Debug, Clone)]
+pub struct Focus {
+    /// The nodes, by name.
+    pub nodes: Vec<String>,
+    /// Microseconds of the run.
+    pub times_us: RangeInclusive<u64>,
 }
 
 /// What every scenario has.
@@ -91,6 +127,8 @@ pub struct Play {
     pub record: bool,
     /// Find out what the event with this number is.
     pub tell_event: Option<usize>,
+    /// What the story is to tell.
+    pub focus: Option<Focus>,
     /// Ends the run.
     pub stop: Stop,
 }

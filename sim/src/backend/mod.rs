@@ -12,7 +12,7 @@ mod interface;
 mod outcome;
 mod source;
 
-pub use self::drill::{Drill, Ended, Head, Play, Shrink, Shrunk, Size, Story};
+pub use self::drill::{Drill, Ended, Focus, Head, Inspected, Play, Shrink, Shrunk, Size, Story};
 pub use self::halt::Halt;
 pub use self::interface::{Backend, Call, Listing, Request, Starter, Template, Topic};
 pub use self::outcome::{Outcome, Traced};

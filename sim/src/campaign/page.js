@@ -34,7 +34,7 @@ function failureCard(failed, index) {
   const path = `${folder}/${found.name}.toml`;
   const guard = report.sabotage ? ` --sabotage ${report.sabotage}` : "";
   return make("section", { class: "broken" }, name, make("p", {}, found.invariant), failed.identity ? make("small", {}, failed.identity) : null,
-    make("div", { class: "two" }, make("p", {}, found.fact), make("span", {}, "but"), make("p", {}, found.contradiction)),
+    contradiction(found),
     make("small", {}, `at ${moment(found.at_us)} of seed ${found.seed}, ${found.venue} · ${many(found.steps[0], "step")} shrunk to ${found.steps[1]}, ${many(found.hosts[0], "host")} to ${found.hosts[1]} · ${found.source} · seeds ${seeds}`),
     files, make("details", {}, make("summary", {}, "The smallest drill that shows it"), make("pre", {}, found.scenario)),
     make("p", { class: "again" }, make("code", {}, `${program} report ${path}${guard}`)));
@@ -78,6 +78,17 @@ function goalList() {
       make("li", { class: isMissed(name) ? "bad" : drills ? null : "open" }, make("em", {}, drills ? "✓" : isMissed(name) ? "✗" : "·"), make("span", {}, name), make("b", {}, count(drills))))));
 }
 
+/** The checks and assertions under their own names: what broke first, then what was never reached. */
+function properties() {
+  const rank = ([, { held, broken }]) => (broken ? 0 : held ? 2 : 1);
+  const all = Object.entries(report.basis.properties ?? {}).sort((one, other) => rank(one) - rank(other));
+  if (all.length === 0) return null;
+  const row = ([name, { held, broken }]) => make("li", { class: broken ? "bad" : held ? null : "open" }, make("em", {}, broken ? "✗" : held ? "✓" : "·"),
+    make("span", {}, name), make("b", {}, broken ? `broken in ${count(broken)}` : held ? `held in ${count(held)}` : "never reached"));
+  return make("section", { class: "cover", id: "properties" }, make("h2", {}, "Properties", make("small", {}, "checks and assertions, by drills")),
+    make("ul", { class: "goals" }, all.map(row)));
+}
+
 /** Who handled most for the size of its drill, and how all were spread. */
 function busiest() {
   if (report.busiest.length === 0) return null;
@@ -104,7 +115,7 @@ document.body.append(make("main", {},
     make("div", { class: "tools" }, themeSwitch()),
     make("p", { class: "about" }, kinds ? `${many(failing, "seed")} of ${count(played)} failed.` : unchecked ? "Nothing failed, but not every check ran." : `Every invariant held in ${many(played, "drill")} drawn from seeds.`)),
   make("div", { class: "facts" }, facts.map(([name, value]) => make("span", {}, `${name} `, make("b", {}, value)))),
-  seedRow(), report.failures.map(failureCard),
+  seedRow(), report.failures.map(failureCard), properties(),
   make("div", { class: "columns" },
     coverage("Faults", "drills in which one fired, and in which it changed something", report.coverage.verbs, report.coverage.effective),
     coverage("Events", "drills in which a node reported one", report.coverage.events), goalList(),

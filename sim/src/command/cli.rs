@@ -7,6 +7,7 @@ use clap::builder::PossibleValuesParser;
 use clap::{Arg, Args, CommandFactory, Parser, Subcommand, value_parser};
 
 use super::called::name;
+use super::look::LookArgs;
 use super::options::{CampaignArgs, RunFormat, StoryFormat, seed, time};
 use super::topics;
 use super::why::SearchArgs;
@@ -89,6 +90,8 @@ pub(crate) enum Command {
     Explain(ExplainArgs),
     /// Find the moment at which a failure became inevitable, and what decided it
     Why(WhyArgs),
+    /// Look into the programs of a drill at any moment: a shell, stacks, a core file, files and traffic
+    Look(LookArgs),
     /// Draw one drill as a page: lanes, messages, faults, roles and numbers over time
     Report(ReportArgs),
     /// Run a recorded failure again, and compare it with the recording
@@ -284,12 +287,22 @@ pub(crate) struct CaseArgs {
 Examples:
   firedrill explain drill.toml --seed 7                         the failure that a run showed
   firedrill explain failure.json                                the run that an artifact recorded
+  firedrill explain drill.toml --on db --from 2s --until 3s     all that one node printed in one second
 
 Ends as `firedrill run` does: 0 when the drill passed, 1 or 3 when it did not.")]
 pub(crate) struct ExplainArgs {
     /// Which run.
     #[command(flatten)]
     pub(crate) case: CaseArgs,
+    /// Tell every line of these nodes or services, and none of the others
+    #[arg(long, value_name = "NODE", value_delimiter = ',')]
+    pub(crate) on: Vec<String>,
+    /// Tell every line from this time on
+    #[arg(long, value_name = "TIME", value_parser = time)]
+    pub(crate) from: Option<Duration>,
+    /// Tell every line up to this time
+    #[arg(long, value_name = "TIME", value_parser = time)]
+    pub(crate) until: Option<Duration>,
     /// Output format
     #[arg(long, value_enum, default_value_t = StoryFormat::Text)]
     pub(crate) format: StoryFormat,
@@ -314,7 +327,7 @@ pub(crate) struct WhyArgs {
     /// How closely to look.
     #[command(flatten)]
     pub(crate) search: SearchArgs,
-    /// Real time after which it answers with what it has [default: 3min, or none with --moments or --futures]
+    /// Real time after which it answers with what it has [default: 50s for programs, else 3min; none with --moments or --futures]
     #[arg(long, value_name = "TIME", value_parser = time)]
     pub(crate) budget: Option<Duration>,
 }

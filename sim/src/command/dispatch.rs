@@ -18,7 +18,7 @@ use super::context::Context;
 use super::played::Played;
 use super::shell::quoted;
 use super::text::{self, Detail, Page};
-use super::{explain, fuzz, init, list, merge, replay, run as running, shrink, topics, usage, why};
+use super::{explain, fuzz, init, list, look, merge, replay, run as running, shrink, topics, usage, why};
 use crate::backend::{Backend, Call, Halt, Settings};
 use crate::drill::{self, Judged, is_outcome};
 use crate::exit::Exit;
@@ -164,6 +164,7 @@ fn dispatch(context: &mut Context<'_>, arguments: Vec<OsString>) -> Result<Exit,
         Command::Shrink(args) => shrink::shrink(context, &args),
         Command::Explain(args) => explain::explain(context, &args),
         Command::Why(args) => why::why(context, &args.case.file, args.case.seed, &args.search, args.budget),
+        Command::Look(args) => look::look(context, &args),
         Command::Report(args) => explain::report(context, &args),
         Command::Replay(args) => replay::replay(context, &args),
         Command::Merge(args) => merge::merge(context, &args),

@@ -2,14 +2,15 @@
 
 use std::path::PathBuf;
 
+use firedrill_world::micros;
 use serde_json::Value;
 
 use super::cli::{ExplainArgs, ReportArgs};
 use super::context::Context;
 use super::options::StoryFormat;
 use super::text::{self, Detail, Page};
-use super::{files, json};
-use crate::backend::{Halt, Play};
+use super::{files, json, look};
+use crate::backend::{Focus, Halt, Head, Play};
 use crate::exit::Exit;
 use crate::terminal::style::{BAD, FAINT, GOOD, STRONG, paint};
 use crate::terminal::{self, wrap::hanging};
@@ -19,9 +20,22 @@ pub(super) fn explain(context: &mut Context<'_>, args: &ExplainArgs) -> Result<E
     tell(context, args).or_else(|halt| context.halted(&args.case.file, halt, args.format))
 }
 
+fn focus(args: &ExplainArgs, head: &Head) -> Result<Option<Focus>, String> {
+    let nodes = look::hosts(head, &args.on)?.into_iter().map(|host| head.hosts[host.0].clone()).collect();
+    let times_us = args.from.map_or(0, micros)..=args.until.map_or(u64::MAX, micros);
+    if times_us.is_empty() {
+        return Err("--until is before --from; exchange them".to_owned());
+    }
+    Ok((!args.on.is_empty() || args.from.or(args.until).is_some()).then_some(Focus { nodes, times_us }))
+}
+
 fn tell(context: &mut Context<'_>, args: &ExplainArgs) -> Result<Exit, Halt> {
     let case = context.case(&args.case.file)?;
-    let how = context.how(&case, args.case.seed);
+    let how = Play { focus: focus(args, &case.drill.head())?, ..context.how(&case, args.case.seed) };
+    if how.focus.is_some() && !case.backend.is_foreign() {
+        let advice = "`run --verbose` shows every line of our cluster";
+        return Err(format!("--on, --from and --until are for programs and state machines; {advice}").into());
+    }
     if case.backend.is_foreign() {
         context.play_steady(&case, "explain", &Play { story: false, ..how.clone() })?;
     }
@@ -50,6 +64,9 @@ fn tell(context: &mut Context<'_>, args: &ExplainArgs) -> Result<Exit, Halt> {
     let has_failed = played.exit() != Exit::Pass && case.recorded.is_none();
     let next = if has_failed && super::called::is_test() {
         "See it again. With --verbose it shows every line; `report` in place of `run` draws it:"
+    } else if has_failed && case.drill.inspected().is_some() {
+        "See it again. In place of `run`, `report` draws it, `look` opens a shell or writes a core file at any moment, and \
+         `explain --on NODE --from TIME` tells every line:"
     } else if has_failed {
         "See it again. With --verbose it shows every line; `firedrill report` with the same options draws it:"
     } else {

@@ -31,6 +31,7 @@ mod fuzz;
 mod init;
 mod json;
 mod list;
+mod look;
 mod merge;
 mod options;
 mod pace;

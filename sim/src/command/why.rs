@@ -26,6 +26,8 @@ const EFFORTS: [(u16, u16); 3] = [(40, 50), (8, 40), (4, 30)];
 const MOMENTS_OF_SEARCH: u32 = 30;
 /// How long people wait for an answer, unless they ask for more.
 const PATIENCE: Duration = Duration::from_secs(90);
+/// The curves of programs rarely fit into that, and which steps they need is known long before.
+const BUDGET_OF_PROGRAMS: Duration = Duration::from_secs(50);
 /// A search that takes longer says so before it begins.
 const TAKES_ITS_TIME: Duration = Duration::from_secs(10);
 
@@ -128,7 +130,8 @@ pub(super) fn why(
     let case = context.case(file)?;
     args.report.iter().try_for_each(|to| files::writable(to))?;
     // Whoever names an effort wants the same answer on every machine.
-    let budget = budget.or((args.moments.is_none() && args.futures.is_none()).then_some(PATIENCE * 2));
+    let usual = if case.drill.inspected().is_some() { BUDGET_OF_PROGRAMS } else { PATIENCE * 2 };
+    let budget = budget.or((args.moments.is_none() && args.futures.is_none()).then_some(usual));
     let stop = context.stop.within(budget);
     let how = Play { trace: true, stop: stop.clone(), ..context.how(&case, seed) };
     let played = match context.play_steady(&case, "why", &how) {
@@ -148,6 +151,7 @@ pub(super) fn why(
     let Some(traced) = &played.outcome.traced else { return Ok(Exit::NothingRan) };
     let (drill, original) = traced.futures(&stop);
     let patience = budget.map_or(PATIENCE, |budget| budget / 2);
+    let needs = drill.needs();
     let why = match original.has_failed() {
         true => {
             let effort = args.effort(&*drill, patience, context.err)?;
@@ -156,7 +160,7 @@ pub(super) fn why(
                 let (meter, err) = &mut *meter.borrow_mut();
                 meter.tell(futures as u64, 0, *err);
             };
-            let why = crate::why::until(&*drill, &original, effort, &stop, &progress);
+            let why = crate::why::until(&*drill, (&original, needs), effort, &stop, &progress);
             meter.borrow().0.clear();
             why
         }

@@ -369,7 +369,7 @@ impl<'s, L: Levers> Conductor<'s, L> {
         let mut rng = self.seeds[ix.0].fork_index("firing", self.progress[ix.0].firings).rng();
         self.progress[ix.0].firings += 1;
         let action = self.settle(ix, &placed(&step.action, there), &mut rng);
-        if self.variation.leaves_out(ix, &action, now) {
+        if self.variation.leaves_out(ix, &action, now) && !self.levers.only_reveals(&action) {
             // It still marks its moment, for the steps after it and for expectations.
             self.variation.leave_out(ix, &action, self.cast(now));
         } else {

@@ -3,6 +3,7 @@
 //! Every [`System`] is a driver. So is an engine that owns its hosts and its network, such as turmoil.
 
 use std::collections::BTreeMap;
+use std::io::Write;
 use std::path::Path;
 use std::time::Duration;
 
@@ -11,10 +12,11 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::outcome::{Judged, Options};
-use super::play::{Unplayed, check, judge, roles};
+use super::play::{Unplayed, Unseen, check, inspect, judge, roles};
 use super::snapshot::{self, Snapshot};
 use crate::file::{Report, Resolver};
 use crate::fuzz::{Survey, drawn, spare};
+use crate::inspect::{Evidence, Look};
 use crate::scenario::{Scenario, Tuning, Vocabulary, is_for_programs};
 use crate::stop::Stop;
 use crate::system::{Apart, System, Words};
@@ -68,6 +70,20 @@ pub trait Driver: Clone + Send + Sync + 'static {
         _stop: &Stop,
     ) -> Option<Box<dyn Snapshot>> {
         None
+    }
+
+    /// Plays a scenario with a seed up to the moment of a look. What a command prints goes to the two streams.
+    ///
+    /// # Errors
+    /// Why there is nothing to see.
+    fn inspect(
+        &self,
+        _scenario: &Scenario,
+        _run: (u64, &Stop),
+        _look: &Look,
+        _streams: (&mut dyn Write, &mut dyn Write),
+    ) -> Result<Evidence, Unseen> {
+        Err(Unseen::Refused("only programs can be looked into".to_owned()))
     }
 
     /// The hosts that random drills must not end.
@@ -136,6 +152,16 @@ impl<S: System> Driver for S {
         stop: &Stop,
     ) -> Option<Box<dyn Snapshot>> {
         snapshot::take(self, scenario, options, at, stop)
+    }
+
+    fn inspect(
+        &self,
+        scenario: &Scenario,
+        run: (u64, &Stop),
+        look: &Look,
+        streams: (&mut dyn Write, &mut dyn Write),
+    ) -> Result<Evidence, Unseen> {
+        inspect(self, scenario, run, look, streams)
     }
 
     fn spared(&self, scenario: &Scenario) -> Vec<HostIx> {

@@ -72,6 +72,12 @@ pub trait Levers {
         false
     }
 
+    /// Whether a step can only show what another one has done. Futures keep it, or it would seem to decide the failure.
+    #[doc(hidden)]
+    fn only_reveals(&self, _action: &Action) -> bool {
+        false
+    }
+
     /// A step is about to act.
     fn fires(
         &mut self,

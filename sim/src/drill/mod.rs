@@ -55,7 +55,7 @@ pub use outcome::Judged;
 pub(crate) use outcome::{BOOTS, HAS_LEFT, IS_DOWN};
 pub use outcome::{Beliefs, Firing, Options, Outcome};
 #[doc(hidden)]
-pub use play::Unplayed;
+pub use play::{Unplayed, Unseen};
 pub use play::{check, is_outcome, run};
 pub(crate) use player::Player;
 pub(crate) use repeat::parting;

@@ -20,6 +20,17 @@ pub(crate) const BOOTS: &str = "boots";
 pub(crate) const IS_DOWN: &str = "is down";
 pub(crate) const HAS_LEFT: &str = "has left";
 
+impl Entry {
+    /// In a story of programs: whether one of them printed it, and not the simulation.
+    pub(crate) fn is_printed(&self) -> bool {
+        const OWN: [&str; 5] =
+            ["kernel: ", "the power loss undid", "exits with code", "is ended", "crashes: "];
+        self.kind == EntryKind::Event
+            && ![BOOTS, IS_DOWN, HAS_LEFT].contains(&&*self.text)
+            && !OWN.iter().any(|start| self.text.starts_with(start))
+    }
+}
+
 /// A step that fired.
 #[derive(Debug, Clone, Copy)]
 pub struct Firing {

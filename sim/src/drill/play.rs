@@ -2,6 +2,7 @@
 
 use std::any::Any;
 use std::cell::{Cell, RefCell};
+use std::io::Write;
 use std::panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind};
 use std::time::Duration;
 
@@ -15,6 +16,7 @@ use super::settings::Settings;
 use super::shared_boot::shared_luck;
 use super::simulated::{DISK, Simulated, judged};
 use crate::file::{Problems, Report};
+use crate::inspect::{Evidence, Inspector, Look, Moment};
 use crate::orchestrator::Phase;
 use crate::outcome::{EntryKind, Violation};
 use crate::say::time;
@@ -75,7 +77,7 @@ pub(super) fn judge<S: System>(
     stop: &Stop,
 ) -> Result<Judged, Unplayed> {
     let words = Words::of_system();
-    match Playing::begin(system, scenario, &words, options, stop, false)? {
+    match Playing::begin(system, scenario, &words, options, stop, Purpose::Verdict)? {
         Ok(playing) => playing.finish(),
         Err(panic) => {
             let outcome =
@@ -83,6 +85,52 @@ pub(super) fn judge<S: System>(
             Ok(Judged { void: own_panic::<S>(scenario, &outcome), ..Judged::of(scenario, outcome) })
         }
     }
+}
+
+/// Why a look gives nothing.
+#[derive(Debug)]
+pub enum Unseen {
+    /// The run does not get there.
+    Unplayed(Unplayed),
+    /// What is asked is not possible: why, and what to do.
+    Refused(String),
+}
+
+/// Plays a scenario up to the moment of a look, and does what that is for.
+pub(super) fn inspect<S: System>(
+    system: &S,
+    scenario: &Scenario,
+    (seed, stop): (u64, &Stop),
+    look: &Look,
+    (out, err): (&mut dyn Write, &mut dyn Write),
+) -> Result<Evidence, Unseen> {
+    let (words, options) =
+        (Words::of_system(), Options { seed: Some(seed), story: true, ..Options::default() });
+    let purpose = Purpose::Look(S::inspector(scenario, look).map_err(Unseen::Refused)?);
+    let panicked = |panic: Box<Violation>| {
+        Unseen::Refused(format!("the simulated machine has failed with {}", panic.fact))
+    };
+    let begun = Playing::begin(system, scenario, &words, options, stop, purpose).map_err(Unseen::Unplayed)?;
+    let mut playing = begun.map_err(panicked)?;
+    if playing.set_up.is_continue() {
+        playing.conductor.levers.hold_at(look.moment);
+    }
+    if look.moment != Moment::At(Instant::ZERO) {
+        let _ended = caught(|| playing.play_out(&mut Phases::of::<S>(scenario))).map_err(panicked)?;
+    }
+    let cluster = &mut playing.conductor.levers;
+    if cluster.is_stopped {
+        return Err(Unseen::Unplayed(Unplayed::Stopped(cluster.now())));
+    }
+    cluster.inspect(out, err).map_err(Unseen::Refused)
+}
+
+/// What a run is played for.
+pub(super) enum Purpose<S: System> {
+    Verdict,
+    /// It may be given other futures later on.
+    Snapshot,
+    Look(Box<dyn Inspector<S::Node>>),
 }
 
 /// A run that has begun.
@@ -105,14 +153,14 @@ fn limited<S: System>(options: Options, scenario: &Scenario) -> Options {
 }
 
 impl<'s, S: System> Playing<'s, S> {
-    /// Boots the nodes, of which one may panic. A run that `may_branch` can be given another future later on.
+    /// Boots the nodes, of which one may panic.
     pub(super) fn begin(
         system: &S,
         scenario: &'s Scenario,
         words: &'s Words<S>,
         options: Options,
         stop: &'s Stop,
-        may_branch: bool,
+        purpose: Purpose<S>,
     ) -> Result<Result<Self, Box<Violation>>, Unplayed> {
         let settings = Settings::new(scenario).map_err(Unplayed::Invalid)?;
         let _alone = S::alone();
@@ -120,13 +168,16 @@ impl<'s, S: System> Playing<'s, S> {
         // Only programs share their luck. To another system the key `shared_boot` may mean anything.
         let shared = S::in_a_copy().and(shared_luck(scenario, own));
         let mut seed = Branch::seed(options.branch, shared.map_or(own, |(_, first)| first));
-        if options.branch.is_none() && (shared.is_some() || may_branch) {
+        if options.branch.is_none() && (shared.is_some() || matches!(purpose, Purpose::Snapshot)) {
             seed = seed.branchable();
         }
         let options = limited::<S>(options, scenario);
         let parts_at = shared.map(|(until, _)| Instant::ZERO.after(until));
         Ok(caught(|| {
             let mut cluster = Simulated::new(system, scenario, settings, words, &seed, options, stop);
+            if let Purpose::Look(inspector) = purpose {
+                cluster.hold.inspector = Some(inspector);
+            }
             let set_up = cluster.set_up();
             let mut conductor = Conductor::new(Script::of(scenario, DISK), &seed.fork("drill"), cluster)
                 .branching(options.branch);
@@ -170,14 +221,16 @@ impl<'s, S: System> Playing<'s, S> {
         run_to(until)
     }
 
+    fn play_out(&mut self, phases: &mut Phases) -> Run {
+        self.run_to(Instant::ZERO.after(self.scenario.time_limit))?;
+        after_the_drill(&mut self.conductor, phases)
+    }
+
     /// Plays the rest, and judges the run.
     pub(super) fn finish(mut self) -> Result<Judged, Unplayed> {
         let scenario = self.scenario;
-        let mut phases = Phases { within: recovers_within::<S>(scenario), ..Phases::default() };
-        let played = caught(|| {
-            self.run_to(Instant::ZERO.after(scenario.time_limit))?;
-            after_the_drill(&mut self.conductor, &mut phases)
-        });
+        let mut phases = Phases::of::<S>(scenario);
+        let played = caught(|| self.play_out(&mut phases));
         let cluster = &mut self.conductor.levers;
         if let Err(panic) = played {
             cluster.panicked(*panic);
@@ -250,6 +303,12 @@ fn caught<T>(action: impl FnOnce() -> T) -> Result<T, Box<Violation>> {
 /// ends, and the next one has to have time to answer.
 fn recovers_within<S: System>(scenario: &Scenario) -> Duration {
     scenario.settle_within.unwrap_or_else(S::settles_within).max(scenario.clients.patience * 2)
+}
+
+impl Phases {
+    fn of<S: System>(scenario: &Scenario) -> Self {
+        Self { within: recovers_within::<S>(scenario), ..Self::default() }
+    }
 }
 
 /// More inputs than a cluster that comes to rest ever handles.

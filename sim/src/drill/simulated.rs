@@ -37,11 +37,13 @@ use crate::system::{About, Boot, Cluster, Invariant, Invariants, System, When, W
 mod at_boot;
 mod basis;
 mod clients;
+mod held;
 mod inside;
 mod judged;
 mod stack;
 
 use self::at_boot::AtBoot;
+use self::held::Hold;
 pub(super) use self::judged::judged;
 
 /// A good disk. A write takes longer than a message, as on most machines, so a process can die after one and before the other.
@@ -107,6 +109,7 @@ pub(super) struct Simulated<'s, S: System> {
     stop: &'s Stop,
     /// Whether that has ended the run.
     pub(super) is_stopped: bool,
+    pub(super) hold: Hold<S>,
 }
 
 impl<'s, S: System> Simulated<'s, S> {
@@ -211,6 +214,7 @@ impl<'s, S: System> Simulated<'s, S> {
             kinder: None,
             stop,
             is_stopped: false,
+            hold: Hold::default(),
         }
     }
 
@@ -281,7 +285,7 @@ impl<'s, S: System> Simulated<'s, S> {
         self.is_stopped |= self.stop.is_due_at_turn(self.watch.inputs);
         let is_over =
             self.is_stopped || self.events.violation.is_some() || !self.settings.problems.is_empty();
-        if is_over { Run::Break(()) } else { Run::Continue(()) }
+        if is_over || self.hold.is_reached { Run::Break(()) } else { Run::Continue(()) }
     }
 
     fn answered(&mut self, host: HostIx, id: RequestId, reply: Reply, taken: bool) {
@@ -440,7 +444,12 @@ impl<S: System> Levers for Simulated<'_, S> {
 
     fn run_until(&mut self, until: Instant) {
         let until = self.calls.advance(self.now()).map_or(until, |from| from.min(until));
-        self.sim.run_until(self.origin.after(until.since(Instant::ZERO)), &mut self.watch);
+        self.hold.pass_time(self.now());
+        if !self.hold.is_reached {
+            self.sim
+                .run_until(self.origin.after(self.hold.limit(until).since(Instant::ZERO)), &mut self.watch);
+            self.hold.pass_time(self.now());
+        }
     }
 
     fn look(&mut self, agenda: &mut Agenda<Turn>) -> Run {
@@ -492,6 +501,12 @@ impl<S: System> Levers for Simulated<'_, S> {
         self.scenario.is_stack() && !self.settings.stack.admits(action.verb.name, host)
     }
 
+    fn only_reveals(&self, action: &Action) -> bool {
+        S::in_a_copy().is_some()
+            && action.is_plain_restart()
+            && action.args.named().all(|host| self.sim.machine(host).is_none())
+    }
+
     fn spares_links(&self, action: &Action, host: HostIx) -> bool {
         self.settings.stack.keeps_links(action.verb.name, host)
     }
@@ -503,6 +518,10 @@ impl<S: System> Levers for Simulated<'_, S> {
         text: &dyn Fn() -> String,
         _agenda: &mut Agenda<Turn>,
     ) {
+        self.hold.before(step);
+        if self.hold.is_reached {
+            return;
+        }
         self.settings.lay_over(&action.args);
         self.roles.clear();
         self.await_stopping(step);
@@ -515,7 +534,9 @@ impl<S: System> Levers for Simulated<'_, S> {
     }
 
     fn apply(&mut self, fault: Fault, _agenda: &mut Agenda<Turn>) -> Trace {
-        if let Fault::Start { host, .. } = fault {
+        if self.hold.is_reached {
+            return Trace::Acted(false);
+        } else if let Fault::Start { host, .. } = fault {
             self.booted[host.0] = true;
             self.note_unstopped(host);
             self.stopping.remove(&host);
@@ -529,6 +550,9 @@ impl<S: System> Levers for Simulated<'_, S> {
 
     /// Asks nodes something by a verb of the system's own. Whether anybody was there to be asked.
     fn own(&mut self, action: &Action, token: Token, _agenda: &mut Agenda<Turn>) -> Vec<Trace> {
+        if self.hold.is_reached {
+            return Vec::new();
+        }
         let asked = self.words.requests.iter().find(|(name, _)| *name == action.verb.name);
         let Some((_, request)) = asked else { return self.begin_inside(action, token) };
         let args = &action.args;

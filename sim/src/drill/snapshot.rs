@@ -7,7 +7,7 @@ use std::time::Duration;
 use firedrill_world::Instant;
 
 use super::outcome::{Judged, Options};
-use super::play::Playing;
+use super::play::{Playing, Purpose};
 use super::shared_boot::{shared_boot, shared_luck};
 use crate::scenario::{Breakpoint, Scenario, Start, Step, Window, earliest_with_breakpoints};
 use crate::stop::Stop;
@@ -49,7 +49,7 @@ pub(super) fn take<S: System>(
     // A run borrows these. They are a few kilobytes, and campaigns take their snapshots in processes that soon end.
     let (scenario, words, stop) = &*Box::leak(Box::new((scenario.clone(), Words::of_system(), stop.clone())));
     let mut playing =
-        Playing::begin(system, scenario, words, Options { branch: None, ..options }, stop, true)
+        Playing::begin(system, scenario, words, Options { branch: None, ..options }, stop, Purpose::Snapshot)
             .ok()?
             .ok()?;
     let is_held = playing.hold_at(Instant::ZERO.after(at));

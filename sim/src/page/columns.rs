@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use super::legend::Shown;
+use super::programs::Programs;
 use super::summary::Summary;
 use super::thin::Thinned;
 use super::trace::{Band, Chart as Numbers, Fate, Message, Span, Trace};
@@ -33,6 +34,8 @@ pub(super) struct Data<'a> {
     /// Where frames are complete; everywhere when empty.
     complete: &'a [(u64, u64)],
     left_out: LeftOut,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) programs: Option<&'a Programs<'a>>,
 }
 
 #[derive(Debug, Serialize)]
@@ -189,12 +192,13 @@ impl<'a> Data<'a> {
             texts: texts.all,
             complete: &thinned.windows,
             left_out: LeftOut { messages: thinned.messages - trace.messages.len(), marks: thinned.marks },
+            programs: None,
         }
     }
 }
 
 /// Each time as what it is more than the one before.
-fn differences(times: impl Iterator<Item = u64>) -> Vec<u64> {
+pub(super) fn differences(times: impl Iterator<Item = u64>) -> Vec<u64> {
     let mut before = 0;
     times.map(|at| at - std::mem::replace(&mut before, at)).collect()
 }

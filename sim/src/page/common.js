@@ -55,6 +55,12 @@ function size(bytes) {
   return `${(bytes / 1e9).toFixed(1)} GB`;
 }
 
+/** The two facts of a failure. A rule that is its own contradiction stands above them already. */
+function contradiction({ invariant, fact, contradiction: but }) {
+  if (but === invariant || but.includes(`"${invariant}"`)) return make("p", { class: "one" }, fact);
+  return make("div", { class: "two" }, make("p", {}, fact), make("span", {}, "but"), make("p", {}, but));
+}
+
 /** The switch between light and dark; until it is used, the page follows the system. Who draws listens for changes. */
 function themeSwitch(changed = () => {}) {
   const isDark = () => {

@@ -40,9 +40,11 @@ function layout(pen) {
   const tall = Math.max(lanes.length > 24 ? 14 : 26, Math.min(84, 470 / lanes.length));
   const rows = lanes.map((_, index) => ({ top: top + index * tall, height: tall, middle: top + (index + (tall > 44 ? 0.52 : 0.5)) * tall }));
   top += lanes.length * tall + 4;
+  const clientTop = top;
+  top += clientsHeight;
   const checkTop = top;
   if (data.expectations.length) top += CHECK_ROW;
-  placed = { width: view.width, faults, faultTop, reignTop, rows, tall, checkTop, axisTop: top, height: top + AXIS_ROW };
+  placed = { width: view.width, faults, faultTop, reignTop, rows, tall, clientTop, checkTop, axisTop: top, height: top + AXIS_ROW };
   return placed;
 }
 
@@ -93,6 +95,7 @@ function drawNames(pen, place) {
   pen.fillStyle = colour("--soft");
   if (reigns.length) pen.fillText(LEADS.title, 12, place.reignTop + REIGN_ROW / 2);
   if (place.faults.length) pen.fillText("faults", 12, place.faultTop + FAULT_ROW / 2);
+  if (clientsHeight) pen.fillText("clients", 12, place.clientTop + 9);
   if (data.expectations.length) pen.fillText("expected", 12, place.checkTop + CHECK_ROW / 2);
 }
 
@@ -310,7 +313,8 @@ const forfeited = (mark) => (mark.kind === LEADS?.act ? /giving up (\d+)/.exec(m
 
 /** What stands beside a sign. */
 function labelOf(mark) {
-  if (mark.kind === "boot" && mark.at === 0) return "";
+  // The lanes of programs have the fault itself there.
+  if (programs || (mark.kind === "boot" && mark.at === 0)) return "";
   const lost = forfeited(mark);
   if (lost) return `gives up ${count(lost)}`;
   if (mark.kind === "boot") return nodes[mark.lane].bands[0]?.from_us < mark.at ? "back" : "joins";

@@ -1,4 +1,4 @@
-//! One HTML file that shows one run: no network, no other file, under 2 MB. And the same run [for other tools](Drawing).
+//! One HTML file that shows one run: no network, no other file, under 2 MB beside the log of programs. And the same run [for other tools](Drawing).
 //!
 //! Here the run becomes data; everything that is seen of it is drawn by the scripts beside this file, in the browser.
 //! Lists of many things go as columns, times as differences, and texts once each: that is a third of the size.
@@ -11,6 +11,7 @@ mod html;
 mod legend;
 mod mermaid;
 mod perfetto;
+mod programs;
 mod render;
 mod run;
 mod summary;
@@ -20,7 +21,8 @@ pub mod trace;
 pub use drawing::Drawing;
 pub use html::{COMMON, html};
 pub use legend::{Frames, Leads, Legend, Sign};
+pub(crate) use programs::{Line, LineKind, Programs};
 pub use render::page;
 pub use run::{draw, of_run};
-pub(crate) use run::{legend, of_failure, trace as trace_of};
+pub(crate) use run::{legend, of_system, trace as trace_of};
 pub use summary::{Believed, Explanation, Summary};

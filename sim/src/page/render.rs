@@ -3,6 +3,7 @@
 use super::columns::{Data, strips};
 use super::html::{COMMON, html};
 use super::legend::Legend;
+use super::programs::Programs;
 use super::summary::Summary;
 use super::thin::{failures, thin};
 use super::trace::Trace;
@@ -19,15 +20,27 @@ const RUN: &[&str] = &[
     include_str!("details.js"),
     include_str!("search.js"),
     include_str!("why.js"),
+    include_str!("programs.js"),
+    include_str!("log.js"),
     include_str!("run.js"),
 ];
 
 /// The page of one run.
-pub fn page(mut trace: Trace, legend: &Legend, run: &Summary<'_>) -> String {
+pub fn page(trace: Trace, legend: &Legend, run: &Summary<'_>) -> String {
+    page_with(trace, legend, run, None)
+}
+
+pub(super) fn page_with(
+    mut trace: Trace,
+    legend: &Legend,
+    run: &Summary<'_>,
+    programs: Option<&Programs<'_>>,
+) -> String {
     let strips = strips(&trace);
     let mut moments = failures(run.expectations, run.violation);
     moments.extend(run.why.iter().flat_map(|explained| &explained.why.jumps).map(|jump| jump.before.at_us));
     let thinned = thin(&mut trace, &moments);
-    let data = Data::new(&trace, strips, &thinned, run, legend.into());
+    let mut data = Data::new(&trace, strips, &thinned, run, legend.into());
+    data.programs = programs;
     html(run.name, &data, &[&[COMMON], RUN].concat())
 }

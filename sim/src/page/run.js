@@ -18,6 +18,8 @@ function drawDiagram() {
   lanes.forEach((lane) => drawLife(pen, place, lane));
   drawHandovers(pen, place);
   drawReigns(pen, place);
+  drawPrograms(pen, place);
+  drawFoundLines(pen, place);
   drawMarks(pen, place);
   drawChecks(pen, place);
   drawViolation(pen, place);
@@ -142,7 +144,7 @@ const keys = {
   n: () => step(1),
   p: () => step(-1),
   t: () => document.getElementById("theme").click(),
-  "/": () => searchBox.focus(),
+  "/": () => (programs ? logSearch : searchBox).focus(),
   Escape: () => { view.pinned = null; tell(null); repaint(); },
 };
 addEventListener("keydown", (event) => {
@@ -177,7 +179,7 @@ function filters() {
     return found ? [chip(`${group === "rows" ? "rows" : group}`, name, found, `Events: ${name}`)] : [];
   });
   const titled = (title, chips) => (chips.length ? [make("small", {}, title), ...chips] : []);
-  return make("div", { class: "bar" }, titled("frames", kinds), titled("events", events), make("div", { class: "search" }, searchBox, results));
+  return make("div", { class: "bar" }, titled("frames", kinds), titled("events", events), programs ? null : make("div", { class: "search" }, searchBox, results));
 }
 
 function broken() {
@@ -185,7 +187,7 @@ function broken() {
   if (!violation) return null;
   return make("section", { class: "broken" },
     make("h2", {}, `${violation.invariant}`),
-    make("div", { class: "two" }, make("p", {}, violation.fact), make("span", {}, "but"), make("p", {}, violation.contradiction)),
+    contradiction(violation),
     make("small", {}, `${violation.oracle}, at `, make("button", { click: () => goTo(violation.at_us, end / 8) }, moment(violation.at_us)),
       violation.nodes.length ? `, ${violation.nodes.join(", ")}` : "", violation.source ? ` · ${violation.source}` : ""));
 }
@@ -222,8 +224,8 @@ function checks() {
     make("ul", {}, data.expectations.map(item), run.unfired.map((text) => make("li", { class: "bad" }, make("span", {}, "✗"), make("time"), `never came: ${text}`))));
 }
 
-document.body.append(make("main", {}, header(), facts(), broken(), whySummary(), filters(),
-  make("div", { class: "sheet" }, overview, curveSheet, diagram), note, story(), jumpList(),
+document.body.append(make("main", {}, header(), facts(), broken(), causeCards(), whySummary(), filters(),
+  make("div", { class: "sheet" }, overview, curveSheet, diagram), note, logPane(), story(), jumpList(),
   make("div", { class: "charts" }, chartSheets), checks(),
   make("p", { class: "again" }, "Run it again: ", make("code", {}, run.reproduce), make("br"), "digest ", make("code", {}, run.digest))), tip);
 painters.push(drawDiagram, drawOverview, drawCurve, () => charts.forEach(drawChart));

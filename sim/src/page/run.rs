@@ -2,10 +2,12 @@
 
 use super::drawing::Drawing;
 use super::legend::Legend;
-use super::render::page;
+use super::programs::Programs;
+use super::render::page_with;
 use super::summary::{Explanation, Summary};
 use super::trace::{Band, DOWN, Fate, Lane, Mark, Message, Span, Trace};
 use crate::drill::{Firing, Outcome, words};
+use crate::outcome::{Entry, EntryKind};
 use crate::scenario::Scenario;
 
 /// Firings that are drawn: a step may fire after every answer.
@@ -19,18 +21,21 @@ pub(crate) fn legend() -> Legend {
 /// The page of a run that was played with [`Options::story`](crate::drill::Options) and `trace`. `reproduce` is the command that
 /// shows it again.
 pub fn of_run(scenario: &Scenario, outcome: &Outcome, reproduce: &str) -> String {
-    summarised(scenario, outcome, reproduce, |summary| page(trace(scenario, outcome), &legend(), summary))
+    of_system(scenario, outcome, reproduce, None, None)
 }
 
-/// The same with the chance of failure over time, and how it came to that failure.
-pub(crate) fn of_failure(
+/// The same with the chance of failure over time, or with what is known of programs.
+pub(crate) fn of_system(
     scenario: &Scenario,
     outcome: &Outcome,
     reproduce: &str,
-    why: &Explanation,
+    why: Option<&Explanation>,
+    programs: Option<&Programs<'_>>,
 ) -> String {
+    // What programs print has a pane of its own.
+    let trace = trace_with(scenario, outcome, |entry| programs.is_none() || !entry.is_printed());
     summarised(scenario, outcome, reproduce, |summary| {
-        page(trace(scenario, outcome), &legend(), &Summary { why: Some(why), ..*summary })
+        page_with(trace, &legend(), &Summary { why, ..*summary }, programs)
     })
 }
 
@@ -77,9 +82,13 @@ fn summarised(
 
 /// What can be drawn of a run that was played with `trace`.
 pub(crate) fn trace(scenario: &Scenario, outcome: &Outcome) -> Trace {
+    trace_with(scenario, outcome, |_| true)
+}
+
+fn trace_with(scenario: &Scenario, outcome: &Outcome, is_marked: impl Fn(&Entry) -> bool) -> Trace {
     let end_us = outcome.end.as_micros();
     let place = |name: &str| scenario.hosts.iter().position(|host| host.name == name);
-    let marks = outcome.story.iter().filter_map(|entry| {
+    let marks = outcome.story.iter().filter(|entry| is_marked(entry)).filter_map(|entry| {
         let lane = place(entry.node.as_deref()?)?;
         let kind = match entry.text.as_str() {
             crate::drill::BOOTS => "boot",
@@ -151,6 +160,10 @@ fn bands(marks: &[Mark], lane: usize, end_us: u64) -> Vec<Band> {
 /// Every step that fired, for as long as it stood.
 fn spans(scenario: &Scenario, outcome: &Outcome) -> Vec<Span> {
     let limit_us = outcome.drill_end.map_or(outcome.end, |end| end).as_micros();
+    let mut told = outcome
+        .story
+        .iter()
+        .filter(|entry| entry.kind == EntryKind::Fault && !entry.text.starts_with("end of "));
     let span = |Firing { step, at, .. }: &Firing| {
         let (step, from_us) = (&scenario.steps[step.0], at.as_micros());
         let until_us = match step.lasts {
@@ -158,12 +171,27 @@ fn spans(scenario: &Scenario, outcome: &Outcome) -> Vec<Span> {
             None if step.action.verb.lasts() => limit_us,
             None => from_us,
         };
+        let (mut text, mut lanes) = (
+            words::action(scenario, &step.action),
+            Vec::from_iter(step.action.args.named().map(|host| host.0)),
+        );
+        let told = told.next().filter(|entry| entry.at_us == from_us);
+        // Only the story knows whom `primary` or `there` has meant.
+        if let Some(entry) =
+            told.filter(|_| step.action.args.targets().any(|target| target.symbol().is_some()))
+        {
+            let before_command = entry.text.split(": ").next().unwrap_or_default();
+            let is_named = |lane: &usize| {
+                before_command.split([' ', ',', '[', ']']).any(|word| word == scenario.hosts[*lane].name)
+            };
+            (text, lanes) = (entry.text.clone(), (0..scenario.hosts.len()).filter(is_named).collect());
+        }
         Span {
             from_us,
             until_us: until_us.min(limit_us),
-            text: words::action(scenario, &step.action),
+            text,
             verb: step.action.verb.name.to_owned(),
-            lanes: step.action.args.named().map(|host| host.0).collect(),
+            lanes,
             momentary: !step.action.verb.lasts(),
         }
     };

@@ -47,6 +47,11 @@ impl Action {
         self.verb.name == verb
     }
 
+    /// Whether it starts hosts again just as they were.
+    pub(crate) fn is_plain_restart(&self) -> bool {
+        self.is("restart") && self.args.0.keys().all(|key| *key == "target")
+    }
+
     /// As a story says it: `partition [a] [b, c]`.
     pub fn say<'n>(&self, name: impl Fn(HostIx) -> &'n str) -> String {
         let target = |target: &Target| match target {

@@ -1,24 +1,29 @@
 //! A scenario of a system, as the command plays, explains and shrinks it.
 
+use std::io::Write;
 use std::sync::Arc;
 use std::time::Duration;
 
 use firedrill_world::{Instant, micros};
 
+use super::cause::Cause;
 use super::kinder::with_kinder_setting;
 use super::outcome::{head, outcome};
-use super::story;
-use crate::backend::{Drill, Ended, Halt, Head, Outcome, Play, Shrink, Shrunk, Size, Story, Traced};
-use crate::clients::{Call, Operation};
-use crate::drill::{self, Branch, Driver, Judged, Options, Player, Unplayed, words};
+use super::{needs, story};
+use crate::backend::{
+    Drill, Ended, Halt, Head, Inspected, Outcome, Play, Shrink, Shrunk, Size, Story, Traced,
+};
+use crate::clients::{self, Call, Operation};
+use crate::drill::{self, Branch, Driver, Judged, Options, Player, Unplayed, Unseen, words};
+use crate::inspect::{Evidence, Look};
 use crate::page::trace::Trace;
 use crate::page::{self, Drawing, Legend};
 use crate::say::seconds;
-use crate::scenario::Scenario;
+use crate::scenario::{Scenario, StepIx};
 use crate::shrink::{ShrinkLimits, search};
 use crate::stop::Stop;
 use crate::system::Apart;
-use crate::why::{Event, EventKind, Replay, Run, Why};
+use crate::why::{Event, EventKind, Needs, Replay, Run, Why};
 
 /// A valid scenario and its system.
 #[derive(Clone)]
@@ -80,6 +85,7 @@ impl<S: Driver> Drill for Loaded<S> {
             legend: page::legend(),
             drill: self.clone(),
             run: judged.outcome.clone(),
+            history: judged.history.entries.clone(),
         });
         let files = if play.record { S::files_of_last_run() } else { Default::default() };
         let kinder = with_kinder_setting(&self.system, &self.scenario, &judged, &play.stop);
@@ -91,7 +97,7 @@ impl<S: Driver> Drill for Loaded<S> {
     fn explain(&self, play: &Play) -> Result<(Outcome, Story), Halt> {
         let judged =
             self.system.judge(&self.scenario, Options { seed: play.seed, ..Options::TOLD }, &play.stop)?;
-        let story = story::story(self.system.clone(), Arc::clone(&self.scenario), &judged);
+        let story = story::story(self.system.clone(), Arc::clone(&self.scenario), &judged, play);
         let kinder = with_kinder_setting(&self.system, &self.scenario, &judged, &play.stop);
         let mut outcome = outcome(&self.scenario, S::ENGINE, judged);
         outcome.basis.with_setting = kinder;
@@ -143,12 +149,37 @@ impl<S: Driver> Drill for Loaded<S> {
         let drill = Arc::new(Self::new(self.system.clone(), small));
         Ok(Some(Shrunk { drill, text, flags: String::new(), runs: shrunk.runs, ended }))
     }
+
+    fn inspected(&self) -> Option<&dyn Inspected> {
+        S::isolation().map(|_| self as _)
+    }
+}
+
+impl<S: Driver> Inspected for Loaded<S> {
+    fn step(&self, id: &str) -> Option<StepIx> {
+        self.scenario.steps.iter().position(|step| step.id.as_deref() == Some(id)).map(StepIx)
+    }
+
+    fn look(
+        &self,
+        play: &Play,
+        look: &Look,
+        out: &mut dyn Write,
+        err: &mut dyn Write,
+    ) -> Result<Evidence, Halt> {
+        let run = (play.seed.unwrap_or(self.scenario.seed), &play.stop);
+        self.system.inspect(&self.scenario, run, look, (out, err)).map_err(|unseen| match unseen {
+            Unseen::Unplayed(unplayed) => unplayed.into(),
+            Unseen::Refused(why) => why.into(),
+        })
+    }
 }
 
 /// A run that was traced.
 struct Seen<S> {
     drill: Loaded<S>,
     run: drill::Outcome,
+    history: Vec<clients::Entry>,
     trace: Trace,
     legend: Legend,
 }
@@ -160,10 +191,10 @@ impl<S: Driver> Traced for Seen<S> {
 
     fn page(&self, reproduce: &str, why: Option<Why>) -> String {
         let (scenario, run) = (&*self.drill.scenario, &self.run);
-        match why {
-            Some(why) => page::of_failure(scenario, run, reproduce, &story::explanation(scenario, run, why)),
-            None => page::of_run(scenario, run, reproduce),
-        }
+        let why = why.map(|why| story::explanation(scenario, run, why));
+        let cause = Cause::of(&self.drill.system, scenario, (run, &self.history), &Stop::default());
+        let programs = cause.as_ref().map(|cause| cause.page(scenario, &run.story, &self.history));
+        page::of_system(scenario, run, reproduce, why.as_ref(), programs.as_ref())
     }
 
     fn draw(&self, drawing: Drawing) -> String {
@@ -172,11 +203,13 @@ impl<S: Driver> Traced for Seen<S> {
 
     fn futures(&self, stop: &Stop) -> (Box<dyn Replay + '_>, Run) {
         let Loaded { system, scenario } = &self.drill;
-        let futures = Futures { system, scenario, seed: self.run.seed, stop: stop.clone() };
+        let mut futures =
+            Futures { system, scenario, seed: self.run.seed, stop: stop.clone(), original: None };
         // The moments of timers and disks are in the marks.
         let marked =
             system.judge(scenario, Options { seed: Some(self.run.seed), marks: true, ..Options::TOLD }, stop);
         let original = futures.run(marked.as_ref().map_or(&self.run, |marked| &marked.outcome), true);
+        futures.original = marked.ok();
         (Box::new(futures), original)
     }
 }
@@ -187,6 +220,7 @@ struct Futures<'a, S> {
     scenario: &'a Scenario,
     seed: u64,
     stop: Stop,
+    original: Option<Judged>,
 }
 
 impl<S: Driver> Futures<'_, S> {
@@ -252,6 +286,11 @@ impl<S: Driver> Replay for Futures<'_, S> {
                 .ok()?
         };
         branches.iter().map(play).collect()
+    }
+
+    fn needs(&self) -> Option<Needs> {
+        S::isolation()
+            .and_then(|_| needs::needs(self.system, self.scenario, self.original.as_ref()?, &self.stop))
     }
 
     fn apart(&self) -> Option<Apart> {

@@ -1,10 +1,13 @@
 //! The back end of every [`Driver`](crate::drill::Driver): state machines, programs on the simulated machine, and tests.
 
 mod backend;
+mod cause;
 mod draws;
 mod drill;
 mod kinder;
 mod list;
+mod log;
+mod needs;
 mod outcome;
 mod story;
 

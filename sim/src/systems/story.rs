@@ -8,7 +8,9 @@ use firedrill_world::HostIx;
 use serde::Serialize;
 use serde_json::{Map, json};
 
-use crate::backend::Story;
+use super::cause::Cause;
+use super::log;
+use crate::backend::{Focus, Play, Story};
 use crate::clients::{self, Answer, Call, Operation};
 use crate::drill::{BOOTS, Beliefs, Driver, HAS_LEFT, IS_DOWN, Judged, Options, Outcome, Player, words};
 use crate::identity::is_named_by_user;
@@ -18,11 +20,16 @@ use crate::say::{counted, seconds};
 use crate::scenario::{Action, Host, Scenario, Start, Target, VERBS, without_steps};
 use crate::shrink::Wanted;
 use crate::stop::Stop;
-use crate::terminal::{self, timeline};
+use crate::terminal::{self, processes, timeline, wrap};
 use crate::why::Why;
 
 /// Reports of nodes that are shown: the last ones.
 const STORY_MAX: usize = 60;
+/// Of the lines that a passing run does not print, the first ones and the last ones.
+const UNUSUAL_MAX: usize = 16;
+/// Frames of a thread that waits, and the processes whose threads are shown.
+const FRAMES_MAX: usize = 8;
+const PROCESSES_MAX: usize = 6;
 /// Calls of clients that are shown.
 const CALLS_MAX: usize = 12;
 /// Steps, and events, that the page of `why` lists. Its lanes have the others.
@@ -87,11 +94,29 @@ struct Takes {
     other_seeds_that_fail: usize,
 }
 
-pub(super) fn story<S: Driver>(system: S, scenario: Arc<Scenario>, judged: &Judged) -> Story {
+pub(super) fn story<S: Driver>(system: S, scenario: Arc<Scenario>, judged: &Judged, play: &Play) -> Story {
     let outcome = &judged.outcome;
     let at_us = outcome.violation.as_ref().map_or(outcome.end.as_micros(), |broken| broken.at_us);
     let (beliefs, (key, calls)) = (beliefs(&scenario, outcome, at_us), calls(&scenario, outcome));
-    let mut chain = happened(outcome, at_us);
+    let mut fields =
+        Map::from_iter([("beliefs".to_owned(), json!(beliefs)), ("calls".to_owned(), json!(calls))]);
+    if let Some(Focus { nodes, times_us }) = &play.focus {
+        let mut lines = matters(&outcome.story, nodes, *times_us.end());
+        lines.retain(|entry| times_us.contains(&entry.at_us));
+        fields.insert("timeline".to_owned(), json!(lines));
+        let title = if lines.is_empty() { "Nothing happened there and then" } else { "What happened" };
+        return Story { text: section(title, &lines), has_verdict: false, fields, more: None };
+    }
+    let cause = Cause::of(&system, &scenario, (outcome, &judged.history.entries), &play.stop);
+    let mut text = cause.as_ref().map(tell_cause).unwrap_or_default();
+    let mut chain = match &cause {
+        Some(cause) => log::telling(
+            &matters(&outcome.story, &[], at_us),
+            outcome.violation.as_ref(),
+            &cause.evidence.probes,
+        ),
+        None => happened(outcome, at_us),
+    };
     let mut surplus =
         chain.iter().filter(|entry| entry.kind == EntryKind::Event).count().saturating_sub(STORY_MAX);
     let earlier = if surplus > 0 {
@@ -102,11 +127,10 @@ pub(super) fn story<S: Driver>(system: S, scenario: Arc<Scenario>, judged: &Judg
     chain.retain(|entry| {
         entry.kind != EntryKind::Event || surplus.checked_sub(1).inspect(|left| surplus = *left).is_none()
     });
-    let lines = fmt::from_fn(|f| timeline::lines(f, &chain, timeline::Fold::Never, terminal::cells()));
-    let mut text = format!("\n  How it came to this{earlier}\n{lines}");
+    text += &section(&format!("How it came to this{earlier}"), &chain);
     tell_beliefs(&beliefs, at_us, &mut text);
     tell_calls(key, &calls, &mut text);
-    let fields = Map::from_iter([("beliefs".to_owned(), json!(beliefs)), ("calls".to_owned(), json!(calls))]);
+    fields.extend(cause.map(|cause| ("cause".to_owned(), json!(cause))));
     let (wanted, seed) = (Wanted::of(&scenario, judged).filter(|_| judged.void.is_none()), outcome.seed);
     let more = move |stop: &Stop| {
         let takes = wanted.map(|wanted| what_it_takes(&system, &scenario, (&wanted, seed), stop));
@@ -116,6 +140,37 @@ pub(super) fn story<S: Driver>(system: S, scenario: Arc<Scenario>, judged: &Judg
         )
     };
     Story { text, has_verdict: false, fields, more: Some(Box::new(more)) }
+}
+
+fn section(title: &str, entries: &[Entry]) -> String {
+    let lines = fmt::from_fn(|f| timeline::lines(f, entries, timeline::Fold::Never, terminal::cells()));
+    format!("\n  {}\n{lines}", wrap::hanging(title, 2, terminal::cells()))
+}
+
+fn tell_cause(Cause { losses, crashes, waits, silence, compared_with, unusual, .. }: &Cause) -> String {
+    let cells = terminal::cells();
+    let mut text = processes::told(crashes, usize::MAX, cells);
+    for loss in losses {
+        text +=
+            &section(&format!("What {} lost of {}", loss.node, crate::inert::line(&loss.path)), &loss.story);
+    }
+    text.extend(silence.iter().map(|silence| section(silence, &[])));
+    if let Some(passing) = compared_with.as_ref().filter(|_| !unusual.is_empty()) {
+        let (first, later) = unusual.split_at(unusual.len().min(UNUSUAL_MAX / 2));
+        let middle = unusual.len().saturating_sub(UNUSUAL_MAX);
+        let lines = [first, &later[middle..]].concat();
+        let more = if middle > 0 { format!(" ({middle} more in the middle)") } else { String::new() };
+        text += &section(
+            &format!("The drill passes {passing}, and does not print these lines then{more}"),
+            &lines,
+        );
+    }
+    text += &processes::told(waits.iter().take(PROCESSES_MAX), FRAMES_MAX, cells);
+    if waits.len() > PROCESSES_MAX {
+        text +=
+            &section(&format!("`look` shows these and {} more in full.", waits.len() - PROCESSES_MAX), &[]);
+    }
+    text
 }
 
 /// An answer of `why`, with the end of the story for its page.
@@ -241,10 +296,11 @@ fn tell_beliefs(beliefs: &[Held<'_>], at_us: u64, text: &mut String) {
     }
     // Writing to a string never fails.
     let _ = writeln!(text, "\n  What nodes believed at {} s", seconds(at_us));
+    let width = beliefs.iter().map(|held| held.node.chars().count()).fold(6, usize::max);
     for of_node in beliefs.chunk_by(|one, next| one.node == next.node) {
         for (ix, Held { node, subject, belief, since_us }) in of_node.iter().enumerate() {
             let name = if ix == 0 { node } else { "" };
-            let _ = writeln!(text, "    {name:<6} {subject} {belief}, since {} s", seconds(*since_us));
+            let _ = writeln!(text, "    {name:<width$} {subject} {belief}, since {} s", seconds(*since_us));
         }
     }
 }

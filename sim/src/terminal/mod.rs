@@ -1,6 +1,7 @@
 //! What a terminal shows of a run: its timeline, and its lanes at a pace that people can follow.
 
 mod lanes;
+pub(crate) mod processes;
 pub mod setting;
 pub mod style;
 pub mod timeline;

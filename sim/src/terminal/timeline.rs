@@ -19,8 +19,6 @@ const STRETCH_HEAD: usize = 3;
 const STRETCH_TAIL: usize = 1;
 /// A folded timeline longer than this loses its middle.
 const FOLDED_LINES_MAX: usize = 160;
-/// Longest node name that gets a column of its own.
-const NODE_CELLS_MAX: usize = 16;
 
 /// How much of a timeline is shown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -96,7 +94,7 @@ pub fn rows(timeline: &[Entry], fold: Fold) -> Vec<Row<'_>> {
 pub fn columns(timeline: &[Entry]) -> (usize, usize) {
     let times = timeline.iter().map(|entry| moment(entry.at_us).len());
     let nodes = timeline.iter().filter_map(|entry| entry.node.as_deref()).map(width);
-    (times.max().unwrap_or(0), nodes.max().unwrap_or(0).clamp(1, NODE_CELLS_MAX))
+    (times.max().unwrap_or(0), nodes.max().unwrap_or(0).max(1))
 }
 
 /// The mark and colour of a kind of line.

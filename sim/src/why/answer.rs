@@ -19,6 +19,19 @@ pub struct Why {
     pub runs: usize,
 }
 
+/// Which steps a failure needs with its seed, by their positions.
+#[doc(hidden)]
+#[derive(Debug, Clone, Default)]
+#[non_exhaustive]
+pub struct Needs {
+    /// Without any one of these it does not fail so.
+    pub needed: Vec<usize>,
+    /// Restarts that only bring back the nodes that those took down.
+    pub revealing: Vec<usize>,
+    /// There was no time to leave these out.
+    pub untried: Vec<usize>,
+}
+
 /// What differs from future to future.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]

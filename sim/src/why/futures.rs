@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use firedrill_world::Instant;
 
-use super::answer::{Point, Varied};
+use super::answer::{Needs, Point, Varied};
 use super::run::{Broken, Run, Symptom};
 use crate::drill::Branch;
 use crate::stop::{Decided, Stop};
@@ -30,6 +30,12 @@ pub trait Replay: Sync {
         trim: &dyn Fn(Run) -> Run,
     ) -> Vec<Option<Run>> {
         branches.iter().map(|branch| (!stop.is_due()).then(|| self.play(*branch, story))?.map(trim)).collect()
+    }
+
+    /// Which steps its failure needs, where a few runs tell.
+    #[doc(hidden)]
+    fn needs(&self) -> Option<Needs> {
+        None
     }
 
     /// As [`System::apart`](crate::System::apart).

@@ -17,6 +17,8 @@ mod text;
 
 use std::collections::BTreeSet;
 
+#[doc(hidden)]
+pub use self::answer::Needs;
 pub use self::answer::{Curve, Decider, Difference, Event, EventKind, Jump, Point, Varied, Why};
 use self::futures::Futures;
 pub use self::futures::Replay;
@@ -49,13 +51,13 @@ pub struct Effort {
 /// Finds out when the failure of a run became inevitable. `original` is that run [with its story](Run::with_story). `None` if it
 /// passed.
 pub fn why(drill: &dyn Replay, original: &Run, effort: Effort) -> Option<Why> {
-    until(drill, original, effort, &Stop::default(), &|_| ())
+    until(drill, (original, drill.needs()), effort, &Stop::default(), &|_| ())
 }
 
 /// The same with the futures that were played before `stop` was due. `progress` is told how many there are so far.
 pub(crate) fn until(
     drill: &dyn Replay,
-    original: &Run,
+    (original, needs): (&Run, Option<Needs>),
     effort: Effort,
     stop: &Stop,
     progress: &dyn Fn(usize),
@@ -79,11 +81,12 @@ pub(crate) fn until(
         Varied::Steps => !jump.steps.is_empty(),
     });
     jumps.sort_by_key(|jump| jump.before.at_us);
-    let futures = inquiry.futures;
+    let Inquiry { futures, steps, .. } = inquiry;
+    let needs = needs.filter(|_| !steps.is_empty());
     let mut why = Why {
         failure: symptom.text.clone(),
         failed_us: symptom.at_us,
-        summary: Vec::new(),
+        summary: needs.iter().flat_map(|needs| text::needs(needs, &steps)).collect(),
         curves: varied.iter().map(|&varied| Curve { varied, points: futures.points(varied) }).collect(),
         jumps,
         runs: futures.all().count(),
@@ -92,13 +95,11 @@ pub(crate) fn until(
         why.runs = futures.all().flatten().count();
         why.curves.iter_mut().for_each(|curve| curve.points.retain(|point| point.futures > 0));
         why.curves.retain(|curve| !curve.points.is_empty());
-        why.summary = vec![
-            "The search was cut short, so jumps may be missing. A longer --budget or a shrunk drill helps."
-                .to_owned(),
-        ];
+        let helps = "A longer --budget or a shrunk drill helps.";
+        why.summary.push(format!("The search was cut short, so jumps may be missing. {helps}"));
         return Some(why);
     }
-    why.summary = text::summary(&why);
+    why.summary.extend(text::summary(&why, needs.is_some()));
     why.summary
         .extend(text::caveats(&futures.other_failures(), futures.all().filter(Option::is_none).count()));
     Some(why)

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use super::answer::{Curve, Difference, Event, EventKind, Jump, Point, Varied, Why};
+use super::answer::{Curve, Difference, Event, EventKind, Jump, Needs, Point, Varied, Why};
 use crate::say::{counted, names, seconds};
 use crate::terminal::style::{BAD, FAINT, FAULT, STRONG, count, paint, span};
 use crate::terminal::wrap::hanging;
@@ -32,13 +32,35 @@ pub(super) fn jump(before: Point, after: Point) -> String {
     format!("Until {from} s, {} failed; {then}, {failed}.", share(before))
 }
 
-/// What each curve says.
-pub(super) fn summary(why: &Why) -> Vec<String> {
+/// Which of these steps the failure needs.
+pub(super) fn needs(Needs { needed, revealing, untried }: &Needs, steps: &[String]) -> Vec<String> {
+    let said = |some: &[usize]| some.iter().map(|step| &*steps[*step]).collect::<Vec<_>>().join(" and ");
+    let others = steps.len() - needed.len() - revealing.len() - untried.len();
+    let first = match (needed.is_empty(), others) {
+        (true, _) if untried.is_empty() => {
+            Some("It needs no step: it fails in the same way without any.".to_owned())
+        }
+        (true, _) => None,
+        (false, 0) => Some(format!("It needs {}.", said(needed))),
+        (false, _) => {
+            Some(format!("It needs {}, and fails without {}.", said(needed), counted(others, "other step")))
+        }
+    };
+    let revealing =
+        (!revealing.is_empty()).then(|| format!("What that did only shows after {}.", said(revealing)));
+    let untried =
+        (!untried.is_empty()).then(|| format!("There was no time to try it without {}.", said(untried)));
+    first.into_iter().chain(revealing).chain(untried).collect()
+}
+
+/// What each curve says. One of steps that has no jump adds nothing if it is known which are needed.
+pub(super) fn summary(why: &Why, knows_needs: bool) -> Vec<String> {
     let tell = |curve: &Curve| {
         let jumps: Vec<&Jump> = why.jumps.iter().filter(|jump| jump.varied == curve.varied).collect();
         let start = *curve.points.first()?;
         Some(match curve.varied {
             Varied::Luck => of_luck(why, start, &jumps),
+            Varied::Steps if knows_needs && jumps.is_empty() => return None,
             Varied::Steps => of_steps(why, start, &jumps),
         })
     };

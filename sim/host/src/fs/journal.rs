@@ -11,10 +11,11 @@ use std::ops::Range;
 
 use firedrill_world::{Duration, Instant};
 
-pub(crate) use self::loss::{Loss, Promises};
+pub(crate) use self::loss::{Loss, Lost, Promises};
 use super::data::Pages;
 use super::{FileSystem, Ino, Name, Pin};
 use crate::abi::{Nanos, PAGE};
+use crate::inspect::recording::{Stamp, stamp};
 
 /// What is older, the machine has written by itself, as ext4 does with names. Linux takes longer for data, but a server that
 /// relies on that loses newer data too.
@@ -43,7 +44,7 @@ impl Sync {
         }
     }
 
-    fn began(&self) -> Moment {
+    pub(crate) fn began(&self) -> Moment {
         match self {
             Self::File(_, began) | Self::Directory(_, began) | Self::Everything(began) => *began,
             Self::Parts(parts) => parts.first().map_or(0, |part| part.began),
@@ -68,6 +69,7 @@ impl Part {
 /// How to undo a change of a file.
 struct Change {
     moment: Moment,
+    at: Stamp,
     /// The offsets that it wrote.
     written: Range<u64>,
     length: u64,
@@ -108,6 +110,7 @@ impl Unsynced {
 /// How to undo a change of names.
 struct NameChange {
     moment: Moment,
+    at: Stamp,
     /// Directories, names, and what they led to.
     entries: Vec<(Ino, Name, Option<Pin>)>,
     /// What the last entry leads to now.
@@ -226,7 +229,7 @@ impl FileSystem {
         if let Some(file) = linked.filter(|_| last.2.is_some()).and_then(|ino| journal.files.get_mut(&ino)) {
             file.replaced_at = Some(moment);
         }
-        journal.names.push_back(NameChange { moment, entries, linked, moves_directory, told });
+        journal.names.push_back(NameChange { moment, at: stamp(), entries, linked, moves_directory, told });
         if journal.names.len() > NAME_CHANGES_MAX {
             journal.names.pop_front();
         }
@@ -261,7 +264,7 @@ impl FileSystem {
         let (length, real_length) = self.data(ino).map_or((0, 0), |data| (data.length, data.real_length));
         let bytes = self.peek(ino, written.start, saved);
         let (moment, pages) = (self.journal.tick(), change(self));
-        self.journal.note(ino, Change { moment, written, length, real_length, bytes, pages });
+        self.journal.note(ino, Change { moment, at: stamp(), written, length, real_length, bytes, pages });
     }
 
     /// A page of a view has become dirty.
@@ -343,9 +346,9 @@ impl FileSystem {
         }
     }
 
-    /// The disk could not do a sync. Returns how many sectors are lost.
-    pub(crate) fn fail_sync(&mut self, sync: &Sync) -> usize {
-        let Sync::File(ino, began) = *sync else { return 0 };
+    /// The disk could not do a sync. Returns how many sectors are lost, and what.
+    pub(crate) fn fail_sync(&mut self, sync: &Sync) -> (usize, Option<Lost>) {
+        let Sync::File(ino, began) = *sync else { return (0, None) };
         self[ino].failed_syncs += 1;
         self.drop_pages(ino, began)
     }

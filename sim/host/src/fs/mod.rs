@@ -26,7 +26,7 @@ pub(crate) use self::base::{forget_opened, hash_opened};
 pub(crate) use self::data::{Data, Page};
 pub(crate) use self::inode::{Body, Device, Directory, Ino, Inode, Name, Pin};
 use self::journal::Journal;
-pub(crate) use self::journal::{Loss, Promises, Sync};
+pub(crate) use self::journal::{Loss, Lost, Promises, Sync};
 pub(crate) use self::layout::{ALIASES, ASSERTIONS, USER, working_directory};
 use crate::abi::{Nanos, PAGE, Stat, require};
 
@@ -261,6 +261,31 @@ impl FileSystem {
             self.report_own(ino, libc::IN_MOVE_SELF);
         }
         replaced.into_iter().filter(|_| !exchanges).for_each(|replaced| self.report_unlinked(replaced));
+    }
+
+    /// What programs have made or changed on the disk, each directory before its entries. A path counts from the working directory,
+    /// or from the root if it lies outside of that, which the flag says.
+    pub(crate) fn changed(&self) -> Vec<(Vec<Name>, bool, Ino)> {
+        let (mut changed, mut left) = (Vec::new(), vec![(Vec::new(), true, Self::ROOT)]);
+        let mut seen = BTreeSet::new();
+        while let Some((path, is_outside, ino)) = left.pop() {
+            let (path, is_outside) =
+                if ino == self.aliased[0] { (Vec::new(), false) } else { (path, is_outside) };
+            if let Body::Directory(directory) = &self[ino].body {
+                let entries =
+                    directory.entries.iter().filter(|_| !self[ino].is_volatile && !seen.contains(&ino));
+                left.extend(entries.filter_map(|(name, entry)| {
+                    Some(([&path[..], std::slice::from_ref(name)].concat(), is_outside, (*entry)?))
+                }));
+                seen.insert(ino);
+            }
+            // Installed files have their real times, which may be any.
+            let is_real = self.data(ino).is_some_and(|data| data.real.is_some() && !data.is_changed);
+            if self[ino].ctime != base::age() && !is_real && !self[ino].is_volatile {
+                changed.push((path, is_outside, ino));
+            }
+        }
+        changed
     }
 
     /// Whether `ino` is `ancestor` or lies below it.

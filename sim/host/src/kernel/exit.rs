@@ -34,6 +34,11 @@ impl End {
 }
 
 impl Kernel {
+    /// 0 while the program does not run.
+    pub(crate) const fn main_process(&self) -> Pid {
+        self.init.main
+    }
+
     /// An operator stops the node: its main process gets `SIGTERM`, and when that has ended, the orphans do.
     pub(crate) fn stop(&mut self) {
         self.init.is_stopping = true;
@@ -109,6 +114,7 @@ impl Kernel {
 
     /// Ends the current process.
     pub(crate) fn exit_process(&mut self, death: Death) {
+        crate::inspect::examine_the_dying(self, &death);
         let pid = self.current.pid;
         let (groups, was_orphaned) = self.groups_held_by(pid);
         self.leave_program();

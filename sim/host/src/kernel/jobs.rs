@@ -38,8 +38,7 @@ impl Kernel {
         launch: &Launch,
         is_fed: bool,
     ) -> Result<(JobId, Rc<OpenFile>), Errno> {
-        let job = self.add_first_process();
-        self.process_mut().job = Some(job);
+        let job = self.add_job();
         let pipe = Pipe::new(self);
         let [input, stdin] =
             [libc::O_WRONLY, libc::O_RDONLY].map(|flags| PipeEnd::open(self, &pipe, flags, None));
@@ -49,19 +48,37 @@ impl Kernel {
         let stdin = null.ok().filter(|_| !is_fed).unwrap_or(stdin);
         let standard =
             [stdin, self.open_console(Outlet::Stdout(job)), self.open_console(Outlet::Stderr(job))];
+        self.exec_job(args, launch, standard).map(|()| (job, input))
+    }
+
+    /// Makes the first process of a job the current one.
+    pub(crate) fn add_job(&mut self) -> JobId {
+        let job = self.add_first_process();
+        self.process_mut().job = Some(job);
+        job
+    }
+
+    /// Gives that process its program, and its standard input, output and error.
+    pub(crate) fn exec_job(
+        &mut self,
+        args: &[String],
+        launch: &Launch,
+        standard: [Rc<OpenFile>; 3],
+    ) -> Result<(), Errno> {
+        let job = self.current.pid;
         standard.into_iter().enumerate().for_each(|(fd, file)| self.install_at(fd, file, 0));
         let name = args[0].as_bytes();
         let args = args.iter().map(|arg| arg.clone().into_bytes()).collect();
         let started = self
             .resolve_path(Fd::CWD, name, true)
             .and_then(|place| self.exec(place, name, args, &launch.variables()));
-        started.inspect_err(|_| self.kill_job(job)).map(|()| (job, input))
+        started.inspect_err(|_| self.kill_job(job))
     }
 
-    /// Writes a line of less than a page to a job. It is lost if the job does not read.
-    pub(crate) fn feed(&mut self, input: &OpenFile, line: &str) {
+    /// Writes at most a page to a job. It is lost if the job does not read.
+    pub(crate) fn feed(&mut self, input: &OpenFile, bytes: &[u8]) {
         if input.as_kind::<PipeEnd>().is_some_and(|end| end.pipe.readers.open.get() > 0) {
-            let _lost = input.object.write(self, input, format!("{line}\n").as_bytes(), None);
+            let _lost = input.object.write(self, input, bytes, None);
         }
     }
 

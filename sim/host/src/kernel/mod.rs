@@ -49,6 +49,7 @@ use crate::file::Files;
 use crate::fs::locks::{Holder, Locks};
 use crate::fs::{Disk, FileSystem, Loss, Promises};
 use crate::id_map::IdMap;
+use crate::inspect::recording::record;
 use crate::loader::Program;
 use crate::mm::{Memory, SpaceId};
 use crate::net::Network;
@@ -209,7 +210,8 @@ impl Kernel {
         }
         let clock = Clock::new(now, &mut rng);
         fs.now = clock.wall();
-        let lost = fs.start(node.promises, &mut rng);
+        let (host, mut lost) = (launch.hosts.own_index(), fs.start(node.promises, &mut rng));
+        record(|recording| recording.losses.extend(lost.details.drain(..).map(|lost| (host, lost, None))));
         let hostname = launch.hosts.own_name().to_owned();
         fs.install_file(Path::new("/etc/hostname"), &format!("{hostname}\n"));
         fs.install_file(Path::new("/etc/machine-id"), &format!("{:032x}\n", launch.hosts.own_index() + 1));
@@ -237,7 +239,7 @@ impl Kernel {
             threads: IdMap::new(),
             current: Current::default(),
             call: Call::default(),
-            trace: Trace::of_environment(&hostname),
+            trace: Trace::if_wanted(&hostname, host),
             breakpoints: breakpoints::Breakpoints::default(),
             hostname: hostname.into_bytes(),
             init: exit::Init::new(node),
@@ -366,6 +368,7 @@ impl Drop for Kernel {
     /// The power is gone, unless the programs have ended. Dirty pages join what the disk may or may not have.
     fn drop(&mut self) {
         if !std::thread::panicking() {
+            record(|recording| recording.ends.push((self.net.hosts.own_index(), recording.now())));
             for process in self.processes.values().filter(|process| !process.is_zombie()) {
                 self.memory.borrow_mut().release_space(process.space, &mut self.fs);
             }

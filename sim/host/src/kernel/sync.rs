@@ -7,6 +7,7 @@ use super::faults::Ailment;
 use super::{Kernel, SysResult, Wait};
 use crate::abi::Tid;
 use crate::fs::{FileSystem, Ino, Sync};
+use crate::inspect::recording::{self, Synced, record};
 
 /// A sync that the disk works on.
 pub(super) struct Syncing {
@@ -37,9 +38,31 @@ impl Kernel {
         self.did(Operation::Sync, sync.ino().unwrap_or(FileSystem::ROOT));
         let number = self.files.new_id();
         let failures = sync.ino().map(|ino| (self.fs[ino].pin(), self.fs[ino].failed_syncs));
+        record(|recording| {
+            let (host, ino, began) = (self.net.hosts.own_index(), sync.ino(), recording.now());
+            let path = self.path_of_sync(&sync);
+            recording.syncs.push(recording::Sync {
+                host,
+                number,
+                ino,
+                path,
+                covers: sync.began(),
+                began,
+                ended: None,
+            });
+        });
         self.syncs.insert(number, Syncing { sync, tid: self.current.tid, value, failures });
         self.outbox.syncs.push(number);
         Err(Wait::uninterruptible().into())
+    }
+
+    fn path_of_sync(&self, sync: &Sync) -> String {
+        sync.ino().map_or_else(|| "everything".to_owned(), |ino| self.fs.shown_path(ino))
+    }
+
+    /// What a thread waits for the disk to sync.
+    pub(crate) fn sync_of(&self, tid: Tid) -> Option<String> {
+        self.syncs.values().find(|syncing| syncing.tid == tid).map(|syncing| self.path_of_sync(&syncing.sync))
     }
 
     /// The disk has answered.
@@ -49,10 +72,13 @@ impl Kernel {
         // Another sync has dropped pages that this one was to write.
         let mut has_failed =
             failures.as_ref().is_some_and(|(pin, before)| self.fs[pin.ino()].failed_syncs != *before);
+        let (host, mut how) = (self.net.hosts.own_index(), Synced::Done);
         // `sync` cannot report a failure.
         if let Some((ino, id)) = ino.and_then(|ino| Some((ino, self.fails_sync()?))) {
             self.evict_views(ino);
-            let dropped = match self.fs.fail_sync(&sync) {
+            let (sectors, lost) = self.fs.fail_sync(&sync);
+            record(|recording| recording.losses.extend(lost.map(|lost| (host, lost, Some(recording.now())))));
+            let dropped = match sectors {
                 0 => String::new(),
                 sectors => format!(", and drops {}", firedrill::say::counted(sectors, "sector")),
             };
@@ -61,9 +87,18 @@ impl Kernel {
         } else if let Some(id) = self.faults.of(Ailment::Lies) {
             self.feel(id, |_| "the disk reports a sync that it has not done".to_owned());
             self.fs.postpone_sync(sync);
+            how = Synced::Pretended;
         } else {
             self.fs.end_sync(sync);
         }
+        record(|recording| {
+            let ended = Some((recording.now(), if has_failed { Synced::Failed } else { how }));
+            recording
+                .syncs
+                .iter_mut()
+                .rfind(|sync| (sync.host, sync.number) == (host, number))
+                .map(|sync| sync.ended = ended)
+        });
         if let Some((_, file)) = self.threads.get(&tid).and_then(|thread| thread.call.as_ref()?.held.as_ref())
         {
             file.as_kind::<crate::file::regular::Regular>().map(|file| file.take_failure(&self.fs));

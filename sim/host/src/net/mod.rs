@@ -387,6 +387,7 @@ impl Network {
     }
 
     fn launch(&mut self, packet: Packet) {
+        crate::inspect::recording::capture(&packet);
         if self.hosts.is_own(packet.to.ip()) {
             self.loopback.push_back(packet)
         } else {

@@ -137,6 +137,12 @@ impl Hosts {
         &self.names[index].0
     }
 
+    /// The name of the host at an address, or else that address.
+    pub(crate) fn name_at(&self, address: IpAddr) -> String {
+        let known = self.names.iter().find(|(_, own)| *own == address.to_canonical());
+        known.map_or_else(|| address.to_string(), |(name, _)| name.clone())
+    }
+
     pub(crate) fn count(&self) -> usize {
         self.names.len()
     }

@@ -1,11 +1,13 @@
 //! Plays scenarios on the hosts of a test. Files do not name the test's binary, which changes with every build.
 
+use std::io::Write;
 use std::path::Path;
 use std::sync::Arc;
 
-use firedrill::drill::{Driver, Judged, Options, Unplayed};
+use firedrill::drill::{Driver, Judged, Options, Unplayed, Unseen};
 use firedrill::file::{Problem, Problems, Report, Resolver, Table, Written};
 use firedrill::in_test::Engine;
+use firedrill::inspect::{Evidence, Look};
 use firedrill::scenario::{Scenario, Vocabulary};
 use firedrill::stop::Stop;
 use firedrill::{Apart, HostIx, Words};
@@ -77,6 +79,17 @@ impl Driver for Functions {
              return an empty outcome, and the test has no environment variables. Give this `Sim` a #[test] of its own",
         );
         Err(Unplayed::Invalid(problems.finish::<()>(&scenario.files, None).expect_err("there is a problem")))
+    }
+
+    fn inspect(
+        &self,
+        scenario: &Scenario,
+        run: (u64, &Stop),
+        look: &Look,
+        streams: (&mut dyn Write, &mut dyn Write),
+    ) -> Result<Evidence, Unseen> {
+        proof::reset();
+        Programs.inspect(&self.complete(scenario), run, look, streams)
     }
 
     fn spared(&self, _: &Scenario) -> Vec<HostIx> {

@@ -165,7 +165,7 @@ impl Commands {
     pub(super) fn request(&mut self, client: usize, id: u64, line: &str, kernel: &mut Kernel) {
         if let Some(driver) = self.drivers.values_mut().find(|driver| driver.client == client) {
             driver.request = Some(id);
-            kernel.feed(&driver.input, line);
+            kernel.feed(&driver.input, format!("{line}\n").as_bytes());
         }
     }
 

@@ -119,6 +119,17 @@ pub struct Config {
 }
 
 impl Config {
+    /// How its HTTP probes begin in an access log.
+    pub(crate) fn probes_in_a_log(&self) -> impl Iterator<Item = String> {
+        let probes = self.ready.iter().chain(self.member.iter().flat_map(|member| member.roles.values()));
+        let requests = probes
+            .filter_map(|probe| if let Probe::Request(exchange) = probe { Some(exchange) } else { None });
+        requests.chain(self.state.values()).filter_map(|exchange| match &exchange.speaks {
+            Speaks::Http { method, path, .. } => Some(format!("{method} {path} ")),
+            Speaks::Lines(_) | Speaks::Redis(_) => None,
+        })
+    }
+
     /// The user and the group of the first process.
     pub(crate) const fn user(&self) -> u32 {
         if self.root { 0 } else { crate::fs::USER }

@@ -1,5 +1,6 @@
 //! A simulated program as a machine of the simulator, with its clients.
 
+mod guest;
 mod supervisor;
 
 use std::net::{Ipv4Addr, SocketAddr};
@@ -12,6 +13,8 @@ use firedrill_world::{
     DiskHealth, Duration, Effects, FaultId, Input, Instant, Machine, Now, RequestId, Rng, WriteId,
 };
 
+pub(crate) use self::guest::Awaits;
+use self::guest::Guest;
 pub(super) use self::supervisor::Instruction;
 use self::supervisor::{Life, STOP_GRACE, Supervisor, report};
 use super::commands::{Command, Commands, title};
@@ -20,6 +23,7 @@ use super::faults::Order;
 use super::report::{Ending, MARK, Report, Task};
 use super::visit::{Purpose, Told, Visit};
 use crate::fs::{Disk, Loss};
+use crate::inspect::recording::{capture, record};
 use crate::kernel::{End, KERNEL_SAYS, Kernel, Launch, Node, earliest};
 use crate::net::packet::{Body, Packet, is_for_many};
 use crate::sim::proof::Proof;
@@ -91,6 +95,7 @@ pub struct Host {
     launch: Launch,
     supervisor: Supervisor,
     commands: Commands,
+    guest: Option<Guest>,
     /// What the last power loss took back, until the boot has told it.
     lost: Option<Loss>,
     /// What the drill has done to it since it last ran.
@@ -122,7 +127,8 @@ impl Host {
         let (kernel, lost) = Kernel::boot(&launch, node, rng, now);
         let mut supervisor = Supervisor::default();
         // The hosts of a stack wait for each other.
-        let is_free = config.member.is_none();
+        let is_free = config.member.is_none() && record(|recording| recording.holds_programs) != Some(true);
+        record(|recording| recording.probes.extend(config.probes_in_a_log()));
         (supervisor.may_prepare, supervisor.may_start, supervisor.keeps_probing) =
             (is_free, is_free, is_free);
         let mut host = Self {
@@ -141,6 +147,7 @@ impl Host {
             launch,
             supervisor,
             commands: Commands::default(),
+            guest: None,
             lost: Some(lost),
             orders: Vec::new(),
             addresses,
@@ -157,6 +164,10 @@ impl Host {
         self.orders.push((id, action.map_or(Order::End, Order::of)));
     }
 
+    pub(crate) const fn kernel(&mut self) -> &mut Kernel {
+        &mut self.kernel
+    }
+
     pub(crate) fn watch_calls(&mut self, watch: CallWatch) {
         self.kernel.breakpoints.watch = Some(watch);
     }
@@ -168,7 +179,7 @@ impl Host {
             return;
         }
         let lost = self.lost.take();
-        if let Some(Loss { names, files }) = &lost {
+        if let Some(Loss { names, files, .. }) = &lost {
             let forgets = |names| {
                 Seen::Forgets(format!("the power loss undid, as their directory was not synced: {names}"))
             };
@@ -269,6 +280,7 @@ impl Host {
         loop {
             self.kernel.run();
             let mut to_clients = Vec::new();
+            self.record_answers();
             for packet in self.kernel.net.outgoing.drain(..) {
                 if packet.to.ip() == CLIENTS {
                     to_clients.push(packet)
@@ -294,6 +306,25 @@ impl Host {
         if self.departs_by.take_if(|latest| *latest <= now.instant || !is_lingering).is_some() {
             effects.depart();
         }
+    }
+
+    /// The answers to probes and to reads of the built-in clients promise nothing.
+    fn record_answers(&self) {
+        record(|recording| {
+            let net = &self.kernel.net;
+            let is_to_writer = |to| {
+                self.visits
+                    .iter()
+                    .any(|visit| visit.client == to && matches!(visit.purpose, Purpose::Write(_)))
+            };
+            let answers = net.outgoing.iter().filter(|packet| {
+                packet.bytes() > 0
+                    && net.listens_on(packet.from.port())
+                    && (packet.to.ip() != CLIENTS || is_to_writer(packet.to))
+            });
+            let now = recording.now();
+            recording.answers.extend(answers.map(|packet| (net.hosts.own_index(), now, packet.from.port())));
+        });
     }
 
     fn empty_outbox(&mut self, now: Now, effects: &mut Effects<Self>) {
@@ -362,7 +393,7 @@ impl Host {
         let ends = ((CLIENTS, self.next_client).into(), server);
         let (visit, packets) = Visit::begin(purpose, ends, exchange, &self.config.headers, now.instant);
         self.visits.push(visit);
-        packets.iter().for_each(|packet| self.kernel.deliver(packet));
+        packets.iter().inspect(|packet| capture(packet)).for_each(|packet| self.kernel.deliver(packet));
         Ok(())
     }
 
@@ -398,7 +429,7 @@ impl Host {
         if self.visits[place].is_over() {
             self.visits.remove(place);
         }
-        packets.iter().for_each(|packet| self.kernel.deliver(packet));
+        packets.iter().inspect(|packet| capture(packet)).for_each(|packet| self.kernel.deliver(packet));
     }
 
     fn ask(&mut self, now: Now, id: RequestId, ask: Ask, effects: &mut Effects<Self>) {
@@ -533,10 +564,10 @@ impl Machine for Host {
     }
 
     fn refuse(packet: &Packet) -> Option<Packet> {
-        packet.refusal()
+        packet.refusal().inspect(capture)
     }
 
     fn absent(packet: &Packet) -> Option<Packet> {
-        packet.refusal()
+        packet.refusal().inspect(capture)
     }
 }

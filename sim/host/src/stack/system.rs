@@ -6,6 +6,7 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::{Arc, Mutex};
 
 use firedrill::drill::CallWatch;
+use firedrill::inspect::{Inspector, Look};
 use firedrill::orchestrator::Orchestrator;
 use firedrill::scenario::stack::{ASSERTION, CHECK, SETUP};
 use firedrill::scenario::{Action, Scenario};
@@ -22,6 +23,7 @@ use super::orchestrator::{COMMAND, DRIVER, Orchestration};
 use super::report::{Report, Task};
 use super::visit::Told;
 use crate::fs::Disk;
+use crate::inspect::Inspection;
 use crate::kernel::{End, KERNEL_SAYS, Launch, REFUSED};
 use crate::net::packet::Hosts;
 use crate::platform::alone::{Alone, apart, in_a_copy};
@@ -242,6 +244,10 @@ impl System for Programs {
 
     fn orchestrator(scenario: &Scenario) -> Option<Box<dyn Orchestrator<Host>>> {
         Some(Box::new(Orchestration::new(scenario)))
+    }
+
+    fn inspector(scenario: &Scenario, look: &Look) -> Result<Box<dyn Inspector<Host>>, String> {
+        Ok(Box::new(Inspection::new(scenario, look)?))
     }
 
     fn suffer(host: &mut Host, fault: FaultId, action: Option<&Action>) {

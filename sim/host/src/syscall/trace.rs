@@ -8,6 +8,7 @@ use rustix::io::Errno;
 
 use super::find;
 use crate::abi::{SigInfo, Tid};
+use crate::inspect::recording::record;
 use crate::kernel::process::Death;
 use crate::kernel::{Error, Kernel, SysResult};
 
@@ -77,27 +78,33 @@ pub(super) mod arg {
 }
 
 pub(crate) struct Trace {
-    file: File,
+    /// That of [`VARIABLE`].
+    file: Option<File>,
     node: String,
+    host: usize,
 }
 
 impl Trace {
     /// # Panics
     /// When the file cannot be written: whoever asks for a trace would miss it.
-    pub(crate) fn of_environment(node: &str) -> Option<Self> {
-        let path = std::env::var_os(VARIABLE).filter(|path| !path.is_empty())?;
-        let file = File::options().append(true).create(true).open(&path);
-        let file = file.unwrap_or_else(|error| {
-            panic!("{VARIABLE} names {}, which cannot be written: {error}", path.display())
+    pub(crate) fn if_wanted(node: &str, host: usize) -> Option<Self> {
+        let file = std::env::var_os(VARIABLE).filter(|path| !path.is_empty()).map(|path| {
+            File::options().append(true).create(true).open(&path).unwrap_or_else(|error| {
+                panic!("{VARIABLE} names {}, which cannot be written: {error}", path.display())
+            })
         });
-        Some(Self { file, node: node.to_owned() })
+        let is_wanted = file.is_some() || record(|recording| recording.exports) == Some(true);
+        is_wanted.then(|| Self { file, node: node.to_owned(), host })
     }
 
     fn write(&mut self, now: Instant, tid: Tid, text: &str) {
+        record(|recording| {
+            recording.calls.extend(recording.exports.then(|| (self.host, format!("[{tid}] {text}"))))
+        });
+        let Some(file) = &mut self.file else { return };
         let (seconds, micros) = (now.as_micros() / 1_000_000, now.as_micros() % 1_000_000);
         // A full disk need not end the drill.
-        let _ =
-            self.file.write_all(format!("{seconds}.{micros:06} {} [{tid}] {text}\n", self.node).as_bytes());
+        let _ = file.write_all(format!("{seconds}.{micros:06} {} [{tid}] {text}\n", self.node).as_bytes());
     }
 
     pub(crate) fn resumed(&mut self, now: Instant, tid: Tid, number: u64, result: Result<u64, Errno>) {

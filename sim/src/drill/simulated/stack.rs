@@ -60,6 +60,7 @@ impl<S: System> Simulated<'_, S> {
             }
             return Run::Break(());
         }
+        self.hold.inspector.iter_mut().for_each(|inspector| inspector.begin_drill());
         (self.origin, self.watch.inputs) = (self.sim.now(), 0);
         self.made.clear();
         self.events.story.iter_mut().for_each(|entry| entry.at_us = 0);

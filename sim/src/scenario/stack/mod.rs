@@ -143,7 +143,8 @@ pub(crate) struct Offered {
 }
 
 impl Scenario {
-    pub(crate) fn is_stack(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_stack(&self) -> bool {
         self.config.get(SECTIONS).is_some()
     }
 }

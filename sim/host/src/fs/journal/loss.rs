@@ -13,6 +13,7 @@ use crate::abi::PAGE;
 use crate::fs::base::Base;
 use crate::fs::data::blocks;
 use crate::fs::{Data, FileSystem, Ino, Pin};
+use crate::inspect::recording::{Stamp, stamp};
 
 /// What a disk writes as a whole.
 const SECTOR: u64 = 512;
@@ -34,6 +35,38 @@ pub(crate) struct Loss {
     /// Changes of names, the oldest first.
     pub(crate) names: Vec<String>,
     pub(crate) files: Vec<String>,
+    pub(crate) details: Vec<Lost>,
+}
+
+/// The lost changes of one file, or one of a directory.
+#[derive(Debug)]
+pub(crate) struct Lost {
+    pub(crate) ino: Ino,
+    pub(crate) path: String,
+    /// What the program did, in words that follow the name of its node.
+    pub(crate) what: String,
+    pub(crate) first: Moment,
+    /// When it did the first and the last.
+    pub(crate) written: (Stamp, Stamp),
+    /// When the loss was drawn: a power loss is drawn at the next boot.
+    pub(crate) drawn: Stamp,
+}
+
+impl Lost {
+    fn of<'a>(ino: Ino, path: String, changes: impl Iterator<Item = &'a Change> + Clone) -> Option<Self> {
+        let (first, last) = (changes.clone().next()?, changes.clone().last()?);
+        let ranges = changes.map(|change| &change.written).filter(|range| !range.is_empty());
+        let bytes =
+            ranges.clone().map(|range| range.start).min().zip(ranges.clone().map(|range| range.end).max());
+        let what = match (bytes, ranges.count()) {
+            (None, _) => format!("sets the length of {path}"),
+            (Some((from, to)), 1) => format!("writes bytes {from} to {} of {path}", to - 1),
+            (Some((from, to)), writes) => {
+                format!("writes {writes} times within bytes {from} to {} of {path}", to - 1)
+            }
+        };
+        Some(Self { ino, path, what, first: first.moment, written: (first.at, last.at), drawn: stamp() })
+    }
 }
 
 impl Change {
@@ -49,7 +82,11 @@ impl Change {
         }
     }
 
-    fn undo(mut self, data: &mut Data, base: &mut Base) {
+    fn touches(&self, sectors: &BTreeSet<u64>) -> bool {
+        sectors.range(self.sectors()).next().is_some()
+    }
+
+    fn undo(&mut self, data: &mut Data, base: &mut Base) {
         data.set_length(self.length);
         data.allocated.insert(blocks(0..self.real_length));
         self.pages.keys().for_each(|offset| data.allocated.insert(*offset..offset + PAGE));
@@ -60,14 +97,14 @@ impl Change {
 }
 
 /// Takes single sectors back through `changes`, as long as `is_lost` says so, except for those that are `written`. Where the file
-/// has grown they become zeros, if it `has_holes`. Returns how many differ.
+/// has grown they become zeros, if it `has_holes`. Returns those that differ.
 fn revert_sectors(
     (data, base): (&mut Data, &mut Base),
     changes: &[Change],
     mut written: BTreeSet<u64>,
     has_holes: bool,
     mut is_lost: impl FnMut() -> bool,
-) -> usize {
+) -> BTreeSet<u64> {
     let mut reverted = BTreeSet::new();
     // What a truncation has cut off does not come back by sectors.
     for change in changes.iter().rev().take_while(|change| !change.shortens()) {
@@ -91,7 +128,7 @@ fn revert_sectors(
             }
         }
     }
-    reverted.len()
+    reverted
 }
 
 fn sectors_of(parts: &[Part]) -> BTreeSet<u64> {
@@ -120,15 +157,14 @@ impl FileSystem {
             let first = lost.range(committed..).next().copied().unwrap_or(Moment::MAX);
             lost = names.iter().map(|change| change.moment).filter(|moment| *moment >= first).collect();
         }
-        let mut loss = Loss::default();
+        let (mut loss, mut damaged) = (Loss::default(), Vec::new());
         for (ino, file) in files {
             let is_flushed = |moment: &Moment| promises == Promises::Ext4 && !lost.contains(moment);
             let flushed = file.replaced_at.filter(is_flushed).unwrap_or(0);
             // Not by its inode, which depends on how deep the working directory lies, and on what else is in it.
             let path = if self[ino].links > 0 { self.shown_path(ino) } else { String::new() };
             let mut rng = seed.fork("file").fork(&path).rng();
-            let told = self.lose_data(ino, file, (promises, flushed), &mut rng);
-            loss.files.extend(told.filter(|_| self[ino].links > 0).map(|told| format!("{path} {told}")));
+            damaged.extend(self.lose_data((ino, path), file, (promises, flushed), &mut rng));
         }
         let undone: Vec<NameChange> =
             names.into_iter().filter(|change| lost.contains(&change.moment)).collect();
@@ -146,21 +182,40 @@ impl FileSystem {
                 .map(|(parent, name, _)| before[&(*parent, name)])
                 .any(|(last, now)| last != now)
         };
-        loss.names = undone.iter().filter(shows).map(|change| change.told.clone()).collect();
+        for NameChange { moment, at, entries, told, .. } in undone.iter().filter(shows) {
+            let ino = entries[entries.len() - 1].0;
+            let path = format!("the directory {}", self.shown_path(ino));
+            loss.details.push(Lost {
+                ino,
+                what: format!("has {told} in {path}"),
+                path,
+                first: *moment,
+                written: (*at, *at),
+                drawn: stamp(),
+            });
+            loss.names.push(told.clone());
+        }
+        // Nor of one that has no name, or has just lost it.
+        for (told, lost) in
+            damaged.into_iter().filter(|(_, lost)| !lost.path.is_empty() && self[lost.ino].links > 0)
+        {
+            loss.files.push(format!("{} {told}", lost.path));
+            loss.details.push(lost);
+        }
         loss
     }
 
     /// The changes before `flushed` stay. Returns what became of the file, if anything did.
     fn lose_data(
         &mut self,
-        ino: Ino,
+        (ino, path): (Ino, String),
         Unsynced { changes, parts, .. }: Unsynced,
         (promises, flushed): (Promises, Moment),
         rng: &mut Rng,
-    ) -> Option<String> {
+    ) -> Option<(String, Lost)> {
         let mut kept = Vec::from(changes);
         let flushed = kept.partition_point(|change| change.moment < flushed);
-        let undone = kept.split_off(reached(kept.len(), rng).max(flushed));
+        let mut undone = kept.split_off(reached(kept.len(), rng).max(flushed));
         let (first_undone, count) = (undone.first().map(|change| change.moment), undone.len());
         let lost_ppm = [0, 100_000, 500_000, 500_000][rng.between(0, 3) as usize];
         // The last write may have been under way.
@@ -173,7 +228,7 @@ impl FileSystem {
         });
         let before = self.length(ino);
         let torn = self.edit(ino, |data, base| {
-            undone.into_iter().rev().for_each(|change| change.undo(data, base));
+            undone.iter_mut().rev().for_each(|change| change.undo(data, base));
             cut.map(|length| data.set_length(length));
             for part in parts.iter().filter(|part| first_undone.is_some_and(|first| part.began > first)) {
                 data.write(part.at, &part.bytes, base);
@@ -187,24 +242,31 @@ impl FileSystem {
             (count > 0).then(|| format!("loses its last {}", firedrill::say::counted(count, "write"))),
             (self.length(ino) != before)
                 .then(|| format!("has {} bytes in place of {before}", self.length(ino))),
-            (torn > 0).then(|| format!("is torn in {}", firedrill::say::counted(torn, "sector"))),
+            (!torn.is_empty())
+                .then(|| format!("is torn in {}", firedrill::say::counted(torn.len(), "sector"))),
         ];
-        Some(told.into_iter().flatten().collect::<Vec<_>>().join(", ")).filter(|told| !told.is_empty())
+        let is_damaged =
+            |change: &&Change| change.touches(&torn) || cut.is_some_and(|cut| change.written.end > cut);
+        let lost = Lost::of(ino, path, kept[flushed..].iter().filter(is_damaged).chain(&undone))?;
+        Some((told.into_iter().flatten().collect::<Vec<_>>().join(", "), lost))
+            .filter(|(told, _)| !told.is_empty())
     }
 
     /// A sync has failed. Linux marks its pages as clean, so no later sync writes them, and here they are evicted at once. Returns
-    /// how many sectors that changes.
-    pub(super) fn drop_pages(&mut self, ino: Ino, began: Moment) -> usize {
-        let Some(mut file) = self.journal.files.remove(&ino) else { return 0 };
+    /// how many sectors that changes, and what was in them.
+    pub(super) fn drop_pages(&mut self, ino: Ino, began: Moment) -> (usize, Option<Lost>) {
+        let Some(mut file) = self.journal.files.remove(&ino) else { return (0, None) };
         let changes = file.changes.make_contiguous();
         let (failed, later) = changes.split_at(changes.partition_point(|change| change.moment < began));
         let mut written = sectors_of(&file.parts);
         written.extend(later.iter().flat_map(Change::sectors));
         let dropped =
             self.edit(ino, |data, base| revert_sectors((data, base), failed, written, true, || true));
+        let lost =
+            Lost::of(ino, self.shown_path(ino), failed.iter().filter(|change| change.touches(&dropped)));
         self.journal.files.insert(ino, file);
         self.journal.keep_file(ino, began);
-        dropped
+        (dropped.len(), lost)
     }
 }
 

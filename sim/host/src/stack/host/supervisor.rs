@@ -37,6 +37,8 @@ pub(in crate::stack) enum Instruction {
     /// For a client that does not end by itself.
     StopProgram,
     Run(Command),
+    /// Starts the command of a look.
+    Invite(Vec<String>),
     /// By the name of a role, and the number of the question.
     AskRole(String, u64),
     Request {
@@ -149,6 +151,7 @@ impl Host {
                 }
                 self.add_command(command);
             }
+            Instruction::Invite(args) => self.start_guest(&args),
             Instruction::AskRole(name, number) => {
                 match self.config.member.as_ref().and_then(|member| member.roles.get(&name)).cloned() {
                     Some(Probe::Run(text)) => {
@@ -266,6 +269,9 @@ impl Host {
                 Err(why) => report(&Report::Malformed(why), effects),
             },
             Captured::End(job, end) => {
+                if let Some(guest) = self.guest.as_mut().filter(|guest| guest.job == job) {
+                    guest.end.get_or_insert_with(|| end.clone());
+                }
                 let Some((mut ended, step)) = self.commands.end(job, &end, now) else { return };
                 step.into_iter().for_each(|step| effects.feel(step));
                 if let Report::Ended(Task::Ready, ending) = &ended {

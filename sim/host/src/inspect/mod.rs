@@ -1,0 +1,89 @@
+//! `firedrill look`, and the evidence for `explain`: what is done with the nodes of a run that is held at a moment.
+
+mod command;
+mod core;
+mod export;
+mod losses;
+mod pcap;
+mod processes;
+pub(crate) mod recording;
+mod stacks;
+
+use firedrill::inspect::{Aim, Evidence, Held, Inspector, Look};
+use firedrill::scenario::Scenario;
+use firedrill_world::{Fault, HostIx, Instant, Observer, Sim};
+
+use self::export::Export;
+pub(crate) use self::processes::examine_the_dying;
+use self::recording::{Recorder, Recording, record};
+use crate::stack::host::Host;
+
+pub(crate) struct Inspection {
+    look: Look,
+    export: Option<Export>,
+    _recorder: Recorder,
+}
+
+impl Inspection {
+    pub(crate) fn new(scenario: &Scenario, look: &Look) -> Result<Self, String> {
+        let export = if let Aim::Export(directory) = &look.aim {
+            Some(Export::new(directory, scenario, &look.nodes)?)
+        } else {
+            None
+        };
+        let dumps = look.nodes.first().copied().filter(|_| matches!(look.aim, Aim::Core(..)));
+        let _recorder =
+            Recorder::start(Recording { exports: export.is_some(), dumps, ..Recording::default() });
+        Ok(Self { look: look.clone(), export, _recorder })
+    }
+}
+
+impl Inspector<Host> for Inspection {
+    fn tick(&mut self, now: Instant) {
+        record(|recording| {
+            recording.times_us.push(now.as_micros());
+            self.export.iter_mut().for_each(|export| export.take(recording, now));
+        });
+    }
+
+    fn begin_drill(&mut self) {
+        record(|recording| {
+            recording.times_us.fill(0);
+            recording.syncs.clear();
+        });
+        self.export.iter_mut().for_each(Export::begin_drill);
+    }
+
+    fn inspect(self: Box<Self>, mut held: Held<'_, Host>) -> Result<Evidence, String> {
+        let Self { look: Look { nodes, aim, .. }, export, _recorder } = *self;
+        let mut evidence = Evidence::default();
+        match aim {
+            Aim::Threads => {
+                record(|recording| {
+                    evidence.losses = losses::losses(recording, held.scenario);
+                    evidence.syncs = losses::syncs(recording);
+                    evidence.crashes = processes::crashes(recording);
+                    evidence.probes = recording.probes.iter().cloned().collect();
+                });
+                evidence.processes = processes::running(held.sim, &nodes);
+            }
+            Aim::Command(args) => evidence.failure = command::run(&mut held, nodes[0], args)?,
+            Aim::Core(file, process) => core::write(&mut held, nodes[0], &file, process.as_deref())?,
+            Aim::Export(_) => export.map_or(Ok(()), |export| export.finish(&mut held))?,
+        }
+        Ok(evidence)
+    }
+}
+
+/// Nothing that happens after the moment of a look is judged.
+struct Unjudged;
+
+impl Observer<Host> for Unjudged {}
+
+/// Starts the machine of a node if it is down, but not its program, which would change its files.
+fn power_on(sim: &mut Sim<Host>, host: HostIx) {
+    if sim.machine(host).is_none() {
+        record(|recording| recording.holds_programs = true);
+        sim.apply(&Fault::start(host), &mut Unjudged);
+    }
+}

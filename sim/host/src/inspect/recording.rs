@@ -1,0 +1,120 @@
+//! What kernels note of a run that is looked into. In any other run, each place that could note something reads one flag.
+
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
+
+use firedrill::inspect::Process;
+use firedrill_world::HostIx;
+
+use super::core::Core;
+use super::stacks::Binaries;
+use crate::abi::Tid;
+use crate::fs::{Ino, Lost};
+use crate::net::packet::Packet;
+
+thread_local! {
+    static IS_ON: Cell<bool> = const { Cell::new(false) };
+    static RECORDING: RefCell<Recording> = RefCell::default();
+}
+
+/// A time of the drill, by its place in [`Recording::times_us`]. A node knows only its own clocks, which steps can change.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Stamp(usize);
+
+#[derive(Default)]
+pub(crate) struct Recording {
+    /// Whether system calls and packets are kept.
+    pub(crate) exports: bool,
+    /// Whose crashes leave a core.
+    pub(crate) dumps: Option<HostIx>,
+    /// Whether nodes boot without their programs.
+    pub(crate) holds_programs: bool,
+    pub(super) times_us: Vec<u64>,
+    /// These two since the last tick.
+    pub(crate) calls: Vec<(usize, String)>,
+    pub(super) packets: Vec<Packet>,
+    /// Each with its host, and the moment if that is a failed sync.
+    pub(crate) losses: Vec<(usize, Lost, Option<Stamp>)>,
+    pub(crate) syncs: Vec<Sync>,
+    /// What hosts sent from a port that they listen on.
+    pub(crate) answers: Vec<(usize, Stamp, u16)>,
+    /// When machines went down.
+    pub(crate) ends: Vec<(usize, Stamp)>,
+    /// The thread that last got a fatal signal, or sent one.
+    pub(crate) killer: Tid,
+    pub(super) crashes: Vec<(Stamp, Process)>,
+    /// Of the last process that crashed or failed.
+    pub(super) core: Option<Core>,
+    pub(crate) probes: BTreeSet<String>,
+    pub(super) binaries: Binaries,
+}
+
+pub(crate) struct Sync {
+    pub(crate) host: usize,
+    /// The number that the disk answers with.
+    pub(crate) number: u64,
+    /// `None` for a sync of everything.
+    pub(crate) ino: Option<Ino>,
+    pub(crate) path: String,
+    /// It covers the changes before this one.
+    pub(crate) covers: u64,
+    pub(crate) began: Stamp,
+    pub(crate) ended: Option<(Stamp, Synced)>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Synced {
+    Done,
+    Failed,
+    /// The disk has reported it without doing it.
+    Pretended,
+}
+
+impl Recording {
+    pub(crate) const fn now(&self) -> Stamp {
+        Stamp(self.times_us.len())
+    }
+
+    pub(super) fn micros(&self, Stamp(place): Stamp) -> u64 {
+        self.times_us.get(place).or(self.times_us.last()).copied().unwrap_or_default()
+    }
+
+    /// When a host next went down, from a moment on.
+    pub(super) fn next_end(&self, host: usize, from: Stamp) -> Option<Stamp> {
+        self.ends.iter().find(|(own, end)| *own == host && *end >= from).map(|(_, end)| *end)
+    }
+}
+
+/// Notes something, if this run is looked into.
+#[inline]
+pub(crate) fn record<T>(note: impl FnOnce(&mut Recording) -> T) -> Option<T> {
+    IS_ON.get().then(|| RECORDING.with_borrow_mut(note))
+}
+
+#[inline]
+pub(crate) fn stamp() -> Stamp {
+    record(|recording| recording.now()).unwrap_or_default()
+}
+
+#[inline]
+pub(crate) fn capture(packet: &Packet) {
+    record(|recording| recording.packets.extend(recording.exports.then(|| packet.clone())));
+}
+
+/// Records for as long as it lives.
+pub(super) struct Recorder(());
+
+impl Recorder {
+    pub(super) fn start(recording: Recording) -> Self {
+        RECORDING.set(recording);
+        IS_ON.set(true);
+        Self(())
+    }
+}
+
+impl Drop for Recorder {
+    fn drop(&mut self) {
+        IS_ON.set(false);
+        RECORDING.take();
+    }
+}

@@ -1,0 +1,168 @@
+//! Looks into a run of programs that is held at a moment. Whatever is done to it from then on is thrown away.
+//!
+//! This serves the package that plays programs, and may change.
+
+use std::io::Write;
+use std::path::PathBuf;
+
+use firedrill_world::{HostIx, Instant, Machine, Sim};
+use serde::Serialize;
+
+use crate::outcome::Entry;
+use crate::scenario::{Scenario, StepIx};
+use crate::stop::Stop;
+
+/// Where a run is held.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Moment {
+    /// Before anything that happens at this time of the drill.
+    At(Instant),
+    /// Before this step fires for the first time.
+    Step(StepIx),
+    /// Where the run ends.
+    End,
+}
+
+/// What is wanted of the nodes.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Aim {
+    /// The [`Evidence`], with the threads of the nodes.
+    Threads,
+    /// Runs a program with its arguments; a shell if there are none.
+    Command(Vec<String>),
+    /// Writes a core file of the process with this id or these words in its command line; of the main one without.
+    Core(PathBuf, Option<String>),
+    /// Writes logs, files, system calls and traffic into a directory.
+    Export(PathBuf),
+}
+
+/// One look into a run.
+#[derive(Debug, Clone)]
+pub struct Look {
+    /// When.
+    pub moment: Moment,
+    /// At whom. A command and a core file have one node.
+    pub nodes: Vec<HostIx>,
+    /// What for.
+    pub aim: Aim,
+}
+
+/// A run at the moment of a look.
+#[non_exhaustive]
+pub struct Held<'a, M: Machine> {
+    /// Its drill. No further step fires, and the built-in clients ask no more.
+    pub scenario: &'a Scenario,
+    /// Its nodes.
+    pub sim: &'a mut Sim<M>,
+    /// What has happened so far.
+    pub story: &'a [Entry],
+    /// Ends a command.
+    pub stop: &'a Stop,
+    /// Standard output.
+    pub out: &'a mut dyn Write,
+    /// Standard error.
+    pub err: &'a mut dyn Write,
+}
+
+/// Follows one run from its start, without changing it.
+pub trait Inspector<M: Machine> {
+    /// What nodes have done since the last call happened at this time.
+    fn tick(&mut self, now: Instant);
+
+    /// The set-up of a stack is over, and time counts from zero again.
+    fn begin_drill(&mut self);
+
+    /// Does what the look is for.
+    ///
+    /// # Errors
+    /// Why that is not possible, and what to do.
+    fn inspect(self: Box<Self>, held: Held<'_, M>) -> Result<Evidence, String>;
+}
+
+/// What the simulated machines know, and their programs do not say. Times are microseconds of the drill.
+#[derive(Debug, Clone, Default, Serialize)]
+pub struct Evidence {
+    /// What disks have lost.
+    pub losses: Vec<Loss>,
+    /// The processes that have crashed.
+    pub crashes: Vec<Process>,
+    /// Those that run.
+    pub processes: Vec<Process>,
+    /// Every sync.
+    #[serde(skip)]
+    pub syncs: Vec<Sync>,
+    /// How the requests of probes appear in an access log.
+    #[serde(skip)]
+    pub probes: Vec<String>,
+    /// How a command has ended, unless with success.
+    #[serde(skip)]
+    pub failure: Option<String>,
+    /// When the run was held.
+    #[serde(skip)]
+    pub at_us: u64,
+    /// The digest of the run until then.
+    #[serde(skip)]
+    pub digest: u64,
+}
+
+/// Bytes of one file, or a change of a directory, that a program had made and a disk has lost.
+#[derive(Debug, Clone, Serialize)]
+pub struct Loss {
+    /// Whose disk.
+    pub node: String,
+    /// The file, or the directory.
+    pub path: String,
+    /// The first and the last write that is lost.
+    pub written_us: (u64, u64),
+    /// When it was lost.
+    pub lost_us: u64,
+    /// How many answers left the node in between.
+    pub answers: usize,
+    /// The write, its sync, the first answer and the loss.
+    pub story: Vec<Entry>,
+}
+
+/// A sync of a file or a directory.
+#[derive(Debug, Clone, Serialize)]
+pub struct Sync {
+    /// On which host.
+    pub host: usize,
+    /// Of what.
+    pub path: String,
+    /// When it began.
+    pub from_us: u64,
+    /// When it ended, or was cut short.
+    pub until_us: u64,
+    /// What went wrong, in words that follow `the sync`.
+    pub flaw: Option<&'static str>,
+}
+
+/// A process of a node.
+#[derive(Debug, Clone, Serialize)]
+pub struct Process {
+    /// Where it runs.
+    pub node: String,
+    /// Its id there.
+    pub pid: i32,
+    /// Its command line.
+    pub command: String,
+    /// When it crashed.
+    pub crashed_us: Option<u64>,
+    /// All of them; of a crash, the one that it happened in.
+    pub threads: Vec<Thread>,
+}
+
+/// A thread that does not run.
+#[derive(Debug, Clone, Serialize)]
+pub struct Thread {
+    /// Its id.
+    pub tid: i32,
+    /// Its name.
+    pub name: String,
+    /// What it waits for, or how it crashed.
+    pub state: String,
+    /// How long it has waited.
+    pub waited_us: Option<u64>,
+    /// Its frames, the innermost first.
+    pub stack: Vec<String>,
+}

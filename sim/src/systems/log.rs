@@ -1,0 +1,109 @@
+//! Picks the lines of programs that bear on a failure. A server prints thousands, and most of them in every run.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::drill::{BOOTS, HAS_LEFT, IS_DOWN};
+use crate::outcome::{Entry, Violation};
+use crate::say::general;
+use crate::scenario::Scenario;
+
+/// Lines of a node before it goes down, and before the failure.
+const LAST_LINES: usize = 3;
+/// Lines that mention what the verdict does.
+const MENTIONS_MAX: usize = 12;
+
+fn is_probe(entry: &Entry, probes: &[String]) -> bool {
+    probes.iter().any(|request| entry.text.contains(request))
+}
+
+/// A line without its numbers, times and names of hosts.
+pub(super) fn shape(entry: &Entry, hosts: &[&str]) -> String {
+    general(&entry.text, hosts).join(" ")
+}
+
+pub(super) fn shapes(scenario: &Scenario, story: &[Entry]) -> BTreeSet<String> {
+    let hosts = scenario.host_names();
+    story.iter().filter(|entry| entry.is_printed()).map(|entry| shape(entry, &hosts)).collect()
+}
+
+/// The first line of each shape that is not `usual`, with how often it comes.
+pub(super) fn unusual(
+    scenario: &Scenario,
+    story: &[Entry],
+    usual: &BTreeSet<String>,
+    probes: &[String],
+) -> Vec<Entry> {
+    let hosts = scenario.host_names();
+    let mut found: BTreeMap<String, (usize, usize)> = BTreeMap::new();
+    for (place, entry) in story.iter().enumerate().filter(|(_, it)| it.is_printed() && !is_probe(it, probes))
+    {
+        found.entry(shape(entry, &hosts)).or_insert((place, 0)).1 += 1;
+    }
+    let mut firsts: Vec<_> =
+        found.into_iter().filter(|(shape, _)| !usual.contains(shape)).map(|(_, it)| it).collect();
+    firsts.sort_unstable();
+    let counted = |(place, times): (usize, usize)| match &story[place] {
+        entry if times > 1 => {
+            Entry { text: format!("{} (and {} like it)", entry.text, times - 1), ..entry.clone() }
+        }
+        entry => entry.clone(),
+    };
+    firsts.into_iter().map(counted).collect()
+}
+
+/// What the drill and the machines did, the last lines of nodes that went down or failed, and those that name what the verdict names.
+pub(super) fn telling(story: &[Entry], broken: Option<&Violation>, probes: &[String]) -> Vec<Entry> {
+    let subjects = broken.map(|broken| subjects(&broken.fact)).unwrap_or_default();
+    let mut wanted: BTreeMap<&str, usize> =
+        broken.iter().flat_map(|broken| &broken.nodes).map(|node| (&**node, LAST_LINES)).collect();
+    let mut mentions = 0;
+    let mut kept = Vec::new();
+    for entry in story.iter().rev() {
+        let node = entry.node.as_deref().unwrap_or_default();
+        let is_kept = if !entry.is_printed() {
+            if [IS_DOWN, HAS_LEFT].contains(&&*entry.text) || entry.text.contains("SIGKILL") {
+                wanted.insert(node, LAST_LINES);
+            }
+            entry.text != BOOTS || entry.at_us > 0
+        } else if is_probe(entry, probes) {
+            false
+        } else if let Some(left @ 1..) = wanted
+            .get_mut(node)
+            .filter(|_| entry.at_us > 0 || story.last().is_some_and(|last| last.at_us == 0))
+        {
+            *left -= 1;
+            true
+        } else {
+            let is_mention =
+                mentions < MENTIONS_MAX && subjects.iter().any(|subject| mentions_it(&entry.text, subject));
+            mentions += usize::from(is_mention);
+            is_mention
+        };
+        kept.extend(is_kept.then(|| entry.clone()));
+    }
+    kept.reverse();
+    kept
+}
+
+fn tokens(text: &str) -> Vec<&str> {
+    let words = text.split(|char: char| !char.is_alphanumeric() && !['_', '-', '.'].contains(&char));
+    words.map(|word| word.trim_matches('.')).filter(|word| !word.is_empty()).collect()
+}
+
+/// What a message is about: a noun with its number, as in `order 17`, or an id.
+fn subjects(message: &str) -> Vec<Vec<&str>> {
+    const NO_NOUNS: [&str; 8] = ["code", "signal", "at", "by", "to", "from", "of", "port"];
+    let words = tokens(message);
+    let is_number = |word: &str| word.chars().all(|char| char.is_ascii_digit());
+    let numbered = words
+        .windows(2)
+        .filter(|pair| is_number(pair[1]) && !is_number(pair[0]) && !NO_NOUNS.contains(&pair[0]));
+    let is_id = |word: &&&str| {
+        word.len() >= 8 && word.chars().filter(char::is_ascii_digit).count() >= 3 && !word.contains('.')
+    };
+    numbered.map(<[&str]>::to_vec).chain(words.iter().filter(is_id).map(|id| vec![*id])).collect()
+}
+
+fn mentions_it(line: &str, subject: &[&str]) -> bool {
+    line.contains(subject[0]) && tokens(line).windows(subject.len()).any(|words| words == subject)
+}
