@@ -194,6 +194,7 @@ fn every_command_and_format_works_on_every_back_end() {
 
         drills.says("explain @fails.toml", 1, "kill a");
         drills.json("explain @fails.toml", 1, &format!("{RUN} beliefs"));
+        drills.call("look @fails.toml --on b", if drills.row == PROGRAMS { 0 } else { 2 });
         drills.says("report @fails.toml --out @report.html", 1, "report.html");
         drills.says("why @fails.toml --moments 2 --futures 20 --report @why.html", 1, "Chance of failure");
         drills.call("why @passes.toml", 4);

@@ -8,6 +8,7 @@ mod backends;
 mod ci;
 mod cli;
 mod common;
+mod debuggers;
 mod errors;
 mod explain;
 mod fuzz;

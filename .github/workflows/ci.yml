@@ -60,6 +60,8 @@ jobs:
         run: |
           rustup toolchain install stable --profile minimal
           rustup default stable
+      # For the servers that come from conda-forge.
+      - uses: mamba-org/setup-micromamba@v2
       - name: Every part
         run: .ci/nightly
       - uses: actions/upload-artifact@v4

@@ -88,6 +88,9 @@ pub struct Evidence {
     pub crashes: Vec<Process>,
     /// Those that run.
     pub processes: Vec<Process>,
+    /// What programs were waiting for when they were killed.
+    #[serde(skip)]
+    pub interrupted: Vec<Entry>,
     /// Every sync.
     #[serde(skip)]
     pub syncs: Vec<Sync>,

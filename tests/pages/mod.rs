@@ -50,6 +50,7 @@ const ELSEWHERE: &[(&str, &str)] = &[
     ("./install", "needs servers; `.ci/nightly stacks` plays them"),
     ("firedrill run shop.toml", "needs servers; `.ci/nightly stacks` plays them"),
     ("firedrill fuzz shop.toml", "needs servers; `.ci/nightly stacks` plays them"),
+    ("firedrill look shop.toml", "needs servers; tests/debuggers.rs and tests/stacks/look.rs do the same"),
     ("cargo drill", "needs a system; the examples of `sim` are tests"),
     ("firedrill run first-drill.toml", "needs a server; sim/host/tests drills one"),
     ("firedrill fuzz first-drill.toml", "needs a server; sim/host/tests drills one"),

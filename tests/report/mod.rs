@@ -6,6 +6,7 @@
 mod browser;
 mod formats;
 mod pages;
+mod programs;
 
 use firedrill_drills::report::kinds::{lane, mark, state};
 use std::path::Path;

@@ -24,7 +24,7 @@ fn drawn(path: &str, options: &RunOptions) -> String {
 
 /// The middle of the first thing of a type that a condition on `item` holds for, in pixels of the window.
 #[track_caller]
-fn place(browser: &mut Browser, kind: &str, condition: &str) -> (f64, f64) {
+pub(super) fn place(browser: &mut Browser, kind: &str, condition: &str) -> (f64, f64) {
     let found = browser.ask(&format!(
         "(() => {{ const found = firedrill.places('{kind}').find(({{ item }}) => {condition}); \
          const {{ left, top }} = document.getElementById('diagram').getBoundingClientRect(); \
@@ -35,12 +35,12 @@ fn place(browser: &mut Browser, kind: &str, condition: &str) -> (f64, f64) {
 }
 
 #[track_caller]
-fn text(browser: &mut Browser, selector: &str) -> String {
+pub(super) fn text(browser: &mut Browser, selector: &str) -> String {
     let text = browser.ask(&format!("document.querySelector('{selector}').innerText"));
     text.as_str().unwrap_or_default().to_owned()
 }
 
-fn seconds_seen(browser: &mut Browser) -> (f64, f64) {
+pub(super) fn seconds_seen(browser: &mut Browser) -> (f64, f64) {
     let seen = browser.ask("[firedrill.view.from / 1e6, firedrill.view.until / 1e6]");
     (seen[0].as_f64().unwrap_or(f64::NAN), seen[1].as_f64().unwrap_or(f64::NAN))
 }

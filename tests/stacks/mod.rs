@@ -5,8 +5,10 @@
 mod aiming;
 mod assertions;
 mod campaigns;
+mod causes;
 mod checks;
 mod drivers;
+mod look;
 mod services;
 
 use std::fs;
@@ -15,14 +17,16 @@ use std::process::Command;
 
 use serde_json::Value;
 
+pub(crate) use self::causes::answers_before_it_syncs;
+
 /// A service that does nothing.
 const IDLE: &str = "program = 'sleep 1000'";
 
 /// The folder of a test, with `stack.toml` in it.
-struct Stack(PathBuf);
+pub(crate) struct Stack(pub(crate) PathBuf);
 
 impl Stack {
-    fn new(text: &str) -> Self {
+    pub(crate) fn new(text: &str) -> Self {
         let folder = Path::new(env!("CARGO_TARGET_TMPDIR"))
             .join(std::thread::current().name().unwrap().replace("::", "-"));
         let _absent = fs::remove_dir_all(&folder);
@@ -30,17 +34,17 @@ impl Stack {
         Self(folder).with("stack.toml", &format!("name = 'stack'\nabout = '-'\ntime_limit = '5s'\n{text}"))
     }
 
-    fn with(self, name: &str, text: &str) -> Self {
+    pub(crate) fn with(self, name: &str, text: &str) -> Self {
         fs::write(self.0.join(name), text).unwrap();
         self
     }
 
-    fn read(&self, name: &str) -> String {
+    pub(crate) fn read(&self, name: &str) -> String {
         fs::read_to_string(self.0.join(name)).unwrap()
     }
 
     /// The exit code, standard output and standard error.
-    fn call(&self, args: &str) -> (i32, String, String) {
+    pub(crate) fn call(&self, args: &str) -> (i32, String, String) {
         let mut command = Command::new(env!("CARGO_BIN_EXE_firedrill"));
         let output = command
             .args(args.split(' '))
@@ -82,7 +86,7 @@ fn assert_has(value: &Value, part: &str) {
 
 /// Debian's Python, which `.ci/servers` installs.
 #[expect(clippy::print_stderr, reason = "a test says that it was skipped")]
-fn has_python() -> bool {
+pub(crate) fn has_python() -> bool {
     let has = Path::new("/usr/bin/python3").exists();
     if !has {
         eprintln!("skipped: there is no /usr/bin/python3");

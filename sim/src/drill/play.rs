@@ -356,8 +356,13 @@ fn read_back<'s, S: System>(conductor: &mut Conductor<'s, Simulated<'s, S>>, wit
     let mut differs = None;
     while conductor.levers.read_back() {
         conductor.levers.admit_clients(&mut conductor.agenda);
-        while !conductor.levers.is_read_back() && conductor.levers.now() < until {
+        // Many keys on many shards take long, so the time counts from the last key that was read.
+        let (mut left, mut deadline) = (conductor.levers.keys_unread(), until);
+        while !conductor.levers.is_read_back() && conductor.levers.now() < deadline {
             conductor.run_to(conductor.levers.now().after(LOOK_EVERY))?;
+            if std::mem::replace(&mut left, conductor.levers.keys_unread()) > left {
+                deadline = conductor.levers.now().after(within);
+            }
         }
         if let Err(violation) = conductor.levers.check_read_back() {
             conductor.levers.break_off(*differs.unwrap_or(violation));

@@ -301,6 +301,10 @@ impl Traffic {
         self.unread.as_ref()?.first().copied()
     }
 
+    pub(super) fn keys_unread(&self) -> usize {
+        self.unread.as_ref().map_or(0, BTreeSet::len)
+    }
+
     /// Whether every key has been read once more.
     pub(super) fn is_read_back(&self) -> bool {
         // A dequeue that is still under way would excuse a lost element.

@@ -126,7 +126,7 @@ function causeCards() {
   const { losses, crashes, waits, silence, unusual, compared_with: comparedWith } = programs.cause;
   return make("div", { class: "cards", id: "cause" },
     processCard("Where it crashed", crashes),
-    losses.length ? make("section", {}, make("h2", {}, "The data that was lost"), losses.map((loss) => timed(loss.story))) : null,
+    losses.length ? make("section", {}, make("h2", {}, "The data that was lost"), losses.flatMap((loss) => [make("small", {}, loss.path), timed(loss.story)])) : null,
     silence ? make("section", {}, make("h2", {}, "Who answered"), silence) : null,
     unusual.length ? make("section", {}, make("h2", {}, `${many(unusual.length, "line")} that a passing run does not print`), timed(unusual),
       make("small", {}, `The drill passes ${comparedWith}.`)) : null,

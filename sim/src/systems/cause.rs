@@ -84,6 +84,15 @@ impl Cause {
         })
     }
 
+    /// The story of its run, with what the machines add to it.
+    pub(super) fn story(&self, outcome: &Outcome) -> Vec<Entry> {
+        let mut story = outcome.story.clone();
+        let added = self.evidence.interrupted.iter().filter(|entry| entry.at_us < outcome.end.as_micros());
+        story.extend(added.map(|entry| Entry { text: crate::inert::line(&entry.text), ..entry.clone() }));
+        story.sort_by_key(|entry| entry.at_us);
+        story
+    }
+
     /// What the page shows of it and of its run.
     pub(super) fn page<'a>(
         &'a self,

@@ -193,7 +193,8 @@ impl<S: Driver> Traced for Seen<S> {
         let (scenario, run) = (&*self.drill.scenario, &self.run);
         let why = why.map(|why| story::explanation(scenario, run, why));
         let cause = Cause::of(&self.drill.system, scenario, (run, &self.history), &Stop::default());
-        let programs = cause.as_ref().map(|cause| cause.page(scenario, &run.story, &self.history));
+        let story = cause.as_ref().map(|cause| cause.story(run)).unwrap_or_default();
+        let programs = cause.as_ref().map(|cause| cause.page(scenario, &story, &self.history));
         page::of_system(scenario, run, reproduce, why.as_ref(), programs.as_ref())
     }
 

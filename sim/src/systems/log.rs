@@ -9,6 +9,8 @@ use crate::scenario::Scenario;
 
 /// Lines of a node before it goes down, and before the failure.
 const LAST_LINES: usize = 3;
+/// Lines of one shape on one node.
+const REPEATS_MAX: usize = 3;
 /// Lines that mention what the verdict does.
 const MENTIONS_MAX: usize = 12;
 
@@ -53,7 +55,9 @@ pub(super) fn unusual(
 
 /// What the drill and the machines did, the last lines of nodes that went down or failed, and those that name what the verdict names.
 pub(super) fn telling(story: &[Entry], broken: Option<&Violation>, probes: &[String]) -> Vec<Entry> {
-    let subjects = broken.map(|broken| subjects(&broken.fact)).unwrap_or_default();
+    let nodes =
+        Vec::from_iter(story.iter().filter_map(|entry| entry.node.as_deref()).collect::<BTreeSet<_>>());
+    let subjects = broken.map(|broken| subjects(&broken.fact, &nodes)).unwrap_or_default();
     let mut wanted: BTreeMap<&str, usize> =
         broken.iter().flat_map(|broken| &broken.nodes).map(|node| (&**node, LAST_LINES)).collect();
     let mut mentions = 0;
@@ -61,7 +65,9 @@ pub(super) fn telling(story: &[Entry], broken: Option<&Violation>, probes: &[Str
     for entry in story.iter().rev() {
         let node = entry.node.as_deref().unwrap_or_default();
         let is_kept = if !entry.is_printed() {
-            if [IS_DOWN, HAS_LEFT].contains(&&*entry.text) || entry.text.contains("SIGKILL") {
+            if [IS_DOWN, HAS_LEFT].contains(&&*entry.text)
+                || ["SIGKILL", "exits with code"].iter().any(|end| entry.text.contains(end))
+            {
                 wanted.insert(node, LAST_LINES);
             }
             entry.text != BOOTS || entry.at_us > 0
@@ -82,6 +88,13 @@ pub(super) fn telling(story: &[Entry], broken: Option<&Violation>, probes: &[Str
         kept.extend(is_kept.then(|| entry.clone()));
     }
     kept.reverse();
+    // A program that its supervisor starts again may fail in the same way every second.
+    let mut times: BTreeMap<(Option<String>, String), usize> = BTreeMap::new();
+    kept.retain(|entry| {
+        let times = times.entry((entry.node.clone(), shape(entry, &[]))).or_default();
+        *times += usize::from(entry.is_printed() || entry.text.starts_with("exits with code"));
+        *times <= REPEATS_MAX || subjects.iter().any(|subject| mentions_it(&entry.text, subject))
+    });
     kept
 }
 
@@ -91,15 +104,16 @@ fn tokens(text: &str) -> Vec<&str> {
 }
 
 /// What a message is about: a noun with its number, as in `order 17`, or an id.
-fn subjects(message: &str) -> Vec<Vec<&str>> {
+fn subjects<'a>(message: &'a str, nodes: &[&str]) -> Vec<Vec<&'a str>> {
     const NO_NOUNS: [&str; 8] = ["code", "signal", "at", "by", "to", "from", "of", "port"];
     let words = tokens(message);
     let is_number = |word: &str| word.chars().all(|char| char.is_ascii_digit());
-    let numbered = words
-        .windows(2)
-        .filter(|pair| is_number(pair[1]) && !is_number(pair[0]) && !NO_NOUNS.contains(&pair[0]));
+    let numbered = words.windows(2).filter(|pair| {
+        is_number(pair[1]) && !pair[0].contains(char::is_numeric) && !NO_NOUNS.contains(&pair[0])
+    });
     let is_id = |word: &&&str| {
-        word.len() >= 8 && word.chars().filter(char::is_ascii_digit).count() >= 3 && !word.contains('.')
+        let has_both = word.contains(char::is_alphabetic) && word.contains(char::is_numeric);
+        has_both && word.len() >= 5 && !word.contains('.') && !nodes.iter().any(|node| node == *word)
     };
     numbered.map(<[&str]>::to_vec).chain(words.iter().filter(is_id).map(|id| vec![*id])).collect()
 }

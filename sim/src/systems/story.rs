@@ -14,6 +14,7 @@ use crate::backend::{Focus, Play, Story};
 use crate::clients::{self, Answer, Call, Operation};
 use crate::drill::{BOOTS, Beliefs, Driver, HAS_LEFT, IS_DOWN, Judged, Options, Outcome, Player, words};
 use crate::identity::is_named_by_user;
+use crate::inspect::Process;
 use crate::outcome::{Entry, EntryKind};
 use crate::page::{Believed, Explanation};
 use crate::say::{counted, seconds};
@@ -29,7 +30,7 @@ const STORY_MAX: usize = 60;
 const UNUSUAL_MAX: usize = 16;
 /// Frames of a thread that waits, and the processes whose threads are shown.
 const FRAMES_MAX: usize = 8;
-const PROCESSES_MAX: usize = 6;
+const PROCESSES_MAX: usize = 4;
 /// Calls of clients that are shown.
 const CALLS_MAX: usize = 12;
 /// Steps, and events, that the page of `why` lists. Its lanes have the others.
@@ -111,7 +112,7 @@ pub(super) fn story<S: Driver>(system: S, scenario: Arc<Scenario>, judged: &Judg
     let mut text = cause.as_ref().map(tell_cause).unwrap_or_default();
     let mut chain = match &cause {
         Some(cause) => log::telling(
-            &matters(&outcome.story, &[], at_us),
+            &matters(&cause.story(outcome), &[], at_us),
             outcome.violation.as_ref(),
             &cause.evidence.probes,
         ),
@@ -128,6 +129,7 @@ pub(super) fn story<S: Driver>(system: S, scenario: Arc<Scenario>, judged: &Judg
         entry.kind != EntryKind::Event || surplus.checked_sub(1).inspect(|left| surplus = *left).is_none()
     });
     text += &section(&format!("How it came to this{earlier}"), &chain);
+    text.extend(cause.iter().map(|cause| tell_waits(&cause.waits)));
     tell_beliefs(&beliefs, at_us, &mut text);
     tell_calls(key, &calls, &mut text);
     fields.extend(cause.map(|cause| ("cause".to_owned(), json!(cause))));
@@ -147,7 +149,7 @@ fn section(title: &str, entries: &[Entry]) -> String {
     format!("\n  {}\n{lines}", wrap::hanging(title, 2, terminal::cells()))
 }
 
-fn tell_cause(Cause { losses, crashes, waits, silence, compared_with, unusual, .. }: &Cause) -> String {
+fn tell_cause(Cause { losses, crashes, silence, compared_with, unusual, .. }: &Cause) -> String {
     let cells = terminal::cells();
     let mut text = processes::told(crashes, usize::MAX, cells);
     for loss in losses {
@@ -165,7 +167,11 @@ fn tell_cause(Cause { losses, crashes, waits, silence, compared_with, unusual, .
             &lines,
         );
     }
-    text += &processes::told(waits.iter().take(PROCESSES_MAX), FRAMES_MAX, cells);
+    text
+}
+
+fn tell_waits(waits: &[Process]) -> String {
+    let mut text = processes::told(waits.iter().take(PROCESSES_MAX), FRAMES_MAX, terminal::cells());
     if waits.len() > PROCESSES_MAX {
         text +=
             &section(&format!("`look` shows these and {} more in full.", waits.len() - PROCESSES_MAX), &[]);

@@ -55,13 +55,16 @@ def cpu_seconds(pid: int) -> float:
 def fuzz(command: list[str], folder: Path, seconds: float, shrinks: bool) -> tuple[dict[str, Any], float]:
     """The report of a campaign, and its CPU up to the first failure or the limit."""
     report, log, used = folder / "report.json", folder / "log", 0.0
-    with report.open("w") as out, log.open("w") as err:
-        with subprocess.Popen(command, cwd=HERE, stdout=out, stderr=err) as campaign:
-            while campaign.poll() is None and used < seconds and "shrinking" not in log.read_text():
-                used = max(used, cpu_seconds(campaign.pid))
-                time.sleep(0.1)
-            if not (shrinks and "shrinking" in log.read_text()):
-                campaign.send_signal(signal.SIGINT)
+    with (
+        report.open("w") as out,
+        log.open("w") as err,
+        subprocess.Popen(command, cwd=HERE, stdout=out, stderr=err) as campaign,
+    ):
+        while campaign.poll() is None and used < seconds and "shrinking" not in log.read_text():
+            used = max(used, cpu_seconds(campaign.pid))
+            time.sleep(0.1)
+        if not (shrinks and "shrinking" in log.read_text()):
+            campaign.send_signal(signal.SIGINT)
     if not report.read_text() or campaign.returncode == 130 and used < seconds:
         sys.exit(f"{folder} has no result: {log.read_text()}")
     return json.loads(report.read_text()), used
@@ -92,8 +95,8 @@ def hunt(options: argparse.Namespace, bug: dict[str, Any], way: str, start: int)
         for failed in report["failures"]:
             seed = failed["seeds"][-1] + 1
             drill = str(folder / f"{failed['found']['name']}.toml") if failed["found"] else ""
-            run = subprocess.run([options.firedrill, "run", drill], cwd=HERE, capture_output=True, text=True)
-            if re.search(bug["signature"], run.stdout):
+            run = subprocess.run([options.firedrill, "run", drill], cwd=HERE, capture_output=True, check=False)
+            if re.search(bug["signature"], run.stdout.decode()):
                 result.finding, result.steps = drill, failed["found"]["steps"][1]
             else:
                 result.others.append((failed["identity"], drill))
@@ -110,12 +113,20 @@ def hunts(options: argparse.Namespace, bug: dict[str, Any], way: str) -> list[Hu
     return [first] + [hunt(options, bug, way, start) for start in range(1, options.starts if is_repeated else 1)]
 
 
-def cell(way: str, results: list[Hunt]) -> str:
+def alarms(bug: dict[str, Any], result: Hunt) -> int:
+    """The failures of a fixed release that are not known to be true."""
+    unfixed = tuple(bug.get("unfixed", []))
+    return bool(result.finding) + sum(not identity.startswith(unfixed) for identity, _ in result.others)
+
+
+def cell(bug: dict[str, Any], way: str, results: list[Hunt]) -> str:
     if way == "fixed":
         if not results:
             return "no fix"
-        failures = len(results[0].others) + bool(results[0].finding)
-        return f"{failures} of {results[0].drills} drills fail" if failures else f"{results[0].drills} drills pass"
+        failures, drills = alarms(bug, results[0]), results[0].drills
+        if failures:
+            return f"{failures} of {drills} drills fail"
+        return f"{drills} drills, with another defect" if results[0].others else f"{drills} drills pass"
     median = statistics.median(result.seconds if result.finding else float("inf") for result in results)
     return "missed" if median == float("inf") else f"{median:.0f} s"
 
@@ -147,13 +158,13 @@ def main() -> None:
     for bug in bugs:
         steps = next((result.steps for result in results.get((bug["name"], "aimed"), [])), None)
         about = [f"[{bug['name']}]({bug['report']})", bug["release"], "yes" * bug["cluster"], str(steps or "")]
-        print(f"| {' | '.join(about + [cell(way, results[bug['name'], way]) for way in ways])} |")
+        print(f"| {' | '.join(about + [cell(bug, way, results[bug['name'], way]) for way in ways])} |")
     for (name, way), found in results.items():
         for identity, drill in dict(other for result in found for other in result.others).items():
             print(f"\nAnother failure of {name} ({way}): {identity}\n  {drill}")
-    alarms = any(it.finding or it.others for bug in bugs for it in results.get((bug["name"], "fixed"), []))
-    misses = any(cell("aimed", results[name, "aimed"]) == "missed" for name in options.names if "aimed" in ways)
-    sys.exit(alarms or misses)
+    has_alarm = any(alarms(bug, it) for bug in bugs for it in results.get((bug["name"], "fixed"), []))
+    named = [bug for bug in bugs if options.names and "aimed" in ways]
+    sys.exit(has_alarm or any(cell(bug, "aimed", results[bug["name"], "aimed"]) == "missed" for bug in named))
 
 
 if __name__ == "__main__":

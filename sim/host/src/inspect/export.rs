@@ -5,7 +5,6 @@ use std::collections::btree_map::Entry;
 use std::ffi::OsStr;
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write as _};
-use std::net::IpAddr;
 use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
@@ -32,7 +31,7 @@ pub(super) struct Export {
     prefix: &'static str,
     /// The system calls of each host, and the capture.
     open: BTreeMap<Option<usize>, BufWriter<File>>,
-    captures: Vec<PathBuf>,
+    finished: pcap::Finished,
     /// The first one.
     error: Option<io::Error>,
 }
@@ -55,7 +54,7 @@ impl Export {
             nodes,
             prefix,
             open: BTreeMap::new(),
-            captures: Vec::new(),
+            finished: pcap::Finished::new(),
             error: None,
         })
     }
@@ -74,12 +73,9 @@ impl Export {
                 fs::create_dir_all(&directory)?;
                 new.insert(BufWriter::new(File::create(directory.join(format!("{}calls.txt", self.prefix)))?))
             }
-            (Entry::Vacant(new), None) => {
-                let path = self.directory.join(format!("{}traffic.pcapng", self.prefix));
-                fs::write(&path, pcap::header())?;
-                self.captures.push(path.clone());
-                new.insert(BufWriter::new(File::options().append(true).open(path)?))
-            }
+            (Entry::Vacant(new), None) => new.insert(BufWriter::new(File::create(
+                self.directory.join(format!("{}traffic.pcapng", self.prefix)),
+            )?)),
         };
         file.write_all(bytes)
     }
@@ -91,8 +87,13 @@ impl Export {
                 self.append(Some(host), format!("{} {line}\n", exact_seconds(now.as_micros())).as_bytes());
             self.note(written);
         }
+        if !self.open.contains_key(&None) {
+            let written = self.append(None, &pcap::header(recording.hosts.as_ref()));
+            self.note(written);
+        }
         for packet in recording.packets.drain(..) {
-            let written = self.append(None, &pcap::blocks(&packet, now));
+            let blocks = pcap::blocks(&packet, now, &mut self.finished);
+            let written = self.append(None, &blocks);
             self.note(written);
         }
     }
@@ -109,24 +110,12 @@ impl Export {
     }
 
     pub(super) fn finish(mut self, held: &mut Held<'_, Host>) -> Result<(), String> {
-        let capture = self.append(None, &[]);
-        self.note(capture);
         self.close();
         let written = self.error.take().map_or_else(|| self.write_nodes(held), Err);
         written.map_err(|error| format!("{} cannot be written: {error}", self.directory.display()))
     }
 
     fn write_nodes(&self, held: &mut Held<'_, Host>) -> io::Result<()> {
-        let addresses = held.scenario.hosts.iter().enumerate().filter_map(|(host, it)| {
-            match held.sim.addr(HostIx(host))?.ip() {
-                IpAddr::V4(address) => Some((address, &*it.name)),
-                IpAddr::V6(_) => None,
-            }
-        });
-        let names = pcap::names(addresses);
-        self.captures
-            .iter()
-            .try_for_each(|path| File::options().append(true).open(path)?.write_all(&names))?;
         for (host, node) in &self.nodes {
             let (host, directory) = (HostIx(*host), self.directory.join(node));
             fs::create_dir_all(&directory)?;

@@ -66,9 +66,11 @@ fn told(recording: &Recording, (host, node): (usize, &str), lost: &Lost, failed:
             && sync.covers > lost.first
     };
     let sync = recording.syncs.iter().filter(covers).find_map(|sync| Some((sync.began, flaw(sync)?)));
-    story.extend(sync.map(|(began, flaw)| {
-        entry(began, EntryKind::Event, format!("begins a sync of {}, which {flaw}", lost.path))
-    }));
+    story.extend(
+        sync.map(|(began, flaw)| {
+            entry(began, EntryKind::Event, format!("begins a sync of it, which {flaw}"))
+        }),
+    );
 
     // A server that goes on after a failed sync answers for data that is gone already.
     let answers_until =
@@ -77,11 +79,8 @@ fn told(recording: &Recording, (host, node): (usize, &str), lost: &Lost, failed:
         recording.answers.iter().filter(|(own, at, _)| *own == host && (first..=answers_until).contains(at));
     let count = answers.clone().count();
     if let Some((_, at, port)) = answers.next() {
-        let more = if count > 1 {
-            format!(", and {} later", counted(count - 1, "more time"))
-        } else {
-            String::new()
-        };
+        let more =
+            if count > 1 { format!(", and {}", counted(count - 1, "more time")) } else { String::new() };
         story.push(entry(
             *at,
             EntryKind::Event,
@@ -92,7 +91,7 @@ fn told(recording: &Recording, (host, node): (usize, &str), lost: &Lost, failed:
     let taken = match (failed, sync) {
         (Some(_), _) => "loses it: Linux drops the pages of a sync that fails".to_owned(),
         (None, Some(_)) => "loses it with the power".to_owned(),
-        (None, None) => format!("loses it with the power; no sync of {} has begun", lost.path),
+        (None, None) => "loses it with the power, before any sync of it".to_owned(),
     };
     story.push(entry(end, EntryKind::Fault, taken));
     story.sort_by_key(|entry| entry.at_us);

@@ -14,7 +14,7 @@ use firedrill::scenario::Scenario;
 use firedrill_world::{Fault, HostIx, Instant, Observer, Sim};
 
 use self::export::Export;
-pub(crate) use self::processes::examine_the_dying;
+pub(crate) use self::processes::{examine_the_dying, note_interruption};
 use self::recording::{Recorder, Recording, record};
 use crate::stack::host::Host;
 
@@ -63,6 +63,7 @@ impl Inspector<Host> for Inspection {
                     evidence.losses = losses::losses(recording, held.scenario);
                     evidence.syncs = losses::syncs(recording);
                     evidence.crashes = processes::crashes(recording);
+                    evidence.interrupted = processes::interrupted(recording);
                     evidence.probes = recording.probes.iter().cloned().collect();
                 });
                 evidence.processes = processes::running(held.sim, &nodes);

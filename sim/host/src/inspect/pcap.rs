@@ -1,11 +1,12 @@
 //! Packets as a capture in the pcapng format (draft-ietf-opsawg-pcapng). They get the IP, TCP and UDP headers that they would have.
 
-use std::net::{IpAddr, Ipv4Addr};
+use std::collections::BTreeSet;
+use std::net::{IpAddr, SocketAddr};
 
 use firedrill_world::Instant;
 use zerocopy::IntoBytes as _;
 
-use crate::net::packet::{Body, Flag, Packet, Segment};
+use crate::net::packet::{Body, Flag, Hosts, Packet, Segment};
 
 const TCP: u8 = 6;
 const UDP: u8 = 17;
@@ -24,31 +25,39 @@ fn block(kind: u32, body: &[u8]) -> Vec<u8> {
     [kind.as_bytes(), length.as_bytes(), body, padding, length.as_bytes()].concat()
 }
 
-/// A section with one interface of raw IP.
-pub(super) fn header() -> Vec<u8> {
+/// A section with one interface of raw IP, and the names that Wireshark can show in place of addresses.
+pub(super) fn header(hosts: Option<&Hosts>) -> Vec<u8> {
     const LINKTYPE_RAW: u32 = 101;
-    let section = [0x1a2b_3c4d, 1, u32::MAX, u32::MAX];
-    [block(0x0a0d_0d0a, section.as_bytes()), block(1, [LINKTYPE_RAW, 0].as_bytes())].concat()
-}
-
-/// Lets Wireshark show names in place of addresses.
-pub(super) fn names<'a>(hosts: impl Iterator<Item = (Ipv4Addr, &'a str)>) -> Vec<u8> {
-    let mut records = Vec::new();
-    for (address, name) in hosts {
-        records.extend(
+    let mut names = Vec::new();
+    for (name, address) in hosts.into_iter().flat_map(Hosts::all) {
+        names.extend(
             [[1, name.len() as u16 + 5].as_bytes(), &address.octets(), name.as_bytes(), &[0]].concat(),
         );
-        records.resize(records.len().next_multiple_of(4), 0);
+        names.resize(names.len().next_multiple_of(4), 0);
     }
-    records.extend([0; 4]);
-    block(4, &records)
+    names.extend([0; 4]);
+    let section = [0x1a2b_3c4d, 1, u32::MAX, u32::MAX];
+    [block(0x0a0d_0d0a, section.as_bytes()), block(1, [LINKTYPE_RAW, 0].as_bytes()), block(4, &names)]
+        .concat()
 }
 
-pub(super) fn blocks(packet: &Packet, at: Instant) -> Vec<u8> {
+/// The directions of streams that have had their FIN, which takes a sequence number.
+pub(super) type Finished = BTreeSet<(SocketAddr, SocketAddr, u32)>;
+
+pub(super) fn blocks(packet: &Packet, at: Instant, finished: &mut Finished) -> Vec<u8> {
     let ports = [packet.from.port().to_be_bytes(), packet.to.port().to_be_bytes()].concat();
     let frames = match &packet.body {
         Body::Segment(segment) => {
-            tcp(&ports, segment).into_iter().map(|bytes| ip(packet, TCP, bytes, 16)).collect()
+            let [forth, back] = [(packet.from, packet.to), (packet.to, packet.from)]
+                .map(|(from, to)| (from, to, segment.stream));
+            // Linux would be in TIME-WAIT, and say nothing.
+            if segment.flag == Flag::Reset && finished.contains(&forth) && finished.contains(&back) {
+                return Vec::new();
+            }
+            let is_behind_fin = finished.contains(&forth) && segment.data.is_empty() && !segment.ends;
+            finished.extend(segment.ends.then_some(forth));
+            let segment = Segment { at: segment.at + u64::from(is_behind_fin), ..segment.clone() };
+            tcp(&ports, &segment).into_iter().map(|bytes| ip(packet, TCP, bytes, 16)).collect()
         }
         Body::Datagram(data, _) => {
             vec![ip(

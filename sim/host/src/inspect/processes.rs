@@ -1,6 +1,7 @@
 //! Processes as a debugger would show them: what each thread waits for, and where.
 
 use firedrill::inspect::{Process, Thread};
+use firedrill::outcome::{Entry, EntryKind};
 use firedrill_world::{HostIx, Instant, Sim, micros};
 
 use super::core::Core;
@@ -115,16 +116,51 @@ fn wait(kernel: &Kernel, tid: Tid, now: Instant) -> (String, Option<u64>) {
     (format!("waits in {name}{objects}{timeout}"), Some(micros(now.since(call.began))))
 }
 
+/// The other end of a connection that this node has made.
+fn server(kernel: &Kernel, id: SocketId) -> Option<String> {
+    let net = &kernel.net;
+    let (Address::Inet(peer), Address::Inet(own)) = (net.peer_address(id, true)?, net.local_address(id))
+    else {
+        return None;
+    };
+    (!net.listens_on(own.port())).then(|| format!("{}:{}", net.hosts.name_at(peer.ip()), peer.port()))
+}
+
 fn socket(kernel: &Kernel, id: SocketId) -> String {
     let net = &kernel.net;
-    match (net.peer_address(id, true), net.local_address(id)) {
-        (Some(Address::Inet(peer)), Address::Inet(own)) if net.listens_on(own.port()) => {
-            format!("its client on {}", net.hosts.name_at(peer.ip()))
-        }
-        (Some(Address::Inet(peer)), _) => format!("{}:{}", net.hosts.name_at(peer.ip()), peer.port()),
+    server(kernel, id).unwrap_or_else(|| match (net.peer_address(id, true), net.local_address(id)) {
+        (Some(Address::Inet(peer)), _) => format!("its client on {}", net.hosts.name_at(peer.ip())),
         (None, Address::Inet(own)) => format!("port {}", own.port()),
         _ => "a local socket".to_owned(),
-    }
+    })
+}
+
+/// A process is about to be killed, or to lose power. A request or a sync that it waits for is work that it leaves half done.
+pub(crate) fn note_interruption(kernel: &Kernel, pid: Pid) {
+    record(|recording| {
+        let process =
+            kernel.processes.get(&pid).filter(|process| process.job.is_none() && process.killed.is_none());
+        let awaited = process.into_iter().flat_map(|process| &process.threads).filter_map(|tid| {
+            let State::Waiting { tickets, .. } = &kernel.threads[tid].state else { return None };
+            match tickets[..] {
+                [(Channel::Socket(id), _)] => Some(format!("an answer from {}", server(kernel, id)?)),
+                _ => Some(format!("the sync of {}", kernel.sync_of(*tid)?)),
+            }
+        });
+        let (now, node) = (recording.now(), kernel.net.hosts.own_name());
+        recording.interrupted.extend(awaited.map(|what| (now, node.to_owned(), what)));
+        recording.interrupted.dedup();
+    });
+}
+
+pub(super) fn interrupted(recording: &Recording) -> Vec<Entry> {
+    let told = |(at, node, what): &(_, String, String)| Entry {
+        at_us: recording.micros(*at),
+        node: Some(node.clone()),
+        kind: EntryKind::Event,
+        text: format!("kernel: it was waiting for {what}"),
+    };
+    recording.interrupted.iter().map(told).collect()
 }
 
 /// The current process is about to end. If it crashes or the program fails, its stack and its core are kept.

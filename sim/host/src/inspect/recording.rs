@@ -10,7 +10,7 @@ use super::core::Core;
 use super::stacks::Binaries;
 use crate::abi::Tid;
 use crate::fs::{Ino, Lost};
-use crate::net::packet::Packet;
+use crate::net::packet::{Hosts, Packet};
 
 thread_local! {
     static IS_ON: Cell<bool> = const { Cell::new(false) };
@@ -29,6 +29,7 @@ pub(crate) struct Recording {
     pub(crate) dumps: Option<HostIx>,
     /// Whether nodes boot without their programs.
     pub(crate) holds_programs: bool,
+    pub(crate) hosts: Option<Hosts>,
     pub(super) times_us: Vec<u64>,
     /// These two since the last tick.
     pub(crate) calls: Vec<(usize, String)>,
@@ -43,6 +44,8 @@ pub(crate) struct Recording {
     /// The thread that last got a fatal signal, or sent one.
     pub(crate) killer: Tid,
     pub(super) crashes: Vec<(Stamp, Process)>,
+    /// What programs were waiting for when they were killed, with their nodes.
+    pub(super) interrupted: Vec<(Stamp, String, String)>,
     /// Of the last process that crashed or failed.
     pub(super) core: Option<Core>,
     pub(crate) probes: BTreeSet<String>,

@@ -212,6 +212,7 @@ impl Kernel {
         fs.now = clock.wall();
         let (host, mut lost) = (launch.hosts.own_index(), fs.start(node.promises, &mut rng));
         record(|recording| recording.losses.extend(lost.details.drain(..).map(|lost| (host, lost, None))));
+        record(|recording| recording.hosts = Some(launch.hosts.clone()));
         let hostname = launch.hosts.own_name().to_owned();
         fs.install_file(Path::new("/etc/hostname"), &format!("{hostname}\n"));
         fs.install_file(Path::new("/etc/machine-id"), &format!("{:032x}\n", launch.hosts.own_index() + 1));
@@ -368,6 +369,7 @@ impl Drop for Kernel {
     /// The power is gone, unless the programs have ended. Dirty pages join what the disk may or may not have.
     fn drop(&mut self) {
         if !std::thread::panicking() {
+            self.processes.keys().for_each(|pid| crate::inspect::note_interruption(self, *pid));
             record(|recording| recording.ends.push((self.net.hosts.own_index(), recording.now())));
             for process in self.processes.values().filter(|process| !process.is_zombie()) {
                 self.memory.borrow_mut().release_space(process.space, &mut self.fs);

@@ -143,6 +143,10 @@ impl Hosts {
         known.map_or_else(|| address.to_string(), |(name, _)| name.clone())
     }
 
+    pub(crate) fn all(&self) -> &[(String, Ipv4Addr)] {
+        &self.names
+    }
+
     pub(crate) fn count(&self) -> usize {
         self.names.len()
     }

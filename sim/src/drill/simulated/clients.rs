@@ -264,6 +264,10 @@ impl<S: System> Simulated<'_, S> {
             && !self.scenario.steps.iter().any(sets_a_clock)
     }
 
+    pub(in crate::drill) fn keys_unread(&self) -> usize {
+        self.traffic.as_ref().map_or(0, Traffic::keys_unread)
+    }
+
     /// Whether they have.
     pub(in crate::drill) fn is_read_back(&self) -> bool {
         self.traffic.as_ref().is_none_or(|traffic| traffic.is_read_back())

@@ -38,7 +38,7 @@ pub(crate) struct Loss {
     pub(crate) details: Vec<Lost>,
 }
 
-/// The lost changes of one file, or one of a directory.
+/// The lost changes of one file, or of one directory.
 #[derive(Debug)]
 pub(crate) struct Lost {
     pub(crate) ino: Ino,
@@ -53,16 +53,26 @@ pub(crate) struct Lost {
 }
 
 impl Lost {
+    fn of_names(ino: Ino, path: String, changes: &[&NameChange]) -> Self {
+        const TOLD: usize = 5;
+        let (first, last) = (changes[0], changes[changes.len() - 1]);
+        let told: Vec<&str> = changes.iter().take(TOLD).map(|change| &*change.told).collect();
+        let more =
+            if changes.len() > TOLD { format!(" and {} more", changes.len() - TOLD) } else { String::new() };
+        let (what, path) = (format!("has {}{more}", told.join(", ")), format!("the directory {path}"));
+        Self { ino, path, what, first: first.moment, written: (first.at, last.at), drawn: stamp() }
+    }
+
     fn of<'a>(ino: Ino, path: String, changes: impl Iterator<Item = &'a Change> + Clone) -> Option<Self> {
         let (first, last) = (changes.clone().next()?, changes.clone().last()?);
         let ranges = changes.map(|change| &change.written).filter(|range| !range.is_empty());
         let bytes =
             ranges.clone().map(|range| range.start).min().zip(ranges.clone().map(|range| range.end).max());
         let what = match (bytes, ranges.count()) {
-            (None, _) => format!("sets the length of {path}"),
-            (Some((from, to)), 1) => format!("writes bytes {from} to {} of {path}", to - 1),
+            (None, _) => "sets its length".to_owned(),
+            (Some((from, to)), 1) => format!("writes bytes {from} to {}", to - 1),
             (Some((from, to)), writes) => {
-                format!("writes {writes} times within bytes {from} to {} of {path}", to - 1)
+                format!("writes {writes} times within bytes {from} to {}", to - 1)
             }
         };
         Some(Self { ino, path, what, first: first.moment, written: (first.at, last.at), drawn: stamp() })
@@ -182,19 +192,14 @@ impl FileSystem {
                 .map(|(parent, name, _)| before[&(*parent, name)])
                 .any(|(last, now)| last != now)
         };
-        for NameChange { moment, at, entries, told, .. } in undone.iter().filter(shows) {
-            let ino = entries[entries.len() - 1].0;
-            let path = format!("the directory {}", self.shown_path(ino));
-            loss.details.push(Lost {
-                ino,
-                what: format!("has {told} in {path}"),
-                path,
-                first: *moment,
-                written: (*at, *at),
-                drawn: stamp(),
-            });
-            loss.names.push(told.clone());
+        let mut directories: BTreeMap<Ino, Vec<&NameChange>> = BTreeMap::new();
+        for change in undone.iter().filter(shows) {
+            directories.entry(change.entries[change.entries.len() - 1].0).or_default().push(change);
+            loss.names.push(change.told.clone());
         }
+        loss.details.extend(
+            directories.into_iter().map(|(ino, changes)| Lost::of_names(ino, self.shown_path(ino), &changes)),
+        );
         // Nor of one that has no name, or has just lost it.
         for (told, lost) in
             damaged.into_iter().filter(|(_, lost)| !lost.path.is_empty() && self[lost.ino].links > 0)

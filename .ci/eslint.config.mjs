@@ -1,0 +1,6 @@
+// For `.ci/lint`. The scripts of a page are joined into one module, so each names what it takes from the others and gives to them.
+import { createRequire } from "node:module";
+
+const js = createRequire(`${process.env.ESLINT_TOOLS}/`)("@eslint/js");
+
+export default [{ ...js.configs.recommended, languageOptions: { sourceType: "script" } }];

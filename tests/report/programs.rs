@@ -1,0 +1,94 @@
+//! The page of programs in a real browser: it tells the bug, and its log is tied to the time axis.
+#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+
+use serde_json::json;
+
+use super::browser::Browser;
+use super::pages::{place, seconds_seen, text};
+use crate::stacks::{Stack, answers_before_it_syncs, has_python};
+
+fn open(browser: &mut Browser, stack: &Stack, command: &str) {
+    let (_, _, err) = stack.call(command);
+    assert!(stack.0.join("page.html").exists(), "{err}");
+    browser.open("page", &stack.read("page.html"), "");
+}
+
+#[test]
+fn a_lost_write_is_on_its_lane_with_its_sync_and_the_operations_that_contradict_each_other() {
+    let Some(mut browser) = Browser::start("lost-write").filter(|_| has_python()) else { return };
+    open(&mut browser, &answers_before_it_syncs(), "report stack.toml -o page.html");
+    assert!(text(&mut browser, "#cause").contains("answers at port 9000 while that is not durable"));
+    for (kind, condition, tells) in [
+        ("fault", "item.verb === 'kill' && item.lanes[0] === 0", "kill kv"),
+        ("loss", "true", "loses it with the power"),
+        ("sync", "item.flaw", "The sync never ends"),
+        ("operation", "item.is_named && !item.is_read", "on kv: done"),
+        ("operation", "item.is_named && item.is_read", "read key"),
+    ] {
+        let at = place(&mut browser, kind, condition);
+        browser.hover(at);
+        let tip = text(&mut browser, "#tip");
+        assert!(tip.contains(tells), "{kind}: {tip}");
+    }
+    assert_eq!(
+        browser.ask("firedrill.places('operation').filter(({ item }) => item.is_named).length"),
+        json!(2)
+    );
+    assert_eq!(
+        browser.ask("firedrill.places('mark').some(({ item }) => item.text.includes('health'))"),
+        json!(false)
+    );
+    assert_eq!(browser.errors, [""; 0]);
+}
+
+/// Five seconds of 20,000 lines each, and a check that fails.
+const CHATTY: &str = "
+[service.app]
+program = '''sh -c 'for second in 0 1 2 3 4; do sleep 0.5; seq -f \"second $second line %g\" 20000; sleep 0.5; done; sleep 1000' '''
+[[check]]
+name = 'the books balance'
+after_recovery = 'echo 3 cents are missing; false'
+";
+
+#[test]
+fn a_long_log_follows_the_time_axis_and_can_be_searched() {
+    let Some(mut browser) = Browser::start("log") else { return };
+    open(&mut browser, &Stack::new(CHATTY), "report stack.toml -o page.html");
+    let broken = text(&mut browser, ".broken");
+    assert!(
+        broken.matches("the books balance").count() == 1 && broken.contains("3 cents are missing"),
+        "{broken}"
+    );
+    assert!(text(&mut browser, "#log-count").starts_with("100,0"));
+    assert!(
+        browser.ask("document.querySelectorAll('#lines p').length").as_u64() < Some(30),
+        "only the rows in sight"
+    );
+
+    browser.ask("firedrill.look(2.2e6, 2.8e6)");
+    browser.settle();
+    assert!(
+        text(&mut browser, "#log-count").starts_with("20,000 lines")
+            && text(&mut browser, "#lines").contains("second 2")
+    );
+
+    browser.press("/");
+    browser.write("19999");
+    assert!(text(&mut browser, "#log-count").starts_with("5 lines"));
+    browser.ask("document.querySelector('#lines p').click()");
+    let (from, until) = seconds_seen(&mut browser);
+    assert!(from < 0.5 && (0.5..1.2).contains(&until), "{from} {until}");
+    assert_eq!(browser.errors, [""; 0]);
+}
+
+#[test]
+fn a_campaign_lists_its_properties_and_its_failures() {
+    let Some(mut browser) = Browser::start("properties") else { return };
+    let checks = "[[check]]\nname = 'it runs'\nafter_recovery = 'true'\n[[check]]\nname = 'it balances'\nafter_recovery = 'false'\n";
+    let stack = Stack::new(&format!("[service.app]\nprogram = 'sleep 1000'\n{checks}"));
+    open(&mut browser, &stack, "fuzz stack.toml --seeds 0..3 --report page.html");
+    let properties = text(&mut browser, "#properties").split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(properties.contains("✗ it balances broken in 3 ✓ it runs held in 3"), "{properties}");
+    assert!(text(&mut browser, ".broken").contains("it balances"));
+    assert_eq!(browser.errors, [""; 0]);
+}

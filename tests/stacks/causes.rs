@@ -1,0 +1,172 @@
+//! `explain` and `why` name the cause of a failure of programs.
+
+use std::process::Command;
+
+use super::{Stack, has_python};
+
+/// A store of registers with a log. `late` answers before it syncs, and `cache` serves its copy when it cannot reach `kv-0`.
+const STORE: &str = r#"
+import os, socket, sys
+mode, me = sys.argv[1], socket.gethostname()
+log = os.open("log", os.O_WRONLY | os.O_CREAT | os.O_APPEND)
+os.fsync(os.open(".", os.O_RDONLY))
+data = dict(line.split()[:2] for line in open("log") if line.endswith(" .\n"))
+if data: print("replayed", len(data), "keys", flush=True)
+server = socket.create_server(("", 9000))
+def serve(client, line):
+    verb, key, *value = line.split()
+    if verb == "GET":
+        print('"GET /health HTTP/1.1" 200', flush=True)
+        return "HTTP/1.0 200 OK\r\n"
+    if me == "kv-1":
+        try:
+            with socket.create_connection(("kv-0", 9000), 0.1) as to:
+                to.sendall(line.encode())
+                answer = to.makefile().readline().strip() or "-ERR"
+            if verb == "get": data[key] = answer
+            return answer
+        except OSError: return data.get(key, "none") if verb == "get" else "-ERR"
+    if verb == "get": return data.get(key, "none")
+    os.write(log, ("%s %s .\n" % (key, value[0])).encode())
+    data[key] = value[0]
+    if mode == "late": client.sendall(b"OK\r\n")
+    os.fsync(log)
+    return "OK"
+while True:
+    with server.accept()[0] as client:
+        try: client.sendall(serve(client, client.makefile().readline()).encode() + b"\r\n")
+        except (OSError, ValueError): pass
+"#;
+
+fn store(mode: &str, replicas: usize, steps: &str) -> Stack {
+    let service = format!(
+        "[service.kv]\nprogram = '/usr/bin/python3 -S store.py {mode}'\nreplicas = {replicas}\nready = 'GET :9000/health'\n\
+         write = 'TCP :9000 set {{key}} {{value}}'\nread = 'TCP :9000 get {{key}}'\n"
+    );
+    Stack::new(&format!("step = [{steps}]\n{service}")).with("store.py", STORE)
+}
+
+/// The file fails with its own seed: a power loss may keep what was not synced.
+pub(crate) fn answers_before_it_syncs() -> Stack {
+    let steps = "{ at = '1s', pause = 'kv', for = '10ms' }, { at = '2s', disk = { target = 'kv', state = 'stalled' }, for = '1s' }, \
+                 { at = '2900ms', kill = 'any kv' }, { at = '3500ms', restart = 'kv' }";
+    let stack = store("late", 1, steps);
+    let seed = stack.json("run stack.toml --seeds 0..20", 1)["seed"].clone();
+    let text = format!("seed = {seed}\n{}", stack.read("stack.toml"));
+    stack.with("stack.toml", &text)
+}
+
+/// What a command prints, without its line breaks.
+#[track_caller]
+fn said(stack: &Stack, line: &str, exit_code: i32) -> String {
+    let (code, out, err) = stack.call(line);
+    assert_eq!(code, exit_code, "{out}{err}");
+    out.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[track_caller]
+fn assert_in_order(text: &str, parts: &[&str]) {
+    let mut rest = text;
+    for part in parts {
+        rest =
+            rest.split_once(part).unwrap_or_else(|| panic!("{part:?} is missing, or too early, in {text}")).1;
+    }
+}
+
+#[test]
+fn a_lost_write_is_told_with_its_bytes_its_sync_and_the_answer_before_it() {
+    if !has_python() {
+        return;
+    }
+    let stack = answers_before_it_syncs();
+    let story = said(&stack, "explain stack.toml", 1);
+    let lost = [
+        "What kv lost of log 2.",
+        "writes bytes",
+        "begins a sync of it, which never ends",
+        "answers at port 9000 while",
+    ];
+    assert_in_order(
+        &story,
+        &[&lost[..], &["2.900 s ▲ kv loses it with the power", "waiting for the sync of log"]].concat(),
+    );
+    assert!(!story.contains("GET /health"), "{story}");
+
+    let part = said(&stack, "explain stack.toml --on kv --from 3.4s --until 3.6s", 1);
+    assert_in_order(&part, &["What happened", "restart kv", "replayed"]);
+    assert!(!part.contains("kill kv"), "{part}");
+
+    let why = said(&stack, "why stack.toml --budget 8s", 1);
+    let needs = [
+        "It needs step 2 (disk kv: stalled",
+        "and step 3 (kill",
+        "fails without 1 other step",
+        "only shows after step 4",
+    ];
+    assert_in_order(&why, &needs);
+    assert!(!why.contains("decided by step 4"), "{why}");
+}
+
+#[test]
+fn a_stale_read_is_told_with_whom_its_node_had_not_heard_from() {
+    if has_python() {
+        let stack = store("cache", 2, "{ at = '2s', partition = [['kv-0'], ['kv-1']], for = '2s' }");
+        let cause = stack.json("explain stack.toml", 1)["cause"].clone();
+        assert_in_order(
+            cause["silence"].as_str().unwrap_or_default(),
+            &["kv-1 answered the read at", "nothing from kv-0 since 1."],
+        );
+    }
+}
+
+#[test]
+fn a_crash_shows_its_stack_and_the_line_that_a_passing_run_lacks() {
+    let source = "#include <stdio.h>\n#include <unistd.h>\nstatic int replay(int *entry) {\n  return *entry;\n}\nint main(void) {\n  \
+                  puts(\"starting\");\n  if (access(\"lock\", F_OK) == 0) { puts(\"found a stale lock\"); fflush(stdout); return replay(0); }\n  \
+                  fclose(fopen(\"lock\", \"w\")); sync(); fflush(stdout); pause();\n}\n";
+    let stack = Stack::new("[service.kv]\nprogram = './kv'\n[[step]]\nat = '1s'\nrestart = 'kv'\n")
+        .with("kv.c", source);
+    assert!(
+        Command::new("cc").args(["-g", "kv.c", "-o", "kv"]).current_dir(&stack.0).status().unwrap().success()
+    );
+    let story = said(&stack, "explain stack.toml", 1);
+    let stack_trace = [
+        "crashes: segmentation fault",
+        "replay at",
+        "kv.c:4 main at",
+        "kv.c:8",
+        "__libc_start_main in libc.so.6",
+    ];
+    assert_in_order(
+        &story,
+        &[
+            &stack_trace[..],
+            &["passes without its 1 step", "then 1.000 s · kv found a stale lock How it came"],
+        ]
+        .concat(),
+    );
+    assert_in_order(&stack.call("look stack.toml --core core").2, &["is `./kv`"]);
+}
+
+#[test]
+fn a_node_that_hangs_shows_what_its_threads_wait_for() {
+    let waits = "[liveness]\nsettle_within = '3s'\n[service.kv]\nprogram = 'flock state flock state true'\nready = { port = 1 }\n";
+    let story = said(&Stack::new(waits), "explain stack.toml", 3);
+    assert_in_order(
+        &story,
+        &["waits in wait4 for a child", "waits in flock for a lock on state", "flock in libc.so.6"],
+    );
+}
+
+#[test]
+fn final_reads_may_take_longer_than_the_recovery_while_they_get_on() {
+    if has_python() {
+        let more =
+            "[clients]\nkeys = 100\nevery = '20ms'\npatience = '1s'\n[liveness]\nsettle_within = '2s'\n";
+        let stack = store("sound", 1, "");
+        let slow = stack.read("store.py").replace("    if verb == \"get\": return", "    if os.path.exists('/run/drill-over'): __import__('time').sleep(0.1)\n    if verb == \"get\": return");
+        let text = stack.read("stack.toml") + more;
+        let run = stack.with("store.py", &slow).with("stack.toml", &text).run(0);
+        assert!(run["simulated_us"].as_u64() > Some(12_000_000), "{}", run["simulated_us"]);
+    }
+}
