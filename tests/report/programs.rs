@@ -44,7 +44,7 @@ fn a_lost_write_is_on_its_lane_with_its_sync_and_the_operations_that_contradict_
 /// Five seconds of 20,000 lines each, and a check that fails.
 const CHATTY: &str = "
 [service.app]
-program = '''sh -c 'for second in 0 1 2 3 4; do sleep 0.5; seq -f \"second $second line %g\" 20000; sleep 0.5; done; sleep 1000' '''
+program = '''sh -c 'sleep 1; for second in 0 1 2 3 4; do sleep 0.5; seq -f \"second $second line %g\" 20000; sleep 0.5; done; sleep 1000' '''
 [[check]]
 name = 'the books balance'
 after_recovery = 'echo 3 cents are missing; false'

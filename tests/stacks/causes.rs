@@ -167,6 +167,10 @@ fn final_reads_may_take_longer_than_the_recovery_while_they_get_on() {
         let slow = stack.read("store.py").replace("    if verb == \"get\": return", "    if os.path.exists('/run/drill-over'): __import__('time').sleep(0.1)\n    if verb == \"get\": return");
         let text = stack.read("stack.toml") + more;
         let run = stack.with("store.py", &slow).with("stack.toml", &text).run(0);
-        assert!(run["simulated_us"].as_u64() > Some(12_000_000), "{}", run["simulated_us"]);
+        assert!(
+            run["numbers"]["simulated_us"].as_u64() > Some(12_000_000),
+            "{}",
+            run["numbers"]["simulated_us"]
+        );
     }
 }

@@ -6,10 +6,10 @@ use std::process::{Command, Stdio};
 
 use super::Stack;
 
-/// It counts the seconds in a file, and syncs only the first.
+/// It counts the seconds after its set-up in a file, and syncs only the first.
 const COUNTS: &str = "
 [service.counter]
-program = '''sh -c 'echo 0 >>count; sync; for n in $(seq 99); do sleep 1; echo $n >>count; echo at $n; done' '''
+program = '''sh -c 'echo 0 >>count; sync; sleep 1; for n in $(seq 99); do sleep 1; echo $n >>count; echo at $n; done' '''
 replicas = 2
 [[step]]
 id = 'outage'

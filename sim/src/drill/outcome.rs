@@ -23,8 +23,21 @@ pub(crate) const HAS_LEFT: &str = "has left";
 impl Entry {
     /// In a story of programs: whether one of them printed it, and not the simulation.
     pub(crate) fn is_printed(&self) -> bool {
-        const OWN: [&str; 5] =
-            ["kernel: ", "the power loss undid", "exits with code", "is ended", "crashes: "];
+        const OWN: [&str; 13] = [
+            "kernel: ",
+            "the power loss undid",
+            "exits with code",
+            "is ended",
+            "crashes: ",
+            "has written to",
+            "is syncing",
+            "has created",
+            "has renamed a file",
+            "has removed",
+            "has set the length",
+            "has answered on port",
+            "has sent to port",
+        ];
         self.kind == EntryKind::Event
             && ![BOOTS, IS_DOWN, HAS_LEFT].contains(&&*self.text)
             && !OWN.iter().any(|start| self.text.starts_with(start))

@@ -11,8 +11,8 @@ use crate::scenario::Scenario;
 const LAST_LINES: usize = 3;
 /// Lines of one shape on one node.
 const REPEATS_MAX: usize = 3;
-/// Lines that mention what the verdict does.
-const MENTIONS_MAX: usize = 12;
+/// Lines that mention one thing that the verdict names.
+const MENTIONS_MAX: usize = 16;
 
 fn is_probe(entry: &Entry, probes: &[String]) -> bool {
     probes.iter().any(|request| entry.text.contains(request))
@@ -57,10 +57,13 @@ pub(super) fn unusual(
 pub(super) fn telling(story: &[Entry], broken: Option<&Violation>, probes: &[String]) -> Vec<Entry> {
     let nodes =
         Vec::from_iter(story.iter().filter_map(|entry| entry.node.as_deref()).collect::<BTreeSet<_>>());
-    let subjects = broken.map(|broken| subjects(&broken.fact, &nodes)).unwrap_or_default();
+    let mut subjects = broken.map(|broken| subjects(&broken.fact, &nodes)).unwrap_or_default();
+    // What most lines mention, such as a date, singles out none.
+    subjects.retain(|subject| {
+        story.iter().filter(|entry| mentions_it(&entry.text, subject)).count() <= MENTIONS_MAX
+    });
     let mut wanted: BTreeMap<&str, usize> =
         broken.iter().flat_map(|broken| &broken.nodes).map(|node| (&**node, LAST_LINES)).collect();
-    let mut mentions = 0;
     let mut kept = Vec::new();
     for entry in story.iter().rev() {
         let node = entry.node.as_deref().unwrap_or_default();
@@ -80,10 +83,7 @@ pub(super) fn telling(story: &[Entry], broken: Option<&Violation>, probes: &[Str
             *left -= 1;
             true
         } else {
-            let is_mention =
-                mentions < MENTIONS_MAX && subjects.iter().any(|subject| mentions_it(&entry.text, subject));
-            mentions += usize::from(is_mention);
-            is_mention
+            subjects.iter().any(|subject| mentions_it(&entry.text, subject))
         };
         kept.extend(is_kept.then(|| entry.clone()));
     }

@@ -1,6 +1,6 @@
 //! Runs a command or a shell on a node, with the standard streams of firedrill. All nodes run on meanwhile.
 
-use std::io::{self, IsTerminal as _, Read as _};
+use std::io::{self, IsTerminal as _, Read as _, Write as _};
 
 use firedrill::inspect::Held;
 use firedrill::say::time;
@@ -62,11 +62,12 @@ pub(super) fn run(
             let mut output = Default::default();
             held.sim.change_machine(host, |machine| output = machine.take_guest_output());
             let [out, err]: [Vec<u8>; 2] = output;
-            held.out
-                .write_all(&out)
-                .and_then(|()| held.out.flush())
-                .and_then(|()| held.err.write_all(&err))
-                .map_err(unwritten)?;
+            // Our own streams would strip what is not text.
+            let written = io::stdout().write_all(&out).and_then(|()| io::stdout().flush());
+            match written.and_then(|()| io::stderr().write_all(&err)) {
+                Err(error) if error.kind() == io::ErrorKind::BrokenPipe => return Ok(None),
+                written => written.map_err(unwritten)?,
+            }
             heard = now;
         } else if let Some(end) = end {
             return Ok((end != End::Exit(0)).then(|| end.to_string()));

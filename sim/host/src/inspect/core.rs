@@ -115,7 +115,11 @@ impl Core {
         let mut notes =
             [thread_notes(kernel, first, signal), process_notes(kernel, pid, &command, &regions)].concat();
         notes.extend(
-            process.threads.iter().filter(|tid| **tid != first).flat_map(|tid| thread_notes(kernel, *tid, 0)),
+            process
+                .threads
+                .iter()
+                .filter(|tid| **tid != first)
+                .flat_map(|tid| thread_notes(kernel, *tid, signal)),
         );
         let program =
             process.executable.as_ref().map(|(_, pin)| real_path(kernel, pin.ino())).unwrap_or_default();

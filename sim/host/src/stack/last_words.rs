@@ -9,9 +9,12 @@ const LINES_MAX: usize = 64;
 /// An earlier line is about something else.
 const AT_ONCE: Duration = Duration::from_secs(1);
 /// What a line with a cause has in it, the surest first, and among how many last lines. Servers also start with lines of the
-/// second kind.
-const ALARMS: [(&[&str], usize); 2] =
-    [(&["panic", "fatal", "exception", "assert"], LINES_MAX), (&["error", "fail"], 6)];
+/// second kind. What a program has buffered comes out as it exits, behind the cause.
+const ALARMS: [(&[&str], usize); 3] = [
+    (&["panic", "fatal", "exception", "assert"], LINES_MAX),
+    (&["error", "fail"], 6),
+    (&["bad ", "corrupt", "cannot", "can't", "unable"], 2),
+];
 
 /// The last lines of each host, with their moments.
 #[derive(Debug, Default)]
@@ -94,6 +97,7 @@ mod tests {
             ),
             ("# WARNING a save may fail\nBad file format", "Bad file format"),
             ("failed to detect a route\n1\n2\n3\n4\n5\nalready bootstrapped", "already bootstrapped"),
+            ("# Bad file format\nmonotonic: flag not present", "# Bad file format"),
             ("error: too many warnings\nbye", "error: too many warnings"),
             ("[ERROR] unknown option\n[ERROR] Aborting", "[ERROR] unknown option"),
         ] {
