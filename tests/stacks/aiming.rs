@@ -142,3 +142,13 @@ fn a_call_from_another_place_is_news() {
     let by_dd = "echo >>log; dd if=/dev/null of=log conv=fsync,notrunc status=none";
     assert!(reached(&format!("{by_sync}; {by_dd}")) > reached(&format!("{by_sync}; {by_sync}")));
 }
+
+#[test]
+fn a_command_that_is_due_as_a_breakpoint_is_hit_is_no_livelock() {
+    let steps = "step = [{ at = '1s', pause = 'app', for = '2s' }, { at = '2s', run = { on = 'app', command = 'true' } }, \
+                 { when = { call = 'any', file = 'log' }, after = '1s', restart = 'app' }]";
+    Stack::new(&format!(
+        "{steps}\n[service.app]\nprogram = \"sh -c 'while sleep 0.1; do echo x >>log; done'\""
+    ))
+    .run(0);
+}

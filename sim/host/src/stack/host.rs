@@ -534,6 +534,10 @@ impl Machine for Host {
     }
 
     fn next_wake(&self) -> Option<Instant> {
+        // What is due has to wait as well while the node stands still.
+        if self.kernel.breakpoints.is_hit {
+            return self.kernel.next_wake();
+        }
         let supervisor =
             if let Life::RestartsAt(at) = self.supervisor.life { Some(at) } else { self.supervisor.kills_at };
         earliest([
