@@ -401,3 +401,12 @@ time.sleep(1)
 print('busy', longest(os.getppid, 2e-5), 'dozing', longest(int, 1e-4), 'yielding', longest(int, 2e-5))";
     assert_told(1, code, &["busy 50 dozing 800 yielding 3200"]);
 }
+
+#[test]
+fn an_address_that_a_program_cannot_have_is_taken_if_it_only_tries() {
+    let code = "import ctypes
+libc = ctypes.CDLL(None, use_errno=True)
+libc.mmap(ctypes.c_void_p(0x71bf40000000), ctypes.c_size_t(4096), 3, 0x100022, -1, ctypes.c_long(0))
+print('errno', ctypes.get_errno())";
+    assert_told(1, code, &["errno 17"]);
+}

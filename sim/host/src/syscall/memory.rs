@@ -79,6 +79,8 @@ pub(super) fn mmap(
     let placement = if has(MAP_FIXED | MAP_FIXED_NOREPLACE) {
         let range = pages(at, length, Errno::NOMEM)?;
         require(at >= GUESTS.start, Errno::PERM)?;
+        // Allocators try random addresses in this way, and go on to the next one.
+        require(range.end <= GUESTS.end || !has(MAP_FIXED_NOREPLACE), Errno::EXIST)?;
         if range.end > GUESTS.end {
             k.note_refusal(format!("wants memory at the address {at:#x}, as programs built with a sanitizer do, and cannot have that here"), false);
             return Err(Errno::NOMEM.into());
