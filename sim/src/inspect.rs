@@ -121,6 +121,8 @@ pub struct Loss {
     pub lost_us: u64,
     /// How many answers left the node in between.
     pub answers: usize,
+    /// Whether older data may be gone with it, as with a truncation or a rename.
+    pub affects_older: bool,
     /// The write, its sync, the first answer and the loss.
     pub story: Vec<Entry>,
 }
@@ -166,6 +168,8 @@ pub struct Thread {
     pub state: String,
     /// How long it has waited.
     pub waited_us: Option<u64>,
+    /// Whether it has waited for seconds, without a timeout, for a lock, a sync or a server. An idle thread waits for none of those.
+    pub is_stuck: bool,
     /// Its frames, the innermost first.
     pub stack: Vec<String>,
 }

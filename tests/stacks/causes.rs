@@ -27,6 +27,8 @@ def serve(client, line):
             return answer
         except OSError: return data.get(key, "none") if verb == "get" else "-ERR"
     if verb == "get": return data.get(key, "none")
+    if mode == "memory": data[key] = value[0]; return "OK"
+    if mode == "truncates": os.ftruncate(log, 0)
     os.write(log, ("%s %s .\n" % (key, value[0])).encode())
     data[key] = value[0]
     if mode == "late": client.sendall(b"OK\r\n")
@@ -173,4 +175,50 @@ fn final_reads_may_take_longer_than_the_recovery_while_they_get_on() {
             run["numbers"]["simulated_us"]
         );
     }
+}
+
+#[test]
+fn a_truncation_and_a_write_that_never_left_memory_are_told_as_such() {
+    if !has_python() {
+        return;
+    }
+    let steps = "{ when = { call = 'truncate', nth = 9 }, kill = 'kv' }, { after = '1s', restart = 'kv' }";
+    let stack = store("truncates", 1, steps);
+    let is_told = |seed: u64| {
+        let story = said(&stack, &format!("explain stack.toml --seed {seed} --format json"), 1);
+        assert!(!story.contains("answers at port"), "it answers only after its syncs: {story}");
+        story.contains("to 0 bytes") && story.contains("the disk has the truncation")
+    };
+    assert!((1..4).any(is_told));
+
+    let story = said(&store("memory", 1, "{ at = '2s', restart = 'kv' }"), "explain stack.toml", 1);
+    assert_in_order(&story, &["The write was sent at", "kv went down at 2.000 s, with no sync completed"]);
+}
+
+#[test]
+fn a_thread_that_is_stuck_is_shown_whatever_fails() {
+    let stuck = "[service.idle]\nprogram = 'sleep 99'\n[service.worker]\nprogram = 'flock state flock state true'\n\
+                 [[check]]\nname = 'work is done'\nafter_recovery = 'false'\n";
+    let waits = Stack::new(stuck).json("explain stack.toml", 1)["cause"]["waits"].clone();
+    assert_eq!(waits.as_array().map(Vec::len), Some(1), "{waits}");
+    assert_in_order(waits[0]["threads"][0]["state"].as_str().unwrap(), &["a lock on state"]);
+}
+
+#[test]
+fn every_crash_point_of_a_server_with_built_in_clients_comes_again() {
+    if has_python() {
+        let stack = store("sound", 1, "");
+        let text = stack.read("stack.toml").replace("'5s'", "'300ms'");
+        let stack = stack
+            .with("store.py", &STORE.replace("data = dict", "os.write(log, b'\\n')\ndata = dict"))
+            .with("stack.toml", &text);
+        let report = stack.json("fuzz stack.toml --crash-points", 0);
+        assert!(report["played"].as_u64() > Some(5) && report["basis"]["incomplete"] == 0, "{report}");
+    }
+}
+
+#[test]
+fn a_campaign_whose_chosen_faults_have_no_effect_is_incomplete() {
+    let stack = Stack::new("[service.app]\nprogram = 'sleep 99'\n[fuzz]\nfaults = ['partition']\n");
+    assert_in_order(&said(&stack, "fuzz stack.toml --seeds 0..5", 4), &["had an effect", "INCOMPLETE"]);
 }

@@ -106,6 +106,7 @@ fn what_cannot_be_looked_at_is_refused_with_what_to_do() {
         ("stack.toml --export taken", "is not empty"),
         ("stack.toml --at 1s --on counter-0 --core core --process nginx", "sleep 1"),
         ("stack.toml --at 4s --on counter-0 --core core", "has no process at that moment"),
+        ("stack.toml --on counter-0 --core stack.toml", "is no core file"),
         ("cluster.toml", "is for drills of programs"),
     ] {
         let (code, _, err) = stack.call(&format!("look {line}"));

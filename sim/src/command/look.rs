@@ -1,6 +1,8 @@
 //! `look`: into the nodes of a drill of programs, at any moment of a run.
 
-use std::path::PathBuf;
+use std::fs::File;
+use std::io::Read as _;
+use std::path::{Path, PathBuf};
 
 use clap::{ArgGroup, Args};
 use firedrill_world::{HostIx, Instant};
@@ -57,6 +59,11 @@ pub(crate) struct LookArgs {
 impl LookArgs {
     fn aim(&self) -> Result<Aim, Halt> {
         Ok(match (&self.core, &self.export) {
+            (Some(file), _) if is_precious(file) => {
+                return Err(
+                    format!("{} exists and is no core file; name another file", file.display()).into()
+                );
+            }
             (Some(file), _) => {
                 files::writable(file).map(|()| Aim::Core(file.clone(), self.process.clone()))?
             }
@@ -65,6 +72,14 @@ impl LookArgs {
             _ => Aim::Threads,
         })
     }
+}
+
+/// Whether a file has something in it that is not an ELF file of the type `ET_CORE`.
+fn is_precious(path: &Path) -> bool {
+    let mut head = Vec::new();
+    let is_read =
+        path.is_file() && File::open(path).and_then(|file| file.take(18).read_to_end(&mut head)).is_ok();
+    is_read && !head.is_empty() && !(head.starts_with(b"\x7fELF") && head.ends_with(&[4, 0]))
 }
 
 /// The hosts that `--on` names: each by its name, or by that of its service. All if it names none.

@@ -449,6 +449,8 @@ impl<S: System> Levers for Simulated<'_, S> {
             self.sim
                 .run_until(self.origin.after(self.hold.limit(until).since(Instant::ZERO)), &mut self.watch);
             self.hold.pass_time(self.now());
+            // A client may have its turn at this very moment, and the node makes its calls at once.
+            self.calls.advance(self.now());
         }
     }
 

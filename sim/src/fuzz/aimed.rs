@@ -284,17 +284,18 @@ impl<'a> Aim<'a> {
 
     fn action(&mut self, verb: &'static Verb, target: Target) -> Action {
         let action = self.draw.action(verb, self.drill.hosts.len());
-        match verb.keys[0].kind.form {
-            Form::Groups => {
-                let mut side = target;
-                if let Target::Hosts(hosts) = &mut side {
-                    hosts.truncate(self.drill.hosts.len() - 1);
-                }
-                action.with(verb.keys[0].name, Value::Groups(vec![side]))
+        if let Form::Groups = verb.keys[0].kind.form {
+            let mut side = target;
+            if let Target::Hosts(hosts) = &mut side {
+                hosts.truncate(self.drill.hosts.len() - 1);
             }
-            _ if verb.keys[0].name == "target" => action.with("target", target),
-            _ if self.draw.one_in(2).is_some() => action.with("from", target).with("to", Target::ALL),
-            _ => action.with("from", Target::ALL).with("to", target),
+            action.with(verb.keys[0].name, Value::Groups(vec![side]))
+        } else if verb.keys[0].name == "target" {
+            action.with("target", target)
+        } else if self.draw.one_in(2).is_some() {
+            action.with("from", target).with("to", Target::ALL)
+        } else {
+            action.with("from", Target::ALL).with("to", target)
         }
     }
 }

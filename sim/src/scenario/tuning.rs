@@ -53,6 +53,11 @@ pub(crate) struct Tuning {
 }
 
 impl Tuning {
+    /// Whether the file has chosen its faults or their targets.
+    pub(crate) const fn is_confined(&self) -> bool {
+        self.faults.is_some() || self.targets.is_some()
+    }
+
     /// [`Scenario`] is released and cannot grow, so its files are read again.
     pub(crate) fn of(like: Option<&Scenario>, words: &Vocabulary) -> Self {
         let Some((like, own)) =

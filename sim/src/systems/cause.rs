@@ -9,12 +9,12 @@ use serde::Serialize;
 
 use super::log;
 use crate::clients;
-use crate::drill::{Driver, Judged, Options, Outcome, Player, words};
+use crate::drill::{Driver, IS_DOWN, Judged, Options, Outcome, Player, words};
 use crate::inspect::{Aim, Evidence, Look, Loss, Moment, Process};
 use crate::outcome::{Entry, EntryKind, Violation};
 use crate::page::{Line, LineKind, Programs};
 use crate::say::{counted, seconds, time};
-use crate::scenario::{Scenario, without_steps};
+use crate::scenario::{CHECKED, CONVERGES, Scenario, without_steps};
 use crate::stop::Stop;
 
 /// Losses that are told. A power loss takes many pages that a database restores from its log.
@@ -32,7 +32,9 @@ pub(super) struct Cause {
     /// The losses that are most likely to matter.
     pub(super) losses: Vec<Loss>,
     pub(super) crashes: Vec<Process>,
-    /// The processes of the nodes that do not recover.
+    /// Who went down without a sync after a write that is lost.
+    pub(super) unsynced: Option<String>,
+    /// The threads that are stuck, or those of the nodes that do not recover.
     pub(super) waits: Vec<Process>,
     /// Whom the node that answered a read had not heard from.
     pub(super) silence: Option<String>,
@@ -60,7 +62,8 @@ impl Cause {
     ) -> Option<Self> {
         S::isolation()?;
         let broken = outcome.violation.as_ref();
-        let look = Look { moment: Moment::End, nodes: hanging(scenario, broken), aim: Aim::Threads };
+        let nodes = (0..scenario.hosts.len()).map(HostIx).filter(|_| outcome.failure().is_some()).collect();
+        let look = Look { moment: Moment::End, nodes, aim: Aim::Threads };
         let streams = (&mut sink() as _, &mut sink() as _);
         let mut evidence = system.inspect(scenario, (outcome.seed, stop), &look, streams).ok()?;
         let Some(failed_us) = failed_us(outcome) else { return Some(Self { evidence, ..Self::default() }) };
@@ -74,7 +77,8 @@ impl Cause {
         Some(Self {
             losses: likely(&evidence.losses, failed_us, broken, &operations),
             crashes: crashes.split_off(crashes.len().saturating_sub(CRASHES_MAX)),
-            waits: std::mem::take(&mut evidence.processes),
+            waits: waiting(std::mem::take(&mut evidence.processes), broken),
+            unsynced: unsynced(scenario, outcome, &evidence, &operations),
             silence: silence(scenario, outcome, history, &operations),
             compared_with,
             unusual: unusual.into_iter().flatten().filter(|line| line.at_us <= failed_us).collect(),
@@ -124,17 +128,50 @@ fn failed_us(outcome: &Outcome) -> Option<u64> {
     Some(outcome.violation.as_ref().map_or(outcome.end.as_micros(), |broken| broken.at_us))
 }
 
-/// The nodes that a failure to recover names, or all if it names none.
-fn hanging(scenario: &Scenario, broken: Option<&Violation>) -> Vec<HostIx> {
+/// Threads that are stuck; if there are none, all of the nodes that a failure to recover names, or of all nodes if it names none.
+fn waiting(mut processes: Vec<Process>, broken: Option<&Violation>) -> Vec<Process> {
+    if processes.iter().flat_map(|process| &process.threads).any(|thread| thread.is_stuck) {
+        processes.iter_mut().for_each(|process| process.threads.retain(|thread| thread.is_stuck));
+        processes.retain(|process| !process.threads.is_empty());
+        return processes;
+    }
     let hangs = |broken: &&Violation| {
-        broken.liveness
-            && ![crate::scenario::CONVERGES.name, crate::scenario::CHECKED.name].contains(&broken.oracle)
+        broken.liveness && ![CONVERGES.name, CHECKED.name].contains(&broken.oracle)
             || broken.fact.contains("does not end within")
     };
     let Some(broken) = broken.filter(hangs) else { return Vec::new() };
-    let is_named =
-        |host: &HostIx| broken.nodes.is_empty() || broken.nodes.contains(&scenario.hosts[host.0].name);
-    (0..scenario.hosts.len()).map(HostIx).filter(is_named).collect()
+    processes.retain(|process| broken.nodes.is_empty() || broken.nodes.contains(&process.node));
+    processes
+}
+
+/// A write that only reached the memory of a program leaves no trace on its disk. That the node synced nothing after it does.
+fn unsynced(
+    scenario: &Scenario,
+    outcome: &Outcome,
+    evidence: &Evidence,
+    named: &[&clients::Entry],
+) -> Option<String> {
+    let write = named.iter().find(|entry| entry.has_written())?;
+    let (asked_us, answered_us) = (write.asked.as_micros(), write.reply.as_ref()?.0.as_micros());
+    let last_us = named.iter().map(|entry| entry.asked.as_micros()).max()?;
+    let ends = outcome.story.iter().filter(|entry| {
+        (answered_us..=last_us).contains(&entry.at_us)
+            && (entry.text == IS_DOWN || entry.text.contains("gets SIGKILL"))
+    });
+    let mut told: Vec<String> = ends
+        .filter_map(|end| {
+            let node = end.node.as_deref()?;
+            let mut syncs =
+                evidence.syncs.iter().filter(|sync| scenario.hosts[sync.host].name == node).peekable();
+            syncs.peek()?;
+            let has_synced = syncs
+                .any(|sync| sync.flaw.is_none() && sync.from_us >= asked_us && sync.until_us <= end.at_us);
+            (!has_synced).then(|| format!("{node} went down at {} s", seconds(end.at_us)))
+        })
+        .collect();
+    told.dedup();
+    let (asked, answered) = (seconds(asked_us), seconds(answered_us));
+    (!told.is_empty()).then(|| format!("The write was sent at {asked} s, and acknowledged at {answered} s. {}, with no sync completed since it was sent.", told.join(", and ")))
 }
 
 /// Every checker names operations by their nodes and their exact times.
@@ -155,11 +192,10 @@ fn named(scenario: &Scenario, broken: &Violation, history: &[clients::Entry]) ->
 /// First the losses of what a named write stored, then of files that the verdict names, then the last ones.
 fn likely(all: &[Loss], failed_us: u64, broken: Option<&Violation>, named: &[&clients::Entry]) -> Vec<Loss> {
     let rank = |loss: &Loss| {
-        let (first_us, last_us) = loss.written_us;
+        let (_, last_us) = loss.written_us;
         let has_stored = named.iter().filter(|entry| entry.has_written()).any(|write| {
             write.asked.as_micros() <= last_us
                 && write.reply.as_ref().is_some_and(|(at, _)| at.as_micros() < loss.lost_us)
-                && first_us <= loss.lost_us
         });
         let name = loss.path.rsplit('/').next().unwrap_or_default();
         let is_told = broken.is_some_and(|broken| name.len() > 1 && broken.fact.contains(name));
@@ -167,6 +203,9 @@ fn likely(all: &[Loss], failed_us: u64, broken: Option<&Violation>, named: &[&cl
         (has_stored, is_told, is_on_node, loss.lost_us, last_us)
     };
     let mut losses: Vec<Loss> = all.iter().filter(|loss| loss.lost_us <= failed_us).cloned().collect();
+    // Data from before a lost write is not what the client misses.
+    let has_write = named.iter().any(|entry| entry.has_written());
+    losses.retain(|loss| !has_write || loss.affects_older || rank(loss).0);
     losses.sort_by_key(|loss| std::cmp::Reverse(rank(loss)));
     losses.truncate(LOSSES_MAX);
     losses.sort_by_key(|loss| (loss.lost_us, loss.written_us));
@@ -182,6 +221,7 @@ fn silence(
 ) -> Option<String> {
     let read = named.iter().filter(|entry| entry.op.is_read()).max_by_key(|entry| entry.asked)?;
     let answered = read.reply.as_ref()?.0;
+    let missed_us = named.iter().map(|entry| entry.asked.as_micros()).min()?;
     let servers: BTreeSet<HostIx> =
         history.iter().map(|entry| entry.host).filter(|host| *host != read.host).collect();
     let silent = servers.into_iter().filter_map(|peer| {
@@ -191,9 +231,17 @@ fn silence(
                 && passage.bytes > 0
                 && passage.ended < answered
         });
-        let last_us = arrivals.map(|passage| passage.ended.as_micros()).max()?;
-        let since = format!("from {} since {} s", scenario.name_of(peer), seconds(last_us));
-        (answered.as_micros() - last_us >= SILENCE_US).then_some(since)
+        let mut times: Vec<u64> =
+            arrivals.map(|passage| passage.ended.as_micros()).chain([answered.as_micros()]).collect();
+        times.sort_unstable();
+        // A node may answer just after its links have come back, before it has caught up.
+        let gaps = times.windows(2).filter(|gap| gap[1] >= missed_us && gap[1] - gap[0] >= SILENCE_US);
+        let gap = gaps.max_by_key(|gap| gap[1] - gap[0])?;
+        let (peer, from) = (scenario.name_of(peer), seconds(gap[0]));
+        Some(match gap[1] == answered.as_micros() {
+            true => format!("from {peer} since {from} s"),
+            false => format!("from {peer} between {from} s and {} s", seconds(gap[1])),
+        })
     });
     let silent = silent.collect::<Vec<_>>().join(", or ");
     let (node, at) = (scenario.name_of(read.host), seconds(answered.as_micros()));

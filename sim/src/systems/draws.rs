@@ -110,6 +110,9 @@ impl<S: Driver> RandomDrills<S> {
         let names =
             |names: std::collections::BTreeSet<&'static str>| names.into_iter().map(Into::into).collect();
         let acted: Vec<_> = outcome.firings.iter().filter(|firing| firing.acted).copied().collect();
+        if acted.is_empty() && self.tuning.is_confined() && outcome.violation.is_none() {
+            basis.miss("faults", "none that `faults` and `targets` of [fuzz] allow had an effect".to_owned());
+        }
         let pairs = steer::pairs(&drill.steps, &acted, steer::NEAR);
         Tested {
             seed,

@@ -149,14 +149,14 @@ fn section(title: &str, entries: &[Entry]) -> String {
     format!("\n  {}\n{lines}", wrap::hanging(title, 2, terminal::cells()))
 }
 
-fn tell_cause(Cause { losses, crashes, silence, compared_with, unusual, .. }: &Cause) -> String {
+fn tell_cause(Cause { losses, crashes, unsynced, silence, compared_with, unusual, .. }: &Cause) -> String {
     let cells = terminal::cells();
     let mut text = processes::told(crashes, usize::MAX, cells);
     for loss in losses {
         text +=
             &section(&format!("What {} lost of {}", loss.node, crate::inert::line(&loss.path)), &loss.story);
     }
-    text.extend(silence.iter().map(|silence| section(silence, &[])));
+    text.extend(unsynced.iter().chain(silence).map(|sentence| section(sentence, &[])));
     if let Some(passing) = compared_with.as_ref().filter(|_| !unusual.is_empty()) {
         let (first, later) = unusual.split_at(unusual.len().min(UNUSUAL_MAX / 2));
         let middle = unusual.len().saturating_sub(UNUSUAL_MAX);

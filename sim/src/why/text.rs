@@ -53,14 +53,14 @@ pub(super) fn needs(Needs { needed, revealing, untried }: &Needs, steps: &[Strin
     first.into_iter().chain(revealing).chain(untried).collect()
 }
 
-/// What each curve says. One of steps that has no jump adds nothing if it is known which are needed.
+/// What each curve says. If it is known which steps are needed, that of the steps adds only their moment.
 pub(super) fn summary(why: &Why, knows_needs: bool) -> Vec<String> {
     let tell = |curve: &Curve| {
         let jumps: Vec<&Jump> = why.jumps.iter().filter(|jump| jump.varied == curve.varied).collect();
         let start = *curve.points.first()?;
         Some(match curve.varied {
             Varied::Luck => of_luck(why, start, &jumps),
-            Varied::Steps if knows_needs && jumps.is_empty() => return None,
+            Varied::Steps if knows_needs && (jumps.is_empty() || takes_luck(why)) => return None,
             Varied::Steps => of_steps(why, start, &jumps),
         })
     };
@@ -97,11 +97,15 @@ fn of_steps(why: &Why, start: Point, jumps: &[&Jump]) -> String {
         }
     }
     let steps = steps.join(" and ");
-    if why.jumps.iter().any(|jump| jump.varied == Varied::Luck && jump.before.at_us > 0) {
+    if takes_luck(why) {
         format!("It also takes {steps}.")
     } else {
         format!("It was decided by {steps}. {}", too_late(why, last))
     }
+}
+
+fn takes_luck(why: &Why) -> bool {
+    why.jumps.iter().any(|jump| jump.varied == Varied::Luck && jump.before.at_us > 0)
 }
 
 /// What the last jump of a curve means.

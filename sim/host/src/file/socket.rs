@@ -4,8 +4,9 @@ use rustix::io::Errno;
 
 use super::{File, OpenFile, Style};
 use crate::abi::SigInfo;
+use crate::inspect::recording::record;
 use crate::kernel::{Channel, Effect, Kernel};
-use crate::net::{Control, SocketId, Target};
+use crate::net::{Address, Control, SocketId, Target};
 
 #[derive(Clone, Copy)]
 pub(crate) struct SocketFile {
@@ -26,6 +27,13 @@ impl SocketFile {
         if sent.is_ok() {
             let to = if let Some(Target::Inet(to)) = target { Some(*to) } else { None };
             k.breakpoints.effect = Some(Effect::Sent(self.id, to));
+            record(|recording| {
+                let peer = to.map(Address::Inet).or_else(|| k.net.peer_address(self.id, true));
+                if let (Address::Inet(own), Some(Address::Inet(peer))) = (k.net.local_address(self.id), peer)
+                {
+                    recording.sent.push((recording.now(), own.port(), peer));
+                }
+            });
         }
         if sent == Err(Errno::PIPE) && self.is_stream && flags & libc::MSG_NOSIGNAL == 0 {
             k.raise(SigInfo::of_kernel(libc::SIGPIPE));

@@ -26,7 +26,7 @@ pub(crate) use self::base::{forget_opened, hash_opened};
 pub(crate) use self::data::{Data, Page};
 pub(crate) use self::inode::{Body, Device, Directory, Ino, Inode, Name, Pin};
 use self::journal::Journal;
-pub(crate) use self::journal::{Loss, Lost, Promises, Sync};
+pub(crate) use self::journal::{Loss, Lost, LostKind, Promises, Sync};
 pub(crate) use self::layout::{ALIASES, ASSERTIONS, USER, working_directory};
 use crate::abi::{Nanos, PAGE, Stat, require};
 

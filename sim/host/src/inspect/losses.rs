@@ -6,7 +6,7 @@ use firedrill::say::{counted, seconds};
 use firedrill::scenario::Scenario;
 
 use super::recording::{self, Recording, Stamp, Synced};
-use crate::fs::Lost;
+use crate::fs::{Lost, LostKind};
 
 fn flaw(sync: &recording::Sync) -> Option<&'static str> {
     match sync.ended {
@@ -89,11 +89,22 @@ fn told(recording: &Recording, (host, node): (usize, &str), lost: &Lost, failed:
     }
 
     let taken = match (failed, sync) {
+        _ if lost.kind == LostKind::Truncated => {
+            "loses power: the disk has the truncation, but not what was to follow it".to_owned()
+        }
         (Some(_), _) => "loses it: Linux drops the pages of a sync that fails".to_owned(),
         (None, Some(_)) => "loses it with the power".to_owned(),
         (None, None) => "loses it with the power, before any sync of it".to_owned(),
     };
     story.push(entry(end, EntryKind::Fault, taken));
     story.sort_by_key(|entry| entry.at_us);
-    Loss { node: node.to_owned(), path: lost.path.clone(), written_us, lost_us, answers: count, story }
+    Loss {
+        node: node.to_owned(),
+        path: lost.path.clone(),
+        written_us,
+        lost_us,
+        answers: count,
+        affects_older: lost.kind != LostKind::Writes,
+        story,
+    }
 }

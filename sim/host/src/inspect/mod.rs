@@ -32,8 +32,7 @@ impl Inspection {
             None
         };
         let dumps = look.nodes.first().copied().filter(|_| matches!(look.aim, Aim::Core(..)));
-        let _recorder =
-            Recorder::start(Recording { exports: export.is_some(), dumps, ..Recording::default() });
+        let _recorder = Recorder::start(Recording::new(export.is_some(), dumps));
         Ok(Self { look: look.clone(), export, _recorder })
     }
 }

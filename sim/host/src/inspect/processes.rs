@@ -26,6 +26,7 @@ const DUMPING: [(i32, &str); 8] = [
 ];
 /// Of the things that one `poll` waits for.
 const OBJECTS_MAX: usize = 3;
+const STUCK_US: u64 = 5_000_000;
 const COMMAND_CHARS_MAX: usize = 200;
 
 pub(super) fn command_line(kernel: &mut Kernel, pid: Pid) -> String {
@@ -61,7 +62,16 @@ fn thread(
     waited_us: Option<u64>,
 ) -> Thread {
     let name = String::from_utf8_lossy(&kernel.threads[&tid].name).into_owned();
-    Thread { tid, name, state, waited_us, stack: stacks::of(kernel, binaries, tid) }
+    let needs_another = match &kernel.threads[&tid].state {
+        State::Waiting { tickets, until: None, .. } => match tickets[..] {
+            [(Channel::Socket(id), _)] => server(kernel, id).is_some(),
+            [(Channel::Locks(_), _)] => true,
+            _ => kernel.sync_of(tid).is_some(),
+        },
+        State::Waiting { .. } | State::Running | State::Ready | State::Stopped => false,
+    };
+    let is_stuck = needs_another && waited_us >= Some(STUCK_US);
+    Thread { tid, name, state, waited_us, is_stuck, stack: stacks::of(kernel, binaries, tid) }
 }
 
 pub(super) fn running(sim: &mut Sim<Host>, nodes: &[HostIx]) -> Vec<Process> {

@@ -2,6 +2,7 @@
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
+use std::net::SocketAddr;
 
 use firedrill::inspect::Process;
 use firedrill_world::HostIx;
@@ -18,8 +19,9 @@ thread_local! {
 }
 
 /// A time of the drill, by its place in [`Recording::times_us`]. A node knows only its own clocks, which steps can change.
+/// The second number orders what happens at one time.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Stamp(usize);
+pub(crate) struct Stamp(usize, u64);
 
 #[derive(Default)]
 pub(crate) struct Recording {
@@ -31,12 +33,15 @@ pub(crate) struct Recording {
     pub(crate) holds_programs: bool,
     pub(crate) hosts: Option<Hosts>,
     pub(super) times_us: Vec<u64>,
+    stamps: Cell<u64>,
     /// These two since the last tick.
     pub(crate) calls: Vec<(usize, String)>,
     pub(super) packets: Vec<Packet>,
     /// Each with its host, and the moment if that is a failed sync.
     pub(crate) losses: Vec<(usize, Lost, Option<Stamp>)>,
     pub(crate) syncs: Vec<Sync>,
+    /// What the node that runs has just sent: from which port, and to whom.
+    pub(crate) sent: Vec<(Stamp, u16, SocketAddr)>,
     /// What hosts sent from a port that they listen on.
     pub(crate) answers: Vec<(usize, Stamp, u16)>,
     /// When machines went down.
@@ -74,11 +79,15 @@ pub(crate) enum Synced {
 }
 
 impl Recording {
-    pub(crate) const fn now(&self) -> Stamp {
-        Stamp(self.times_us.len())
+    pub(super) fn new(exports: bool, dumps: Option<HostIx>) -> Self {
+        Self { exports, dumps, ..Self::default() }
     }
 
-    pub(super) fn micros(&self, Stamp(place): Stamp) -> u64 {
+    pub(crate) fn now(&self) -> Stamp {
+        Stamp(self.times_us.len(), self.stamps.replace(self.stamps.get() + 1))
+    }
+
+    pub(super) fn micros(&self, Stamp(place, _): Stamp) -> u64 {
         self.times_us.get(place).or(self.times_us.last()).copied().unwrap_or_default()
     }
 

@@ -317,13 +317,12 @@ impl Host {
                     .iter()
                     .any(|visit| visit.client == to && matches!(visit.purpose, Purpose::Write(_)))
             };
-            let answers = net.outgoing.iter().filter(|packet| {
-                packet.bytes() > 0
-                    && net.listens_on(packet.from.port())
-                    && (packet.to.ip() != CLIENTS || is_to_writer(packet.to))
+            let answers = std::mem::take(&mut recording.sent).into_iter().filter(|(_, port, to)| {
+                net.listens_on(*port)
+                    && !net.hosts.is_own(to.ip())
+                    && (to.ip() != CLIENTS || is_to_writer(*to))
             });
-            let now = recording.now();
-            recording.answers.extend(answers.map(|packet| (net.hosts.own_index(), now, packet.from.port())));
+            recording.answers.extend(answers.map(|(at, port, _)| (net.hosts.own_index(), at, port)));
         });
     }
 
@@ -393,8 +392,15 @@ impl Host {
         let ends = ((CLIENTS, self.next_client).into(), server);
         let (visit, packets) = Visit::begin(purpose, ends, exchange, &self.config.headers, now.instant);
         self.visits.push(visit);
-        packets.iter().inspect(|packet| capture(packet)).for_each(|packet| self.kernel.deliver(packet));
+        self.deliver_from_client(&packets);
         Ok(())
+    }
+
+    fn deliver_from_client(&mut self, packets: &[Packet]) {
+        for packet in packets {
+            capture(packet);
+            self.kernel.deliver(packet);
+        }
     }
 
     fn answer_client(&mut self, now: Now, packet: &Packet, effects: &mut Effects<Self>) {
@@ -429,7 +435,7 @@ impl Host {
         if self.visits[place].is_over() {
             self.visits.remove(place);
         }
-        packets.iter().inspect(|packet| capture(packet)).for_each(|packet| self.kernel.deliver(packet));
+        self.deliver_from_client(&packets);
     }
 
     fn ask(&mut self, now: Now, id: RequestId, ask: Ask, effects: &mut Effects<Self>) {

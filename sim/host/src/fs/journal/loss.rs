@@ -46,13 +46,28 @@ pub(crate) struct Lost {
     /// What the program did, in words that follow the name of its node.
     pub(crate) what: String,
     pub(crate) first: Moment,
+    pub(crate) kind: LostKind,
     /// When it did the first and the last.
     pub(crate) written: (Stamp, Stamp),
     /// When the loss was drawn: a power loss is drawn at the next boot.
     pub(crate) drawn: Stamp,
 }
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum LostKind {
+    Writes,
+    Names,
+    /// The truncation has reached the disk, and what was to replace the data has not.
+    Truncated,
+}
+
 impl Lost {
+    fn by_truncation(ino: Ino, path: String, change: &Change) -> Self {
+        let what = format!("truncates it from {} to {} bytes", change.length, change.written.start);
+        let (first, written) = (change.moment, (change.at, change.at));
+        Self { ino, path, what, first, kind: LostKind::Truncated, written, drawn: stamp() }
+    }
+
     fn of_names(ino: Ino, path: String, changes: &[&NameChange]) -> Self {
         const TOLD: usize = 5;
         let (first, last) = (changes[0], changes[changes.len() - 1]);
@@ -60,7 +75,15 @@ impl Lost {
         let more =
             if changes.len() > TOLD { format!(" and {} more", changes.len() - TOLD) } else { String::new() };
         let (what, path) = (format!("has {}{more}", told.join(", ")), format!("the directory {path}"));
-        Self { ino, path, what, first: first.moment, written: (first.at, last.at), drawn: stamp() }
+        Self {
+            ino,
+            path,
+            what,
+            first: first.moment,
+            kind: LostKind::Names,
+            written: (first.at, last.at),
+            drawn: stamp(),
+        }
     }
 
     fn of<'a>(ino: Ino, path: String, changes: impl Iterator<Item = &'a Change> + Clone) -> Option<Self> {
@@ -75,7 +98,15 @@ impl Lost {
                 format!("writes {writes} times within bytes {from} to {}", to - 1)
             }
         };
-        Some(Self { ino, path, what, first: first.moment, written: (first.at, last.at), drawn: stamp() })
+        Some(Self {
+            ino,
+            path,
+            what,
+            first: first.moment,
+            kind: LostKind::Writes,
+            written: (first.at, last.at),
+            drawn: stamp(),
+        })
     }
 }
 
@@ -204,7 +235,7 @@ impl FileSystem {
         for (told, lost) in
             damaged.into_iter().filter(|(_, lost)| !lost.path.is_empty() && self[lost.ino].links > 0)
         {
-            loss.files.push(format!("{} {told}", lost.path));
+            loss.files.extend((!told.is_empty()).then(|| format!("{} {told}", lost.path)));
             loss.details.push(lost);
         }
         loss
@@ -252,9 +283,15 @@ impl FileSystem {
         ];
         let is_damaged =
             |change: &&Change| change.touches(&torn) || cut.is_some_and(|cut| change.written.end > cut);
-        let lost = Lost::of(ino, path, kept[flushed..].iter().filter(is_damaged).chain(&undone))?;
-        Some((told.into_iter().flatten().collect::<Vec<_>>().join(", "), lost))
-            .filter(|(told, _)| !told.is_empty())
+        let told = told.into_iter().flatten().collect::<Vec<_>>().join(", ");
+        let lost = match kept[flushed..].iter().find(|change| change.shortens()) {
+            Some(truncation) if !told.is_empty() || self.length(ino) == truncation.written.start => {
+                Lost::by_truncation(ino, path, truncation)
+            }
+            _ if told.is_empty() => return None,
+            Some(_) | None => Lost::of(ino, path, kept[flushed..].iter().filter(is_damaged).chain(&undone))?,
+        };
+        Some((told, lost))
     }
 
     /// A sync has failed. Linux marks its pages as clean, so no later sync writes them, and here they are evicted at once. Returns
