@@ -152,12 +152,9 @@ fn a_crash_shows_its_stack_and_the_line_that_a_passing_run_lacks() {
 
 #[test]
 fn a_node_that_hangs_shows_what_its_threads_wait_for() {
-    let waits = "[liveness]\nsettle_within = '3s'\n[service.kv]\nprogram = 'flock state flock state true'\nready = { port = 1 }\n";
+    let waits = "[liveness]\nsettle_within = '3s'\n[service.kv]\nprogram = 'sh -c \"sleep 1000 | cat\"'\nready = { port = 1 }\n";
     let story = said(&Stack::new(waits), "explain stack.toml", 3);
-    assert_in_order(
-        &story,
-        &["waits in wait4 for a child", "waits in flock for a lock on state", "flock in libc.so.6"],
-    );
+    assert_in_order(&story, &["waits in wait4 for a child", "waits in read for pipe", "read in libc.so.6"]);
 }
 
 #[test]

@@ -8,7 +8,7 @@ use clap::{Arg, Args, CommandFactory, Parser, Subcommand, value_parser};
 
 use super::called::name;
 use super::look::LookArgs;
-use super::options::{CampaignArgs, RunFormat, StoryFormat, seed, time};
+use super::options::{CampaignArgs, CaseArgs, RunFormat, StoryFormat, seed, time};
 use super::topics;
 use super::why::SearchArgs;
 use crate::backend::Backend;
@@ -268,17 +268,6 @@ pub(crate) struct ShrinkArgs {
     /// Keep every node, under its name: the small drill tells the same incident
     #[arg(long)]
     pub(crate) keep_nodes: bool,
-}
-
-/// One run to look at.
-#[derive(Debug, Clone, Args)]
-pub(crate) struct CaseArgs {
-    /// A scenario file, or an artifact of a run that failed (*.json)
-    #[arg(value_name = "FILE")]
-    pub(crate) file: PathBuf,
-    /// Seed of every random choice [default: the scenario's own, or the artifact's]
-    #[arg(long, value_name = "N", value_parser = seed, allow_negative_numbers = true)]
-    pub(crate) seed: Option<u64>,
 }
 
 /// `firedrill explain`.

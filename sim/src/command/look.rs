@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 use clap::{ArgGroup, Args};
 use firedrill_world::{HostIx, Instant};
 
-use super::cli::CaseArgs;
 use super::context::{Case, Context};
-use super::{files, options};
+use super::files;
+use super::options::{self, CaseArgs};
 use crate::backend::{Halt, Head, Play};
 use crate::exit::Exit;
 use crate::inspect::{Aim, Look, Moment};

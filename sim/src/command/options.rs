@@ -218,6 +218,17 @@ pub fn time(text: &str) -> Result<Duration, String> {
     humantime::parse_duration(text).map_err(|_| "write a number and its unit, such as 30s or 5min".to_owned())
 }
 
+/// One run to look at.
+#[derive(Debug, Clone, Args)]
+pub(crate) struct CaseArgs {
+    /// A scenario file, or an artifact of a run that failed (*.json)
+    #[arg(value_name = "FILE")]
+    pub(crate) file: PathBuf,
+    /// Seed of every random choice [default: the scenario's own, or the artifact's]
+    #[arg(long, value_name = "N", value_parser = seed, allow_negative_numbers = true)]
+    pub(crate) seed: Option<u64>,
+}
+
 /// Reads `--until-quiet`.
 fn quiet_drills(text: &str) -> Result<u64, String> {
     let drills = text.parse().ok().filter(|drills| *drills >= QUIET_MIN);

@@ -14,6 +14,7 @@ mod conductor;
 mod driver;
 mod events;
 mod expect;
+mod hold;
 mod levers;
 mod nodes;
 mod outcome;

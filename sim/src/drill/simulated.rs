@@ -12,6 +12,7 @@ use super::agenda::{Agenda, Place, Task};
 use super::calls::{Call, Calls};
 use super::events::Events;
 use super::expect::{Demand as _, Witnesses as _};
+use super::hold::Hold;
 use super::levers::{Levers, Run, Trace};
 use super::nodes::Nodes;
 use super::outcome::{Beliefs, Options};
@@ -43,7 +44,6 @@ mod judged;
 mod stack;
 
 use self::at_boot::AtBoot;
-use self::held::Hold;
 pub(super) use self::judged::judged;
 
 /// A good disk. A write takes longer than a message, as on most machines, so a process can die after one and before the other.

@@ -7,7 +7,7 @@ use serde::Serialize;
 use super::legend::Shown;
 use super::programs::Programs;
 use super::summary::Summary;
-use super::thin::Thinned;
+use super::thin::{Thinned, differences};
 use super::trace::{Band, Chart as Numbers, Fate, Message, Span, Trace};
 use crate::outcome::Violation;
 
@@ -195,12 +195,6 @@ impl<'a> Data<'a> {
             programs: None,
         }
     }
-}
-
-/// Each time as what it is more than the one before.
-pub(super) fn differences(times: impl Iterator<Item = u64>) -> Vec<u64> {
-    let mut before = 0;
-    times.map(|at| at - std::mem::replace(&mut before, at)).collect()
 }
 
 fn messages(messages: &[Message]) -> Messages {

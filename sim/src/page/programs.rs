@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use super::columns::differences;
+use super::thin::differences;
 use crate::clients::{self, Reply};
 use crate::inspect::Sync;
 

@@ -59,6 +59,12 @@ pub fn is_in(windows: &[(u64, u64)], at_us: u64) -> bool {
     next > 0 && at_us <= windows[next - 1].1
 }
 
+/// Each time as what it is more than the one before.
+pub(super) fn differences(times: impl Iterator<Item = u64>) -> Vec<u64> {
+    let mut before = 0;
+    times.map(|at| at - std::mem::replace(&mut before, at)).collect()
+}
+
 /// Stretches around what matters, as long as the frames in them are few enough.
 fn windows(trace: &Trace, failures: &[u64], most: usize) -> Vec<(u64, u64)> {
     let spans = trace.spans.iter().flat_map(|span| [span.from_us, span.until_us]);

@@ -163,7 +163,10 @@ fn unsynced(
             let node = end.node.as_deref()?;
             let mut syncs =
                 evidence.syncs.iter().filter(|sync| scenario.hosts[sync.host].name == node).peekable();
-            syncs.peek()?;
+            // A node that never syncs may hold no data at all.
+            if syncs.peek().is_none() && node != scenario.name_of(write.host) {
+                return None;
+            }
             let has_synced = syncs
                 .any(|sync| sync.flaw.is_none() && sync.from_us >= asked_us && sync.until_us <= end.at_us);
             (!has_synced).then(|| format!("{node} went down at {} s", seconds(end.at_us)))
