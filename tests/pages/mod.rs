@@ -38,6 +38,7 @@ const ELSEWHERE: &[(&str, &str)] = &[
     ("cargo install", "builds everything once more"),
     ("cargo build -p firedrill-daemon", "`cargo test` builds it"),
     ("cargo run -- run src/daemon", "the tests of the daemon play it"),
+    ("sim/host/benches/bugs/", "takes hours; `.ci/nightly bugs` runs a part"),
     ("sim/compare/run", "builds turmoil and madsim"),
     ("cargo build -p firedrill-host --examples", "`cargo test` builds them"),
     ("cargo run -- run sim/host/examples", "needs programs; sim/host/tests drills them"),
