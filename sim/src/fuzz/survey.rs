@@ -17,6 +17,8 @@ use crate::scenario::{Action, Operation, Scenario, Target, Vocabulary};
 
 /// How long the programs are watched after their restart.
 const RECOVERY: Duration = Duration::from_secs(5);
+/// No budget ends the survey, so it sees only the beginning of a long drill.
+const OBSERVED_MAX: Duration = Duration::from_secs(60);
 /// What a host does more often than this is routine.
 const RARE_MAX: usize = 4;
 /// How many of a point's moments are kept for each host.
@@ -61,8 +63,9 @@ impl Survey {
     /// The drill to learn from. It runs each command that the file offers.
     pub(crate) fn drill(like: &Scenario, spared: &[HostIx], words: &Vocabulary) -> Scenario {
         let stack = Stack::of(like);
+        let limit = like.time_limit.min(OBSERVED_MAX);
         let commands = stack.iter().flat_map(|stack| offered(stack, words));
-        let mut steps: Vec<_> = commands.map(|command| at(like.time_limit / 2, command)).collect();
+        let mut steps: Vec<_> = commands.map(|command| at(limit / 2, command)).collect();
         let may_restart = |host: &HostIx| {
             like.hosts[host.0].from_start
                 && stack.as_ref().map_or(!spared.contains(host), |stack| {
@@ -71,10 +74,10 @@ impl Survey {
         };
         let hosts: Vec<HostIx> = (0..like.hosts.len()).map(HostIx).filter(may_restart).collect();
         if let Some(restart) = words.verb("restart").filter(|_| !hosts.is_empty()) {
-            steps.push(at(like.time_limit, Action::new(restart).with("target", Target::Hosts(hosts))));
+            steps.push(at(limit, Action::new(restart).with("target", Target::Hosts(hosts))));
         }
         Scenario {
-            time_limit: like.time_limit.saturating_add(RECOVERY),
+            time_limit: limit.saturating_add(RECOVERY),
             // Nobody asks for its verdict.
             settle_within: Some(Duration::from_millis(1)),
             steps,
@@ -85,7 +88,7 @@ impl Survey {
 
     /// Of the run of [`Survey::drill`], with its story and its calls.
     pub(crate) fn of(like: &Scenario, judged: &Judged) -> Self {
-        let (limit_us, names) = (micros(like.time_limit), like.host_names());
+        let (limit_us, names) = (micros(like.time_limit.min(OBSERVED_MAX)), like.host_names());
         let booted_us = if like.is_stack() { 1 } else { calm_ms(limit_us / 1_000) * 1_000 };
         let lines = judged
             .outcome
