@@ -10,7 +10,7 @@ use libtest_mimic::{Arguments, Failed, Trial};
 use crate::command::{self, COMMAND};
 use crate::exit::Exit;
 use crate::file::find;
-use crate::fuzz::{self, Limits};
+use crate::fuzz;
 use crate::outcome::Failure;
 use crate::scenario::{Campaign, Scenario};
 use crate::seeds::{SEEDS_VAR, Seeds};
@@ -134,7 +134,7 @@ fn fuzz_like<S: System>(system: &S, scenario: &Scenario, campaign: &Campaign) ->
     let wanted = Failure::Invariant(finds.clone());
     for from in (0..campaign.seeds).step_by(SEEDS_AT_ONCE) {
         let seeds = Seeds { from, to: campaign.seeds.min(from + SEEDS_AT_ONCE as u64) };
-        let played = fuzz::campaign(system, seeds, Some(scenario), Limits::default());
+        let played = fuzz::aimed_campaign(system, seeds, scenario);
         if played.found.iter().any(|found| found.failure == wanted) {
             return Ok(());
         }

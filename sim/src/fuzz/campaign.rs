@@ -101,7 +101,8 @@ pub struct Played {
     pub refused: Option<u64>,
 }
 
-/// Plays the drills of seeds on every core.
+/// Plays the drills of seeds on every core. [`draw`](super::draw()) gives the drill of a seed again, so the faults are not
+/// aimed at system calls as those of the command are.
 pub fn campaign<S: System>(system: &S, seeds: Seeds, like: Option<&Scenario>, limits: Limits) -> Played {
     campaign_with(system, seeds, like, limits, &Corpus::default())
 }
@@ -114,7 +115,22 @@ pub fn campaign_with<S: System>(
     limits: Limits,
     corpus: &Corpus<Scenario>,
 ) -> Played {
-    let draws = RandomDrills::new(system.clone(), "", like.cloned(), Demands::default());
+    play(RandomDrills::plain(system.clone(), like.cloned()), seeds, limits, corpus)
+}
+
+/// Plays the drills that the command `fuzz` would.
+#[doc(hidden)]
+pub fn aimed_campaign<S: System>(system: &S, seeds: Seeds, like: &Scenario) -> Played {
+    let draws = RandomDrills::new(system.clone(), "", Some(like.clone()), Demands::default());
+    play(draws, seeds, Limits::default(), &Corpus::default())
+}
+
+fn play<S: System>(
+    draws: RandomDrills<S>,
+    seeds: Seeds,
+    limits: Limits,
+    corpus: &Corpus<Scenario>,
+) -> Played {
     let generator: Arc<dyn Generator> = Arc::new(Steered(draws, corpus));
     let Limits { shard, budget, fail_fast, .. } = limits;
     let plan = Plan { seeds, shard, jobs: limits.jobs(), fail_fast, budget, stop: Stop::default() };

@@ -12,7 +12,7 @@ mod stack;
 mod survey;
 mod timed;
 
-pub use self::campaign::{Found, Limits, Pace, Played, Progress, campaign, campaign_with};
+pub use self::campaign::{Found, Limits, Pace, Played, Progress, aimed_campaign, campaign, campaign_with};
 pub(crate) use self::confine::confine;
 pub(crate) use self::crash_points::CrashPoints;
 pub use self::draw::faults;

@@ -9,7 +9,7 @@ use super::drill::Loaded;
 use crate::backend::{Drill, Halt};
 use crate::campaign::{CRASH_POINT, Coverage, Draws, Kept, Reach, Report, Tested, Tester};
 use crate::drill::{Driver, Judged, Options, Player, Random, first_influence, observe, shared_boot, words};
-use crate::fuzz::{CrashPoints, confine, fit_to_stack, may_end_below_quorum, spare};
+use crate::fuzz::{CrashPoints, confine, draw, fit_to_stack, may_end_below_quorum, spare};
 use crate::identity;
 use crate::outcome::Failure;
 use crate::scenario::{
@@ -37,6 +37,13 @@ impl<S: Driver> RandomDrills<S> {
     pub(crate) fn new(system: S, backend: &'static str, like: Option<Scenario>, demands: Demands) -> Self {
         let random = system.random(like.as_ref());
         Self::of(system, backend, like, &demands, random)
+    }
+
+    /// Those of [`draw`], which the seed and the file alone decide.
+    pub(crate) fn plain(system: S, like: Option<Scenario>) -> Self {
+        let (words, file) = (S::vocabulary(), like.clone());
+        let random = Box::new(move |seed| draw(seed, &words, file.as_ref()));
+        Self::of(system, "", like, &Demands::default(), random)
     }
 
     /// The file's own drill, with a power loss at one of its crash points.

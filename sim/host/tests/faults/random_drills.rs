@@ -1,7 +1,7 @@
 //! Random drills find the defect that matches each fault, and blame no correct server. `.ci/nightly faults` runs these.
 
 use firedrill::drill::{Driver, Options, run};
-use firedrill::fuzz::{self, Limits};
+use firedrill::fuzz;
 use firedrill::outcome::Failure;
 use firedrill::scenario::{Scenario, Step};
 use firedrill::seeds::Seeds;
@@ -67,7 +67,7 @@ fn nightly_seed() -> Option<u64> {
 /// Plays a few seeds, or at night so many of the day's own.
 fn assert_passes(like: &Scenario, at_night: u64) {
     let (from, count) = nightly_seed().map_or((0, 8), |first| (first, at_night));
-    let played = fuzz::campaign(&Programs, Seeds { from, to: from + count }, Some(like), Limits::default());
+    let played = fuzz::aimed_campaign(&Programs, Seeds { from, to: from + count }, like);
     assert_eq!((played.seeds, played.refused, played.found), (count, None, Vec::new()), "{}", like.name);
 }
 
