@@ -97,6 +97,18 @@ fn help_explains_topics_and_commands_and_suggests_for_what_is_neither() {
     }
     let all = firedrill(&["help"]);
     assert_eq!(out(&all), out(&firedrill(&[])), "without a topic it is the help of the command");
+    let all = out(&all);
+    let commands =
+        all.lines().skip_while(|line| *line != "Commands:").skip(1).take_while(|line| !line.is_empty());
+    let commands: Vec<&str> =
+        commands.filter_map(|line| line.strip_prefix("  ")?.split(' ').next()).collect();
+    assert!(commands.contains(&"look"), "{all}");
+    for command in commands.into_iter().filter(|command| !command.is_empty()) {
+        assert!(
+            out(&firedrill(&["help", command])).contains(&format!("Usage: firedrill {command}")),
+            "{command}"
+        );
+    }
     let typo = firedrill(&["help", "sceanrio"]);
     ended(&typo, 2);
     assert!(err(&typo).contains("'scenario'"), "{}", err(&typo));

@@ -45,6 +45,8 @@ pub struct Look {
     pub nodes: Vec<HostIx>,
     /// What for.
     pub aim: Aim,
+    /// What to look for in the traffic.
+    pub ids: Vec<String>,
 }
 
 /// A run at the moment of a look.
@@ -91,6 +93,9 @@ pub struct Evidence {
     /// What programs were waiting for when they were killed.
     #[serde(skip)]
     pub interrupted: Vec<Entry>,
+    /// What nodes sent each other with one of the ids in it.
+    #[serde(skip)]
+    pub messages: Vec<Entry>,
     /// Every sync.
     #[serde(skip)]
     pub syncs: Vec<Sync>,

@@ -5,7 +5,7 @@ use serde_json::json;
 
 use super::browser::Browser;
 use super::pages::{place, seconds_seen, text};
-use crate::stacks::{Stack, answers_before_it_syncs, has_python};
+use crate::stacks::{Stack, answers_before_it_syncs, charges_twice, has_python};
 
 fn open(browser: &mut Browser, stack: &Stack, command: &str) {
     let (_, _, err) = stack.call(command);
@@ -38,6 +38,14 @@ fn a_lost_write_is_on_its_lane_with_its_sync_and_the_operations_that_contradict_
         browser.ask("firedrill.places('mark').some(({ item }) => item.text.includes('health'))"),
         json!(false)
     );
+    assert_eq!(browser.errors, [""; 0]);
+}
+
+#[test]
+fn the_messages_about_what_the_verdict_names_are_among_the_causes() {
+    let Some(mut browser) = Browser::start("messages").filter(|_| has_python()) else { return };
+    open(&mut browser, &charges_twice(), "report stack.toml -o page.html");
+    assert!(text(&mut browser, "#cause").contains("to bank: charge ann-7 key=3"));
     assert_eq!(browser.errors, [""; 0]);
 }
 

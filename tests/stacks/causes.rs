@@ -110,6 +110,58 @@ fn a_lost_write_is_told_with_its_bytes_its_sync_and_the_answer_before_it() {
 }
 
 #[test]
+#[ignore = "slow"]
+fn the_luck_of_a_power_loss_is_not_blamed_on_the_restart() {
+    if has_python() {
+        let stack = store(
+            "late",
+            1,
+            "{ when = { call = 'sync', nth = 9 }, kill = 'kv' }, { after = '200ms', restart = 'kv' }",
+        );
+        let text = stack.read("stack.toml").replace("'5s'", "'2s'");
+        let stack = stack.with("stack.toml", &text);
+        let seed = stack.json("run stack.toml --seeds 0..20", 1)["seed"].clone();
+        let why = said(&stack, &format!("why stack.toml --seed {seed} --moments 4 --futures 40"), 1);
+        assert_in_order(&why, &["It needs step 1", "The luck is in what the fault left on the disk"]);
+        assert!(!why.contains("too late"), "{why}");
+    }
+}
+
+/// A bank, and a payer that sends each of its orders once, but for one.
+const PAYMENTS: &str = r#"
+import socket, sys, time
+if sys.argv[1] == "bank":
+    server = socket.create_server(("", 9000))
+    while True:
+        with server.accept()[0] as payer: payer.sendall(b"\0\1charged " + payer.recv(99).split()[1])
+for attempt, order in enumerate([b"ann-70", b"ann-7", b"ann-8", b"ann-7"]):
+    time.sleep(0.5)
+    with socket.create_connection(("bank", 9000)) as bank:
+        bank.sendall(b"charge %s key=%d" % (order, attempt))
+        bank.recv(99)
+"#;
+
+pub(crate) fn charges_twice() -> Stack {
+    let file = "[service.bank]\nprogram = 'python3 -S pay.py bank'\n[client.payer]\nprogram = 'python3 -S pay.py payer'\n\
+                [[check]]\nname = 'charged once'\nafter_recovery = 'sh audit.sh'\n";
+    Stack::new(file).with("pay.py", PAYMENTS).with("audit.sh", "echo ann-7 was charged twice; false")
+}
+
+#[test]
+fn the_id_in_a_verdict_is_followed_through_the_traffic() {
+    if has_python() {
+        let story = said(&charges_twice(), "explain stack.toml", 1);
+        let way = [
+            "payer to bank: charge ann-7 key=1",
+            "bank to payer: charged ann-7",
+            "payer to bank: charge ann-7 key=3",
+        ];
+        assert_in_order(&story, &way);
+        assert!(!["ann-70", "ann-8", "last lines"].iter().any(|other| story.contains(other)), "{story}");
+    }
+}
+
+#[test]
 fn a_stale_read_is_told_with_whom_its_node_had_not_heard_from() {
     if has_python() {
         let stack = store("cache", 2, "{ at = '2s', partition = [['kv-0'], ['kv-1']], for = '2s' }");

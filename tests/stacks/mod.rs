@@ -17,7 +17,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-pub(crate) use self::causes::answers_before_it_syncs;
+pub(crate) use self::causes::{answers_before_it_syncs, charges_twice};
 
 /// A service that does nothing.
 const IDLE: &str = "program = 'sleep 1000'";

@@ -276,7 +276,7 @@ pub(crate) struct ShrinkArgs {
 Examples:
   firedrill explain drill.toml --seed 7                         the failure that a run showed
   firedrill explain failure.json                                the run that an artifact recorded
-  firedrill explain drill.toml --on db --from 2s --until 3s     all that one node printed in one second
+  firedrill explain drill.toml --on db --from 2s --until 3s     what one node printed then
 
 Ends as `firedrill run` does: 0 when the drill passed, 1 or 3 when it did not.")]
 pub(crate) struct ExplainArgs {
@@ -375,6 +375,7 @@ Examples:
   firedrill init                                      here
   firedrill init my-drills                            in a folder, created if necessary
   firedrill init --program ./kv                       a drill of a server, in any language
+  firedrill init --driver register                    a stack, and a driver for its client library
   firedrill init --system                             drills of a state machine, in its Rust package
 
 Writes a first drill and .github/workflows/drills.yml, with comments. Existing files are kept, and named.")]

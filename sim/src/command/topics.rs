@@ -29,12 +29,13 @@ const TOPICS: [Topic; 4] = [
 
 /// What `help` explains besides topics. A constant, because the arguments cannot be queried while they are being
 /// built.
-const COMMANDS: [&str; 15] = [
+const COMMANDS: [&str; 16] = [
     "run",
     "fuzz",
     "shrink",
     "explain",
     "why",
+    "look",
     "report",
     "replay",
     "merge",
@@ -58,6 +59,7 @@ When one fails:
   firedrill explain FILE        who believed what, and how it came to that
   firedrill why FILE            when it was too late, and what decided it
   firedrill report FILE         the same drawn: lanes, messages, faults, in one page
+  firedrill look FILE           into a server: its threads, a shell, a core file, the traffic
 
 A drill of your own:
   firedrill list programs       the keys, verbs, facts and events for a server

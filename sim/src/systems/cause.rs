@@ -38,6 +38,8 @@ pub(super) struct Cause {
     pub(super) waits: Vec<Process>,
     /// Whom the node that answered a read had not heard from.
     pub(super) silence: Option<String>,
+    /// What nodes sent each other with an id that the verdict names.
+    pub(super) messages: Vec<Entry>,
     /// The passing run that the log is compared with, in words.
     pub(super) compared_with: Option<String>,
     /// The first line of each shape that it does not print.
@@ -63,7 +65,8 @@ impl Cause {
         S::isolation()?;
         let broken = outcome.violation.as_ref();
         let nodes = (0..scenario.hosts.len()).map(HostIx).filter(|_| outcome.failure().is_some()).collect();
-        let look = Look { moment: Moment::End, nodes, aim: Aim::Threads };
+        let ids = broken.map(|broken| log::ids(broken, &scenario.host_names())).unwrap_or_default();
+        let look = Look { moment: Moment::End, nodes, aim: Aim::Threads, ids };
         let streams = (&mut sink() as _, &mut sink() as _);
         let mut evidence = system.inspect(scenario, (outcome.seed, stop), &look, streams).ok()?;
         let Some(failed_us) = failed_us(outcome) else { return Some(Self { evidence, ..Self::default() }) };
@@ -80,6 +83,9 @@ impl Cause {
             waits: waiting(std::mem::take(&mut evidence.processes), broken),
             unsynced: unsynced(scenario, outcome, &evidence, &operations),
             silence: silence(scenario, outcome, history, &operations),
+            messages: (evidence.messages.iter().filter(|message| message.at_us <= failed_us))
+                .map(|message| Entry { text: crate::inert::line(&message.text), ..message.clone() })
+                .collect(),
             compared_with,
             unusual: unusual.into_iter().flatten().filter(|line| line.at_us <= failed_us).collect(),
             named,

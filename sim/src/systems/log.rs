@@ -118,6 +118,14 @@ fn subjects<'a>(message: &'a str, nodes: &[&str]) -> Vec<Vec<&'a str>> {
     numbered.map(<[&str]>::to_vec).chain(words.iter().filter(is_id).map(|id| vec![*id])).collect()
 }
 
+/// The ids that a verdict names. A noun with its number is spelt in too many ways to look for it in traffic.
+pub(super) fn ids(broken: &Violation, hosts: &[&str]) -> Vec<String> {
+    let ids = subjects(&broken.fact, hosts).into_iter().filter(|subject| subject.len() == 1);
+    // The command of a check is no part of its message.
+    let is_quoted = |id: &str| broken.fact.split('`').skip(1).step_by(2).any(|quoted| quoted.contains(id));
+    ids.map(|id| id[0]).filter(|id| !is_quoted(id)).map(str::to_owned).collect()
+}
+
 fn mentions_it(line: &str, subject: &[&str]) -> bool {
     line.contains(subject[0]) && tokens(line).windows(subject.len()).any(|words| words == subject)
 }

@@ -92,6 +92,8 @@ fn last_lines(scenario: &Scenario, run: &drill::Outcome, host: HostIx) -> Vec<St
     let mut own = own.peekable();
     // How it ended is the fact already.
     own.next_if(|last| run.violation.as_ref().is_some_and(|broken| broken.fact.contains(last)));
+    // What a client printed before it ended well says nothing of a check that ran on its host later.
+    let own = own.take_while(|line| *line != "exits with code 0");
     let mut lines: Vec<String> = own.take(LAST_LINES).map(str::to_owned).collect();
     lines.reverse();
     lines

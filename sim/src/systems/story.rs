@@ -26,8 +26,8 @@ use crate::why::Why;
 
 /// Reports of nodes that are shown: the last ones.
 const STORY_MAX: usize = 60;
-/// Of the lines that a passing run does not print, the first ones and the last ones.
-const UNUSUAL_MAX: usize = 16;
+/// Of messages, and of the lines that a passing run does not print: the first ones and the last ones.
+const LINES_MAX: usize = 16;
 /// Frames of a thread that waits, and the processes whose threads are shown.
 const FRAMES_MAX: usize = 8;
 const PROCESSES_MAX: usize = 4;
@@ -149,7 +149,9 @@ fn section(title: &str, entries: &[Entry]) -> String {
     format!("\n  {}\n{lines}", wrap::hanging(title, 2, terminal::cells()))
 }
 
-fn tell_cause(Cause { losses, crashes, unsynced, silence, compared_with, unusual, .. }: &Cause) -> String {
+fn tell_cause(
+    Cause { losses, crashes, unsynced, silence, messages, compared_with, unusual, .. }: &Cause,
+) -> String {
     let cells = terminal::cells();
     let mut text = processes::told(crashes, usize::MAX, cells);
     for loss in losses {
@@ -157,17 +159,23 @@ fn tell_cause(Cause { losses, crashes, unsynced, silence, compared_with, unusual
             &section(&format!("What {} lost of {}", loss.node, crate::inert::line(&loss.path)), &loss.story);
     }
     text.extend(unsynced.iter().chain(silence).map(|sentence| section(sentence, &[])));
-    if let Some(passing) = compared_with.as_ref().filter(|_| !unusual.is_empty()) {
-        let (first, later) = unusual.split_at(unusual.len().min(UNUSUAL_MAX / 2));
-        let middle = unusual.len().saturating_sub(UNUSUAL_MAX);
-        let lines = [first, &later[middle..]].concat();
-        let more = if middle > 0 { format!(" ({middle} more in the middle)") } else { String::new() };
-        text += &section(
-            &format!("The drill passes {passing}, and does not print these lines then{more}"),
-            &lines,
-        );
+    text += &both_ends("What the verdict names, in the traffic", messages);
+    if let Some(passing) = compared_with {
+        text +=
+            &both_ends(&format!("The drill passes {passing}, and does not print these lines then"), unusual);
     }
     text
+}
+
+fn both_ends(title: &str, lines: &[Entry]) -> String {
+    match lines.len().saturating_sub(LINES_MAX) {
+        _ if lines.is_empty() => String::new(),
+        0 => section(title, lines),
+        middle => {
+            let (first, later) = lines.split_at(LINES_MAX / 2);
+            section(&format!("{title} ({middle} more in the middle)"), &[first, &later[middle..]].concat())
+        }
+    }
 }
 
 fn tell_waits(waits: &[Process]) -> String {

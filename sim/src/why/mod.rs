@@ -99,7 +99,10 @@ pub(crate) fn until(
         why.summary.push(format!("The search was cut short, so jumps may be missing. {helps}"));
         return Some(why);
     }
-    why.summary.extend(text::summary(&why, needs.is_some()));
+    let is_revealing = |step: &StepIx| needs.as_ref().is_some_and(|needs| needs.revealing.contains(&step.0));
+    let restarts_us: Vec<u64> =
+        original.fired.iter().filter(|(step, _)| is_revealing(step)).map(|(_, at_us)| *at_us).collect();
+    why.summary.extend(text::summary(&why, needs.is_some(), &restarts_us));
     why.summary
         .extend(text::caveats(&futures.other_failures(), futures.all().filter(Option::is_none).count()));
     Some(why)

@@ -53,13 +53,14 @@ pub(super) fn needs(Needs { needed, revealing, untried }: &Needs, steps: &[Strin
     first.into_iter().chain(revealing).chain(untried).collect()
 }
 
-/// What each curve says. If it is known which steps are needed, that of the steps adds only their moment.
-pub(super) fn summary(why: &Why, knows_needs: bool) -> Vec<String> {
+/// What each curve says. If it is known which steps are needed, that of the steps adds only their moment. At
+/// `restarts_us`, nodes come back from the faults that are needed.
+pub(super) fn summary(why: &Why, knows_needs: bool, restarts_us: &[u64]) -> Vec<String> {
     let tell = |curve: &Curve| {
         let jumps: Vec<&Jump> = why.jumps.iter().filter(|jump| jump.varied == curve.varied).collect();
         let start = *curve.points.first()?;
         Some(match curve.varied {
-            Varied::Luck => of_luck(why, start, &jumps),
+            Varied::Luck => of_luck(why, start, &jumps, restarts_us),
             Varied::Steps if knows_needs && (jumps.is_empty() || takes_luck(why)) => return None,
             Varied::Steps => of_steps(why, start, &jumps),
         })
@@ -67,12 +68,20 @@ pub(super) fn summary(why: &Why, knows_needs: bool) -> Vec<String> {
     why.curves.iter().filter_map(tell).collect()
 }
 
-fn of_luck(why: &Why, start: Point, jumps: &[&Jump]) -> String {
+fn of_luck(why: &Why, start: Point, jumps: &[&Jump], restarts_us: &[u64]) -> String {
     let fail = format!("as the drill is written, {} fail", share(start));
     match jumps.last() {
         Some(last) if last.before.at_us == 0 => format!(
             "It takes bad luck: {fail}. The luck is in what the nodes drew as they started, such as the phases of their timers."
         ),
+        // What a power loss keeps is drawn only when somebody looks.
+        Some(last)
+            if restarts_us.iter().any(|at_us| (last.before.at_us..=last.after.at_us).contains(at_us)) =>
+        {
+            format!(
+                "It takes bad luck: {fail}. The luck is in what the fault left on the disk, or in how the node recovers from it; the restart only shows it."
+            )
+        }
         Some(last) => format!("It takes bad luck: {fail}. {}", too_late(why, last)),
         None if start.percent() == 100 => format!("It fails whatever the network does: {fail}."),
         None if start.percent() >= NEARLY_ALL_PERCENT => format!("Luck hardly matters: {fail}."),

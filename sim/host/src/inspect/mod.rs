@@ -4,6 +4,7 @@ mod command;
 mod core;
 mod export;
 mod losses;
+mod messages;
 mod pcap;
 mod processes;
 pub(crate) mod recording;
@@ -32,7 +33,7 @@ impl Inspection {
             None
         };
         let dumps = look.nodes.first().copied().filter(|_| matches!(look.aim, Aim::Core(..)));
-        let _recorder = Recorder::start(Recording::new(export.is_some(), dumps));
+        let _recorder = Recorder::start(Recording::new(export.is_some(), dumps, &look.ids));
         Ok(Self { look: look.clone(), export, _recorder })
     }
 }
@@ -63,6 +64,7 @@ impl Inspector<Host> for Inspection {
                     evidence.syncs = losses::syncs(recording);
                     evidence.crashes = processes::crashes(recording);
                     evidence.interrupted = processes::interrupted(recording);
+                    evidence.messages = messages::told(recording);
                     evidence.probes = recording.probes.iter().cloned().collect();
                 });
                 evidence.processes = processes::running(held.sim, &nodes);

@@ -8,6 +8,7 @@ use firedrill::inspect::Process;
 use firedrill_world::HostIx;
 
 use super::core::Core;
+use super::messages::{self, Mentions};
 use super::stacks::Binaries;
 use crate::abi::Tid;
 use crate::fs::{Ino, Lost};
@@ -37,6 +38,7 @@ pub(crate) struct Recording {
     /// These two since the last tick.
     pub(crate) calls: Vec<(usize, String)>,
     pub(super) packets: Vec<Packet>,
+    pub(super) mentions: Mentions,
     /// Each with its host, and the moment if that is a failed sync.
     pub(crate) losses: Vec<(usize, Lost, Option<Stamp>)>,
     pub(crate) syncs: Vec<Sync>,
@@ -79,8 +81,8 @@ pub(crate) enum Synced {
 }
 
 impl Recording {
-    pub(super) fn new(exports: bool, dumps: Option<HostIx>) -> Self {
-        Self { exports, dumps, ..Self::default() }
+    pub(super) fn new(exports: bool, dumps: Option<HostIx>, ids: &[String]) -> Self {
+        Self { exports, dumps, mentions: Mentions::of(ids), ..Self::default() }
     }
 
     pub(crate) fn now(&self) -> Stamp {
@@ -110,7 +112,10 @@ pub(crate) fn stamp() -> Stamp {
 
 #[inline]
 pub(crate) fn capture(packet: &Packet) {
-    record(|recording| recording.packets.extend(recording.exports.then(|| packet.clone())));
+    record(|recording| {
+        messages::note(recording, packet);
+        recording.packets.extend(recording.exports.then(|| packet.clone()));
+    });
 }
 
 /// Records for as long as it lives.

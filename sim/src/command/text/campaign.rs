@@ -100,7 +100,8 @@ impl Page<'_> {
     fn failed(&self, f: &mut fmt::Formatter<'_>, failed: &Failed) -> fmt::Result {
         let cells = self.cells;
         writeln!(f)?;
-        let many = plural(failed.seeds.len(), "seed");
+        let unit = if self.judged.report.crash_points().is_some() { "crash point" } else { "seed" };
+        let many = plural(failed.seeds.len(), unit);
         writeln!(f, "  {} {}  {}", paint(BAD, "✗"), paint(BAD, &failed.failure), paint(FAINT, many))?;
         writeln!(f, "    {}", paint(FAINT, hanging(&first_and_more(&failed.seeds), 4, cells)))?;
         if failed.identity.contains(':') {
