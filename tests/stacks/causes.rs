@@ -93,6 +93,7 @@ fn a_lost_write_is_told_with_its_bytes_its_sync_and_the_answer_before_it() {
         &[&lost[..], &["2.900 s ▲ kv loses it with the power", "waiting for the sync of log"]].concat(),
     );
     assert!(!story.contains("GET /health"), "{story}");
+    assert_in_order(&story, &["without kill any kv at 2.9 s: it does not fail"]);
 
     let part = said(&stack, "explain stack.toml --on kv --from 3.4s --until 3.6s", 1);
     assert_in_order(&part, &["What happened", "restart kv", "replayed"]);

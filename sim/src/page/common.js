@@ -37,7 +37,9 @@ function span(us) {
 /** A moment of the run: seconds with as many digits as `grain` (microseconds) needs. */
 function moment(us, grain = 1e3) {
   const digits = Math.min(6, Math.max(0, 6 - Math.floor(Math.log10(Math.max(1, grain)))));
-  return `${(us / 1e6).toFixed(digits)} s`;
+  // Cut off, as in the text of a run.
+  const unit = 10 ** (6 - digits);
+  return `${((Math.floor((us + 0.5) / unit) * unit) / 1e6).toFixed(digits)} s`;
 }
 
 /** A moment of a long run as hours, minutes and seconds, with no more of them than `grain` needs. */

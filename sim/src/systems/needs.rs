@@ -10,6 +10,23 @@ use crate::shrink::Wanted;
 use crate::stop::Stop;
 use crate::why::Needs;
 
+/// For each step, those whose nodes it only starts again.
+#[derive(Default)]
+pub(super) struct Restarts(Vec<BTreeSet<usize>>);
+
+impl Restarts {
+    pub(super) fn of(scenario: &Scenario, outcome: &Outcome) -> Self {
+        Self((0..scenario.steps.len()).map(|step| brings_back(scenario, outcome, step)).collect())
+    }
+
+    /// The drill without some steps and their restarts: without its `kill`, a restart would cut the power all the same.
+    pub(super) fn without(&self, scenario: &Scenario, gone: &BTreeSet<usize>) -> Scenario {
+        let is_orphaned =
+            |step: usize| self.0.get(step).is_some_and(|down| !down.is_empty() && down.is_subset(gone));
+        without_steps(scenario, |step| !gone.contains(&step) && !is_orphaned(step))
+    }
+}
+
 /// Leaves out one step after the other, for as long as the drill fails in the same way.
 pub(super) fn needs<S: Driver>(
     system: &S,
@@ -19,16 +36,12 @@ pub(super) fn needs<S: Driver>(
 ) -> Option<Needs> {
     let (wanted, outcome) = (Wanted::of(scenario, judged)?, &judged.outcome);
     let steps = 0..scenario.steps.len();
-    let brings_back: Vec<BTreeSet<usize>> =
-        steps.clone().map(|step| brings_back(scenario, outcome, step)).collect();
-    // Without its `kill`, a restart would cut the power all the same.
-    let is_kept = |gone: &BTreeSet<usize>, step: usize| {
-        !gone.contains(&step) && (brings_back[step].is_empty() || !brings_back[step].is_subset(gone))
-    };
+    let restarts = Restarts::of(scenario, outcome);
+    let Restarts(brings_back) = &restarts;
     let (mut player, mut gone, mut needs) = (Player::new(system), BTreeSet::new(), Needs::default());
     for step in steps.clone().rev().filter(|step| brings_back[*step].is_empty()) {
         gone.insert(step);
-        let less = without_steps(scenario, |step| is_kept(&gone, step));
+        let less = restarts.without(scenario, &gone);
         let options = Options { seed: Some(outcome.seed), ..Options::default() };
         match player.play(&less, (options, stop), Duration::ZERO, |judged| wanted.is(&less, &judged)) {
             Ok(true) => continue,

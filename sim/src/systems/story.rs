@@ -1,5 +1,6 @@
 //! The story of a system's run: how it came to its end, who believed what, and which steps it takes.
 
+use std::collections::BTreeSet;
 use std::fmt::{self, Write as _};
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,6 +11,7 @@ use serde_json::{Map, json};
 
 use super::cause::Cause;
 use super::log;
+use super::needs::Restarts;
 use crate::backend::{Focus, Play, Story};
 use crate::clients::{self, Answer, Call, Operation};
 use crate::drill::{BOOTS, Beliefs, Driver, HAS_LEFT, IS_DOWN, Judged, Options, Outcome, Player, words};
@@ -18,7 +20,7 @@ use crate::inspect::Process;
 use crate::outcome::{Entry, EntryKind};
 use crate::page::{Believed, Explanation};
 use crate::say::{counted, seconds};
-use crate::scenario::{Action, Host, Scenario, Start, Target, VERBS, without_steps};
+use crate::scenario::{Action, Host, Scenario, Start, Target, VERBS};
 use crate::shrink::Wanted;
 use crate::stop::Stop;
 use crate::terminal::{self, processes, timeline, wrap};
@@ -132,10 +134,11 @@ pub(super) fn story<S: Driver>(system: S, scenario: Arc<Scenario>, judged: &Judg
     text.extend(cause.iter().map(|cause| tell_waits(&cause.waits)));
     tell_beliefs(&beliefs, at_us, &mut text);
     tell_calls(key, &calls, &mut text);
+    let restarts = if cause.is_some() { Restarts::of(&scenario, outcome) } else { Restarts::default() };
     fields.extend(cause.map(|cause| ("cause".to_owned(), json!(cause))));
     let (wanted, seed) = (Wanted::of(&scenario, judged).filter(|_| judged.void.is_none()), outcome.seed);
     let more = move |stop: &Stop| {
-        let takes = wanted.map(|wanted| what_it_takes(&system, &scenario, (&wanted, seed), stop));
+        let takes = wanted.map(|wanted| what_it_takes(&system, &scenario, &restarts, (&wanted, seed), stop));
         (
             takes.as_ref().map(Takes::told).unwrap_or_default(),
             Map::from_iter([("takes".to_owned(), json!(takes))]),
@@ -334,6 +337,7 @@ fn in_vain(scenario: &Scenario, ix: usize) -> Option<Scenario> {
 fn what_it_takes<S: Driver>(
     system: &S,
     scenario: &Scenario,
+    restarts: &Restarts,
     (wanted, seed): (&Wanted, u64),
     stop: &Stop,
 ) -> Takes {
@@ -347,7 +351,7 @@ fn what_it_takes<S: Driver>(
     };
     let mut steps = Vec::new();
     for (ix, step) in scenario.steps.iter().enumerate() {
-        let without = if fails(&without_steps(scenario, |kept| kept != ix), seed, stop) {
+        let without = if fails(&restarts.without(scenario, &BTreeSet::from([ix])), seed, stop) {
             Without::Fails
         } else if let Some(idle) = in_vain(scenario, ix)
             && fails(&idle, seed, stop)
