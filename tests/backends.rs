@@ -351,7 +351,9 @@ fn every_example_in_the_help_is_understood() {
     for example in examples {
         // A comment follows after two spaces, a redirection after its sign.
         let line = example.split("  ").next().unwrap().split([';', '>', '|']).next().unwrap();
-        let output = command().args(line.split_whitespace()).arg("--help").output().unwrap();
+        // What follows `--` is for another program.
+        let words = line.split_whitespace().take_while(|word| *word != "--");
+        let output = command().args(words).arg("--help").output().unwrap();
         assert!(output.status.success(), "{example}\n{}", String::from_utf8_lossy(&output.stderr));
     }
 }
