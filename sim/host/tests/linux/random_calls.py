@@ -38,7 +38,10 @@ def files(rng):
         return stat.S_ISDIR(os.fstat(fd).st_mode) or os.lseek(fd, offset, whence)
 
     def rename(old, new, flags):
-        return call(316, -100, old.encode(), -100, new.encode(), flags)
+        result = call(316, -100, old.encode(), -100, new.encode(), flags)
+        # Versions of Linux differ in which they refuse first: a slash behind a file, or one path within the other.
+        has_slash = old.endswith("/") or new.endswith("/")
+        return "slash or ancestor" if has_slash and result in ("ENOTDIR", "ENOTEMPTY", "EINVAL") else result
 
     def listed(name):
         return sorted(os.listdir(name))
