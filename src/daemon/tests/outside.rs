@@ -43,6 +43,8 @@ fn node(own: &Table, seeds: &[String]) -> Table {
     );
     let mut node: Table = text.parse().expect("it is TOML");
     merge(&mut node, own);
+    // It needs a store that all nodes share, as in `src/daemon/drills`.
+    node.remove("netting");
     if let Some(issuance) = node.get_mut("issuance").and_then(toml::Value::as_table_mut) {
         issuance.insert("enabled".to_owned(), true.into());
     }
@@ -104,6 +106,9 @@ fn translated(file: &Table) -> Result<Scenario, String> {
     if restarts_with("addr") {
         return Err("a node moves to another port, and programs choose their own".to_owned());
     }
+    if table(file, "config_for").to_string().contains("simulated.folds") {
+        return Err("a node does not fold, and this binary does".to_owned());
+    }
     let (names, mut nodes) = (names(file), table(file, "nodes"));
     if names.len() > PROCESSES_MAX {
         return Err(format!("{} processes take minutes", names.len()));
@@ -115,22 +120,28 @@ fn translated(file: &Table) -> Result<Scenario, String> {
         Some("ring") => vec![address((place + 1) % names.len())],
         _ => (0..names.len()).filter(|other| *other != place).map(address).collect::<Vec<_>>(),
     };
+    let load = tables(file, "workload").find(|load| load.contains_key("increment"));
+    let counter = load.and_then(|load| load["increment"].as_str()).unwrap_or("none");
+    let mut asked = texts(load.and_then(|load| load.get("on")));
+    asked.retain(|name| names.contains(name));
     let mut config_for = Table::new();
     for (place, name) in names.iter().enumerate() {
         let mut own = table(file, "config");
         merge(&mut own, &table(&table(file, "config_for"), name));
         let files =
             Table::from_iter([("node.toml".to_owned(), node(&own, &seeds_of(place)).to_string().into())]);
-        config_for.insert(name.clone(), Table::from_iter([("files".to_owned(), files.into())]).into());
+        let mut config = Table::from_iter([("files".to_owned(), files.into())]);
+        if asked.is_empty() || asked.contains(name) {
+            config.insert("write".to_owned(), format!("POST :3000/counters/{counter}").into());
+            config.insert("read".to_owned(), format!("GET :3000/counters/{counter}").into());
+        }
+        config_for.insert(name.clone(), config.into());
     }
     nodes.remove("seeds");
     nodes.remove("seeds_by_name");
     nodes.remove("same_millisecond");
-    let counter = tables(file, "workload").find_map(|load| load.get("increment")?.as_str());
-    let counter = counter.unwrap_or("none");
     let text = format!(
         "program = \"{} --config node.toml\"\nready = \"GET :3000/health\"\n\
-         write = \"POST :3000/counters/{counter}\"\nread = \"GET :3000/counters/{counter}\"\n\
          [state]\nmembers = \"GET :3000/members\"\ncounter = \"GET :3000/counters/{counter}\"\n{}",
         env!("CARGO_BIN_EXE_firedrilld"),
         if table(file, "config").contains_key("issuance") {
