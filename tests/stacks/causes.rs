@@ -93,7 +93,6 @@ fn a_lost_write_is_told_with_its_bytes_its_sync_and_the_answer_before_it() {
         &[&lost[..], &["2.900 s ▲ kv loses it with the power", "waiting for the sync of log"]].concat(),
     );
     assert!(!story.contains("GET /health"), "{story}");
-    assert_in_order(&story, &["without kill any kv at 2.9 s: it does not fail"]);
 
     let part = said(&stack, "explain stack.toml --on kv --from 3.4s --until 3.6s", 1);
     assert_in_order(&part, &["What happened", "restart kv", "replayed"]);
@@ -241,8 +240,14 @@ fn a_truncation_and_a_write_that_never_left_memory_are_told_as_such() {
     };
     assert!((1..4).any(is_told));
 
-    let story = said(&store("memory", 1, "{ at = '2s', restart = 'kv' }"), "explain stack.toml", 1);
+    let story = said(
+        &store("memory", 1, "{ at = '2s', kill = 'kv' }, { at = '3s', restart = 'kv' }"),
+        "explain stack.toml",
+        1,
+    );
     assert_in_order(&story, &["The write was sent at", "kv went down at 2.000 s, with no sync completed"]);
+    // The restart alone would cut the power too.
+    assert_in_order(&story, &["without kill kv at 2 s: it does not fail"]);
 }
 
 #[test]
