@@ -61,7 +61,8 @@ pub struct Endpoint {
     outbound: Outbound,
     inbound: Inbound,
     phase: Phase,
-    key: Key,
+    /// None while the secret is empty: the endpoint then sends and accepts no frame.
+    key: Option<Key>,
     /// What peers may sign with, too, while the secret is replaced.
     accepted: Vec<Key>,
     cluster: ClusterName,
@@ -87,6 +88,9 @@ enum Phase {
 
 impl Endpoint {
     /// An endpoint that boots at `now`. `config.advertised()` must be the address that peers dial.
+    ///
+    /// The driver has to read `secrets_file`. With an empty secret, the endpoint sends nothing and rejects every frame, until
+    /// [`Endpoint::replace_secrets`] gives it one. Empty accepted secrets are ignored.
     pub fn new(config: &Config, seed: Seed, recovered: Recovered, now: Now) -> Self {
         Self::with_rules(config, seed, recovered, now, &Rules::PROTOCOL)
     }
@@ -105,8 +109,8 @@ impl Endpoint {
             outbound: Outbound::new(timing.redial, seed.fork("outbound"), rules),
             inbound: Inbound::new(timing.idle, timing.rest, rules),
             phase: Phase::Running,
-            key: Key::new(&cluster.secret),
-            accepted: cluster.accepted_secrets.iter().map(Key::new).collect(),
+            key: key_of(&cluster.secret),
+            accepted: cluster.accepted_secrets.iter().filter_map(key_of).collect(),
             cluster: cluster.cluster_name.clone(),
             rules,
             rejected: [0; Reject::ALL.len()],
@@ -156,8 +160,8 @@ impl Endpoint {
     /// Signs with this secret from now on, and accepts these others. Frames that are under way stay as they are, so no peer
     /// should hear from a secret before it accepts it.
     pub fn replace_secrets(&mut self, secret: &Secret, accepted: &[Secret]) {
-        self.key = Key::new(secret);
-        self.accepted = accepted.iter().map(Key::new).collect();
+        self.key = key_of(secret);
+        self.accepted = accepted.iter().filter_map(key_of).collect();
     }
 
     /// When to call again at the latest, and why. Cheap; may come early, never late.
@@ -278,7 +282,8 @@ impl Endpoint {
 
     /// Steps 2 to 4. The MAC is the last of them, so another secret is only tried where nothing else is wrong.
     fn open(&mut self, body: &[u8]) -> Result<(Header, String), Reject> {
-        let mut opened = (self.rules.open)(body, &self.key, &self.cluster);
+        let key = self.key.as_ref().ok_or(Reject::Mac)?;
+        let mut opened = (self.rules.open)(body, key, &self.cluster);
         for key in &self.accepted {
             if !matches!(opened, Err(Reject::Mac)) {
                 break;
@@ -359,10 +364,11 @@ impl Endpoint {
 
     /// Encodes and signs a message once, for all its targets.
     fn send(&mut self, at: Instant, outgoing: &Outgoing, out: &mut Outbox<EndpointOutput>) {
+        let Some(key) = &self.key else { return };
         self.text.clear();
         outgoing.message.encode(&mut self.text);
         let measured = outgoing.body_bytes;
-        let frame = envelope::seal_measured(&self.key, &self.cluster, &outgoing.header, &self.text, measured);
+        let frame = envelope::seal_measured(key, &self.cluster, &outgoing.header, &self.text, measured);
         let encoded = frame.len() - FRAME_PREFIX_BYTES;
         if encoded != measured {
             out.push(EndpointOutput::Alarm(Alarm::MeasureWrong { measured, encoded }));
@@ -382,6 +388,10 @@ impl Endpoint {
             self.outbound.send(at, &outgoing.targets, lane, &frame, left, out);
         }
     }
+}
+
+fn key_of(secret: &Secret) -> Option<Key> {
+    (!secret.is_empty()).then(|| Key::new(secret))
 }
 
 /// How full the connection tables are.

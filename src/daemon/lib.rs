@@ -48,7 +48,6 @@ mod openapi;
 mod readiness;
 pub mod reset;
 mod routes;
-mod secrets;
 pub mod serve;
 pub mod settings;
 pub mod store;

@@ -10,7 +10,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use firedrill_core::config::Config;
+use firedrill_core::config::{Config, Secret};
 use firedrill_runtime::{Cluster, Departure, StartError, TokioNet, refusal, resolve_advertised};
 use tokio::net::TcpListener;
 use tokio::sync::{Semaphore, watch};
@@ -21,7 +21,6 @@ use crate::admin::{self, Admin};
 use crate::connections::Server;
 use crate::netting::{Meter, Metered, Netting, Watch, inspect, retain, settle_all};
 use crate::readiness::Probe;
-use crate::secrets;
 use crate::store::Stores;
 
 /// How long running requests may take once shutdown has begun; then they are cut off.
@@ -65,6 +64,28 @@ fn reached_at(config: &Config, admin: SocketAddr) -> SocketAddr {
     SocketAddr::new(ip, admin.port())
 }
 
+/// The configuration without the keys that this package has dealt with, which the runtime would report as unused.
+fn for_runtime(config: &Config) -> Config {
+    let mut cluster = config.cluster.clone();
+    if let Some(file) = &cluster.secrets_file {
+        let is_pipe = std::fs::metadata(file).is_ok_and(|file| !file.is_file());
+        if is_pipe && !cluster.secret.is_empty() {
+            // It was read with the settings, and cannot be read twice.
+            cluster.secrets_file = None;
+        } else {
+            cluster.secret = Secret::new("");
+            cluster.accepted_secrets.clear();
+        }
+    }
+
+    let mut netting = config.netting.clone();
+    if let Some(netting) = &mut netting {
+        netting.archive = None;
+    }
+
+    Config { cluster, issuance: config.issuance.clone(), netting, ..Config::default() }
+}
+
 /// Runs a node with its admin server until a signal, then stops gracefully. `tokens` are those of `config`.
 ///
 /// # Errors
@@ -91,7 +112,7 @@ pub async fn serve(config: &Config, tokens: Option<Tokens>) -> Result<(), ServeE
         Arc::new(Metered { ledger, meter }) as Arc<dyn firedrill_runtime::Ledger>
     });
     let watch = Watch(Arc::clone(&meter));
-    let cluster = Cluster::start_watched(config, rows, metered.clone(), watch).await?;
+    let cluster = Cluster::start_watched(&for_runtime(config), rows, metered.clone(), watch).await?;
     let netting = config.netting.as_ref().zip(metered).zip(ledger.clone());
     let netting = netting.map(|((netting, ledger), store)| Netting {
         nodes: Arc::new(netting.nodes.clone()),
@@ -112,9 +133,6 @@ pub async fn serve(config: &Config, tokens: Option<Tokens>) -> Result<(), ServeE
             info!(issuer = %first, "issuance: there are no rows yet: this node waits for the first issuer");
         }
     });
-    if config.issuance.is_none() && config.netting.as_ref().is_some_and(|netting| netting.credit.is_some()) {
-        warn!("[netting.credit] has no effect on this node: [issuance] is off");
-    }
     if let Some(Netting { nodes, .. }) = &netting {
         info!(store = %config.store.url, nodes = nodes.len(), "netting: this node accepts movements for its scopes");
     }
@@ -135,7 +153,6 @@ pub async fn serve(config: &Config, tokens: Option<Tokens>) -> Result<(), ServeE
         signal = signals.next() => info!(signal, "stopping: requests drain, then the node leaves"),
         () = &mut server => return Err(ServeError::ServerEnded),
         how = cluster.ended() => return Err(ServeError::NodeEnded(how)),
-        () = secrets::follow(&config.cluster, cluster.handle()) => {}
         never = inspect(ledger.as_deref(), &meter) => match never {},
         never = retain(config, ledger.as_deref(), &meter) => match never {},
         never = Probe::run(probe.as_mut()) => match never {},

@@ -7,12 +7,11 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use firedrill_core::config::{Config, Differing, ENV_PREFIX, Problems, SECTIONS, Secret, StoreUrl, keys_of};
-use firedrill_runtime::refusal;
+use firedrill_runtime::{load_secrets, refusal};
 
 use crate::access::Tokens;
 use crate::archive::Archive;
 use crate::files::LinesError;
-use crate::secrets;
 
 /// Read if no file is named and this one exists.
 pub const DEFAULT_FILE: &str = "firedrill.toml";
@@ -161,7 +160,7 @@ pub fn load(
     if nodes > 1 && !is_shared {
         return Err(SettingsError::NotShared { source_name, nodes, store: config.store.url });
     }
-    match secrets::load(&mut config.cluster).and_then(|()| Tokens::load(&config.server)) {
+    match load_secrets(&mut config.cluster).and_then(|()| Tokens::load(&config.server)) {
         Ok(tokens) => Ok(Settings { config, tokens, source_name }),
         Err(problem) => Err(SettingsError::Lines { source_name, problem }),
     }

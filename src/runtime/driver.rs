@@ -16,26 +16,31 @@ use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::time::Duration;
 
-use firedrill_core::config::Config;
+use firedrill_core::config::{ClusterConfig, Config, Secret};
 use firedrill_core::endpoint::Endpoint;
 use firedrill_core::io::{Command, EndpointInput, EndpointOutput};
 use firedrill_core::issuance::writer::{Batch, Token, Written};
+use firedrill_core::limits::SECRET_BYTES_MIN;
 use firedrill_core::netting::machine::AskId;
 use firedrill_core::netting::store::{Answer, Request, Unavailable};
 use firedrill_core::node::Recovered;
 use firedrill_core::rng::Seed;
 use firedrill_core::time::Now;
 use tokio::task::JoinSet;
+use tracing::warn;
 
 use crate::advertise::resolve_advertised;
 use crate::clock::Clock;
+use crate::files::LinesError;
 use crate::handle::{ClusterHandle, Departure};
 use crate::names::Names;
 use crate::net::{Listener as _, Net};
 use crate::pipes::{Pipes, Reports};
 use crate::refusal;
+use crate::secrets::{self, load_secrets};
 use crate::shared::{Effect, Shared};
 use crate::store::{Ledger, Store, StoreError};
+use crate::unused::{UnusedKey, unused_keys};
 
 /// Observes every step of a node: an oracle, a digest, a flight recorder. `()` observes nothing.
 pub trait Observer: Send + 'static {
@@ -74,7 +79,7 @@ impl<N: Net, C: Clock, O: Observer> Driver<N, C, O> {
     }
 
     /// Like [`Driver::bind`], with a node that the caller creates. `boot` receives the configuration with the
-    /// advertised address filled in, and the content of the store.
+    /// advertised address and the secrets of `secrets_file` filled in, and the content of the store.
     ///
     /// # Errors
     /// [`StartError`]; nothing was started.
@@ -94,7 +99,14 @@ impl<N: Net, C: Clock, O: Observer> Driver<N, C, O> {
         if netting.is_some() && ledger.is_none() {
             return Err(StartError::NoLedger);
         }
+        for UnusedKey { key, reason } in unused_keys(config) {
+            warn!("the setting {key} has no effect: {reason}");
+        }
+
         let mut config = config.clone();
+        load_secrets(&mut config.cluster).map_err(StartError::SecretsFile)?;
+        check_secrets(&config.cluster)?;
+
         resolve_advertised(&net, &mut config.cluster).await?;
         let recovered = match &mut store {
             Some(store) => Recovered { issuance: store.load().await.map_err(StartError::Store)? },
@@ -113,8 +125,24 @@ impl<N: Net, C: Clock, O: Observer> Driver<N, C, O> {
         let shared = Arc::new(Shared::new(endpoint, Box::new(clock), Box::new(observer), local_addr));
         let stores = Stores { disk: Disk::new(store), asks: Asks { ledger, under_way: JoinSet::new() } };
         let names = Names::new(net.clone(), &config.cluster.seed_names);
-        Ok(Bound { net, listener, stores, names, end: End { shared, how: Departure::Cut } })
+        let end = End { shared, how: Departure::Cut };
+        Ok(Bound { net, listener, stores, names, cluster: config.cluster, end })
     }
+}
+
+/// A configuration that was built in code has not been through the checks of [`Config::parse`].
+fn check_secrets(cluster: &ClusterConfig) -> Result<(), StartError> {
+    let secrets = || std::iter::once(&cluster.secret).chain(&cluster.accepted_secrets);
+
+    if secrets().any(Secret::is_empty) {
+        return Err(StartError::EmptySecret);
+    }
+    if secrets().any(|secret| secret.as_bytes().len() < SECRET_BYTES_MIN) {
+        warn!(
+            "a secret of [cluster] is shorter than {SECRET_BYTES_MIN} bytes and can be guessed: replace it"
+        );
+    }
+    Ok(())
 }
 
 /// A node that listens and waits to be run. Dropping it, or the future that runs it, looks like a crash to its peers.
@@ -123,6 +151,7 @@ pub struct Bound<N: Net> {
     listener: N::Listener,
     stores: Stores,
     names: Names<N>,
+    cluster: ClusterConfig,
     end: End,
 }
 
@@ -134,10 +163,15 @@ impl<N: Net> Bound<N> {
 
     /// Runs until [`ClusterHandle::leave`] is done.
     pub async fn run(self) -> Departure {
-        let Self { net, listener, mut stores, mut names, mut end } = self;
+        let handle = self.handle();
+        let Self { net, listener, mut stores, mut names, cluster, mut end } = self;
         let shared = Arc::clone(&end.shared);
         let (mut pipes, mut reports) = Pipes::open(net, listener);
-        end.how = drive(&shared, &mut pipes, &mut reports, &mut stores, &mut names).await;
+        end.how = tokio::select! {
+            biased;
+            how = drive(&shared, &mut pipes, &mut reports, &mut stores, &mut names) => how,
+            never = secrets::follow(cluster, handle) => match never {},
+        };
         pipes.close().await;
         stores.disk.close().await;
         end.how
@@ -321,6 +355,15 @@ pub enum StartError {
         "[cluster] enabled is false: to run a node, set it to true, and set a secret of at least 16 bytes"
     )]
     Disabled,
+    /// `secrets_file` cannot be used.
+    #[error(transparent)]
+    SecretsFile(LinesError),
+    /// A key for signing or verifying frames is empty.
+    #[error(
+        "[cluster] secret or an entry of accepted_secrets is empty, so anybody could join the cluster: set a secret of at least \
+         16 bytes, or name a secrets_file"
+    )]
+    EmptySecret,
     /// The listener could not be opened.
     #[error("cannot listen on [cluster] bind_addr {addr}: {}", refusal::listening(source))]
     Listen {

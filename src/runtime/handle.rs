@@ -109,8 +109,15 @@ impl ClusterHandle {
     }
 
     /// Signs with this secret from now on, and accepts frames that are signed with these others. All nodes have to accept a
-    /// secret before the first of them signs with it.
+    /// secret before the first of them signs with it. If any of them is empty, nothing changes and an error is logged.
     pub fn replace_secrets(&self, secret: &Secret, accepted: &[Secret]) {
+        if secret.is_empty() || accepted.iter().any(Secret::is_empty) {
+            tracing::error!(
+                "the secrets of the cluster stay as they were: a new one is empty, so anybody could join"
+            );
+            return;
+        }
+
         // A node that has ended signs nothing.
         if let Some(mut state) = self.shared.drive() {
             state.endpoint.replace_secrets(secret, accepted);

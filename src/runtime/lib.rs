@@ -24,28 +24,35 @@
 //!
 //! Absent: time limits and back-off (the core closes a link that takes too long), any use of what a peer sends on a
 //! link that this node dialled (it is read only to notice the link's end), any randomness except the first seed,
-//! unbounded channels, blocking threads.
+//! unbounded channels. A blocking thread is used only to read `secrets_file` again.
 
 mod advertise;
 mod clock;
 mod cluster;
 mod driver;
+#[doc(hidden)]
+pub mod files;
 mod handle;
 mod journal;
 mod names;
 mod net;
 mod pipes;
 pub mod refusal;
+mod secrets;
 mod shared;
 mod store;
+mod unused;
 
 pub use advertise::resolve_advertised;
 pub use clock::{Clock, SystemClock, Uptime};
 pub use cluster::Cluster;
 pub use driver::{Bound, Driver, Observer, StartError};
+pub use files::LinesError;
 pub use handle::{ClusterHandle, CommandError, Counter, Departure, MemberEvent, MemberEvents};
 pub use net::{Listener, Net, TokioNet};
+pub use secrets::load_secrets;
 pub use store::{Ledger, MemoryLedger, MemoryStore, Store, StoreError, StoreFuture};
+pub use unused::{UnusedKey, unused_keys};
 
 /// The code on the page about embedding has to compile.
 #[cfg(doctest)]

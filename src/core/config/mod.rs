@@ -53,6 +53,11 @@ impl Secret {
         &self.0
     }
 
+    /// Whether this is the empty key, which everybody knows. HMAC pads a key with zero bytes, so those alone are empty, too.
+    pub fn is_empty(&self) -> bool {
+        self.0.bytes().all(|byte| byte == 0)
+    }
+
     /// The bytes that key the MAC.
     pub fn as_bytes(&self) -> &[u8] {
         self.0.as_bytes()
@@ -94,11 +99,11 @@ impl From<ClusterConfig> for Config {
 pub struct ClusterConfig {
     /// Whether the node takes part in a cluster at all.
     pub enabled: bool,
-    /// Keys the MAC; at least 16 bytes when enabled, perhaps empty otherwise.
+    /// Keys the MAC; at least 16 bytes when enabled. It may be empty otherwise, or until `secrets_file` is read.
     pub secret: Secret,
     /// What frames of others may be signed with, too, while the secret is replaced.
     pub accepted_secrets: Vec<Secret>,
-    /// A file with all of them, which the production node reads again and again.
+    /// A file with all of them, which the driver reads at the start and while the node runs. The core reads no file.
     pub secrets_file: Option<String>,
     /// Keeps clusters on one network apart.
     pub cluster_name: ClusterName,

@@ -5,14 +5,17 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
-use firedrill_core::config::Secret;
-use firedrill_core::id::CounterName;
+use firedrill_core::config::{ClusterConfig, Secret};
+use firedrill_core::id::{CounterName, Incarnation, NodeId, Seq};
 use firedrill_core::io::{
     CloseReason, Command, EndpointInput, EndpointOutput, Event, InboundId, LinkId, Refusal, Reply,
     ResetReason, Wake,
 };
 use firedrill_core::limits::{INBOUND_MAX, SEND_QUEUE_FRAMES};
 use firedrill_core::link::DialError;
+use firedrill_core::wire::Header;
+use firedrill_core::wire::envelope::{Key, seal};
+use firedrill_core::wire::message::Message;
 use proptest::prelude::*;
 
 use crate::support::{Bench, SECRET, config, frame, vectors};
@@ -495,6 +498,28 @@ fn a_secret_is_replaced_in_three_steps_without_losing_a_frame() {
     // Whoever skips the first step is not understood.
     replace_secrets(&mut network, &mut at, SECRET, &[]);
     assert!(network.hosts.iter().any(|host| host.rejected() > 0));
+}
+
+#[test]
+fn an_endpoint_neither_signs_nor_verifies_with_an_empty_key() {
+    let empty = Secret::new("");
+    let base = config("a", 7000, &[7001]);
+    let header = Header { sender: NodeId::new("b").unwrap(), incarnation: Incarnation(1), seq: Seq(0) };
+    let leave = Message::Leave {}.to_text();
+    let unsigned = seal(&Key::new(&empty), &base.cluster_name, &header, &leave).unwrap();
+
+    let mut signing = Bench::new(&ClusterConfig { secret: empty.clone(), ..base.clone() });
+    let mut accepting = Bench::new(&ClusterConfig { accepted_secrets: vec![empty], ..base });
+    for bench in [&mut signing, &mut accepting] {
+        bench.accept(1);
+        bench.receive(1, &unsigned);
+        assert_eq!(bench.rejected(), 1);
+    }
+
+    let dials = |bench: &mut Bench| (0..10).any(|_| !dialled(&bench.wake().unwrap()).is_empty());
+    assert!(!dials(&mut signing));
+    signing.endpoint.replace_secrets(&Secret::new(SECRET), &[]);
+    assert!(dials(&mut signing));
 }
 
 #[test]

@@ -2,5 +2,7 @@
 
 mod cluster;
 mod driver;
+mod keys;
+mod secrets;
 mod store;
 mod support;

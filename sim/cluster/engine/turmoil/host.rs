@@ -32,11 +32,13 @@ pub(super) async fn run(
     sabotage: Option<&'static Sabotage>,
 ) -> turmoil::Result {
     fabric.follow_leaps();
-    let (config, seed, boot, stop) = {
+    let (mut config, seed, boot, stop) = {
         let state = fabric.lock();
         let place = &state.hosts[host.0];
         (place.config.clone(), state.seed(host), place.boot, Arc::clone(&place.stop))
     };
+    // A drill has its secrets in the scenario, on every engine: a file of the real machine must not decide a run.
+    config.cluster.secrets_file = None;
     let disk = HostDisk { fabric: fabric.clone(), host, sabotage };
     let driver = Driver {
         net: HostNet { fabric: fabric.clone(), host },

@@ -55,3 +55,10 @@ pub(crate) async fn eventually(what: &str, mut holds: impl FnMut() -> bool) -> D
 pub(crate) fn ids(node: &ClusterHandle) -> Vec<String> {
     node.members().iter().map(|member| member.id.to_string()).collect()
 }
+
+/// Writes a file for one test, and returns its path.
+pub(crate) fn file(name: &str, content: &str) -> String {
+    let path = format!("{}/runtime-{name}", env!("CARGO_TARGET_TMPDIR"));
+    std::fs::write(&path, content).unwrap();
+    path
+}
