@@ -47,6 +47,19 @@ impl Facts {
         Self::new(facts).unwrap_or(self)
     }
 
+    /// These with a greater value for one of them. None if that fact is unknown, or the value is not greater or too long.
+    pub(crate) fn raised(&self, name: &str, value: String) -> Option<Self> {
+        let mut facts = self.0.as_deref()?.clone();
+        let old = facts.get_mut(name).filter(|old| **old < value)?;
+        *old = value;
+        Self::new(facts).ok()
+    }
+
+    /// Whether `later` can be the result of raising values of these.
+    pub(crate) fn precede(&self, later: &Self) -> bool {
+        self < later && self.iter().map(|(name, _)| name).eq(later.iter().map(|(name, _)| name))
+    }
+
     /// The value of one.
     pub fn get(&self, name: &str) -> Option<&str> {
         self.0.as_ref()?.get(name).map(String::as_str)

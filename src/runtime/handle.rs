@@ -124,6 +124,21 @@ impl ClusterHandle {
         }
     }
 
+    /// Replaces the value of one of this node's facts with one that sorts after it. This serves `firedrilld`, and may change.
+    #[doc(hidden)]
+    pub fn raise_fact(&self, name: &str, value: String) {
+        if let Some(mut state) = self.shared.drive() {
+            state.endpoint.node_mut().raise_fact(name, value);
+        }
+        self.shared.changed.notify_one();
+    }
+
+    /// The facts of a member, also shortly after it has left the view. This serves `firedrilld`, and may change.
+    #[doc(hidden)]
+    pub fn last_facts(&self, id: &NodeId) -> Option<Facts> {
+        self.shared.look().endpoint.node().document().members.get(id).map(|record| record.facts.clone())
+    }
+
     /// Reads the issuance, under the node's lock: return soon. `None` on a node without `[issuance]`.
     pub fn issuance<T>(&self, look: impl FnOnce(&Issuance) -> T) -> Option<T> {
         self.shared.look().endpoint.node().issuance().map(look)

@@ -78,9 +78,11 @@ pub(crate) fn refreshed_at(heard: Instant, adopted: Instant) -> Instant {
 /// Whether a node has to refute a record about itself that is not below its own: not if it is an echo of that one (the
 /// "echo exemption" rule).
 pub(crate) fn refutes(told: &MemberRecord, own: &MemberRecord) -> bool {
-    // A peer that knows of no facts passes on the rest.
-    let is_echo =
-        || told.facts.is_empty() && *told == MemberRecord { facts: Facts::default(), ..own.clone() };
+    // A peer that knows of no facts passes on the rest, and one that is behind passes on earlier values.
+    let is_echo = || {
+        (told.facts.is_empty() || told.facts.precede(&own.facts))
+            && *told == MemberRecord { facts: told.facts.clone(), ..own.clone() }
+    };
     told != own && !is_echo()
 }
 

@@ -154,6 +154,11 @@ impl Membership {
         self.own_sum = record_sum(&self.id, &self.record);
     }
 
+    pub(crate) fn replace_facts(&mut self, facts: Facts) {
+        self.record.facts = facts;
+        self.renew_record();
+    }
+
     pub(crate) fn id(&self) -> &NodeId {
         &self.id
     }

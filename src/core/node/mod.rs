@@ -9,6 +9,7 @@
 //!
 //! Spec: docs/cluster/gossip.md, Receive path; Rounds; Departure; Unmoved watermark; What counts as heard; Hearsay hides nobody.
 
+mod facts;
 mod foreign;
 mod gossip;
 mod issue;
@@ -441,9 +442,13 @@ impl Node {
         let cells = self.replica.edit().counters.get_or_default(counter.clone());
         let value = cells.get_or_default(cell);
         *value = value.saturating_add(by);
+        self.nudge(now);
+        Ok(Reply::Incremented { total: self.counter(&counter) })
+    }
+
+    fn nudge(&mut self, now: Instant) {
         let earliest = self.last_nudge.map_or(now, |last| now.max(last.after(self.timing.nudge_floor)));
         self.nudge_at = self.nudge_at.or(Some(earliest));
-        Ok(Reply::Incremented { total: self.counter(&counter) })
     }
 
     /// Last words: the final document with our own record left, then a leave for peers without that record.

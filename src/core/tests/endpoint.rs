@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
 use firedrill_core::config::{ClusterConfig, Secret};
+use firedrill_core::facts::Facts;
 use firedrill_core::id::{CounterName, Incarnation, NodeId, Seq};
 use firedrill_core::io::{
     CloseReason, Command, EndpointInput, EndpointOutput, Event, InboundId, LinkId, Refusal, Reply,
@@ -520,6 +521,35 @@ fn an_endpoint_neither_signs_nor_verifies_with_an_empty_key() {
     assert!(!dials(&mut signing));
     signing.endpoint.replace_secrets(&Secret::new(SECRET), &[]);
     assert!(dials(&mut signing));
+}
+
+#[test]
+fn raised_facts_reach_every_member_without_a_refutation_or_an_eviction() {
+    for hosts in [3, 24] {
+        let mut network = Network::new(hosts);
+        for (bench, port) in network.hosts.iter_mut().zip(7000..) {
+            let facts = Facts::default().or_with("state", "0".to_owned());
+            *bench = Bench::new(&ClusterConfig { facts, ..config(&format!("node-{port}"), port, &[7000]) });
+        }
+        network.run_until(8_000_000);
+        network.events.clear();
+
+        for (second, value) in (9..).zip(["1", "2", "3", "2"]) {
+            for bench in &mut network.hosts {
+                bench.endpoint.node_mut().raise_fact("state", value.to_owned());
+            }
+            network.run_until(second * 1_000_000);
+        }
+        network.run_until(16_000_000);
+
+        for bench in &network.hosts {
+            let members = bench.endpoint.view().members;
+            let states: Vec<_> = members.iter().map(|member| member.facts.get("state")).collect();
+            assert_eq!(states, vec![Some("3"); hosts]);
+        }
+        let is_upset = |event: &Event| matches!(event, Event::Refuted { .. } | Event::MemberDown { .. });
+        assert_eq!(network.events.iter().find(|(_, event)| is_upset(event)), None);
+    }
 }
 
 #[test]
