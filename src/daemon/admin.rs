@@ -7,11 +7,11 @@ use std::error::Error as _;
 use std::num::NonZeroU64;
 use std::sync::Arc;
 
-use axum::Router;
 use axum::extract::rejection::{PathRejection, QueryRejection};
 use axum::extract::{Path, Query, State};
 use axum::http::{Method, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
+use axum::{Extension, Router};
 use firedrill_core::id::{CounterName, NodeId};
 use firedrill_core::io::Refusal;
 use firedrill_core::link::Dials;
@@ -22,6 +22,7 @@ use tokio::sync::{Semaphore, watch};
 use crate::health::{Health, IssuanceHealth, Member, NettingReady, Ready, Status};
 use crate::netting::{self, Netting};
 use crate::routes::{Open, Routes};
+use crate::verify::StoreStatus;
 use crate::{exposition, issuance, openapi};
 
 /// An answer as one line of JSON, so that a shell's prompt or the next answer begins on a line of its own.
@@ -48,6 +49,9 @@ pub struct Admin {
     /// Held by the running audit: each copies all rows, so only one runs at a time.
     pub auditing: Arc<Semaphore>,
 }
+
+/// What the verification of the store has found; none on a node without a store. [`Admin`] is exhaustive, and cannot hold it.
+type Store = Extension<Option<Arc<StoreStatus>>>;
 
 /// All routes.
 pub(crate) fn routes() -> Routes {
@@ -128,14 +132,16 @@ async fn members(State(admin): State<Admin>) -> Json<Members> {
     Json(Members { node: admin.cluster.node_id().clone(), members, dials: admin.cluster.dials() })
 }
 
-async fn health(State(admin): State<Admin>) -> Json<Health> {
+async fn health(State(admin): State<Admin>, Extension(store): Store) -> Json<Health> {
     let meter = admin.netting.as_ref().map(|netting| &*netting.meter);
-    Json(Health::of(admin.cluster.view(), admin.cluster.issuance(IssuanceHealth::of), meter))
+    let store = store.map(|store| store.health());
+    Json(Health::of(admin.cluster.view(), admin.cluster.issuance(IssuanceHealth::of), meter, store))
 }
 
-async fn ready(State(admin): State<Admin>) -> (StatusCode, Json<Ready>) {
+async fn ready(State(admin): State<Admin>, Extension(store): Store) -> (StatusCode, Json<Ready>) {
     let lacks_rows = admin.cluster.issuance(|issuance| issuance.missing_rows() > 0).unwrap_or(false);
-    if *admin.stopping.borrow() || lacks_rows || !admin.cluster.has_caught_up() {
+    let holds_rollout = store.is_some_and(|store| store.holds_rollout());
+    if *admin.stopping.borrow() || lacks_rows || holds_rollout || !admin.cluster.has_caught_up() {
         (StatusCode::SERVICE_UNAVAILABLE, Json(Ready { status: Status::OutOfService }))
     } else {
         (StatusCode::OK, Json(Ready { status: Status::Up }))
@@ -157,7 +163,7 @@ async fn netting_ready(State(admin): State<Admin>) -> (StatusCode, Json<NettingR
     }
 }
 
-async fn metrics(State(admin): State<Admin>) -> impl IntoResponse {
+async fn metrics(State(admin): State<Admin>, Extension(store): Store) -> impl IntoResponse {
     let mut text = exposition::render(admin.cluster.metrics().series());
     text.push_str(&exposition::folds_blocked(&admin.cluster.folds_blocked_by()));
     if let Some(of_issuance) =
@@ -167,6 +173,9 @@ async fn metrics(State(admin): State<Admin>) -> impl IntoResponse {
     }
     if let Some(netting) = &admin.netting {
         text.push_str(&netting.meter.render());
+    }
+    if let Some(store) = store {
+        text.push_str(&store.health().render());
     }
     text.push_str(&exposition::build_info());
     ([(header::CONTENT_TYPE, exposition::CONTENT_TYPE)], text)

@@ -1,4 +1,4 @@
-//! The health document: the process, `cluster:membership`, and what is on of `cluster:issuance`, `netting` and `netting:archive`.
+//! The health document: the process, `cluster:membership`, and what is on of `cluster:issuance`, `netting`, `netting:archive` and `store`.
 //!
 //! Always UP: a node that is alone in its view is healthy, and a probe must never kill a survivor for it. A node that
 //! cannot seal, net or archive reports that in its details, and still serves. A node that has just started is not ready until it has caught up
@@ -20,6 +20,7 @@ use serde::Serialize;
 
 use crate::netting::Meter;
 use crate::readiness::NettingHealth;
+use crate::verify::StoreHealth;
 
 /// The answer of `/health`.
 #[derive(Debug, Serialize)]
@@ -59,6 +60,8 @@ struct Components {
     netting: Option<Component<NettingHealth>>,
     #[serde(rename = "netting:archive", skip_serializing_if = "Option::is_none")]
     archive: Option<Component<ArchiveHealth>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    store: Option<Component<StoreHealth>>,
 }
 
 #[derive(Debug, Serialize)]
@@ -181,7 +184,12 @@ impl From<MemberView> for Member {
 }
 
 impl Health {
-    pub(crate) fn of(view: NodeView, issuance: Option<IssuanceHealth>, meter: Option<&Meter>) -> Self {
+    pub(crate) fn of(
+        view: NodeView,
+        issuance: Option<IssuanceHealth>,
+        meter: Option<&Meter>,
+        store: Option<StoreHealth>,
+    ) -> Self {
         let details = Details {
             node_id: view.node_id,
             cluster: view.cluster,
@@ -195,7 +203,8 @@ impl Health {
         let archive = meter.map(|meter| meter.archived(|health| health.clone()));
         let archive = archive.filter(|archive| archive.after_days.is_some());
         let archive = archive.map(|details| Component { status: Status::Up, details });
-        Self { status: Status::Up, components: Components { membership, issuance, netting, archive } }
+        let store = store.map(|details| Component { status: Status::Up, details });
+        Self { status: Status::Up, components: Components { membership, issuance, netting, archive, store } }
     }
 }
 
@@ -242,7 +251,7 @@ mod tests {
             missing_rows: BTreeMap::from([(NodeId::new("node-a").unwrap(), 4100)]),
             standstill: None,
         };
-        let text = serde_json::to_string(&Health::of(view, Some(issuance), None)).unwrap();
+        let text = serde_json::to_string(&Health::of(view, Some(issuance), None, None)).unwrap();
         assert_eq!(
             text,
             concat!(

@@ -5,8 +5,8 @@
 //! | `GET /counters/{name}` | the same without adding; 0 for a counter nobody has touched |
 //! | `GET /members` | who is in this node's view, itself first |
 //! | `GET /health` | UP, with the state of membership, issuance, netting and archive |
-//! | `GET /health/ready` | 200, or 503 while shutting down; never gated by peers |
-//! | `GET /health/netting` | 200, or 503 while the database is away or accounts are frozen |
+//! | `GET /health/ready` | 200, or 503 while catching up, after a start on an outdated copy, and while shutting down |
+//! | `GET /health/netting` | 200, or 503 while the database is away or wrong, credits have stopped, or accounts are frozen |
 //! | `GET /metrics` | Prometheus text |
 //! | `GET /issuance/at?z=N` | key and amount of tick N, and the row that issued it: `{"key","amount","state",…}` |
 //! | `GET /replication` | the present `zeqond`, and per origin the last durable row: `{"origins":[{"origin_node_id":"<origin>#fed","last_seq","updated_zeqond"}]}` |
@@ -51,3 +51,4 @@ mod routes;
 pub mod serve;
 pub mod settings;
 pub mod store;
+mod verify;

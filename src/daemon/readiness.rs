@@ -1,47 +1,35 @@
-//! Whether netting works on this node: the ledger answers, no account is frozen, and it is the ledger that had the money.
+//! Whether netting works on this node: its store is verified, and no account is frozen.
 //!
-//! A probe reads the ledger every second, so the answer does not depend on callers: none come to a node that is not ready.
-//!
-//! Absent: any effect on requests. They fail or succeed by themselves.
+//! A probe looks for frozen accounts, so the answer does not depend on callers: none come to a node that is not ready.
 //!
 //! Spec: docs/cluster/recovery.md, Readiness of netting.
-
-mod witness;
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use firedrill_core::config::Config;
 use firedrill_core::netting::names::Account;
 use firedrill_core::netting::store::{ACCOUNTS_MAX, Accounts, Answer, Balances, Request, Verdict};
 use firedrill_runtime::{Clock as _, SystemClock};
 use serde::Serialize;
-use tokio::time::{Instant, sleep, timeout};
-use tracing::{error, info, warn};
+use tokio::time::{Instant, sleep};
+use tracing::{debug, error};
 
-use self::witness::Witness;
 use crate::netting::Meter;
 use crate::store::Ledger;
+use crate::verify::StoreStatus;
 
 /// Between two probes.
 const PAUSE: Duration = Duration::from_secs(1);
-/// A ledger that has not answered for this long is away.
-const SILENCE: Duration = Duration::from_secs(5);
 /// After reading a page of accounts, the probe reads none for this many times as long.
 const PAGE_REST: u32 = 50;
 
 /// What a node knows about its ledger.
 #[derive(Debug, Default)]
-pub(crate) struct Readiness(Mutex<Known>);
-
-#[derive(Debug, Default)]
-struct Known {
-    /// When the last probe was answered; none if it failed.
-    answered_at: Option<Instant>,
-    frozen: BTreeSet<Account>,
-    is_missing: bool,
+pub(crate) struct Readiness {
+    pub(crate) store: Arc<StoreStatus>,
+    frozen: Mutex<BTreeSet<Account>>,
 }
 
 /// The state of netting on this node. It names no account: health answers without a token.
@@ -55,99 +43,66 @@ pub(crate) struct NettingHealth {
 }
 
 impl Readiness {
-    fn known(&self) -> MutexGuard<'_, Known> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    fn frozen(&self) -> MutexGuard<'_, BTreeSet<Account>> {
+        self.frozen.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(crate) fn health(&self) -> NettingHealth {
-        let known = self.known();
-        let store_up = known.answered_at.is_some_and(|at| at.elapsed() < SILENCE);
-        let unable = if !store_up {
-            Some("the database does not answer: the log says why")
-        } else if known.is_missing {
-            Some("this is not the ledger that had the money: the log says what to do")
-        } else if !known.frozen.is_empty() {
-            Some("accounts were altered in the database, and are frozen: the log names them")
-        } else {
-            None
-        };
+        let frozen_accounts = self.frozen().len();
+        let frozen = (frozen_accounts > 0)
+            .then_some("accounts were altered in the database, and are frozen: the log names them");
+
         NettingHealth {
-            unable,
-            store_up,
-            frozen_accounts: known.frozen.len(),
-            ledger_missing: known.is_missing,
+            unable: self.store.netting_problem().or(frozen),
+            store_up: self.store.is_up(),
+            frozen_accounts,
+            ledger_missing: self.store.is_ledger_missing(),
         }
     }
 
     /// Takes note of the accounts that an answer of the ledger calls altered.
     pub(crate) fn saw(&self, answer: &Answer) {
         if let Answer::Altered(account) = answer {
-            self.known().frozen.insert(account.clone());
+            self.frozen().insert(account.clone());
         }
         let Answer::Verdicts(verdicts) = answer else { return };
         for verdict in verdicts {
             if let Verdict::Altered(account) = verdict {
-                self.known().frozen.insert(account.clone());
+                self.frozen().insert(account.clone());
             }
         }
     }
 }
 
-/// Keeps the [`Readiness`] of a meter up to date.
-pub(crate) struct Probe {
-    ledger: Arc<Ledger>,
-    meter: Arc<Meter>,
-    witness: Witness,
+/// Keeps the frozen accounts of a meter's [`Readiness`] up to date.
+pub(crate) struct Probe<'a> {
+    ledger: &'a Ledger,
+    meter: &'a Meter,
     /// Where the next page of accounts begins, and when it is due.
     after: Option<Account>,
     page_at: Instant,
-    /// What was logged last about a failure, and about a missing ledger.
-    failure: Option<String>,
-    missing: Option<String>,
 }
 
-impl Probe {
-    /// Takes the first look, before anything is written to the ledger.
-    pub(crate) async fn start(config: &Config, ledger: Arc<Ledger>, meter: Arc<Meter>) -> Self {
-        let witness = Witness::of(config, ledger.id());
-        let page_at = Instant::now();
-        let mut probe = Self { ledger, meter, witness, after: None, page_at, failure: None, missing: None };
-        probe.look_now().await;
-        probe
-    }
-
+impl<'a> Probe<'a> {
     /// Looks for ever.
-    pub(crate) async fn run(probe: Option<&mut Self>) -> Infallible {
-        let Some(probe) = probe else { return std::future::pending().await };
+    pub(crate) async fn run(ledger: Option<&'a Ledger>, meter: &'a Meter) -> Infallible {
+        let Some(ledger) = ledger else { return std::future::pending().await };
+        let mut probe = Self { ledger, meter, after: None, page_at: Instant::now() };
+
         loop {
+            if let Err(why) = probe.read().await {
+                debug!(%why, "accounts cannot be probed now");
+            }
             sleep(PAUSE).await;
-            probe.look().await;
         }
-    }
-
-    /// Looks at the first accounts, and waits no longer than [`PAUSE`] for them: the node is about to start, or to end.
-    pub(crate) async fn look_now(&mut self) {
-        (self.after, self.page_at) = (None, Instant::now());
-        let _late = timeout(PAUSE, self.look()).await;
-    }
-
-    async fn look(&mut self) {
-        let failure = self.read().await.err();
-        self.meter.readiness.known().answered_at = failure.is_none().then(Instant::now);
-        match (&self.failure, &failure) {
-            (None, Some(why)) => warn!(%why, "netting is not ready: the ledger cannot be read"),
-            (Some(_), None) => info!("the ledger can be read again"),
-            (None, None) | (Some(_), Some(_)) => {}
-        }
-        self.failure = failure;
     }
 
     async fn read(&mut self) -> Result<(), String> {
-        // Those that are sound again thaw at once, wherever the pages are. Without any, this only shows that the ledger answers.
-        let frozen: Vec<Account> =
-            self.meter.readiness.known().frozen.iter().take(ACCOUNTS_MAX).cloned().collect();
+        // Those that are sound again thaw at once, wherever the pages are. This also waits for a verification, which must not
+        // count as the time that a page takes.
+        let frozen: Vec<Account> = self.meter.readiness.frozen().iter().take(ACCOUNTS_MAX).cloned().collect();
         if let Answer::Balances(_) = self.balances(Accounts::Named(frozen.clone())).await? {
-            self.meter.readiness.known().frozen.retain(|account| frozen.binary_search(account).is_err());
+            self.meter.readiness.frozen().retain(|account| frozen.binary_search(account).is_err());
         }
         let began = Instant::now();
         if began < self.page_at {
@@ -155,9 +110,6 @@ impl Probe {
         }
         if let Answer::Balances(page) = self.balances(Accounts::After(self.after.clone())).await? {
             self.page_at = began + began.elapsed().min(PAUSE) * PAGE_REST;
-            if self.after.is_none() {
-                self.judge(page.is_empty()).await;
-            }
             self.take(page);
         }
         Ok(())
@@ -171,28 +123,17 @@ impl Probe {
     /// In a page, a frozen account has no balances.
     fn take(&mut self, page: Balances) {
         self.after = page.keys().nth(ACCOUNTS_MAX - 1).cloned();
-        let mut known = self.meter.readiness.known();
+        let mut frozen = self.meter.readiness.frozen();
         let mut new = Vec::new();
         for (account, balances) in page {
             if !balances.is_empty() {
-                known.frozen.remove(&account);
-            } else if known.frozen.insert(account.clone()) {
+                frozen.remove(&account);
+            } else if frozen.insert(account.clone()) {
                 new.push(account);
             }
         }
         if let Some(first) = new.first() {
             error!(accounts = new.len(), %first, "netting is not ready: accounts were altered in the database, and are frozen");
         }
-    }
-
-    async fn judge(&mut self, is_empty: bool) {
-        let mut witness = self.witness.clone();
-        let judged = tokio::task::spawn_blocking(move || (witness.judge(is_empty), witness));
-        let Ok((missing, witness)) = judged.await else { return };
-        self.meter.readiness.known().is_missing = missing.is_some();
-        if let Some(why) = missing.as_ref().filter(|_| missing != self.missing) {
-            error!("netting is not ready: {why}");
-        }
-        (self.witness, self.missing) = (witness, missing);
     }
 }

@@ -10,6 +10,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use axum::Extension;
 use firedrill_core::config::{Config, Secret};
 use firedrill_runtime::{Cluster, Departure, StartError, TokioNet, refusal, resolve_advertised};
 use tokio::net::TcpListener;
@@ -22,6 +23,7 @@ use crate::connections::Server;
 use crate::netting::{Meter, Metered, Netting, Watch, inspect, retain, settle_all};
 use crate::readiness::Probe;
 use crate::store::Stores;
+use crate::verify::Verifier;
 
 /// How long running requests may take once shutdown has begun; then they are cut off.
 pub const DRAIN_LIMIT: Duration = Duration::from_secs(5);
@@ -100,19 +102,18 @@ pub async fn serve(config: &Config, tokens: Option<Tokens>) -> Result<(), ServeE
     resolve_advertised(&TokioNet, &mut config.cluster).await?;
     config.cluster.facts =
         config.cluster.facts.clone().or_with(HTTP, reached_at(&config, admin_addr).to_string());
+    let stores = Stores::open(&config).await.map_err(StartError::Store)?;
+    let mut verifier = Verifier::new(&mut config, &stores);
     let config = &config;
-    let Stores { rows, ledger } = Stores::open(config).await.map_err(StartError::Store)?;
+    let Stores { rows, ledger, .. } = stores;
     let meter = Arc::new(Meter::of(config));
-    let mut probe = match &ledger {
-        Some(ledger) => Some(Probe::start(config, Arc::clone(ledger), Arc::clone(&meter)).await),
-        None => None,
-    };
     let metered = ledger.as_ref().map(|ledger| {
         let (ledger, meter) = (Arc::clone(ledger), Arc::clone(&meter));
         Arc::new(Metered { ledger, meter }) as Arc<dyn firedrill_runtime::Ledger>
     });
     let watch = Watch(Arc::clone(&meter));
     let cluster = Cluster::start_watched(&for_runtime(config), rows, metered.clone(), watch).await?;
+    verifier.start(config, &cluster, &meter.readiness.store).await;
     let netting = config.netting.as_ref().zip(metered).zip(ledger.clone());
     let netting = netting.map(|((netting, ledger), store)| Netting {
         nodes: Arc::new(netting.nodes.clone()),
@@ -146,7 +147,10 @@ pub async fn serve(config: &Config, tokens: Option<Tokens>) -> Result<(), ServeE
     };
     let routes = admin::routes();
     let access = Access::new(&config.server, tokens, &routes.open);
-    let server = Arc::new(Server { access, router: admin::router(routes, admin) });
+    let has_store = config.issuance.is_some() || config.netting.is_some();
+    let store_status = has_store.then(|| Arc::clone(&meter.readiness.store));
+    let router = admin::router(routes, admin).layer(Extension(store_status));
+    let server = Arc::new(Server { access, router });
     let mut server = pin!(server.serve(listener, stopping));
     tokio::select! {
         biased;
@@ -155,7 +159,7 @@ pub async fn serve(config: &Config, tokens: Option<Tokens>) -> Result<(), ServeE
         how = cluster.ended() => return Err(ServeError::NodeEnded(how)),
         never = inspect(ledger.as_deref(), &meter) => match never {},
         never = retain(config, ledger.as_deref(), &meter) => match never {},
-        never = Probe::run(probe.as_mut()) => match never {},
+        never = Probe::run(ledger.as_deref(), &meter) => match never {},
     }
     stop.send_replace(true);
     tokio::select! {
@@ -171,6 +175,7 @@ pub async fn serve(config: &Config, tokens: Option<Tokens>) -> Result<(), ServeE
             signal = signals.next() => warn!(signal, "settling was cut short: unsettled sessions are left as orphans"),
         }
     }
+    verifier.finish().await;
     // Nobody is in view, so there is nobody to inform: the frames that were not written were for addresses where
     // nobody answers.
     let alone = cluster.members().len() <= 1;
@@ -184,10 +189,7 @@ pub async fn serve(config: &Config, tokens: Option<Tokens>) -> Result<(), ServeE
             );
         }
     }
-    if let Some(probe) = &mut probe {
-        // The first money may have come since the last look.
-        probe.look_now().await;
-    }
+    verifier.stop().await;
     if let Some(ledger) = ledger {
         ledger.close().await;
     }

@@ -287,7 +287,7 @@ impl Journal {
             NettingEvent::Credited { minor } => debug!(%node, minor, "credited what was issued"),
             NettingEvent::NotCredited => {
                 let line = "what is issued cannot be credited any more: in these minor units, it is more than an account \
-                            can hold; lower netting.credit.places, and name a new currency";
+                            can hold; lower netting.credit.places and name a new currency, unless other money fills the account";
                 warn_rarely!(warnings, now, "not_credited", %node, "{line}");
             }
             NettingEvent::NodesSet { nodes } => {

@@ -281,7 +281,8 @@ pub(super) const FACTS: Key = Key {
     default: Some("[]"),
     rule: "`name=value` each, no name twice, at most 512 bytes together",
     doc: "What every member can read about this node, such as its HTTP address, version, role or zone: \
-          `[\"http=10.0.1.7:3000\", \"zone=b\"]`. Shown by `/members`, by `members()`, and with the event that it is up.",
+          `[\"http=10.0.1.7:3000\", \"zone=b\"]`. Shown by `/members`, by `members()`, and with the event that it is up. A \
+          `firedrilld` that nets on PostgreSQL needs 93 of the bytes for a fact of its own.",
     differing: Differing::Own,
 };
 
@@ -323,9 +324,9 @@ pub(super) const STORE_URL: Key = Key {
           is useful for trying things out. Set a password in the environment rather than in the file; it is never \
           printed. Name one host; `firedrilld --check` names the parameters that have no effect. A PgBouncer in between needs \
           `pool_mode = session`.",
-    differing: Differing::Unchecked(
-        "Each node that issues has its own file, or they share a PostgreSQL. Nodes that net have to name the same database: a node that names \
-         another one has another ledger, and nothing reports it.",
+    differing: Differing::Compared(
+        "Each node that issues has its own file, or they share a PostgreSQL. Nodes that net have to name the same database. They \
+         compare theirs, and one that names another database or a copy answers 503.",
     ),
 };
 

@@ -329,10 +329,14 @@ impl Ledger for Metered {
     fn handle(&self, request: Request) -> StoreFuture<'_, Result<Answer, Unavailable>> {
         Box::pin(async move {
             let (begun, kind) = (Instant::now(), kind(&request));
+            let is_credit = matches!(request, Request::Credit { .. });
             let answer = Ledger::handle(&*self.ledger, request).await;
             self.meter.asked(kind, begun.elapsed(), answer.is_ok());
             if let Ok(answer) = &answer {
                 self.meter.readiness.saw(answer);
+                if is_credit {
+                    self.meter.readiness.store.set_credit_refused(*answer == Answer::Overflow);
+                }
             }
             answer
         })

@@ -45,7 +45,8 @@ impl Cursor {
         let Self { number, mark } = self;
         let fork = history.forks.iter().find(|(after, until)| *after < number && number <= *until);
         if let Some((after, _)) = fork {
-            return Err(Refusal::history_changed(number, Some(*after)));
+            let resume = Some(*after).filter(|after| !history.late_forks.contains(after));
+            return Err(Refusal::history_changed(number, resume));
         }
         let is_another = mark.zip(history.marks[0]).is_some_and(|(seen, found)| seen != found);
         if is_another {

@@ -86,7 +86,7 @@ pub(super) async fn adopt<S: Sql>(sql: &mut S, seals: &Seals, tables: &[&Table])
     Ok(seals)
 }
 
-async fn id_of<S: Sql>(sql: &mut S) -> Done<Option<i64>> {
+pub(super) async fn id_of<S: Sql>(sql: &mut S) -> Done<Option<i64>> {
     let id = sql.fetch("SELECT id FROM sealed".to_owned(), Vec::new()).await?;
     id.first().map(|row| Columns::of(Some(row)).int("sealed.id")).transpose()
 }

@@ -6,6 +6,7 @@
 
 mod adopt;
 mod columns;
+mod instance;
 mod ledger;
 mod offline;
 mod postgres;
@@ -21,15 +22,18 @@ use std::sync::Arc;
 
 use firedrill_core::config::{Config, StoreUrl};
 use firedrill_core::id::NodeId;
+use firedrill_core::issuance::decimal::Decimal;
 use firedrill_runtime::{Clock as _, MemoryStore, Store, StoreError, SystemClock};
 use sqlx::SqlSafeStr as _;
 use sqlx::migrate::{MigrateError, Migration, MigrationType, Migrator};
 
-pub(crate) use ledger::{History, Mark};
+pub(crate) use instance::{Instance, Lineage};
+pub(crate) use ledger::{Access, History, Mark, StoreState, capacity};
 pub use ledger::{Inspector, Ledger, LedgerError, Record};
 pub use offline::{repair, seal};
 pub use postgres::Postgres;
 pub use rows::Rows;
+pub(crate) use rows::{RowsStatus, SharedRows};
 pub(crate) use seals::Seals;
 pub use sqlite::Sqlite;
 
@@ -38,6 +42,8 @@ pub use sqlite::Sqlite;
 pub(crate) struct Stores {
     /// For `[issuance]`.
     pub(crate) rows: Option<Box<dyn Store>>,
+    /// The same rows, if they are in a PostgreSQL.
+    pub(crate) shared_rows: Option<SharedRows>,
     /// For `[netting]`.
     pub(crate) ledger: Option<Arc<Ledger>>,
 }
@@ -48,14 +54,34 @@ impl Stores {
     /// # Errors
     /// [`StoreError`] says what is wrong, and what to do.
     pub(crate) async fn open(config: &Config) -> Result<Self, StoreError> {
-        let stores = Self::connect(config).await?;
-        if let Some(ledger) = &stores.ledger {
-            ledger
-                .keep_settings(config)
-                .await
-                .map_err(|why| StoreError(format!("{}: {why}", config.store.url)))?;
-        }
+        let mut stores = Self::connect(config).await?;
+        stores.prepare_credits(config).await?;
         Ok(stores)
+    }
+
+    /// Makes sure that the settings and the rows of this node go on from what the ledger has credited.
+    async fn prepare_credits(&mut self, config: &Config) -> Result<(), StoreError> {
+        let Some((netting, ledger)) = config.netting.as_ref().zip(self.ledger.as_ref()) else {
+            return Ok(());
+        };
+        let Some(credit) = &netting.credit else { return Ok(()) };
+
+        let supply = match &mut self.rows {
+            Some(store) => rows::supply(&store.load().await?.rows),
+            None => Decimal::ZERO,
+        };
+        let kept = ledger.keep_settings(config, credit, supply).await;
+        kept.map_err(|why| StoreError(format!("{}: {why}", config.store.url)))?;
+
+        // An altered balance is no reason not to start: the running node reports it, and can reconcile it.
+        if let Some((issuance, store)) = config.issuance.as_ref().zip(self.shared_rows.as_ref())
+            && let Ok(Some(credited)) = ledger.credited(credit).await
+            && credited > supply
+        {
+            let seals = Seals::of(config.store.secret.as_ref());
+            store.rows.lock().await.inherit(issuance, netting, &seals, credited).await?;
+        }
+        Ok(())
     }
 
     async fn connect(config: &Config) -> Result<Self, StoreError> {
@@ -68,6 +94,7 @@ impl Stores {
             StoreUrl::Memory => Ok(Self {
                 rows: issuance.as_ref().map(|_| Box::new(MemoryStore::default()) as Box<dyn Store>),
                 ledger: netting.as_ref().map(|_| Arc::new(Ledger::in_memory())),
+                shared_rows: None,
             }),
             StoreUrl::Sqlite(file) => {
                 let file = sqlite::File::open(Path::new(file), seals).await?;
@@ -79,13 +106,13 @@ impl Stores {
                     Some(issuance) => Some(Box::new(Sqlite::on(file, issuance.calendar()).await?)),
                     None => None,
                 };
-                Ok(Self { rows, ledger })
+                Ok(Self { rows, shared_rows: None, ledger })
             }
             StoreUrl::Postgres(url) => {
-                let rows: Option<Box<dyn Store>> = match issuance {
+                let shared_rows = match issuance {
                     Some(issuance) => {
                         let (node, seals) = (node_of(config)?, seals.clone());
-                        Some(Box::new(Postgres::sealed(url, node, issuance.calendar(), seals).await?))
+                        Some(SharedRows::new(Postgres::sealed(url, node, issuance.calendar(), seals).await?))
                     }
                     None => None,
                 };
@@ -93,7 +120,8 @@ impl Stores {
                     Some(_) => Some(Arc::new(Ledger::sealed_in_postgres(url, seals).await?)),
                     None => None,
                 };
-                Ok(Self { rows, ledger })
+                let rows = shared_rows.clone().map(|rows| Box::new(rows) as Box<dyn Store>);
+                Ok(Self { rows, shared_rows, ledger })
             }
         }
     }

@@ -1,6 +1,7 @@
 //! Opens the ledger's tables in a PostgreSQL, and brings them up to date.
 
 mod connect;
+mod locate;
 mod offline;
 mod pool;
 mod schema;
@@ -10,9 +11,9 @@ use firedrill_runtime::StoreError;
 use sqlx::Connection as _;
 use sqlx::postgres::PgConnection;
 
-use self::connect::{PATIENCE, Server, Session, options};
+use self::connect::{Options, PATIENCE, Server, Session, options};
 pub(super) use self::offline::{repair, seal};
-pub(super) use self::pool::Pool;
+pub(super) use self::pool::{Pool, Transaction};
 pub use self::schema::Postgres;
 use super::adopt::adopt;
 use super::columns::Failure;
@@ -21,15 +22,29 @@ use super::seals::Seals;
 
 /// Connects for the netting, and updates its tables.
 pub(super) async fn open(url: &str, seals: &Seals) -> Result<(Pool, Seals), StoreError> {
-    let options = options(url)?;
+    let (options, mut first) = connect_to_ledger(url).await?;
     let server = Server { options: &options };
-    let mut first = Session::await_server(&options).await.map_err(|why| server.problem(&why))?;
     upgrade::list_versions(&mut first.connection).await.map_err(|why| server.not_migrated(&why))?;
     let mut transaction = first.connection.begin().await.map_err(|why| server.problem(&why))?;
     upgrade::take_turn(&mut transaction).await.map_err(|why| server.problem(&why))?;
     let seals = ledger_tables(&server, &mut transaction, seals).await?;
     transaction.commit().await.map_err(|why| server.problem(&why))?;
     Ok((Pool::new(options, first), seals))
+}
+
+/// Opens a session in the ledger's schema, and returns the options for more of them.
+async fn connect_to_ledger(url: &str) -> Result<(Options, Session), StoreError> {
+    let options = options(url)?;
+    let server = Server { options: &options };
+    let mut session = Session::await_server(&options).await.map_err(|why| server.problem(&why))?;
+
+    let mut pinned = options.clone();
+    if let Some(schema) =
+        locate::ledger_schema(&mut session.connection).await.map_err(|why| failed(&server, why))?
+    {
+        pinned.pin_schema(&mut session, &schema).await.map_err(|why| server.problem(&why))?;
+    }
+    Ok((pinned, session))
 }
 
 /// Updates the tables and adopts their rows, in the caller's transaction: other nodes see all of it or nothing, and a start that

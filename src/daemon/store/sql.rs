@@ -53,6 +53,8 @@ pub(super) type Rows = Vec<Vec<Value>>;
 
 /// A connection within a transaction.
 pub(super) trait Sql: Send {
+    /// Whether several nodes can use the database at once.
+    const IS_SHARED: bool;
     /// The end of a SELECT whose rows nobody else may change before the transaction ends.
     const LOCK: &'static str;
     /// The clock of the database, in milliseconds since 1970.

@@ -118,7 +118,9 @@ pub(in super::super) const CURRENCY: Key = Key::new(
     None,
     "1 to 16 bytes; the same on every node",
     "The currency in which it is credited, such as `ZEQ`. It belongs to `account`.",
-    Differing::Unchecked("Must be the same: everything issued would be credited once in each currency."),
+    Differing::Compared(
+        "The ledger of `firedrilld` stores this value, and a node with another does not start, unless it replaces an exhausted currency.",
+    ),
 );
 
 pub(in super::super) const PLACES: Key = Key::new(
@@ -129,8 +131,8 @@ pub(in super::super) const PLACES: Key = Key::new(
     "from 0 to 12; the same on every node",
     "Decimal places of the currency: with 2, an issued amount of 1.5 is 150 minor units. What is less than one minor unit waits \
      until there is more.",
-    Differing::Unchecked(
-        "Must be the same, and stay the same: the highest value decides how much is credited, and nothing is taken back.",
+    Differing::Compared(
+        "The ledger of `firedrilld` stores this value, and a node with another does not start. It changes only with the currency.",
     ),
 );
 

@@ -1,7 +1,7 @@
 //! The numbers of settled sessions, and what a restore does to those who follow them.
 //!
-//! A restored ledger would give numbers out again that its followers have seen. So one that finds that it is a copy, or has
-//! fallen behind, forks: it leaves out every number that the lost sessions can have had, and a follower who has one of these is
+//! A restored ledger would give numbers out again that its followers have seen. So one that finds that it is a copy, was
+//! promoted, or has fallen behind, forks: it leaves out every number that the lost sessions can have had, and a follower who has one of these is
 //! told. A disk that was restored as a whole looks like the original; then only a [`Mark`] tells.
 //!
 //! Spec: docs/cluster/netting.md, Results.
@@ -25,6 +25,13 @@ use crate::store::table::{Db, Table};
 pub(super) const COPY: Table = Table { name: "ledger_copy", columns: &["one", "identity"], keys: 1 };
 pub(super) const FORKS: Table =
     Table { name: "ledger_forks", columns: &["after_number", "until_number"], keys: 1 };
+
+/// 1 if the server is on another timeline than when it gave out the last number. Every node sees this, so the first one to settle
+/// forks, whether or not it knows of a loss.
+const PROMOTED: &str = "SELECT count(*) FROM ledger_timeline stored, current_timeline() present \
+                        WHERE stored.system_id <> present.system_id OR stored.timeline <> present.timeline";
+const STORE_TIMELINE: &str =
+    "UPDATE ledger_timeline SET (system_id, timeline) = (SELECT * FROM current_timeline())";
 
 /// What is known of a ledger outside of its tables, and so is not restored with them.
 #[derive(Debug, Default)]
@@ -57,11 +64,14 @@ impl Copy {
 
     /// Which copy this is, and whether the tables say so.
     async fn identity<S: Sql>(&self, db: &mut Db<'_, S>) -> Done<(Vec<Value>, Option<bool>)> {
-        let statement = format!("SELECT ({}), (SELECT identity FROM ledger_copy)", S::IDENTITY);
+        let promoted = if S::IS_SHARED { PROMOTED } else { "SELECT 0" };
+        let statement = format!("SELECT ({}), (SELECT identity FROM ledger_copy), ({promoted})", S::IDENTITY);
         let found = db.fetch(&statement, Vec::new()).await?;
         let mut columns = Columns::of(found.first());
         let identity = columns.text("the identity")? + self.note.as_ref().map_or("", |note| &note.series);
-        let is_stored = columns.maybe_text("ledger_copy.identity")?.map(|stored| stored == identity);
+        let stored = columns.maybe_text("ledger_copy.identity")?;
+        let is_promoted = columns.int("the timeline")? != 0;
+        let is_stored = stored.map(|stored| stored == identity && !is_promoted);
         Ok((vec![Value::Int(1), identity.into()], is_stored))
     }
 
@@ -84,12 +94,23 @@ impl Copy {
             let (after, until) = (number - 1, now_ms.max(seen).max(number));
             db.put(&FORKS, vec![vec![after.into(), until.into()]], "").await?;
             db.put(&COPY, vec![identity], "").await?;
+            if S::IS_SHARED {
+                db.execute(STORE_TIMELINE, Vec::new()).await?;
+            }
+            if S::IS_SHARED && is_stored != Some(false) {
+                // Only this node knew of the loss, so others may have reused numbers up to `after`.
+                db.execute(
+                    "INSERT INTO ledger_late_forks VALUES ($1) ON CONFLICT DO NOTHING",
+                    vec![after.into()],
+                )
+                .await?;
+            }
             number = until + 1;
             db.execute("UPDATE settled SET last = $1", vec![number.into()]).await?;
             warn!(
                 after,
                 number,
-                "the ledger was restored or moved: followers of /netting/settled who were beyond `after` are told"
+                "the ledger was restored, moved or promoted: followers of /netting/settled who were beyond `after` are told"
             );
         }
         db.insert(&RESULTS, vec![vec![number.into(), session.into()]]).await?;
@@ -118,6 +139,8 @@ pub(crate) struct History {
     pub(crate) is_copy: bool,
     /// Those that were left out: after the first of a pair, up to the second.
     pub(crate) forks: Vec<(u64, u64)>,
+    /// The beginnings of those forks before which the histories may have parted already.
+    pub(crate) late_forks: Vec<u64>,
     /// Of the sessions that were asked for, unless they have left.
     pub(crate) marks: [Option<Mark>; 2],
 }
@@ -139,7 +162,7 @@ impl Job for Follow<'_> {
     async fn on_tables<S: Sql>(&self, db: &mut Db<'_, S>, _now: WallTime) -> Done<History> {
         let seen = *self.1.seen();
         let last = last(db).await?;
-        let is_copy = last < seen || self.1.identity(db).await?.1 == Some(false);
+        let is_copy = (last < seen && !S::IS_SHARED) || self.1.identity(db).await?.1 == Some(false);
         let mut history = History { last: last.cast_unsigned(), is_copy, ..History::default() };
         for row in db.find(&FORKS, "", Vec::new()).await? {
             let mut columns = Columns::of(Some(&row));
@@ -147,6 +170,11 @@ impl Job for Follow<'_> {
                 columns.count("ledger_forks.after_number")?,
                 columns.count("ledger_forks.until_number")?,
             ));
+        }
+        if S::IS_SHARED && !history.forks.is_empty() {
+            for row in db.fetch("SELECT after_number FROM ledger_late_forks", Vec::new()).await? {
+                history.late_forks.push(Columns::of(Some(&row)).count("ledger_late_forks.after_number")?);
+            }
         }
         for (number, found) in self.0.into_iter().zip(&mut history.marks).filter(|(number, _)| *number > 0) {
             let which = "WHERE id = (SELECT session FROM results WHERE number = $1)";

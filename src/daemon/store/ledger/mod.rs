@@ -14,9 +14,13 @@
 mod archive;
 mod check;
 mod clock;
+mod currency;
+mod examine;
+mod gate;
 mod history;
 mod load;
 mod note;
+mod position;
 mod redate;
 mod repair;
 mod rows;
@@ -32,7 +36,8 @@ use std::path::Path;
 use std::sync::{Mutex as Lock, PoisonError};
 use std::time::Duration;
 
-use firedrill_core::config::Config;
+use firedrill_core::config::{Config, CreditConfig};
+use firedrill_core::issuance::decimal::Decimal;
 use firedrill_core::netting::machine::ANSWER_PATIENCE;
 use firedrill_core::netting::names::{Account, Currency};
 use firedrill_core::netting::store::memory::LedgerState;
@@ -48,9 +53,15 @@ pub use self::archive::Record;
 use self::archive::{ARCHIVED, FirstLine, Forget, Old};
 use self::check::Progress;
 use self::clock::{Aged, CLOCK, Confirm, GAPS, Tick, Witness};
+pub(crate) use self::currency::capacity;
+use self::currency::{CURRENCIES, Credited};
+pub(crate) use self::examine::StoreState;
+pub(crate) use self::gate::Access;
+use self::gate::Gate;
 pub(super) use self::history::Copy;
 use self::history::{COPY, FORKS, Follow};
 pub(crate) use self::history::{History, Mark};
+use self::position::Position;
 pub(super) use self::repair::{Repaired, reconcile, repair};
 use self::rows::{ACCOUNTS, LINES, MOVEMENTS, POSITIONS, POSTINGS, RESULTS, SESSIONS};
 use self::settings::{Keep, SETTINGS};
@@ -80,9 +91,21 @@ const CONSTRAINTS: [&str; 7] = [
     "lines_pkey",
 ];
 /// Its tables with checksums.
-pub(super) const TABLES: [&Table; 13] = [
-    &SESSIONS, &MOVEMENTS, &ACCOUNTS, &LINES, &POSTINGS, &POSITIONS, &RESULTS, &ARCHIVED, &CLOCK, &GAPS,
-    &SETTINGS, &COPY, &FORKS,
+pub(super) const TABLES: [&Table; 14] = [
+    &SESSIONS,
+    &MOVEMENTS,
+    &ACCOUNTS,
+    &LINES,
+    &POSTINGS,
+    &POSITIONS,
+    &RESULTS,
+    &ARCHIVED,
+    &CLOCK,
+    &GAPS,
+    &SETTINGS,
+    &COPY,
+    &FORKS,
+    &CURRENCIES,
 ];
 /// PostgreSQL's codes for conflicting transactions.
 const IN_THE_WAY: [&str; 2] = ["40001", "40P01"];
@@ -110,6 +133,8 @@ pub struct Ledger {
     failures: Lock<Failures>,
     witness: Witness,
     copy: Copy,
+    pub(crate) gate: Gate,
+    pub(crate) position: Position,
     /// Accounts that lack postings of an older node. The database refuses such a node, and a repair needs a stop, so they stay the
     /// same.
     frozen: BTreeSet<(Account, Currency)>,
@@ -135,7 +160,16 @@ impl Ledger {
 
     fn of(kind: Kind, seals: Seals) -> Self {
         let (failures, witness, copy, frozen) = Default::default();
-        Self { kind, seals, failures, witness, copy, frozen }
+        Self {
+            kind,
+            seals,
+            failures,
+            witness,
+            copy,
+            gate: Gate::default(),
+            position: Position::default(),
+            frozen,
+        }
     }
 
     /// Looks at the clock and the tables, before anything is asked.
@@ -205,8 +239,18 @@ impl Ledger {
     }
 
     /// Stores the settings that give its amounts their meaning, or compares them with those that it has.
-    pub(super) async fn keep_settings(&self, config: &Config) -> Result<(), LedgerError> {
-        self.carry_out(&Keep::of(config)).await
+    pub(super) async fn keep_settings(
+        &self,
+        config: &Config,
+        credit: &CreditConfig,
+        supply: Decimal,
+    ) -> Result<(), LedgerError> {
+        self.carry_out(&Keep::of(config, credit, supply)).await
+    }
+
+    /// How much of the issued supply is credited. None if another currency has replaced that of `credit`.
+    pub(crate) async fn credited(&self, credit: &CreditConfig) -> Result<Option<Decimal>, LedgerError> {
+        self.carry_out(&Credited { currency: &credit.currency, places: credit.places }).await
     }
 
     /// Stores that this process has been running, which is what makes rows [old](Ledger::old), and dates back what a clock that was
@@ -286,6 +330,7 @@ impl Ledger {
         match &self.kind {
             Kind::Memory(memory) => Ok(job.in_memory(&mut *memory.lock().await)),
             Kind::Sqlite { writer, reader } => {
+                self.gate.pass().await.map_err(told)?;
                 let (file, begin) =
                     if job.only_reads() { (reader, "BEGIN") } else { (writer, "BEGIN IMMEDIATE") };
                 on_sqlite(&mut *file.lock().await, self, begin, job).await
@@ -323,7 +368,10 @@ impl Ledger {
     }
 
     fn tell(&self, failed: Option<&LedgerError>) {
-        self.failures.lock().unwrap_or_else(PoisonError::into_inner).tell(failed);
+        // The verifier has logged why it denies access.
+        if !self.gate.is_denied() {
+            self.failures.lock().unwrap_or_else(PoisonError::into_inner).tell(failed);
+        }
     }
 }
 
@@ -497,15 +545,26 @@ async fn in_time<T>(work: impl Future<Output = Done<T>>) -> Result<T, LedgerErro
 
 async fn on_postgres<J: Job>(
     pool: &Pool,
-    Ledger { seals, witness, .. }: &Ledger,
+    Ledger { seals, witness, gate, position, .. }: &Ledger,
     job: &J,
 ) -> Done<J::Output> {
     let begin = if job.needs_snapshot() { "BEGIN ISOLATION LEVEL REPEATABLE READ" } else { "BEGIN" };
     let mut tries = 1;
     loop {
-        let mut transaction = pool.begin(begin).await?;
-        let done = match tables::carry_out(&mut Db { sql: transaction.sql(), seals }, witness, job).await {
-            Ok(answer) => transaction.commit().await.map(|()| answer).map_err(Failure::from),
+        let mut transaction = gate.begin(pool, begin).await?;
+        let work = async {
+            let answer = tables::carry_out(&mut Db { sql: transaction.sql(), seals }, witness, job).await?;
+            let counted = if job.is_counted() { position.count(transaction.sql()).await? } else { None };
+            Ok((answer, counted))
+        };
+
+        let done = match work.await {
+            Ok((answer, counted)) => transaction.commit().await.map_err(Failure::from).map(|()| {
+                if let Some(counted) = counted {
+                    counted.committed();
+                }
+                answer
+            }),
             Err(why) => {
                 transaction
                     .roll_back(if let Failure::Database(cause) = &why { Some(cause) } else { None })

@@ -6,12 +6,14 @@
 //!
 //! Spec: docs/cluster/netting.md, What is issued.
 
-use firedrill_core::config::Config;
+use firedrill_core::config::{Config, CreditConfig};
+use firedrill_core::issuance::decimal::Decimal;
 use firedrill_core::netting::names::Account;
 use firedrill_core::netting::store::memory::LedgerState;
 use firedrill_core::time::WallTime;
 use tracing::{info, warn};
 
+use super::currency::{self, capacity};
 use super::tables::Job;
 use crate::store::columns::{Columns, Done, Failure};
 use crate::store::sql::Sql;
@@ -29,15 +31,17 @@ struct Setting {
 }
 
 /// Stores the settings that the ledger lacks, and compares the others.
-pub(super) struct Keep(Vec<Setting>);
+pub(super) struct Keep {
+    settings: Vec<Setting>,
+    credit: CreditConfig,
+    /// What the rows of this node issue.
+    supply: Decimal,
+}
 
 impl Keep {
-    /// Those of a node. They matter for what is credited, so there are none without an account for that.
-    pub(super) fn of(config: &Config) -> Self {
+    /// Those of a node that credits what is issued.
+    pub(super) fn of(config: &Config, credit: &CreditConfig, supply: Decimal) -> Self {
         const OTHER_SUM: &str = "what was credited would count as part of another issuance";
-        let Some(credit) = config.netting.as_ref().and_then(|netting| netting.credit.as_ref()) else {
-            return Self(Vec::new());
-        };
         let mut all = vec![
             (CURRENCY, credit.currency.to_string(), "everything issued would be credited once more"),
             (PLACES, credit.places.to_string(), "every amount would be off by a power of ten"),
@@ -46,7 +50,41 @@ impl Keep {
             all.push(("issuance.genesis_ms", issuance.genesis_ms.to_string(), OTHER_SUM));
             all.push(("issuance.width", issuance.width.to_string(), OTHER_SUM));
         }
-        Self(all.into_iter().map(|(name, value, harm)| Setting { name, value, harm }).collect())
+        let settings = all.into_iter().map(|(name, value, harm)| Setting { name, value, harm }).collect();
+        Self { settings, credit: credit.clone(), supply }
+    }
+
+    /// Lets a new currency with fewer places take over once the stored one is half exhausted. Any earlier change is taken for a
+    /// mistake.
+    async fn change_currency<S: Sql>(&self, db: &mut Db<'_, S>) -> Done<()> {
+        let Some(old) = stored(db, CURRENCY).await? else { return Ok(()) };
+        let Some(Ok(old_places)) = stored(db, PLACES).await?.map(|places| places.parse::<u8>()) else {
+            return Ok(());
+        };
+        let CreditConfig { currency: new, places, .. } = &self.credit;
+
+        let is_due = self.supply.units() >= capacity(old_places).units() / 2;
+        let is_successor = new.as_str() != old && *places < old_places;
+        if is_due && is_successor && currency::replace(db, &old, old_places, &self.credit).await? {
+            let rows = vec![
+                vec![CURRENCY.into(), new.as_str().into()],
+                vec![PLACES.into(), places.to_string().into()],
+            ];
+            db.put(&SETTINGS, rows, "").await?;
+            warn!(old, %new, "a new currency takes over the credits; balances in the old one stay as they are");
+        }
+        Ok(())
+    }
+}
+
+async fn stored<S: Sql>(db: &mut Db<'_, S>, name: &str) -> Done<Option<String>> {
+    match db.find_each(&SETTINGS, "WHERE name = $1", vec![name.into()]).await?.pop() {
+        Some((row, true)) => Columns::of(row.get(1..)).text("ledger_settings.value").map(Some),
+        Some((row, false)) => Err(Failure::Refused(format!(
+            "{} was altered: set its value back, or delete it and start with the value that the ledger has always had",
+            SETTINGS.name_of(&row)
+        ))),
+        None => Ok(None),
     }
 }
 
@@ -54,25 +92,17 @@ impl Job for Keep {
     type Output = ();
 
     async fn on_tables<S: Sql>(&self, db: &mut Db<'_, S>, _now: WallTime) -> Done<()> {
-        if self.0.is_empty() {
-            return Ok(());
-        }
         // Nodes that start together must agree.
         db.sql.lock(SETTINGS.name).await?;
+        self.change_currency(db).await?;
         let owed = "SELECT currency FROM accounts WHERE account = $1 ORDER BY currency";
         let owed = db.fetch(owed, vec![Account::issuance().as_str().into()]).await?;
         let credited = owed.iter().map(|row| Columns::of(Some(row)).text("accounts.currency"));
         let credited = credited.collect::<Done<Vec<_>>>()?;
         let (mut new, mut differences) = (Vec::new(), Vec::new());
-        for Setting { name, value, harm } in &self.0 {
-            let stored = match db.find_each(&SETTINGS, "WHERE name = $1", vec![(*name).into()]).await?.pop() {
-                Some((row, true)) => Columns::of(row.get(1..)).text("ledger_settings.value")?,
-                Some((row, false)) => {
-                    return Err(Failure::Refused(format!(
-                        "{} was altered: set its value back, or delete it and start with the value that the ledger has always had",
-                        SETTINGS.name_of(&row)
-                    )));
-                }
+        for Setting { name, value, harm } in &self.settings {
+            let stored = match stored(db, name).await? {
+                Some(stored) => stored,
                 // A ledger from before the table still shows this one.
                 None if *name == CURRENCY && !credited.is_empty() && !credited.contains(value) => {
                     credited.join(" or ")
@@ -92,7 +122,8 @@ impl Job for Keep {
             let or = if credited.is_empty() {
                 ". Nothing is credited yet: if the ledger's value is the wrong one, stop every node and run `DELETE FROM ledger_settings`"
             } else {
-                ". If the ledger's value is the wrong one, see docs/cluster/netting.md, What is issued"
+                ". Only a currency that is at least half exhausted can be replaced, by a new one with fewer places. If the ledger's \
+                 value is the wrong one, see docs/cluster/netting.md, What is issued"
             };
             return Err(Failure::Refused(format!(
                 "its ledger is kept with {}{or}",

@@ -9,6 +9,7 @@ use firedrill_core::netting::store::{Answer, Request, SETTLED_MAX, SettledSessio
 use firedrill_core::time::WallTime;
 
 use super::clock::{self, Timing, Witness};
+use super::currency::remaining_credit;
 use super::history::Copy;
 use super::load::{is_settled, load};
 use super::rows::{RESULTS, SESSIONS, has_altered_movement, take_session};
@@ -30,6 +31,11 @@ pub(super) trait Job: Sync {
 
     /// Whether it changes nothing: then nobody who writes has to wait for it.
     fn only_reads(&self) -> bool {
+        false
+    }
+
+    /// Whether it advances the ledger's position, because no node would make up for its loss.
+    fn is_counted(&self) -> bool {
         false
     }
 
@@ -69,8 +75,14 @@ impl Job for Handle<'_> {
         self.request.is_read()
     }
 
+    fn is_counted(&self) -> bool {
+        !self.only_reads() && !matches!(self.request, Request::ListUnsettled { .. } | Request::Credit { .. })
+    }
+
     async fn on_tables<S: Sql>(&self, db: &mut Db<'_, S>, now: WallTime) -> Done<Self::Output> {
         let Self { request, copy, frozen, .. } = *self;
+        let credit = remaining_credit(db, request).await?;
+        let request = credit.as_ref().unwrap_or(request);
         if let Request::ListUnsettled { limit, takes_turn } = request {
             return Ok((list_unsettled(db, now, *limit, *takes_turn).await?, None));
         }

@@ -18,6 +18,7 @@ use tokio::sync::Mutex;
 use tokio::time::timeout;
 
 use crate::database_url;
+use crate::store::instance::{Instance, fingerprint};
 use crate::store::of_another_version;
 
 /// Most connections of the ledger.
@@ -81,6 +82,11 @@ const SETTINGS: [Setting; 11] = [
 const SET_MARK: &str =
     "SELECT set_config('firedrill.session', pg_backend_pid() || ' ' || clock_timestamp(), false)";
 const MARK: &str = "SELECT current_setting('firedrill.session', true)";
+/// Tells the database from those on other servers and beside it. A physical copy differs in nothing but the server's start.
+const DATABASE: &str = "SELECT to_char(pg_postmaster_start_time() AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS.US ') || oid \
+                        FROM pg_database WHERE datname = current_database()";
+/// Changes when the tables are restored in place, which ends no session.
+const TABLES: &str = "COALESCE(to_regclass('_sqlx_migrations')::OID::TEXT, '')";
 
 /// A name, and a value without quotes.
 type Setting = (&'static str, &'static str);
@@ -102,6 +108,17 @@ impl Options {
     fn options(mut self, settings: impl IntoIterator<Item = Setting>) -> Self {
         self.set.extend(settings.into_iter().map(|(name, value)| format!("SET {name} = '{value}';")));
         self
+    }
+
+    /// Makes an open session and all later ones use only this schema, whose name is quoted.
+    pub(super) async fn pin_schema(
+        &mut self,
+        session: &mut Session,
+        schema: &str,
+    ) -> Result<(), sqlx::Error> {
+        let statement = format!("SET search_path TO {schema};");
+        self.set.push_str(&statement);
+        session.connection.execute(AssertSqlSafe(statement)).await.map(drop)
     }
 
     /// Refuses a new connection whose session is somebody else's, too.
@@ -152,6 +169,10 @@ pub(super) fn options(url: &str) -> Result<Options, StoreError> {
 pub(super) struct Session {
     pub(super) connection: PgConnection,
     mark: Option<String>,
+    /// The answer to [`DATABASE`].
+    pub(super) database: String,
+    /// What its latest transaction began on.
+    pub(super) instance: Instance,
 }
 
 impl Session {
@@ -176,13 +197,20 @@ impl Session {
             connection.execute("DISCARD ALL").await?;
         }
         let mark = last_text(&mut connection, format!("{}{SET_MARK}", options.set)).await?;
-        Ok(Self { connection, mark })
+        let database = last_text(&mut connection, DATABASE.to_owned()).await?.unwrap_or_default();
+        Ok(Self { connection, mark, database, instance: Instance::default() })
     }
 
     /// Begins a transaction with this statement, unless that is in another session than its own. After a failure it must not be used.
     pub(super) async fn begin(&mut self, begin: &str) -> Result<(), sqlx::Error> {
-        let found = last_text(&mut self.connection, format!("{begin}; {MARK}")).await?;
-        if found == self.mark { Ok(()) } else { Err(Pooler::Shares.into()) }
+        let rows = self.connection.fetch_all(AssertSqlSafe(format!("{begin}; {MARK}, {TABLES}"))).await?;
+        let row = rows.last().ok_or(sqlx::Error::RowNotFound)?;
+        if row.try_get::<Option<String>, _>(0)? != self.mark {
+            return Err(Pooler::Shares.into());
+        }
+
+        self.instance = Instance(fingerprint([&self.database, row.try_get(1)?]));
+        Ok(())
     }
 }
 
@@ -377,11 +405,11 @@ impl Server<'_> {
             "must be owner of",
             "permission denied for table",
             "permission denied for function",
-            "permission denied for schema issuance",
+            "permission denied for schema",
         ];
         let (user, database) = (self.options.sqlx.get_username(), self.database());
         let (role, named) = (identifier(user), identifier(database));
-        if OF_ANOTHER.iter().any(|words| said.starts_with(words)) {
+        if OF_ANOTHER.iter().any(|words| said.starts_with(words)) && !said.ends_with("schema public") {
             return (
                 format!("the tables in the database {database} belong to another user than {user} ({said})"),
                 format!(

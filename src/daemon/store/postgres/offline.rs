@@ -6,7 +6,7 @@ use firedrill_runtime::StoreError;
 use sqlx::Connection as _;
 use sqlx::postgres::PgConnection;
 
-use super::{Server, Session, failed, ledger_tables, options, upgrade};
+use super::{Server, Session, connect_to_ledger, failed, ledger_tables, upgrade};
 use crate::store::adopt::adopt;
 use crate::store::columns::{Columns, Done, Failure};
 use crate::store::ledger::{self, Copy, Repaired};
@@ -21,10 +21,9 @@ const PAUSE: Duration = Duration::from_millis(200);
 
 /// Gives every row these checksums, and creates the ledger if the node `nets`. Returns whether there is one.
 pub(in crate::store) async fn seal(url: &str, seals: &Seals, nets: bool) -> Result<bool, StoreError> {
-    let options = options(url)?;
+    let (options, Session { mut connection, .. }) = connect_to_ledger(url).await?;
     let server = Server { options: &options };
     let failed = |why| failed(&server, why);
-    let mut connection = Session::connect(&options).await.map_err(|why| server.problem(&why))?.connection;
     let mut transaction = connection.begin().await.map_err(|why| server.problem(&why))?;
     be_alone(&mut transaction).await.map_err(failed)?;
     let has_ledger = nets || upgrade::has_table(&mut transaction, "swept").await.map_err(failed)?;
@@ -40,10 +39,9 @@ pub(in crate::store) async fn seal(url: &str, seals: &Seals, nets: bool) -> Resu
 
 /// Repairs the ledger.
 pub(in crate::store) async fn repair(url: &str, seals: &Seals) -> Result<Repaired, StoreError> {
-    let options = options(url)?;
+    let (options, Session { mut connection, .. }) = connect_to_ledger(url).await?;
     let server = Server { options: &options };
     let failed = |why| failed(&server, why);
-    let mut connection = Session::connect(&options).await.map_err(|why| server.problem(&why))?.connection;
     let mut transaction = connection.begin().await.map_err(|why| server.problem(&why))?;
     be_alone(&mut transaction).await.map_err(failed)?;
     let seals = ledger_tables(&server, &mut transaction, seals).await?;

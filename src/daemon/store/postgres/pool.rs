@@ -5,6 +5,7 @@
 //! Invariant: an idle connection is in no transaction. One whose [`Transaction`] is dropped is closed, which rolls it back.
 
 use std::collections::VecDeque;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use sqlx::postgres::PgConnection;
@@ -13,6 +14,7 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::timeout;
 
 use super::connect::{CONNECTIONS_MAX, Options, PATIENCE, Session, is_crossed};
+use crate::store::instance::Instance;
 
 /// Up to [`CONNECTIONS_MAX`] connections, which are opened when they are needed.
 #[derive(Debug, Clone)]
@@ -24,12 +26,32 @@ struct Shared {
     places: Semaphore,
     /// They take turns, so that no firewall forgets one.
     idle: Mutex<VecDeque<Session>>,
+    /// The database that the newest connection reached. Older ones may still reach a former primary, and are not used again.
+    database: Mutex<String>,
+    wants_new_connection: AtomicBool,
 }
 
 impl Pool {
     pub(super) fn new(options: Options, first: Session) -> Self {
         let places = Semaphore::new(CONNECTIONS_MAX as usize);
-        Self(Arc::new(Shared { options, places, idle: Mutex::new([first].into()) }))
+        let database = Mutex::new(first.database.clone());
+        let idle = Mutex::new([first].into());
+        Self(Arc::new(Shared {
+            options,
+            places,
+            idle,
+            database,
+            wants_new_connection: AtomicBool::new(false),
+        }))
+    }
+
+    /// Makes the next transaction open a new connection, in place of an idle one.
+    pub(in crate::store) fn reconnect(&self) {
+        self.0.wants_new_connection.store(true, Ordering::Relaxed);
+    }
+
+    fn database(&self) -> MutexGuard<'_, String> {
+        self.0.database.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn idle(&self) -> MutexGuard<'_, VecDeque<Session>> {
@@ -47,14 +69,22 @@ impl Pool {
 
     /// An idle connection may have ended, or lost its session. Only the failure of a new one is reported.
     async fn session_in(&self, begin: &str) -> Result<Session, sqlx::Error> {
+        let wants_new = self.0.wants_new_connection.swap(false, Ordering::Relaxed);
         loop {
             let Some(mut session) = self.idle().pop_front() else { break };
+            if wants_new {
+                break;
+            }
+            if session.database != *self.database() {
+                continue;
+            }
             if session.begin(begin).await.is_ok() {
                 return Ok(session);
             }
             self.0.options.doubt_sessions().await;
         }
         let mut session = Session::await_server(&self.0.options).await?;
+        self.database().clone_from(&session.database);
         session.begin(begin).await?;
         Ok(session)
     }
@@ -80,6 +110,10 @@ pub(in crate::store) struct Transaction<'a> {
 impl Transaction<'_> {
     pub(in crate::store) fn sql(&mut self) -> &mut PgConnection {
         &mut self.session.connection
+    }
+
+    pub(in crate::store) const fn instance(&self) -> Instance {
+        self.session.instance
     }
 
     pub(in crate::store) async fn commit(self) -> Result<(), sqlx::Error> {

@@ -184,6 +184,15 @@ async fn same_as(connection: &mut PgConnection, opened: &[Value], node: &NodeId)
     if found == opened {
         return Ok(());
     }
+    if let ([Value::Int(times), table], [Value::Int(own_times), own_table]) = (&found[..], opened)
+        && table == own_table
+        && times < own_times
+    {
+        // A standby that has taken over never learned of this process's start.
+        return connection
+            .execute("UPDATE opened SET times = $1".to_owned(), vec![Value::Int(*own_times)])
+            .await;
+    }
     Err(sqlx::Error::Protocol(if found.get(1) == opened.get(1) {
         format!(
             "another process has used the rows of node {node} since this one lost its connection: restart this one"
@@ -233,6 +242,7 @@ impl Database for Schema {
     type Connection = PgConnection;
     const BEGIN: &'static str = "BEGIN";
     const PATIENCE: Duration = Duration::from_secs(10);
+    const CAN_FAIL_OVER: bool = true;
 
     fn name(&self) -> String {
         format!("the schema {} in the PostgreSQL of [store] url", self.quoted())

@@ -16,14 +16,17 @@ use crate::store::migrator;
 use crate::store::sql::Sql;
 
 /// The tables, by version.
-const MIGRATIONS: [(i64, &str, &str); 4] = [
+const MIGRATIONS: [(i64, &str, &str); 5] = [
     (1, "netting", include_str!("../../migrations/postgres/1_netting.sql")),
     (2, "positions", include_str!("../../migrations/postgres/2_positions.sql")),
     (3, "seals", include_str!("../../migrations/postgres/3_seals.sql")),
     (4, "upkeep", include_str!("../../migrations/postgres/4_upkeep.sql")),
+    (5, "verification", include_str!("../../migrations/postgres/5_verification.sql")),
 ];
 /// From this version on, no migration has to keep readers out.
 const READERS_STAY: i64 = 3;
+/// From this version on, migrations only add tables, and need no locks.
+const WRITERS_STAY: i64 = 4;
 /// How often the locks are asked for, and how long the other nodes have the tables to themselves in between.
 const TRIES: u32 = 30;
 const PAUSE: Duration = Duration::from_millis(500);
@@ -63,7 +66,7 @@ pub(super) async fn lock_tables(transaction: &mut PgConnection) -> Done<()> {
     let version = Columns::of(Sql::fetch(transaction, version.to_owned(), Vec::new()).await?.first())
         .int("the version")?;
     let latest = MIGRATIONS[MIGRATIONS.len() - 1].0;
-    if !(1..latest).contains(&version) {
+    if !(1..WRITERS_STAY).contains(&version) {
         return Ok(());
     }
     // A transfer reads its posting before it locks accounts, and writes it afterwards.

@@ -9,23 +9,29 @@
 //!
 //! The rows are checked before the node starts: a node that issues from only part of its rows issues twice.
 
+mod inherit;
 mod notes;
 mod reset;
 mod table;
+mod verify;
 
 use std::fmt;
 use std::future::Future;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use firedrill_core::issuance::machine::Recovered;
 use firedrill_core::issuance::row::{Origin, Stamped};
 use firedrill_core::issuance::window::{Calendar, Window};
 use firedrill_core::issuance::writer::{Batch, Written};
-use firedrill_runtime::{Store, StoreError, StoreFuture};
+use firedrill_runtime::{MemoryStore, Store, StoreError, StoreFuture};
 use tokio::time::timeout;
 use tracing::{error, info};
 
+pub(super) use self::inherit::supply;
 pub(super) use self::table::SPINE;
+pub(crate) use self::verify::{RowsStatus, SharedRows};
 use super::columns::{Done, Failure};
 use super::seals::Seals;
 use super::sql::Sql;
@@ -46,6 +52,8 @@ pub(in crate::store) trait Database: fmt::Debug + Send + Sync + 'static {
     const BEGIN: &'static str;
     /// How long a transaction may take before its connection counts as dead.
     const PATIENCE: Duration;
+    /// Whether a new connection may reach a replica that lacks the latest commits.
+    const CAN_FAIL_OVER: bool = false;
 
     /// Its name in messages.
     fn name(&self) -> String;
@@ -102,16 +110,36 @@ pub struct Rows<D> {
     pub(super) database: D,
     /// The last failure that was logged; none after a successful write.
     told: Option<String>,
+    /// Everything that the node takes for durable. The rows themselves are shared with the node.
+    durable: MemoryStore,
+    /// Whether the present connection is known to reach all of that.
+    is_verified: bool,
+    status: Arc<RowsStatus>,
 }
 
 #[expect(private_bounds, reason = "the databases are a closed set")]
 impl<D: Database> Rows<D> {
+    fn new(database: D) -> Self {
+        Self {
+            database,
+            told: None,
+            durable: MemoryStore::default(),
+            is_verified: true,
+            status: Arc::default(),
+        }
+    }
+
+    async fn disconnect(&mut self) {
+        self.is_verified = false;
+        self.database.disconnect().await;
+    }
+
     /// The rows in an open database, which belong to `calendar`.
     ///
     /// # Errors
     /// [`StoreError`] says what is wrong, and what to do; the rows are as they were.
     pub(in crate::store) async fn on(database: D, calendar: Calendar) -> Result<Self, StoreError> {
-        let mut store = Self { database, told: None };
+        let mut store = Self::new(database);
         store.keep_calendar(calendar).await?;
         Ok(store)
     }
@@ -149,10 +177,12 @@ impl<D: Database> Rows<D> {
         let mut found = self.find().await;
         if let Err(Failure::Database(_)) = found {
             // The connection may have ended since it was used last.
-            self.database.disconnect().await;
+            self.disconnect().await;
             found = self.find().await;
         }
-        found.map_err(|why| self.problem("read", &why))
+        let found = found.map_err(|why| self.problem("read", &why))?;
+        self.remember_only(&found).await;
+        Ok(found)
     }
 
     async fn find(&mut self) -> Done<Recovered> {
@@ -207,13 +237,15 @@ impl<D: Database> Rows<D> {
             Ok(sql.execute("COMMIT".to_owned(), Vec::new()).await?)
         };
         match delete.await {
-            Ok(()) => Ok(removed),
+            // Read again, or the next connection would bring the rows back.
+            Ok(()) => self.read().await.map(|_| removed),
             Err(why) => Err(self.problem("write", &why)),
         }
     }
 
     /// Writes a batch in one transaction.
     async fn write(&mut self, batch: &Batch) -> Done<()> {
+        self.repair().await?;
         let seals = self.database.seals().clone();
         let sql = self.database.begin().await?;
         table::insert(&mut Db { sql, seals: &seals }, &batch.rows).await?;
@@ -256,7 +288,7 @@ impl<D: Database> Rows<D> {
     /// Finds out what happened to a failed write.
     async fn settle(&mut self, batch: &Batch) -> Result<Written, String> {
         self.database.check()?;
-        self.database.disconnect().await;
+        self.disconnect().await;
         let found = async {
             self.database.begin_with("BEGIN").await?;
             let holds = self.holds(batch).await?;
@@ -280,6 +312,7 @@ impl<D: Database> Rows<D> {
 
     /// Logs why a write failed, unless that was the last thing logged.
     fn tell(&mut self, why: String) {
+        self.status.is_failing.store(true, Ordering::Relaxed);
         if self.told.as_ref() != Some(&why) {
             error!(store = self.database.name(), why, "a write failed");
             self.told = Some(why);
@@ -300,7 +333,7 @@ impl<D: Database> Rows<D> {
                 self.tell(self.told(&why));
                 if matches!(&why, Failure::Database(why) if self.database.is_refusal(why)) {
                     // The transaction is over, which the connection may not know.
-                    self.database.disconnect().await;
+                    self.disconnect().await;
                     return Written::Refused;
                 }
             }
@@ -324,22 +357,24 @@ impl<D: Database> Store for Rows<D> {
     fn persist(&mut self, batch: Batch) -> StoreFuture<'_, Written> {
         Box::pin(async move {
             let written = self.write_and_settle(&batch).await;
-            if written == Written::Durable && self.told.take().is_some() {
-                info!(store = self.database.name(), "writes work again");
+            if written == Written::Durable {
+                self.remember(batch).await;
+                self.status.is_failing.store(false, Ordering::Relaxed);
+                if self.told.take().is_some() {
+                    info!(store = self.database.name(), "writes work again");
+                }
             }
             written
         })
     }
 
     fn close(&mut self) -> StoreFuture<'_, ()> {
-        Box::pin(self.database.disconnect())
+        Box::pin(self.disconnect())
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Arc;
-
     use firedrill_core::id::{Incarnation, NodeId, Seq};
     use firedrill_core::issuance::fence::PromiseRecord;
     use firedrill_core::issuance::window::Epoch;

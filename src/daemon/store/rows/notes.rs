@@ -21,6 +21,11 @@ pub(super) async fn keep_calendar<S: Sql>(sql: &mut S, calendar: Calendar) -> Do
                      SET genesis_ms = excluded.genesis_ms, width = excluded.width WHERE NOT EXISTS (SELECT 1 FROM spine)";
     let values = vec![number(calendar.genesis_ms()), number(calendar.width())];
     sql.execute(statement.to_owned(), values).await?;
+    self::calendar(sql).await
+}
+
+/// How the windows of the stored rows are counted.
+pub(super) async fn calendar<S: Sql>(sql: &mut S) -> Done<Calendar> {
     let found = sql.fetch("SELECT genesis_ms, width FROM calendar".to_owned(), Vec::new()).await?;
     let mut columns = Columns::of(found.first());
     Ok(Calendar::new(columns.count("calendar.genesis_ms")?, columns.count("calendar.width")?))

@@ -32,7 +32,7 @@ impl<D: Database> Rows<D> {
         calendar: Calendar,
         copy: Option<&str>,
     ) -> Result<String, StoreError> {
-        let mut store = Self { database, told: None };
+        let mut store = Self::new(database);
         let seals = store.database.seals().clone();
         let done = async {
             let mut db = Db { sql: store.database.begin().await?, seals: &seals };

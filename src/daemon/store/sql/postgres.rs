@@ -6,6 +6,7 @@ use sqlx::{Arguments as _, AssertSqlSafe};
 use super::{Rows, Sql, Value, arguments, read};
 
 impl Sql for PgConnection {
+    const IS_SHARED: bool = true;
     const LOCK: &'static str = " FOR UPDATE";
     const NOW_MS: &'static str = "SELECT CAST(floor(extract(epoch FROM clock_timestamp()) * 1000) AS BIGINT)";
     const SNAPSHOT: &'static str = "BEGIN ISOLATION LEVEL REPEATABLE READ, READ ONLY";
@@ -15,7 +16,8 @@ impl Sql for PgConnection {
     const WHOLE: &'static str = "SELECT CAST(CAST(bool_and(to_regclass(name) IS NOT NULL) AS INT) AS BIGINT) FROM unnest(ARRAY[\
         'sessions_pkey', 'sessions_open', 'movements_pkey', 'movements_entry', 'accounts_pkey', 'lines_pkey', 'postings_pkey', \
         'positions_pkey', 'results_pkey', 'results_session_key', 'settled_pkey', 'archived_pkey', 'sealed_pkey', 'swept_pkey', \
-        'ledger_clock_pkey', 'ledger_gaps_pkey', 'ledger_settings_pkey', 'ledger_copy_pkey', 'ledger_forks_pkey']) AS name";
+        'ledger_clock_pkey', 'ledger_gaps_pkey', 'ledger_settings_pkey', 'ledger_copy_pkey', 'ledger_forks_pkey', \
+        'ledger_writes_pkey', 'ledger_timeline_pkey', 'ledger_late_forks_pkey', 'ledger_currencies_pkey']) AS name";
     /// `xmin` is the transaction that wrote a row. Vacuum keeps it, and nobody writes this row again.
     const IDENTITY: &'static str = "SELECT CAST(pg_database.oid AS TEXT) || ':' || CAST(_sqlx_migrations.xmin AS TEXT) \
         FROM pg_database, _sqlx_migrations WHERE datname = current_database() AND version = 1";

@@ -7,6 +7,7 @@ use sqlx::sqlite::{SqliteArguments, SqliteConnection};
 use super::{Rows, Sql, Value, arguments, read};
 
 impl Sql for SqliteConnection {
+    const IS_SHARED: bool = false;
     const LOCK: &'static str = "";
     const NOW_MS: &'static str = "SELECT CAST(unixepoch('subsec') * 1000 AS INTEGER)";
     const SNAPSHOT: &'static str = "BEGIN";

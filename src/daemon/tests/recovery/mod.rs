@@ -3,8 +3,12 @@
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 mod advice;
+mod copies;
+mod credits;
 mod readiness;
 mod restore;
+mod server;
+mod standby;
 
 use std::path::PathBuf;
 use std::process::Command;
@@ -12,7 +16,8 @@ use std::process::Command;
 use serde_json::{Value, json};
 use sqlx::{AssertSqlSafe, Connection as _};
 
-use crate::support::{Daemon, cluster_env, postgres, run, scratch};
+use crate::failover::patiently;
+use crate::support::{Daemon, cluster_env, free_addr, postgres, run, scratch};
 
 /// The configuration of a node, and its folder, which stays between starts.
 #[derive(Clone)]
@@ -33,9 +38,34 @@ impl Node {
 
     /// The same, which also issues.
     fn issuing(test: &str, url: Option<&str>) -> Self {
+        Self::netting(test, url).issues()
+    }
+
+    /// The nodes `a` and `b`, which gossip with each other and net on one database.
+    fn pair(test: &str, url: &str) -> [Self; 2] {
+        let nodes = ["a", "b"].map(|id| (id, free_addr().to_string()));
+        let seeds = format!("{},{}", nodes[0].1, nodes[1].1);
+
+        nodes.map(|(id, addr)| {
+            Self::netting(&format!("{test}-{id}"), Some(url))
+                .with("CLUSTER__NODE_ID", id)
+                .with("CLUSTER__BIND_ADDR", &addr)
+                .with("CLUSTER__SEED_PEERS", &seeds)
+                // A busy machine must not look like a partition.
+                .with("CLUSTER__SUSPICION_TIMEOUT_MS", "2000")
+                .with("NETTING__NODES", "a,b")
+        })
+    }
+
+    /// The same node on another store.
+    fn at(&self, url: &str) -> Self {
+        Self { url: url.to_owned(), ..self.clone() }
+    }
+
+    fn issues(self) -> Self {
         let keys =
             [("ENABLED", "true"), ("ISSUER", "a"), ("BOOT_GRACE_Z", "1"), ("CHECK_Z", "1"), ("PULL_Z", "1")];
-        let node = Self::netting(test, url).with("ISSUANCE__SILENCE_Z", "8");
+        let node = self.with("ISSUANCE__SILENCE_Z", "8");
         keys.into_iter().fold(node, |node, (key, value)| node.with(&format!("ISSUANCE__{key}"), value))
     }
 
@@ -109,6 +139,23 @@ pub(crate) fn fund(node: &Daemon, wallet: &str, minor: i64) {
 fn balance(node: &Daemon, wallet: &str) -> Value {
     node.get(&format!("/netting/balances?account={wallet}")).json()["balances"][wallet]["EUR"]["minor"]
         .clone()
+}
+
+fn serves(node: &Daemon) {
+    patiently("netting is ready", || (node.get("/health/netting").status == 200).then_some(()));
+}
+
+/// Waits until a metric, health and the log all name this fault.
+fn has_fault(node: &Daemon, cause: &str) {
+    patiently(cause, || {
+        (node.metric(&format!("firedrill_store_fault{{cause=\"{cause}\"}}")) == 1).then_some(())
+    });
+    node.logs(cause);
+
+    let fault = node.get("/health").json()["components"]["store"]["details"]["faults"][0].clone();
+    assert_eq!(fault["cause"], cause);
+    let readiness = node.get("/health/netting");
+    assert_eq!((readiness.status, &readiness.json()["reason"]), (503, &fault["message"]));
 }
 
 #[track_caller]

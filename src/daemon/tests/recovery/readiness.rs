@@ -2,9 +2,10 @@
 
 use std::fs;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::{Node, balance, block_on, fund, says, sql, stores};
+use crate::ledger::pay;
 use crate::support::{Daemon, eventually, postgres};
 
 fn health(node: &Daemon) -> Value {
@@ -80,13 +81,18 @@ fn a_new_file_in_the_place_of_one_with_money_is_reported_until_that_is_back_or_g
     daemon.stop();
 
     fs::rename(&file, &away).unwrap();
-    // It stays the wrong one when it gets money, and after a restart.
+    // It stays the wrong one after a restart.
     for minor in [1, 2] {
         let daemon = node.start();
         becomes_unready(&daemon, "not the ledger that had the money");
         daemon.logs("node.db.had-money says that it had money");
         assert_eq!(daemon.metric("firedrill_netting_ledger_missing"), 1);
-        fund(&daemon, "wallet:bob", minor);
+        for payer in ["external:bank", "wallet:ann"] {
+            let transfer = json!(pay(payer, payer, "wallet:bob", minor));
+            assert_eq!(daemon.post_json("/netting/transfers", &transfer).status, 503);
+            assert_eq!(daemon.post_json("/netting/scopes/s/movements", &transfer).status, 503);
+        }
+        assert_eq!(daemon.get("/netting/balances").status, 503);
         daemon.stop();
     }
     fs::copy(&away, &file).unwrap();

@@ -1,0 +1,115 @@
+//! Reads the identity and the position of the store. This is the only transaction that does not pass the gate.
+
+use firedrill_core::netting::store::memory::LedgerState;
+use firedrill_core::time::WallTime;
+use sqlx::PgConnection;
+
+use super::position::{Comparison, Writes};
+use super::tables::{self, Job};
+use super::{Kind, Ledger, LedgerError, in_time, on_sqlite};
+use crate::store::adopt::id_of;
+use crate::store::columns::{Columns, Done, Failure};
+use crate::store::instance::{Instance, Lineage, fingerprint};
+use crate::store::postgres::Pool;
+use crate::store::sql::Sql;
+use crate::store::table::Db;
+
+/// It gives way to `pg_restore` before the server would look for a deadlock, and abort either of them.
+const BEGIN: &str = "BEGIN; SET LOCAL lock_timeout = '500ms'";
+const UNDEFINED_TABLE: &str = "42P01";
+
+/// The state of a store that holds the ledger which this process opened.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct StoreState {
+    pub(crate) instance: Instance,
+    pub(crate) lineage: Lineage,
+    pub(crate) writes: Comparison,
+    pub(crate) has_money: bool,
+}
+
+impl Ledger {
+    /// The state of the store; none if it now holds another ledger, or none at all.
+    pub(crate) async fn examine(&self) -> Result<Option<StoreState>, LedgerError> {
+        let has_money = match &self.kind {
+            Kind::Postgres(pool) => return in_time(self.examine_postgres(pool)).await,
+            Kind::Sqlite { reader, .. } => {
+                on_sqlite(&mut *reader.lock().await, self, "BEGIN", &HasMoney).await?
+            }
+            Kind::Memory(memory) => HasMoney.in_memory(&mut *memory.lock().await),
+        };
+        Ok(Some(StoreState { has_money, ..StoreState::default() }))
+    }
+
+    /// Makes the next transaction use a new connection, which shows where the URL leads now.
+    pub(crate) fn reconnect(&self) {
+        if let Kind::Postgres(pool) = &self.kind {
+            pool.reconnect();
+        }
+    }
+
+    async fn examine_postgres(&self, pool: &Pool) -> Done<Option<StoreState>> {
+        // Taken first: a commit that is acknowledged during the read may be missing from it.
+        let known = self.position.known().clone();
+        let mut transaction = pool.begin(BEGIN).await?;
+        let instance = transaction.instance();
+
+        let id = match id_of(transaction.sql()).await {
+            Err(Failure::Database(sqlx::Error::Database(why)))
+                if why.code().as_deref() == Some(UNDEFINED_TABLE) =>
+            {
+                None
+            }
+            id => id?,
+        };
+        if id != self.id() {
+            return Ok(None);
+        }
+
+        let mut db = Db { sql: transaction.sql(), seals: &self.seals };
+        let has_money = tables::carry_out(&mut db, &self.witness, &HasMoney).await?;
+        let lineage = lineage(db.sql).await?;
+        let writes = known.compare(Writes::read(db.sql).await?);
+        transaction.commit().await?;
+
+        Ok(Some(StoreState { instance, lineage, writes, has_money }))
+    }
+}
+
+/// Refuses a standby, which may not have replayed all that it has received.
+async fn lineage(connection: &mut PgConnection) -> Done<Lineage> {
+    let statement = format!(
+        "SELECT pg_is_in_recovery()::INT::BIGINT, ({}), system_id::TEXT FROM current_timeline()",
+        PgConnection::IDENTITY
+    );
+    let found = connection.fetch(statement, Vec::new()).await?;
+    let mut columns = Columns::of(found.first());
+
+    if columns.int("the server's role")? != 0 {
+        return Err(Failure::Refused(
+            "the server is a standby: promote it, or let [store] url lead to the primary".to_owned(),
+        ));
+    }
+
+    let database = columns.text("the identity")?;
+    let system = columns.maybe_text("the system identifier")?.unwrap_or_default();
+    Ok(Lineage(fingerprint([&system, &database])))
+}
+
+/// Finds out whether the ledger has any account.
+struct HasMoney;
+
+impl Job for HasMoney {
+    type Output = bool;
+
+    fn only_reads(&self) -> bool {
+        true
+    }
+
+    async fn on_tables<S: Sql>(&self, db: &mut Db<'_, S>, _now: WallTime) -> Done<bool> {
+        Ok(!db.fetch("SELECT account FROM accounts LIMIT 1", Vec::new()).await?.is_empty())
+    }
+
+    fn in_memory(&self, memory: &mut LedgerState) -> bool {
+        !memory.balances.is_empty()
+    }
+}

@@ -1,0 +1,94 @@
+//! Keeps transactions off a store until the node has verified it.
+
+use std::time::Duration;
+
+use tokio::sync::{Notify, watch};
+use tokio::time::{Instant, timeout};
+
+use crate::store::columns::{Done, Failure};
+use crate::store::instance::Instance;
+use crate::store::postgres::{Pool, Transaction};
+
+/// How long a transaction waits for a verification. It leaves time for the transaction itself before its caller gives up.
+const WAIT_MAX: Duration = Duration::from_secs(7);
+/// A waiting transaction tries again this often, since its connection may have been the outdated part.
+const RETRY_PAUSE: Duration = Duration::from_millis(500);
+
+/// Where transactions may run.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Access {
+    /// Anywhere: no node verifies this ledger, as in an operator's command.
+    #[default]
+    Unchecked,
+    /// Only on this instance.
+    Granted(Instance),
+    /// Nowhere yet; they wait.
+    Pending,
+    /// Nowhere, for this reason.
+    Denied(&'static str),
+}
+
+/// The access that the verifier has set, and a way for transactions to wake the verifier.
+#[derive(Debug, Default)]
+pub(crate) struct Gate {
+    access: watch::Sender<Access>,
+    wanted: Notify,
+}
+
+impl Gate {
+    pub(crate) fn set(&self, access: Access) {
+        self.access.send_if_modified(|old| std::mem::replace(old, access) != access);
+    }
+
+    /// Completes when a transaction waits for a verification.
+    pub(crate) async fn wanted(&self) {
+        self.wanted.notified().await;
+    }
+
+    pub(super) fn is_denied(&self) -> bool {
+        matches!(*self.access.borrow(), Access::Denied(_))
+    }
+
+    /// Waits until a transaction may begin on an SQLite file.
+    pub(super) async fn pass(&self) -> Done<()> {
+        let since = Instant::now();
+        while !self.admits(Instance::default()) {
+            self.wait(since).await?;
+        }
+        Ok(())
+    }
+
+    /// Begins a transaction on the verified instance of a PostgreSQL.
+    pub(super) async fn begin<'a>(&self, pool: &'a Pool, begin: &str) -> Done<Transaction<'a>> {
+        let since = Instant::now();
+        loop {
+            let transaction = pool.begin(begin).await?;
+            if self.admits(transaction.instance()) {
+                return Ok(transaction);
+            }
+
+            // The verifier needs a connection, too.
+            transaction.roll_back(None).await;
+            self.wait(since).await?;
+        }
+    }
+
+    fn admits(&self, instance: Instance) -> bool {
+        [Access::Unchecked, Access::Granted(instance)].contains(&self.access.borrow())
+    }
+
+    /// Asks for a verification, and waits until a transaction that first tried at `since` should try again.
+    async fn wait(&self, since: Instant) -> Done<()> {
+        let mut access = self.access.subscribe();
+        if let Access::Denied(reason) = *access.borrow() {
+            return Err(Failure::Refused(reason.to_owned()));
+        }
+        if since.elapsed() > WAIT_MAX {
+            return Err(Failure::Refused("the node has not been able to verify its database yet".to_owned()));
+        }
+
+        self.wanted.notify_one();
+        let _unchanged = timeout(RETRY_PAUSE, access.changed()).await;
+        Ok(())
+    }
+}

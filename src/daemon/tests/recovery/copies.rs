@@ -1,0 +1,162 @@
+//! Nodes whose URL leads to a copy of their ledger, to another ledger, or to another schema.
+
+use std::process::Command;
+
+use serde_json::json;
+
+use super::server::Server;
+use super::{Node, balance, block_on, fund, has_fault, outcome, says, serves, sql};
+use crate::ledger::pay;
+use crate::support::{Daemon, postgres};
+
+/// Ann pays all her 100. Returns the status.
+fn spend(node: &Daemon, payee: &str) -> u16 {
+    node.post_json("/netting/transfers", &json!(pay(payee, "wallet:ann", payee, 100))).status
+}
+
+fn client(node: &Node, program: &str, args: &[&str]) {
+    let mut command = Command::new(program);
+    command.args(["--dbname", &node.url]).args(args).current_dir(&node.dir);
+    let (code, output) = outcome(command);
+    assert_eq!(code, 0, "{output}");
+}
+
+/// Dumps the node's database into a new one, and returns the URL of that.
+fn copy(node: &Node, name: &str) -> String {
+    let url = block_on(postgres(name)).unwrap();
+    client(node, "pg_dump", &["--format=custom", "--file=dump"]);
+    client(&node.at(&url), "pg_restore", &["--single-transaction", "dump"]);
+    url
+}
+
+#[test]
+fn the_rollout_of_a_complete_copy_pauses_netting_and_loses_nothing() {
+    let Some(url) = block_on(postgres("copies_whole")) else { return };
+    let [node_a, node_b] = Node::pair("copies-whole", &url);
+    let a = node_a.start();
+    let b = node_b.start();
+    fund(&a, "wallet:ann", 100);
+    let moved = copy(&node_a, "copies_whole_moved");
+
+    a.stop();
+    let a = node_a.at(&moved).start();
+    assert_eq!(spend(&a, "wallet:bob"), 503);
+    has_fault(&a, "peers_differ");
+    has_fault(&b, "peers_differ");
+    assert_eq!(spend(&b, "wallet:cy"), 503);
+    assert_eq!(a.get("/health/ready").status, 200, "the rollout may go on");
+
+    b.stop();
+    let b = node_b.at(&moved).start();
+    serves(&a);
+    assert_eq!([spend(&a, "wallet:bob"), spend(&b, "wallet:cy")], [200, 402]);
+}
+
+#[test]
+fn money_that_was_spent_after_a_copy_was_made_is_not_spent_again() {
+    let Some(server) = Server::start("copies_old") else { return };
+    let [node_a, node_b] = Node::pair("copies-old", &server.url());
+    let mut a = node_a.start();
+    let mut b = node_b.start();
+    fund(&a, "wallet:ann", 100);
+
+    let dump = copy(&node_a, "copies_old_dump");
+    let empty = block_on(postgres("copies_old_empty")).unwrap();
+    server.make_snapshot();
+    assert_eq!(spend(&b, "wallet:cy"), 200);
+
+    for wrong in [&dump, &empty, &server.serve_copy()] {
+        a.stop();
+        a = node_a.at(wrong).start();
+        assert_eq!(spend(&a, "wallet:bob"), 503);
+        has_fault(&a, "ledger_behind");
+        assert_eq!(a.get("/health/ready").status, 503, "the rollout has to stop");
+        assert_eq!(balance(&b, "wallet:cy"), 100);
+
+        b.stop();
+        b = node_b.at(wrong).start();
+        assert_eq!([spend(&a, "wallet:bob"), spend(&b, "wallet:bob")], [503, 503]);
+
+        b.stop();
+        b = node_b.start();
+        assert_eq!(spend(&b, "wallet:dan"), 402);
+    }
+
+    // The documented restore, which gives the payment up on purpose.
+    a.stop();
+    b.stop();
+    let [a, b] = [node_a, node_b].map(|node| node.at(&dump).start());
+    assert_eq!([spend(&a, "wallet:bob"), spend(&b, "wallet:cy")], [200, 402]);
+}
+
+#[test]
+fn a_database_that_is_replaced_under_a_running_node_is_refused_until_the_node_restarts() {
+    let Some(url) = block_on(postgres("copies_in_place")) else { return };
+    let node = Node::netting("copies-in-place", Some(&url));
+    let daemon = node.start();
+    fund(&daemon, "wallet:ann", 100);
+    client(&node, "pg_dump", &["--format=custom", "--file=dump"]);
+    assert_eq!(spend(&daemon, "wallet:cy"), 200);
+
+    client(&node, "pg_restore", &["--clean", "--single-transaction", "dump"]);
+    assert_eq!(spend(&daemon, "wallet:bob"), 503);
+    has_fault(&daemon, "ledger_behind");
+    daemon.stop();
+
+    let daemon = node.start();
+    assert_eq!(spend(&daemon, "wallet:bob"), 200);
+    block_on(postgres("copies_in_place"));
+    has_fault(&daemon, "ledger_replaced");
+}
+
+#[test]
+fn another_sqlite_ledger_in_the_place_of_the_right_one_is_refused() {
+    let [own, other] = ["copies-own-file", "copies-other-file"].map(|test| Node::netting(test, None));
+    for node in [&own, &other] {
+        let daemon = node.start();
+        fund(&daemon, "wallet:ann", 100);
+        daemon.stop();
+    }
+
+    std::fs::copy(other.dir.join("node.db"), own.dir.join("node.db")).unwrap();
+    let daemon = own.start();
+    assert_eq!(spend(&daemon, "wallet:bob"), 503);
+    has_fault(&daemon, "ledger_missing");
+}
+
+#[test]
+fn the_ledger_is_found_in_its_schema_whatever_becomes_of_the_search_path() {
+    let Some(url) = block_on(postgres("copies_schema")) else { return };
+    let node = Node::netting("copies-schema", Some(&url));
+    let ledgers = || sql(&url, "SELECT schemaname::TEXT FROM pg_tables WHERE tablename = 'accounts'").len();
+    fund(&node.start(), "wallet:ann", 100);
+
+    for change in
+        ["CREATE SCHEMA AUTHORIZATION CURRENT_USER", "ALTER SCHEMA public RENAME TO \"Off \"\"the\"\" path\""]
+    {
+        sql(&url, change);
+        assert_eq!(node.run(&["--repair"]).0, 0);
+        assert_eq!(node.run(&["--seal"]).0, 0);
+        assert_eq!(balance(&node.start(), "wallet:ann"), 100);
+        assert_eq!(ledgers(), 1);
+    }
+}
+
+#[test]
+fn an_empty_ledger_never_hides_the_real_one_and_the_operator_chooses_between_two_with_money() {
+    let Some(url) = block_on(postgres("copies_two_schemas")) else { return };
+    let node = Node::netting("copies-two-schemas", Some(&url));
+    fund(&node.start(), "wallet:ann", 100);
+
+    sql(&url, "CREATE SCHEMA second");
+    sql(&url, "ALTER DATABASE copies_two_schemas SET search_path = second, public");
+    let separator = if url.contains('?') { '&' } else { '?' };
+    let second = node.at(&format!("{url}{separator}options=-csearch_path%3Dsecond"));
+    second.start().stop();
+    assert_eq!(balance(&node.start(), "wallet:ann"), 100);
+
+    fund(&second.start(), "wallet:ann", 5);
+    says(&node.run(&["--repair"]).1, &["public and second each hold a ledger with money", "SET search_path"]);
+    sql(&url, "ALTER ROLE CURRENT_USER IN DATABASE copies_two_schemas SET search_path = public");
+    assert_eq!(balance(&node.start(), "wallet:ann"), 100);
+}

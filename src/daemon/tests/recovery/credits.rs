@@ -1,0 +1,117 @@
+//! Credits go on after a node is renamed or a currency is exhausted, or the node says why not, and its advice works.
+
+use firedrill_core::issuance::decimal::Decimal;
+
+use super::{Node, block_on, fund, has_fault, serves, sql, stores};
+use crate::failover::patiently;
+use crate::support::{Daemon, eventually, postgres};
+
+/// Credits lag behind the tip by this many windows.
+const SILENCE: u64 = 4;
+
+fn crediting(node: Node) -> Node {
+    node.issues()
+        .with("ISSUANCE__SILENCE_Z", &SILENCE.to_string())
+        .with("NETTING__CREDIT__ACCOUNT", "wallet:treasury")
+        .with("NETTING__CREDIT__CURRENCY", "ZEQ")
+}
+
+fn treasury(node: &Daemon, currency: &str) -> u64 {
+    let answer = node.get("/netting/balances?account=wallet:treasury").json();
+    answer["balances"]["wallet:treasury"][currency]["minor"].as_u64().unwrap_or(0)
+}
+
+fn rows(node: &Daemon) -> u64 {
+    node.get("/audit").json()["rows"].as_u64().unwrap()
+}
+
+/// Runs until there are so many rows, and restarts, because a node credits at its start. Returns what is credited then.
+fn credit_rows(node: &Node, count: u64) -> u64 {
+    let daemon = node.start();
+    patiently("rows", || (rows(&daemon) >= count).then_some(()));
+    let before = treasury(&daemon, "ZEQ");
+    daemon.stop();
+
+    let daemon = node.start();
+    let credited =
+        eventually("a credit", || Some(treasury(&daemon, "ZEQ")).filter(|credited| *credited > before));
+    daemon.stop();
+    credited
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_lone_node_with_a_new_id_says_why_credits_stop_and_goes_on_under_its_old_id() {
+    for url in stores("credits_renamed") {
+        let node = crediting(Node::netting("credits-renamed", url.as_deref()));
+        credit_rows(&node, SILENCE + 1);
+
+        let keys = ["CLUSTER__NODE_ID", "ISSUANCE__ISSUER", "NETTING__NODES"];
+        let renamed = keys.into_iter().fold(node.clone(), |node, key| node.with(key, "new")).start();
+        has_fault(&renamed, "issuer_gone");
+        let held = rows(&renamed);
+        assert!(held > SILENCE);
+        renamed.stop();
+
+        credit_rows(&node, held + 2);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn nodes_that_all_have_new_ids_go_on_from_the_rows_of_the_former_one() {
+    let Some(url) = block_on(postgres("credits_replaced")) else { return };
+    let keys = ["CLUSTER__NODE_ID", "ISSUANCE__ISSUER", "NETTING__NODES"];
+    let former = crediting(Node::netting("credits-former", Some(&url)));
+    let credited =
+        credit_rows(&keys.into_iter().fold(former, |node, key| node.with(key, "old")), SILENCE + 1);
+
+    let [node_a, node_b] = Node::pair("credits-replaced", &url).map(crediting);
+    let a = node_a.start();
+    let _b = node_b.start();
+    patiently("a takeover", || (a.get("/lease").json()["epoch"] == 1).then_some(()));
+    a.stop();
+
+    let a = node_a.start();
+    eventually("more credits", || (treasury(&a, "ZEQ") > credited).then_some(()));
+}
+
+#[test]
+#[ignore = "slow"]
+fn lost_rows_that_were_credited_are_reported_while_payments_go_on() {
+    let node = crediting(Node::netting("credits-ahead", None));
+    credit_rows(&node.clone().with("ISSUANCE__RATE", "1000"), SILENCE + 1);
+    sql(&node.url, "DELETE FROM spine");
+
+    let daemon = node.start();
+    has_fault(&daemon, "credits_ahead");
+    fund(&daemon, "wallet:ann", 100);
+    daemon.stop();
+    serves(&node.with("NETTING__CREDIT__ACCOUNT", "").with("NETTING__CREDIT__CURRENCY", "").start());
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_new_currency_takes_over_from_an_exhausted_one_and_no_window_is_credited_twice() {
+    for url in stores("credits_exhausted") {
+        let old = crediting(Node::netting("credits-exhausted", url.as_deref()))
+            .with("NETTING__CREDIT__PLACES", "12");
+        let new = old.clone().with("NETTING__CREDIT__CURRENCY", "ZEQ2").with("NETTING__CREDIT__PLACES", "2");
+        credit_rows(&old, SILENCE + 1);
+
+        let daemon = old.with("ISSUANCE__RATE", "10000000").start();
+        has_fault(&daemon, "currency_exhausted");
+        daemon.stop();
+
+        let tip = sql(&new.url, "SELECT CAST(MAX(\"window\") AS TEXT) FROM spine")[0].parse::<u64>().unwrap();
+        let daemon = new.start();
+        let cents = eventually("a credit", || Some(treasury(&daemon, "ZEQ2")).filter(|cents| *cents > 0));
+        serves(&daemon);
+
+        let audit = daemon.get(&format!("/audit?window={}", tip - SILENCE)).json();
+        let supply = audit["supply"].as_str().unwrap().parse::<Decimal>().unwrap().units();
+        let cent = 10_u128.pow(10);
+        let credited = u128::from(treasury(&daemon, "ZEQ")) + u128::from(cents) * cent;
+        assert!(credited <= supply && supply - credited < 2 * cent, "{credited} of {supply}");
+    }
+}

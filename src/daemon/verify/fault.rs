@@ -1,0 +1,88 @@
+//! What a verification can find wrong, in the words that health, metrics and the log share.
+
+/// A fault of the store that the node cannot repair.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Fault {
+    LedgerMissing,
+    LedgerReplaced,
+    LedgerBehind,
+    PeersDiffer,
+    IssuerGone,
+    CreditsAhead,
+    CurrencyExhausted,
+    CreditAccountFull,
+    RowsUnwritable,
+}
+
+impl Fault {
+    pub(crate) const ALL: [Self; 9] = [
+        Self::LedgerMissing,
+        Self::LedgerReplaced,
+        Self::LedgerBehind,
+        Self::PeersDiffer,
+        Self::IssuerGone,
+        Self::CreditsAhead,
+        Self::CurrencyExhausted,
+        Self::CreditAccountFull,
+        Self::RowsUnwritable,
+    ];
+
+    /// Its label in health and metrics.
+    pub(crate) const fn cause(self) -> &'static str {
+        match self {
+            Self::LedgerMissing => "ledger_missing",
+            Self::LedgerReplaced => "ledger_replaced",
+            Self::LedgerBehind => "ledger_behind",
+            Self::PeersDiffer => "peers_differ",
+            Self::IssuerGone => "issuer_gone",
+            Self::CreditsAhead => "credits_ahead",
+            Self::CurrencyExhausted => "currency_exhausted",
+            Self::CreditAccountFull => "credit_account_full",
+            Self::RowsUnwritable => "rows_unwritable",
+        }
+    }
+
+    /// What is wrong, and what to do. It names no host and no account, because health answers without a token.
+    pub(crate) const fn message(self) -> &'static str {
+        match self {
+            Self::LedgerMissing => {
+                "this is not the ledger that had the money: stop the node, and put the ledger back or correct [store] url. The \
+                 log says how to go on with this one instead"
+            }
+            Self::LedgerReplaced => {
+                "the database no longer holds the ledger that this node opened: wait for a restore to end, or let [store] url \
+                 lead to the right database again. To go on with this one, stop every node, then start them"
+            }
+            Self::LedgerBehind => {
+                "the database lacks transactions that the cluster has committed, so it is an outdated copy or another ledger: \
+                 let [store] url lead to the original again. To give those transactions up, stop every node, then start them"
+            }
+            Self::PeersDiffer => {
+                "nodes of this cluster use different databases, so money could be spent twice: give every node the same [store] \
+                 url, and restart those whose url you changed. After a failover, this ends when all nodes have reconnected"
+            }
+            Self::IssuerGone => {
+                "credits have stopped, because the holder in /lease was renamed or removed, and a node does not take over alone: \
+                 restart with the holder's id in cluster.node_id, issuance.issuer and netting.nodes. With failover, you can \
+                 instead connect a second node that may issue"
+            }
+            Self::CreditsAhead => {
+                "credits have stopped, because the ledger was credited with more than the issuance rows add up to: bring back a \
+                 node that has the missing rows. If they are lost, restart without [netting.credit] until the supply in /audit \
+                 exceeds the credited amount in the log"
+            }
+            Self::CurrencyExhausted => {
+                "credits have stopped, because the supply has outgrown the currency: restart each node with a new \
+                 netting.credit.currency and fewer netting.credit.places. The new currency gets what is not credited yet"
+            }
+            Self::CreditAccountFull => {
+                "credits have stopped, because the account cannot hold more: transfer money out of it, or restart with another \
+                 netting.credit.account"
+            }
+            Self::RowsUnwritable => {
+                "the issuance rows cannot be written: the log has the database's error. If the database was restored or \
+                 replaced, restart this node"
+            }
+        }
+    }
+}

@@ -1,0 +1,231 @@
+//! Decides whether a node may use its store, from what it has read there, what it remembers, and what its peers claim.
+//!
+//! Invariant: of nodes that hear each other, only those on one instance serve. A node announces an instance before it uses it, and
+//! uses it only if no peer has announced another, or if a peer serves there already.
+//!
+//! Absent: I/O and clocks. A majority is not required, so nodes that cannot hear each other decide alone.
+//!
+//! Spec: docs/cluster/recovery.md, How a node verifies its store.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use firedrill_core::id::NodeId;
+use tokio::time::Instant;
+
+use super::claim::{Claim, Stance, Store};
+use super::fault::Fault;
+
+/// What a node last read from its store.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Reading {
+    /// The store has not answered for a while.
+    Silent,
+    /// It is wrong, whatever the peers say.
+    Wrong(Fault),
+    /// It holds the ledger. `lacks_writes` if this process knows of transactions that are not in it.
+    Found { store: Store, lacks_writes: bool },
+}
+
+/// The other nodes that should use the same ledger.
+#[derive(Debug, Default)]
+pub(super) struct Peers {
+    /// The claims of those in view. A node of an earlier release has none.
+    pub(super) claims: BTreeMap<NodeId, Claim>,
+    /// The last claims of those that have just left the view.
+    pub(super) departed: BTreeMap<NodeId, Claim>,
+    /// Whether any is out of view.
+    pub(super) is_incomplete: bool,
+}
+
+impl Peers {
+    /// The claims of those that use another instance than `store`, or are about to.
+    pub(super) fn elsewhere(&self, store: Store) -> impl Iterator<Item = (&NodeId, &Claim)> {
+        self.claims.iter().filter(move |(_, claim)| {
+            matches!(claim.stance, Stance::Serving | Stance::Waiting)
+                && claim.store.instance != store.instance
+        })
+    }
+}
+
+/// What the node does with requests.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Verdict {
+    /// It carries them out. If it has just been admitted, `lost` is how many more transactions a peer had seen than the store has.
+    Serve { lost: u64 },
+    /// It holds them back until it knows more.
+    Wait,
+    /// It answers 503.
+    Refuse(Fault),
+}
+
+/// The state of one process's verification.
+#[derive(Debug)]
+pub(super) struct Judge {
+    /// How long it takes to hear a peer that can be reached.
+    patience: Duration,
+    claim: Claim,
+    claimed_at: Instant,
+    /// The store on which this process last served.
+    served: Option<Store>,
+    /// What peers have said of other stores since then. It outlasts them, since a rollout replaces one after the other.
+    reports: BTreeMap<NodeId, Claim>,
+    /// Since when peers contradict this node.
+    disputed_at: Option<Instant>,
+}
+
+impl Judge {
+    pub(super) fn new(patience: Duration, now: Instant) -> Self {
+        Self {
+            patience,
+            claim: Claim::default(),
+            claimed_at: now,
+            served: None,
+            reports: BTreeMap::new(),
+            disputed_at: None,
+        }
+    }
+
+    /// What to tell the peers.
+    pub(super) const fn claim(&self) -> Claim {
+        self.claim
+    }
+
+    /// The store on which this process last served.
+    pub(super) const fn served(&self) -> Option<Store> {
+        self.served
+    }
+
+    pub(super) fn decide(&mut self, now: Instant, reading: Reading, peers: &Peers) -> Verdict {
+        let verdict = match reading {
+            Reading::Silent => return self.withdraw(now, Verdict::Wait),
+            Reading::Wrong(fault) => return self.withdraw(now, Verdict::Refuse(fault)),
+            Reading::Found { store, .. } if serves_on(&self.claim, store) => self.go_on(now, store, peers),
+            Reading::Found { store, lacks_writes } => self.admit(now, store, lacks_writes, peers),
+        };
+
+        // Nodes disagree for a moment after every failover, until each has reconnected.
+        if let Verdict::Refuse(_) = verdict {
+            let since = *self.disputed_at.get_or_insert(now);
+            return if now - since < self.patience { Verdict::Wait } else { verdict };
+        }
+        self.disputed_at = None;
+        verdict
+    }
+
+    /// Gives up the claim to a store, so that it holds up no peer that has reached a standby.
+    fn withdraw(&mut self, now: Instant, verdict: Verdict) -> Verdict {
+        if self.claim.stance != Stance::Behind {
+            self.announce(now, Stance::Idle, self.served.unwrap_or_default());
+        }
+        self.disputed_at = None;
+        verdict
+    }
+
+    /// Decides for a node that has been admitted to this instance.
+    fn go_on(&mut self, now: Instant, store: Store, peers: &Peers) -> Verdict {
+        self.served = Some(store);
+        self.announce(now, Stance::Serving, store);
+
+        // A peer on a complete copy is the start of a move. One more transaction here would make that copy useless.
+        let is_complete_copy =
+            |other: Store| other.ledger == store.ledger && other.position == store.position;
+        if peers
+            .elsewhere(store)
+            .any(|(_, claim)| claim.stance == Stance::Serving || is_complete_copy(claim.store))
+        {
+            return Verdict::Refuse(Fault::PeersDiffer);
+        }
+        Verdict::Serve { lost: 0 }
+    }
+
+    /// Decides for a node that has started or reconnected.
+    fn admit(&mut self, now: Instant, store: Store, lacks_writes: bool, peers: &Peers) -> Verdict {
+        self.collect_reports(store, peers);
+
+        let is_served_here = peers.claims.values().any(|claim| serves_on(claim, store));
+        let is_served_elsewhere = peers.elsewhere(store).any(|(_, claim)| claim.stance == Stance::Serving);
+        if is_served_here && !is_served_elsewhere {
+            return self.begin_serving(now, store, peers);
+        }
+
+        // After a failover there is no original to go back to, so a loss is reported instead of refused.
+        let is_failover = self.served.is_some_and(|served| served.lineage == store.lineage);
+        let original =
+            self.reports.values().find(|report| outdates(report, store)).map(|report| report.store);
+        if !is_failover && (lacks_writes || original.is_some()) {
+            // Only a restart makes a node forget, so only a node that was started here has to pass the knowledge on.
+            let stance = if self.served.is_some() { Stance::Idle } else { Stance::Behind };
+            let expected = self.served.or(original).unwrap_or(store);
+            self.announce(now, stance, Store { instance: store.instance, ..expected });
+            return Verdict::Refuse(Fault::LedgerBehind);
+        }
+
+        self.announce(now, Stance::Waiting, store);
+        if peers.elsewhere(store).next().is_some() {
+            return Verdict::Refuse(Fault::PeersDiffer);
+        }
+
+        let is_unanimous =
+            !peers.is_incomplete && peers.claims.values().all(|claim| claim.stance == Stance::Waiting);
+        if is_unanimous || now - self.claimed_at >= self.patience {
+            return self.begin_serving(now, store, peers);
+        }
+        Verdict::Wait
+    }
+
+    fn collect_reports(&mut self, store: Store, peers: &Peers) {
+        for (node, claim) in peers.departed.iter().chain(&peers.claims) {
+            let is_here = claim.store.instance == store.instance;
+            let is_report = match claim.stance {
+                Stance::Serving | Stance::Idle => !is_here,
+                Stance::Behind => is_here,
+                // Nobody has verified its store, but an empty one cannot be the better of the two.
+                Stance::Waiting => !is_here && store.position == 0,
+            };
+
+            if is_report && claim.store.position > 0 {
+                self.reports.insert(node.clone(), *claim);
+            } else if is_here && claim.stance == Stance::Idle {
+                // The peer's own URL leads here now: the database was restored in place.
+                self.reports.remove(node);
+            }
+        }
+    }
+
+    fn begin_serving(&mut self, now: Instant, store: Store, peers: &Peers) -> Verdict {
+        let reported = std::mem::take(&mut self.reports).into_values().map(|report| report.store);
+        let furthest =
+            reported.filter(|other| other.ledger == store.ledger).map(|other| other.position).max();
+        let lost = furthest.unwrap_or(0).saturating_sub(store.position);
+
+        match self.go_on(now, store, peers) {
+            Verdict::Serve { .. } => Verdict::Serve { lost },
+            verdict @ (Verdict::Wait | Verdict::Refuse(_)) => verdict,
+        }
+    }
+
+    fn announce(&mut self, now: Instant, stance: Stance, store: Store) {
+        if stance != self.claim.stance || store.instance != self.claim.store.instance {
+            self.claimed_at = now;
+        }
+        self.claim = Claim { stance, store };
+    }
+}
+
+fn serves_on(claim: &Claim, store: Store) -> bool {
+    claim.stance == Stance::Serving && claim.store.instance == store.instance
+}
+
+/// Whether a peer's report shows that `store` is an outdated copy, or another ledger.
+fn outdates(report: &Claim, store: Store) -> bool {
+    if report.store.ledger != store.ledger {
+        return true;
+    }
+
+    let is_failed_primary = report.stance == Stance::Idle && report.store.lineage == store.lineage;
+    report.store.position > store.position && !is_failed_primary
+}
