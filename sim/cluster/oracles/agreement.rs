@@ -140,8 +140,15 @@ impl Agreement {
         !apart.is_empty()
     }
 
-    fn is_full(&self) -> bool {
-        self.taking_part().any(|(_, belief)| belief.document.counters.len() >= COUNTERS_MAX)
+    /// Whether a node may have refused a name. A table that is full with all names that exist has refused none.
+    fn is_full(&self, world: &World) -> bool {
+        world.counters().len() > COUNTERS_MAX
+            && self.taking_part().any(|(_, belief)| belief.document.counters.len() >= COUNTERS_MAX)
+    }
+
+    /// The counters of each host that takes part.
+    pub(super) fn held(&self) -> impl Iterator<Item = (HostIx, &Counters)> {
+        self.taking_part().map(|(host, belief)| (host, &belief.document.counters))
     }
 
     fn taking_part(&self) -> impl Iterator<Item = (HostIx, &Belief)> {
@@ -214,7 +221,7 @@ impl Agreement {
     /// # Errors
     /// The first cell that differs.
     pub fn counters(&self, world: &World) -> Result<(), Box<Broken>> {
-        if self.is_full() {
+        if self.is_full(world) {
             return Ok(());
         }
         let knows_folding = self.taking_part().find(|(_, belief)| belief.document.folds.is_some());
@@ -260,7 +267,7 @@ impl Agreement {
     /// # Errors
     /// The first cell that lost or gained something.
     pub fn truth(&self, world: &World) -> Result<(), Box<Broken>> {
-        if self.is_full() {
+        if self.is_full(world) {
             return Ok(());
         }
         // A node that does not fold may go without what others have folded.
@@ -306,7 +313,7 @@ fn drop_unshared(counters: &mut Counters, unfolded: &Document, folds: &Folds) {
     counters.retain(|name, _| name.as_str() != LABELS);
 }
 
-fn cells(counters: &Counters) -> impl Iterator<Item = (&CounterName, &Cell, u64)> {
+pub(super) fn cells(counters: &Counters) -> impl Iterator<Item = (&CounterName, &Cell, u64)> {
     counters.iter().flat_map(|(name, cells)| cells.iter().map(move |(cell, value)| (name, cell, *value)))
 }
 

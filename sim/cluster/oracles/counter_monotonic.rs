@@ -1,12 +1,15 @@
-//! A counter never falls within a boot: cells only grow, and leave only for a sum that is no less.
+//! A counter never falls within a boot: cells only grow, and leave only for a sum that is no less. An increment raises it at once.
 
 use firedrill_core::id::{Cell, CounterName};
+use firedrill_core::io::Command;
+use firedrill_core::limits::COUNTERS_MAX;
 use firedrill_core::wire::message::{Cells, Counters, Folds};
 
 use super::folds::{folded, further};
 use super::sight::{Sight, Subject};
 use super::world::World;
-use super::{Broken, Oracle, Rule, When};
+use super::{Broken, Oracle, Rule};
+use crate::engine::Cause;
 
 /// Remembers every cell's last value per host.
 #[derive(Debug)]
@@ -26,15 +29,53 @@ impl CounterMonotonic {
 impl Oracle for CounterMonotonic {
     const RULE: Rule = Rule {
         name: "counter_monotonic",
-        invariant: "a counter that a node shows never falls within a boot, nor does any of its cells",
+        invariant: "a counter that a node shows never falls within a boot, nor does any of its cells, and an increment raises it at once",
         why: "Counters only grow, and readers may act on them: a value that falls takes back something that was \
          already shown. So cells are merged by maximum, and leave only with a sum that holds them.",
         source: "docs/cluster/gossip.md, Counters (cells merge by maximum); Folded boots",
         liveness: false,
     };
-    const WHEN: When = When::Document;
 
+    #[inline(always)]
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
+        if let Cause::Command(Command::Increment { counter, by }) = sight.look.cause {
+            self.check_increment(sight, counter, *by)?;
+        }
+        if sight.changed.document { self.check_cells(sight) } else { Ok(()) }
+    }
+}
+
+impl CounterMonotonic {
+    fn check_increment<S: Subject>(
+        &self,
+        sight: &Sight<'_, S>,
+        name: &CounterName,
+        by: u64,
+    ) -> Result<(), Box<Broken>> {
+        let counters = &sight.look.node.document().counters;
+        let has_no_room = counters.len() >= COUNTERS_MAX && !counters.contains_key(name);
+        if has_no_room || sight.look.node.has_departed() {
+            return Ok(());
+        }
+
+        let total = |counters: &Counters| {
+            counters.get(name).map_or(0, |cells| cells.values().copied().fold(0, u64::saturating_add))
+        };
+        let before = if sight.changed.boot { 0 } else { total(&self.seen[sight.look.host.0]) };
+        let now = total(counters);
+        if now >= before.saturating_add(by) {
+            return Ok(());
+        }
+
+        Err(Broken::new(
+            vec![sight.name()],
+            format!("{} showed counter {name} at {before}, and took an increment of {by}", sight.name()),
+            format!("now it shows {now}"),
+        ))
+    }
+
+    #[inline(never)]
+    fn check_cells<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let seen = &mut self.seen[sight.look.host.0];
         if sight.changed.boot {
             *seen = Counters::new();
@@ -83,6 +124,7 @@ fn fell<S: Subject>(
 #[cfg(test)]
 mod tests {
     use super::super::testing::Bench;
+    use super::{Command, CounterName};
 
     #[test]
     fn a_falling_cell_fires_even_when_another_makes_up_for_it() {
@@ -108,5 +150,12 @@ mod tests {
         bench.increment(0, 5, "c", 3).unwrap();
         bench.kill(0, 6);
         bench.boot(0, 9, 9).unwrap();
+    }
+
+    #[test]
+    fn an_increment_that_changes_nothing_fires() {
+        let mut bench = Bench::new(&["a"]);
+        let increment = Command::Increment { counter: CounterName::new("c").unwrap(), by: 3 };
+        assert_eq!(bench.command(0, 5, &increment, &[]).unwrap_err().oracle, "counter_monotonic");
     }
 }

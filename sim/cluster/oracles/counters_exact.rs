@@ -1,41 +1,81 @@
-//! At the end all nodes show the same counters, and nothing that a live node wrote is lost.
+//! At the end all nodes show the same counters, and nothing is lost that a surviving node wrote, held or was sent.
 //!
-//! A boot that takes part has its own cell, so every node has to have it in full. What a killed boot wrote may be lost
-//! with it, and so may what a boot wrote that departs or is held at the end, but a cell never exceeds what was
-//! written. If nothing was killed, the result is exactly the truth. Nothing is checked once a table of counters is
-//! full: the merge is commutative only below its bound. A cell that two boots share (because the scenario lets boots
-//! share a millisecond) is left out.
+//! A boot that takes part has its own cell, so every node has to have it in full, unless two boots share it (because the scenario
+//! lets boots share a millisecond). For boots that have ended, the upper bound is what they wrote, and the lower bound is what
+//! [plain grow-only counters](super::plain_counters) would have kept. Nothing is checked once names were refused: the merge is
+//! commutative only below its bound.
+
+use firedrill_core::limits::COUNTERS_MAX;
+use firedrill_core::wire::message::Cells;
 
 use super::agreement::Agreement;
+use super::plain_counters::PlainCounters;
+use super::sight::{Sight, Subject};
 use super::world::World;
 use super::{Broken, Oracle, Rule};
 
-/// Speaks at the end.
+/// Follows the run, and speaks at the end.
 #[derive(Debug)]
-pub(super) struct CountersExact;
+pub(super) struct CountersExact {
+    plain: PlainCounters,
+}
 
 impl CountersExact {
-    pub(super) const fn new(_world: &World) -> Self {
-        Self
+    pub(super) fn new(world: &World) -> Self {
+        Self { plain: PlainCounters::new(world) }
+    }
+
+    /// No total is below that of the plain counters.
+    fn nothing_lost(&self, world: &World, nodes: &Agreement) -> Result<(), Box<Broken>> {
+        if world.counters().len() > COUNTERS_MAX {
+            return Ok(());
+        }
+
+        let total = |cells: &Cells| {
+            let judged = cells.iter().filter(|(cell, _)| !self.plain.is_exempt(cell));
+            judged.fold(0, |sum: u64, (_, value)| sum.saturating_add(*value))
+        };
+        for (name, cells) in &self.plain.merged(nodes.held().map(|(host, _)| host)) {
+            let expected = total(cells);
+            for (host, counters) in nodes.held() {
+                let held = counters.get(name).map_or(0, total);
+                if held < expected {
+                    return Err(Broken::new(
+                        vec![world.name(host).to_owned()],
+                        format!("{} has lost {} of counter {name}", world.name(host), expected - held),
+                        format!(
+                            "a plain grow-only counter with the same deliveries keeps {expected} where it keeps {held}"
+                        ),
+                    ));
+                }
+            }
+        }
+        Ok(())
     }
 }
 
 impl Oracle for CountersExact {
     const RULE: Rule = Rule {
         name: "counters_exact",
-        invariant: "after the last fault and the bound, all running nodes hold the same counters, with everything that boots still running wrote",
+        invariant: "after the last fault and the bound, all running nodes hold the same counters, with everything that boots still running wrote, and no less than plain grow-only counters with the same deliveries, unless lack of room forced a fold",
         why: "What a node counted while it was cut off must be there once the cut is over: a partition may delay an \
          increment, never lose it.",
         source: "docs/cluster/gossip.md, Counters (nothing is lost by a partition)",
         liveness: true,
     };
 
+    fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
+        self.plain.follow(sight);
+        Ok(())
+    }
+
     fn at_end(&mut self, world: &World, nodes: &Agreement) -> Result<(), Box<Broken>> {
         if nodes.is_parted(world) {
             return Ok(());
         }
         nodes.counters(world)?;
-        nodes.truth(world)
+        nodes.truth(world)?;
+        self.nothing_lost(world, nodes)
     }
 }
 
@@ -106,5 +146,35 @@ mod tests {
         bench.kill(0, 30);
         bench.nodes[1].hide("a");
         bench.at_end().unwrap();
+    }
+
+    #[test]
+    fn what_a_push_of_a_killed_boot_should_have_carried_may_not_be_lost() {
+        let end_after = |carried| {
+            let mut bench = counted();
+            bench.increment(0, 20, "c", 5).unwrap();
+            bench.nodes[0].next_seq.0 = 2;
+            bench.wake(0, 21).unwrap();
+
+            bench.set_cell(1, "c", "a", carried);
+            bench.nodes[1].metrics.pushes_received += 1;
+            bench.hear_only(1, 22, 0, 1).unwrap();
+
+            bench.kill(0, 30);
+            bench.nodes[1].hide("a");
+            bench.at_end().map_err(|broken| broken.fact)
+        };
+
+        assert_eq!(end_after(8), Ok(()));
+        assert_eq!(end_after(3), Err("b has lost 5 of counter c".to_owned()));
+    }
+
+    #[test]
+    fn a_table_that_is_full_but_has_refused_nothing_is_checked() {
+        let mut bench = counted();
+        for name in 1..super::COUNTERS_MAX {
+            bench.increment(0, 20, &format!("c{name}"), 1).unwrap();
+        }
+        assert!(bench.at_end().unwrap_err().contradiction.contains("b does not hold"));
     }
 }

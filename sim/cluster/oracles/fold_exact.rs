@@ -24,7 +24,7 @@ impl FoldExact {
 impl Oracle for FoldExact {
     const RULE: Rule = Rule {
         name: "fold_exact",
-        invariant: "a node's lease and tip are what all rows that it knows add up to, in whatever order they arrived",
+        invariant: "a node's lease and tip are what all rows that it knows add up to, in whatever order they arrived, and it forgets no row within a boot",
         why: "Lease and tip are not stored but derived from rows. Nodes with the same rows must get the same result, \
          or they follow different issuers for ever.",
         source: "docs/cluster/issuance.md, Lease",
@@ -34,6 +34,18 @@ impl Oracle for FoldExact {
 
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let Some(turn) = sight.turn() else { return Ok(()) };
+
+        // Spines that have all lost the same rows would still agree.
+        let shortened = turn.holdings.gained.iter().find(|gain| gain.known.1 < gain.known.0);
+        let dropped = turn.holdings.held.get(turn.issuance.spine().streams().len());
+        if let Some(stream) = shortened.map(|gain| gain.stream).or(dropped.map(|held| held.stream)) {
+            return Err(Broken::new(
+                vec![sight.name()],
+                format!("{} has forgotten rows of {}", sight.name(), turn.all_rows.streams()[stream].origin),
+                String::from("it knew them earlier in this boot"),
+            ));
+        }
+
         let fold = turn.issuance.spine().fold();
         let kept = (&turn.holdings.lease, turn.holdings.tip);
         let anew = sight.changed.sweep.then(|| {
@@ -83,5 +95,22 @@ mod tests {
         bench.turn_off("holder_is_issuer");
         let latest = mint_without("a", rows(), Some("lowest_id_holds"));
         assert_eq!(bench.take(0, 2, latest).unwrap_err().oracle, "fold_exact");
+    }
+
+    #[test]
+    fn forgetting_rows_below_the_tip_fires() {
+        let rows = [
+            stamped("a.1", 1, row(11, 12, 1, 1, "a")),
+            stamped("b.1", 1, row(9, 10, 1, 1, "b")),
+            stamped("b.1", 2, row(10, 11, 1, 1, "b")),
+        ];
+        for kept in [1, 2] {
+            let mut bench = Bench::new(&["a", "b"]);
+            bench.kill(1, 1);
+            bench.take(0, 2, mint("a", rows.to_vec())).unwrap();
+
+            let broken = bench.take(0, 3, mint("a", rows[..kept].to_vec())).and_then(|()| bench.at_end());
+            assert_eq!(broken.unwrap_err().fact, "a has forgotten rows of b.1");
+        }
     }
 }

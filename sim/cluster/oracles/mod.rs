@@ -63,6 +63,7 @@ mod numbers_once;
 mod one_row_a_window;
 mod only_future_aside;
 mod outvoted_seals_nothing;
+mod plain_counters;
 pub mod progress;
 mod promoted_by_rule;
 mod promoted_in_silence;

@@ -1,8 +1,10 @@
-//! Rounds keep their pace: at most three pushes per interval apart from nudges, and never in lockstep.
+//! Rounds keep their pace: at most three pushes per interval apart from nudges, and never in lockstep. A node that has
+//! somebody to push to also leaves out no round, and pushes an increment within the nudge floor.
 
 use firedrill_core::io::{Command, Event};
 use firedrill_core::time::Instant;
 
+use super::late_round::longest_interval;
 use super::sight::{Sight, Subject};
 use super::world::World;
 use super::{Broken, Oracle, Rule, When, clock, span};
@@ -25,6 +27,10 @@ struct Pace {
     pushes: [Option<Instant>; PUSHES_MAX_ISSUANCE],
     interval_us: u64,
     equal: u32,
+    /// Whether it has a member in view that it can push to.
+    has_listener: bool,
+    /// When the next push is due at the latest, while it has one.
+    due: Option<Instant>,
 }
 
 /// Counts the pushes that no increment explains.
@@ -42,7 +48,7 @@ impl RoundsPaced {
 impl Oracle for RoundsPaced {
     const RULE: Rule = Rule {
         name: "rounds_paced",
-        invariant: "a node pushes at most three times a push interval unless an increment nudged it, and its rounds are jittered",
+        invariant: "a node pushes at most three times a push interval unless an increment nudged it, its rounds are jittered, and it leaves out no round and no nudge",
         why: "Every push carries the whole document to everybody. Without a limit a busy node floods its peers, and \
          without jitter nodes that started together send together for ever.",
         source: "docs/cluster/gossip.md, Bounds after a heal (steady state); Limits (push jitter)",
@@ -55,6 +61,8 @@ impl Oracle for RoundsPaced {
         if sight.changed.boot {
             *pace = Pace::default();
         }
+        pace.check_due(sight)?;
+
         let now = sight.look.now.instant;
         if let Cause::Command(Command::Increment { .. }) = sight.look.cause {
             pace.incremented_at = Some(now);
@@ -102,6 +110,41 @@ impl Oracle for RoundsPaced {
 }
 
 impl Pace {
+    /// A node that was held up pushes late, so a push is missing only if the node took a step after it was due.
+    fn check_due<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
+        let previous = sight.told().previous;
+        if let Some(due) = self.due.filter(|due| previous > *due) {
+            return Err(Broken::new(
+                vec![sight.name()],
+                format!("a push of {} was due by {} of its own clock", sight.name(), clock(due)),
+                format!("it ran at {} without having pushed", clock(previous)),
+            ));
+        }
+
+        let node = sight.look.node;
+        let document = node.document();
+        if sight.changed.news {
+            let addr = |id| document.members.get(id).and_then(|record| record.addr.socket());
+            // A node that does not fold stops pushing when its document outgrows the frame.
+            self.has_listener = document.folds.is_some()
+                && !node.has_departed()
+                && node.peers_in_view().any(|(id, _)| addr(id).is_some() && addr(id) != addr(node.id()));
+        }
+
+        let now = sight.look.now.instant;
+        let timing = &sight.host().facts.timing;
+        if !self.has_listener {
+            self.due = None;
+        } else if self.due.is_none() || node.metrics().pushes_sent != self.pushes_sent {
+            self.due = Some(now.after(longest_interval(timing.push)));
+        } else if let Cause::Command(Command::Increment { counter, .. }) = sight.look.cause
+            && document.counters.contains_key(counter)
+        {
+            self.due = self.due.min(Some(now.after(timing.nudge_floor)));
+        }
+        Ok(())
+    }
+
     fn note(&mut self, now: Instant, refuted: bool) {
         let interval_us = self.pushes[0].map_or(0, |last| now.as_micros().saturating_sub(last.as_micros()));
         self.equal = if refuted || interval_us != self.interval_us { 0 } else { self.equal + 1 };
@@ -113,7 +156,9 @@ impl Pace {
 
 #[cfg(test)]
 mod tests {
-    use super::super::testing::Bench;
+    use firedrill_core::wire::message::{Addr, Folds};
+
+    use super::super::testing::{Bench, node_id};
     use crate::outcome::Violation;
 
     fn push(bench: &mut Bench, at: u64) -> Result<(), Box<Violation>> {
@@ -152,5 +197,27 @@ mod tests {
         for round in 1..60 {
             push(&mut bench, round * 500 + round % 7).unwrap();
         }
+    }
+
+    #[test]
+    fn a_round_or_a_nudge_that_is_left_out_fires() {
+        let silent_until = |at, counts| {
+            let mut bench = Bench::new(&["a", "b"]);
+            bench.converge();
+            let node = &mut bench.nodes[0];
+            node.document.folds = Some(Folds::new());
+            node.document.members.get_mut(&node_id("b")).unwrap().addr = Addr::new("10.0.0.2:1");
+            node.view_version += 1;
+            push(&mut bench, 100).unwrap();
+
+            if counts {
+                bench.increment(0, 200, "c", 1).unwrap();
+            }
+            bench.wake(0, at).unwrap();
+            push(&mut bench, 900).err().map(|broken| broken.oracle)
+        };
+
+        assert_eq!([silent_until(700, false), silent_until(750, false)], [None, Some("rounds_paced")]);
+        assert_eq!([silent_until(325, true), silent_until(326, true)], [None, Some("rounds_paced")]);
     }
 }

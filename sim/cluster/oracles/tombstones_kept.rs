@@ -1,12 +1,15 @@
 //! A tombstone is kept for 10 S from when this node first saw it at its incarnation, and longer while its subject is
 //! heard. Without the first part, peers that prune early learn about the dead again from those that prune late.
 //! Without the second, a member that cannot be informed about its tombstone leaves a view although it is heard.
+//!
+//! After that the next round prunes it, or departed members would fill the table.
 
 use firedrill_core::id::Incarnation;
 use firedrill_core::io::Event;
 use firedrill_core::time::Instant;
 use firedrill_core::wire::message::RecordStatus;
 
+use super::late_round::longest_interval;
 use super::sight::{Accepted, Sight, Subject};
 use super::world::{PeerIx, World};
 use super::{Broken, Oracle, Rule, When, span};
@@ -18,6 +21,8 @@ struct Row {
     left: Option<(Incarnation, Instant)>,
     /// The last frame at or above the record.
     heard: Option<Instant>,
+    /// Since when it has been out of the view.
+    absent: Option<Instant>,
     /// The highest incarnation reaped: frames up to it may be refused by the reap memory, and are no sign of life.
     reaped: Option<Incarnation>,
 }
@@ -50,7 +55,7 @@ impl TombstonesKept {
 impl Oracle for TombstonesKept {
     const RULE: Rule = Rule {
         name: "tombstones_kept",
-        invariant: "a tombstone is kept for ten suspicion timeouts from when it was first seen at its incarnation, and while its subject is heard",
+        invariant: "a tombstone is kept for ten suspicion timeouts from when it was first seen at its incarnation, and while its subject is heard; then the next round prunes it",
         why: "The tombstone tells late comers, and the member itself, that it was recorded as left. If it is dropped \
          too early, an old record revives a dead member, or a live one never learns that it was buried.",
         source: "docs/cluster/gossip.md, Tombstones and reap memory",
@@ -83,6 +88,11 @@ impl Oracle for TombstonesKept {
                 Some(_) | None => (held.incarnation, now),
             });
         }
+
+        for (position, row) in rows.iter_mut().enumerate() {
+            row.absent = (!sight.told().pairs[position].in_view).then(|| row.absent.unwrap_or(now));
+            kept(sight, PeerIx(position), row)?;
+        }
         Ok(())
     }
 
@@ -91,6 +101,24 @@ impl Oracle for TombstonesKept {
         self.rows[sight.look.host.0][frame.peer.0].hear(sight, frame.peer, frame.incarnation);
         Ok(())
     }
+}
+
+/// Checks that a tombstone which is still there is not overdue.
+fn kept<S: Subject>(sight: &Sight<'_, S>, peer: PeerIx, row: &Row) -> Result<(), Box<Broken>> {
+    let (Some((_, seen_at)), Some(absent)) = (row.left, row.absent) else { return Ok(()) };
+    let timing = &sight.host().facts.timing;
+    let now = sight.look.now.instant;
+    let due = seen_at.after(timing.tombstone).max(absent).after(longest_interval(timing.push));
+    if now <= due || sight.look.node.has_departed() {
+        return Ok(());
+    }
+
+    let id = sight.world.id(peer);
+    Err(Broken::new(
+        vec![sight.name(), id.to_string()],
+        format!("{} has kept the tombstone of {id} for {}", sight.name(), span(now.since(seen_at))),
+        format!("it does not hear that member, and a tombstone is pruned after {}", span(timing.tombstone)),
+    ))
 }
 
 /// A tombstone was pruned: was it time?
@@ -171,5 +199,15 @@ mod tests {
         bench.nodes[0].view_version += 1;
         bench.hear_only(0, 25_050, 1, 1).unwrap();
         assert_eq!(prune(&mut bench, 25_101, 1001), None);
+    }
+
+    #[test]
+    fn a_tombstone_that_outlasts_its_time_by_a_round_fires() {
+        let mut bench = buried();
+        let mut look = |at| {
+            bench.nodes[0].hide("b");
+            bench.wake(0, at).err().map(|broken| broken.oracle)
+        };
+        assert_eq!([look(5_000), look(25_700), look(25_800)], [None, None, Some("tombstones_kept")]);
     }
 }

@@ -27,10 +27,30 @@ pub(super) fn legacy_hosts(sketch: &mut Sketch) {
 
 /// One host after the other stops and starts, at once or when the one before has folded.
 pub(super) fn rolling(sketch: &mut Sketch) {
+    if sketch.draw.one_in(2) {
+        return a_host_outlives_all(sketch);
+    }
+
     let mut at_ms = begin(sketch);
     for _ in 0..sketch.draw.between(1, 3) {
         at_ms = deploy(sketch, at_ms, None);
     }
+}
+
+/// One host is away while all others lose power, count on and deploy. Only that host still has the counts from before.
+fn a_host_outlives_all(sketch: &mut Sketch) {
+    let host = sketch.host();
+    let at_ms = begin(sketch);
+    let others = sketch.others(&[host]);
+
+    let kill_ms = at_ms + sketch.suspicion_ms;
+    sketch.plan(kill_ms, None, on("kill", others.clone()));
+    sketch.plan(kill_ms + sketch.push_ms, None, on("restart", others));
+
+    let deploy_ms = kill_ms + sketch.suspicions(15, 30);
+    let back_ms = deploy(sketch, deploy_ms, Some(host)) + sketch.suspicions(20, 40);
+    let away = sketch.draw.pick(&["pause", "isolate"]);
+    sketch.plan(at_ms, Some(back_ms - at_ms), on(away, one(host)));
 }
 
 /// The others deploy while a host that does not fold is held or cut off, for about as long as it takes to forget it.

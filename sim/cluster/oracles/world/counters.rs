@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use firedrill_core::facts::Facts;
 use firedrill_core::id::{Cell, CounterName, Incarnation};
 use firedrill_core::map::SharedMap;
-use firedrill_core::wire::message::{Addr, Document, MemberRecord, Message, RecordStatus};
+use firedrill_core::wire::message::{Addr, Counters, Document, MemberRecord, Message, RecordStatus};
 
 use super::World;
 use crate::scenario::model::HostIx;
@@ -64,9 +64,17 @@ impl World {
         &self.counters
     }
 
+    /// Every cell that was ever written, with its true value.
+    pub(in crate::oracles) fn written(&self) -> Counters {
+        let cells = |counter: &CounterTruth| {
+            counter.cells.iter().map(|(cell, truth)| (cell.clone(), truth.value)).collect()
+        };
+        self.counters.iter().map(|(name, counter)| (name.clone(), cells(counter))).collect()
+    }
+
     /// How long a frame's payload would be that holds every host and whatever was counted.
     pub(super) fn document_bytes(&self) -> usize {
-        let mut document = Document::default();
+        let mut document = Document { counters: self.written(), ..Document::default() };
         for host in &self.hosts {
             let incarnation = host.boots.last().map_or(Incarnation(0), |boot| boot.incarnation);
             let record = MemberRecord {
@@ -76,10 +84,6 @@ impl World {
                 facts: Facts::default(),
             };
             document.members.insert(host.facts.id.clone(), record);
-        }
-        for (name, counter) in &self.counters {
-            let cells = counter.cells.iter().map(|(cell, truth)| (cell.clone(), truth.value));
-            document.counters.insert(name.clone(), cells.collect());
         }
         Message::push(document).measure().escaped_bytes
     }
