@@ -160,6 +160,7 @@ const TEETH: &[(&str, Breakage, &str)] = &[
     ("strikes_close", Guard("cluster_charged"), "other-cluster"),
     ("counters_exact", Guard("cells_merge_by_max"), "converge-3"),
     ("counters_exact", Guard("tombstones_pushed"), "tombstone-refuted"),
+    ("counters_exact", Guard("folded_for_room"), "outlives"),
     ("counters_exact", Guard("parts_take_turns"), "oversized-document"),
     ("seals_caught_up", Guard("seal_after_catch_up"), "failover-drill"),
     ("seals_caught_up", Guard("return_waits"), "returns-and-seals"),

@@ -1,11 +1,12 @@
 //! The counts of dead boots, folded into one cell.
 //!
-//! Every boot counts into a cell of its own, so cells would pile up for as long as a cluster lives. Once all members have
-//! said what they know of a node's earlier boots, the node adds these up: one cell holds the sum, and the document says up
-//! to which boot it reaches. Wherever that arrives, it replaces the single cells.
+//! Every boot counts into a cell of its own, so cells would pile up for as long as a cluster lives. When the document needs the
+//! room, a node adds up the cells of its earlier boots: one cell holds the sum, and the document says up to which boot it reaches.
+//! Wherever that arrives, it replaces the single cells.
 //!
 //! Why nothing is counted twice: whatever a document holds up to some boot is a lower bound of what was counted up to
-//! there. Two such sums are two accounts of the same counts, so the greater one is taken, never both.
+//! there. Two such sums are two accounts of the same counts, so the greater one is taken, never both. If each account has
+//! counts that the other lacks, some are lost. That is why nobody folds without need.
 //!
 //! Absent: nodes that never come back. Their last cells stay as they are.
 //!

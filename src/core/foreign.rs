@@ -1,22 +1,20 @@
 //! Counts beside a peer that does not fold.
 //!
 //! Such a peer keeps every cell that it was ever sent, and adds them all up. If it gets a fold's sum beside a cell that the sum
-//! holds, it counts twice for as long as it runs. Three rules prevent that:
+//! holds, it counts twice for as long as it runs. Two rules prevent that:
 //!
 //! - The document has a *mark* for each such peer, and nobody folds while one of them may still run.
-//! - It is sent a sum only if it has no earlier cell of that node. Whoever has not shown yet whether it folds is sent none.
-//! - A sum is *labelled* in a counter of empty cells, which the peer passes on. So it is still known as a sum when it comes back.
+//! - It is sent no sum, and neither is a peer that has not shown yet whether it folds.
 //!
-//! Marks and labels use tables that wire format 1 already has, so every released version passes them on.
+//! Nodes of 0.1.2 do send it sums, each with a *label* in a counter of empty cells. Labels are read here, so that such a sum is still
+//! known as one when the peer passes it on.
 //!
 //! Spec: docs/cluster/gossip.md, Peers that do not fold.
 
-use alloc::collections::BTreeSet;
 use alloc::format;
 
-use crate::fold;
-use crate::id::{Cell, CounterName, Incarnation, NodeId};
-use crate::limits::{COUNTERS_MAX, MARKS_PER_PUSH_MAX, NAME_BYTES_MAX};
+use crate::id::{Cell, Incarnation, NodeId};
+use crate::limits::{MARKS_PER_PUSH_MAX, NAME_BYTES_MAX};
 use crate::wire::message::{Cells, Document, Folds};
 
 /// What the key of a mark in `folds` begins with. The peer's id follows, as far as it fits.
@@ -72,13 +70,6 @@ pub(crate) fn is_sum(folds: &Folds, cell: &Cell) -> bool {
     folds.get(&cell.node) == Some(&cell.incarnation)
 }
 
-/// The nodes of which `theirs` has a cell below our fold: it would add our sum to that.
-pub(crate) fn overlapping<'a>(ours: &'a Document, theirs: &Document) -> BTreeSet<&'a NodeId> {
-    let overlaps =
-        |(node, up_to): &(&NodeId, &Incarnation)| fold::boots(theirs, node).any(|boot| boot < **up_to);
-    ours.folds().iter().filter(overlaps).map(|(node, _)| node).collect()
-}
-
 /// The document without the cells that are `withheld`; `None` if there are none.
 pub(crate) fn without(document: &Document, withheld: impl Fn(&Cell) -> bool) -> Option<Document> {
     document.counters.values().flat_map(Cells::keys).find(|cell| withheld(cell))?;
@@ -88,19 +79,6 @@ pub(crate) fn without(document: &Document, withheld: impl Fn(&Cell) -> bool) -> 
     }
     rest.counters.retain(|_, cells| !cells.is_empty());
     Some(rest)
-}
-
-/// The document with a label for each of its sums, in the place of their entries in `folds`.
-pub(crate) fn labelled(mut document: Document) -> Document {
-    let cells = document.counters.values().flat_map(Cells::keys);
-    let sums: BTreeSet<&Cell> = cells.filter(|cell| is_sum(document.folds(), cell)).collect();
-    let labels: Cells = sums.into_iter().map(|cell| (cell.clone(), 0)).collect();
-    // A peer with a bound on names must not refuse a real counter for this one.
-    if !labels.is_empty() && document.counters.len() < COUNTERS_MAX {
-        document.folds = Some(Folds::new());
-        document.counters.insert(labels_name(), labels);
-    }
-    document
 }
 
 /// The folds that a document has labels of, and the document without these; `None` if it has none.
@@ -117,10 +95,6 @@ pub(crate) fn unlabelled(document: &Document) -> Option<(Folds, Document)> {
     let mut rest = document.clone();
     rest.counters.remove(name);
     Some((folds, rest))
-}
-
-fn labels_name() -> CounterName {
-    CounterName::new(LABELS).unwrap_or_else(|_| unreachable!("a short name"))
 }
 
 #[cfg(test)]

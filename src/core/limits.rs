@@ -83,6 +83,9 @@ pub const WATERMARKS_MAX: usize = 1024;
 pub const REAP_NOTES_MAX: usize = 1024;
 /// Counter names in the document. Cells are not bounded: each node folds its own.
 pub const COUNTERS_MAX: usize = 64;
+/// Nodes fold only while the document is longer than this, in bytes of a frame body. The last quarter of the frame is for the cells
+/// that deploys add while a fold waits for all members.
+pub(crate) const FOLD_ABOVE_BYTES: usize = FRAME_BYTES_MAX / 4 * 3;
 /// How long a frame may wait for a target that has just come up: the longest back-off with its jitter, and a dial.
 pub const REDIAL_MAX: Duration = Duration::from_millis(4_400);
 const _: () = assert!(

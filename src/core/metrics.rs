@@ -81,7 +81,7 @@ pub struct Metrics {
     pub document_bytes: u64,
     /// Cells of all counters, as of the last push.
     pub cells: u64,
-    /// Cells that were folded before this node could tell what it knew of them.
+    /// Cells that met a fold which may have been made without them.
     pub cells_folded_late: u64,
     /// Silence of the member that was heard the longest ago, of those that have not left, in milliseconds, as of the last round.
     pub silence_longest_ms: u64,
@@ -257,7 +257,7 @@ impl Metrics {
             ),
             counter(
                 "firedrill_cluster_cells_folded_late_total",
-                "Counts of earlier boots that were folded before this node could tell what it knew of them. What only it knew may be lost.",
+                "Cells of earlier boots that met a fold which may have been made without them. Their counts may be lost.",
                 self.cells_folded_late,
             ),
             gauge(

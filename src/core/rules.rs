@@ -93,7 +93,7 @@ pub struct Rules {
     pub cell: fn(Incarnation, Incarnation, bool) -> Incarnation,
     /// How two values of a cell merge.
     pub merge_cells: fn(u64, u64) -> u64,
-    /// Whether a node folds its earlier boots, by whether all members have told what they know of them.
+    /// Whether a node folds its earlier boots, by whether the document needs the room and all members have told what they know.
     pub folds: fn(bool) -> bool,
 
     // Pushes and connections.
@@ -199,7 +199,7 @@ pub struct Rules {
 pub enum Guard {
     /// Nobody folds while a peer that does not fold may still run.
     UnfoldedRemembered,
-    /// Such a peer is sent no sum of cells that it holds.
+    /// Such a peer is sent no sum.
     SumsWithheld,
     /// An issuer that returns waits for those who may be up, not only for those in view.
     ReturnWaits,
@@ -207,6 +207,8 @@ pub enum Guard {
     SuccessorAnswersLate,
     /// An issuer's goodbye ends when rows of its next boot arrive.
     GoodbyeEndsWithRows,
+    /// Nobody folds before the document needs the room.
+    FoldedForRoom,
 }
 
 impl Guard {
@@ -218,6 +220,7 @@ impl Guard {
             "return_waits" => Self::ReturnWaits,
             "successor_answers_late" => Self::SuccessorAnswersLate,
             "goodbye_ends_with_rows" => Self::GoodbyeEndsWithRows,
+            "folded_for_room" => Self::FoldedForRoom,
             _ => return None,
         })
     }
@@ -256,7 +259,7 @@ impl Rules {
         first_seq: Node::first_seq,
         cell: members::cell,
         merge_cells: u64::max,
-        folds: |all_have_told| all_have_told,
+        folds: |may_fold| may_fold,
 
         targets: |places| places.targets(),
         part: Turn::next,

@@ -7,13 +7,11 @@
 use std::time::Duration;
 
 use firedrill::drill::Run;
-use firedrill_core::limits::REDIAL_MAX;
 use firedrill_core::time::Instant;
 
 use super::cluster::Cluster;
 use super::{Drill, words};
 use crate::engine::clocks;
-use crate::engine::legacy;
 use crate::oracles::RULES;
 use crate::oracles::bounds::{Bound, FaultHistory, liveness_bound};
 use crate::outcome::EntryKind;
@@ -100,15 +98,7 @@ fn allow(
     history: &FaultHistory,
     settled: &mut Settled,
 ) -> Bound {
-    let mut bound = liveness_bound(history, settled.connections);
-    if cluster.scenario.hosts.iter().any(|host| legacy::is_legacy(&host.config, 0)) {
-        let wait = history
-            .suspicion_longest
-            .saturating_add(REDIAL_MAX)
-            .saturating_add(cluster.push_longest().saturating_mul(3));
-        bound.within = bound.within.saturating_add(wait);
-        bound.because.push_str(", + S + 3 P + 4.4 s until a node that does not fold is sent sums");
-    }
+    let bound = liveness_bound(history, settled.connections);
     settled.bound = bound.within.saturating_add(cluster.scenario.settle_within.unwrap_or_default());
     if let Some(witness) = cluster.observer.witness() {
         witness.settling(began, settled.bound, &bound);

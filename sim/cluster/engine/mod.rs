@@ -46,13 +46,15 @@ pub fn true_window(config: &IssuanceConfig, at: Instant) -> Window {
     config.calendar().window(WALL_AT_START.offset_micros(since_start)).unwrap_or_default()
 }
 
-/// Makes a node that has just booted what the drill wants it to be: one that lacks a guard, or does not fold.
+/// Makes a node that has just booted what the drill wants it to be: one that lacks a guard, or folds never or always.
 fn prepare(node: &mut Node, config: &Config, boot: u32, sabotage: Option<&Sabotage>) {
     if let Some(guard) = sabotage.and_then(|sabotage| Guard::named(sabotage.guard)) {
         node.turn_off(guard);
     }
     if legacy::is_legacy(&config.cluster, boot) {
         node.forgo_folding();
+    } else if legacy::always_folds(&config.cluster.facts) {
+        node.fold_eagerly();
     }
 }
 

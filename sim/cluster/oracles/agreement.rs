@@ -16,7 +16,7 @@ use firedrill_core::time::Instant;
 use firedrill_core::wire::message::{Counters, Document, Folds, MemberRecord, RecordStatus};
 
 use super::closing::{self, Closing};
-use super::folds::{LABELS, folded, folds_of, holds, joined};
+use super::folds::{folded, holds, joined};
 use super::sight::Subject;
 use super::tracker::Tracker;
 use super::world::World;
@@ -233,12 +233,13 @@ impl Agreement {
                 continue;
             }
             // One of them may have heard already that some boots are folded.
-            let folds = joined(&folds_of(&reference.document), &folds_of(&belief.document));
+            let folds = joined(reference.document.folds(), belief.document.folds());
             let [mut ours, mut theirs] =
                 [reference, belief].map(|belief| folded(&belief.document.counters, &folds));
             if belief.document.folds.is_none() {
-                for counters in [&mut ours, &mut theirs] {
-                    drop_unshared(counters, &belief.document, &folds);
+                // A node that does not fold is sent no sums.
+                for cells in ours.values_mut().chain(theirs.values_mut()) {
+                    cells.retain(|cell, _| !holds(&folds, cell));
                 }
             }
             let (ours, theirs) = (&ours, &theirs);
@@ -271,9 +272,8 @@ impl Agreement {
             return Ok(());
         }
         // A node that does not fold may go without what others have folded.
-        let anywhere = self
-            .taking_part()
-            .fold(Folds::new(), |all, (_, belief)| joined(&all, &folds_of(&belief.document)));
+        let anywhere =
+            self.taking_part().fold(Folds::new(), |all, (_, belief)| joined(&all, belief.document.folds()));
         for (name, counter) in world.counters() {
             for (cell, truth) in counter.cells.iter().filter(|(_, truth)| !truth.shared) {
                 let (writer, boot) = truth.writer;
@@ -299,18 +299,6 @@ impl Agreement {
         }
         Ok(())
     }
-}
-
-/// Drops what a node that does not fold cannot agree on: its labels, and the sums that are withheld from it because it has a
-/// cell below them (docs/cluster/gossip.md, Peers that do not fold).
-fn drop_unshared(counters: &mut Counters, unfolded: &Document, folds: &Folds) {
-    let is_below = |cell: &&Cell| folds.get(&cell.node).is_some_and(|up_to| cell.incarnation < *up_to);
-    let overlapping: Vec<&NodeId> =
-        cells(&unfolded.counters).map(|(_, cell, _)| cell).filter(is_below).map(|cell| &cell.node).collect();
-    for cells in counters.values_mut() {
-        cells.retain(|cell, _| !(holds(folds, cell) && overlapping.contains(&&cell.node)));
-    }
-    counters.retain(|name, _| name.as_str() != LABELS);
 }
 
 pub(super) fn cells(counters: &Counters) -> impl Iterator<Item = (&CounterName, &Cell, u64)> {

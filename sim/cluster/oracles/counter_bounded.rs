@@ -4,7 +4,7 @@ use firedrill_core::id::{Cell, CounterName};
 use firedrill_core::io::Command;
 use firedrill_core::wire::message::{Counters, Folds};
 
-use super::folds::{folds_of, holds};
+use super::folds::holds;
 use super::sight::{Sight, Subject};
 use super::world::World;
 use super::{Broken, Oracle, Rule, When};
@@ -17,31 +17,12 @@ pub(super) struct CounterBounded {
     sound: Vec<Counters>,
     /// How far its node had folded then.
     folds: Vec<Folds>,
-    /// Whether its node did not fold then.
-    is_foreign: Vec<bool>,
-    /// Of two nodes that do not fold, one had a sum and the other a cell in it. They push to each other, and nobody can prevent it.
-    are_mixed: bool,
 }
 
 impl CounterBounded {
     pub(super) fn new(world: &World) -> Self {
         let hosts = world.hosts().len();
-        Self {
-            sound: vec![Counters::new(); hosts],
-            folds: vec![Folds::new(); hosts],
-            is_foreign: vec![false; hosts],
-            are_mixed: false,
-        }
-    }
-
-    /// Whether another node that does not fold has a cell that is in one of these sums, or a sum that one of these cells is in.
-    fn mixes(&self, host: usize, counters: &Counters, folds: &Folds) -> bool {
-        let overlap = |counters: &Counters, folds: &Folds| {
-            let mut cells = counters.values().flat_map(|cells| cells.keys());
-            cells.any(|cell| folds.get(&cell.node).is_some_and(|up_to| cell.incarnation < *up_to))
-        };
-        let mut others = (0..self.sound.len()).filter(|other| *other != host && self.is_foreign[*other]);
-        others.any(|other| overlap(&self.sound[other], folds) || overlap(counters, &self.folds[other]))
+        Self { sound: vec![Counters::new(); hosts], folds: vec![Folds::new(); hosts] }
     }
 }
 
@@ -58,18 +39,7 @@ impl Oracle for CounterBounded {
 
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let node = sight.look.node;
-        let folds = &folds_of(node.document());
-        // It cannot refuse old cells that arrive after a sum: docs/cluster/gossip.md, Peers that do not fold.
-        let is_late = || {
-            sight.world.stale_at().is_some()
-                || sight.world.frame_delay_max() > sight.host().facts.timing.suspicion
-        };
-        let (host, is_foreign) = (sight.look.host.0, node.document().folds.is_none());
-        self.is_foreign[host] = is_foreign;
-        self.are_mixed |= is_foreign && self.mixes(host, &node.document().counters, folds);
-        if is_foreign && !folds.is_empty() && (self.are_mixed || is_late()) {
-            return Ok(());
-        }
+        let folds = node.document().folds();
         let sound = &mut self.sound[sight.look.host.0];
         if *folds != self.folds[sight.look.host.0] {
             self.folds[sight.look.host.0] = folds.clone();
@@ -95,15 +65,7 @@ impl Oracle for CounterBounded {
                 if holds(folds, cell) {
                     // One cell holds all up to there, and whatever else is there would be counted twice.
                     let is_fold = folds.get(&cell.node) == Some(&cell.incarnation);
-                    if is_fold {
-                        // A node that does not fold may hold cells below a sum, and adds them to it.
-                        let below =
-                            cells.iter().filter(|(other, _)| other.node == cell.node && *other < cell);
-                        let below = below.fold(0, |sum: u64, (_, value)| sum.saturating_add(*value));
-                        known = truth.map_or(0, |truth| truth.up_to(cell)).saturating_sub(below);
-                    } else if node.document().folds.is_some() {
-                        known = 0;
-                    }
+                    known = truth.filter(|_| is_fold).map_or(0, |truth| truth.up_to(cell));
                 }
                 // By the end of the step, its increment may be in a sum or in a cell that the node has left.
                 let allowed = known.saturating_add(if cell.node == *node.id() { pending } else { 0 });

@@ -5,23 +5,7 @@
 //! Spec: docs/cluster/gossip.md, Folded boots.
 
 use firedrill_core::id::{Cell, Incarnation, NodeId};
-use firedrill_core::wire::message::{Cells, Counters, Document, Folds};
-
-/// The counter in which a node that does not fold is told which cells are sums.
-pub(super) const LABELS: &str = "<folds>";
-
-/// How far a document is folded: by its own word, or by the labels that it holds without knowing what they are.
-pub(super) fn folds_of(document: &Document) -> Folds {
-    let labelled = || {
-        let labels = document.counters.iter().filter(|(name, _)| name.as_str() == LABELS);
-        let mut folds = Folds::new();
-        for cell in labels.flat_map(|(_, cells)| cells.keys()) {
-            folds.insert(cell.node.clone(), cell.incarnation);
-        }
-        folds
-    };
-    document.folds.clone().unwrap_or_else(labelled)
-}
+use firedrill_core::wire::message::{Cells, Counters, Folds};
 
 /// Whether a fold holds this cell's count.
 pub(super) fn holds(folds: &Folds, cell: &Cell) -> bool {

@@ -16,7 +16,7 @@ use firedrill_core::limits::{FRAME_BYTES_MAX, WHOLE_MAX};
 use firedrill_core::wire::message::{Counters, Document, Folds, Message};
 
 use super::agreement::cells;
-use super::folds::{folds_of, holds};
+use super::folds::holds;
 use super::sight::{Sight, Subject};
 use super::world::{PeerIx, World};
 use crate::engine::legacy;
@@ -154,7 +154,7 @@ impl PlainCounters {
 
     fn read_document<S: Subject>(&mut self, sight: &Sight<'_, S>) {
         let node = sight.look.node;
-        let folds = folds_of(node.document());
+        let folds = node.document().folds().clone();
         let replica = &mut self.boots[sight.look.host.0].replica;
         if folds == replica.folds {
             return replica.held.clone_from(&node.document().counters);

@@ -1,10 +1,18 @@
-//! Guards of counts beside a node that does not fold. The core turns them off by name.
+//! Guards of folding. The core turns them off by name.
 
 use super::{Sabotage, shown_in};
 
 const GOSSIP: Sabotage = Sabotage::of("gossip");
 
 pub(super) const TABLE: &[Sabotage] = &[
+    Sabotage {
+        guard: "folded_for_room",
+        without: "nodes fold after every restart, and lose counts that only an absent member has",
+        drill: "cut one node off while all others lose power, count on and are deployed",
+        shown: shown_in("outlives"),
+        caught_by: &["counters_exact"],
+        ..GOSSIP
+    },
     Sabotage {
         guard: "unfolded_remembered",
         without: "nodes fold once they have forgotten a peer that does not, and that peer lacks the folded counts for good",

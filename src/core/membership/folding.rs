@@ -2,7 +2,6 @@
 //!
 //! Spec: docs/cluster/gossip.md, Peers that do not fold.
 
-use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use core::net::SocketAddr;
@@ -22,19 +21,7 @@ pub(super) enum Folding {
     /// It did at this incarnation.
     Yes(Incarnation),
     /// It is an older or a foreign node, which also has no use for an inventory.
-    No(Box<Foreign>),
-}
-
-/// A boot that does not fold.
-#[derive(Debug, Clone)]
-pub(crate) struct Foreign {
-    incarnation: Incarnation,
-    /// When its first push came.
-    pub(crate) first_at: Instant,
-    /// When its latest one did.
-    latest_at: Instant,
-    /// What that held: such a node pushes all that it has.
-    pub(crate) document: Arc<Document>,
+    No,
 }
 
 /// The targets that are not known to fold, each with the member that lives there, if any.
@@ -42,7 +29,7 @@ pub(crate) type Doubtful = BTreeMap<SocketAddr, Option<NodeId>>;
 
 impl Peer {
     pub(super) const fn is_foreign(&self) -> bool {
-        matches!(self.folding, Folding::No(_))
+        matches!(self.folding, Folding::No)
     }
 
     /// It has shown that it folds. Returns whether that is news.
@@ -55,15 +42,9 @@ impl Peer {
 
     /// It pushed a document without `folds`. Returns whether that is news.
     #[cold]
-    pub(super) fn does_not_fold(&mut self, now: Instant, pushed: &Arc<Document>) -> bool {
+    pub(super) fn does_not_fold(&mut self) -> bool {
         let is_news = !self.is_foreign();
-        let first_at = match &self.folding {
-            Folding::No(before) if before.incarnation == self.incarnation => before.first_at,
-            Folding::No(_) | Folding::Yes(_) | Folding::Unknown => now,
-        };
-        let foreign =
-            Foreign { incarnation: self.incarnation, first_at, latest_at: now, document: Arc::clone(pushed) };
-        self.folding = Folding::No(Box::new(foreign));
+        self.folding = Folding::No;
         is_news
     }
 }
@@ -96,10 +77,9 @@ impl Membership {
         doubtful
     }
 
-    /// What a member that does not fold has pushed, if that was within a suspicion timeout.
-    pub(crate) fn foreign(&self, now: Instant, id: &NodeId) -> Option<&Foreign> {
-        let Folding::No(foreign) = &self.peers.get(id)?.folding else { return None };
-        (now.since(foreign.latest_at) <= self.timing.suspicion).then_some(foreign)
+    /// Whether a member has shown that it does not fold.
+    pub(crate) fn is_foreign(&self, id: &NodeId) -> bool {
+        self.peers.get(id).is_some_and(Peer::is_foreign)
     }
 
     /// Whether this node would know of the latest fold of a node: it is that node, or has heard it within a suspicion timeout.

@@ -37,15 +37,14 @@ impl Membership {
     #[inline(always)]
     pub(crate) fn told(
         &mut self,
-        now: Instant,
         (sender, incarnation): (&NodeId, Incarnation),
-        pushed: &Arc<Document>,
+        pushed: &Document,
         inventory: Option<&Inventory>,
     ) -> bool {
         let is_heard = |peer: &&mut Peer| (self.rules.is_heard)(incarnation, peer.incarnation);
         let Some(peer) = self.peers.get_mut(sender).filter(is_heard) else { return false };
         let is_foreign = pushed.folds.is_none();
-        if if is_foreign { peer.does_not_fold(now, pushed) } else { peer.folds() } {
+        if if is_foreign { peer.does_not_fold() } else { peer.folds() } {
             (self.partners, self.doubtful) = (None, None);
         }
         // Whoever does not know that this node lives here withholds counts from it.

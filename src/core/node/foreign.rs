@@ -12,26 +12,9 @@ use super::Node;
 use crate::foreign::{self, Mark};
 use crate::id::{Cell, Incarnation, NodeId};
 use crate::io::{Lane, NodeOutput, Outbox};
-use crate::limits::REDIAL_MAX;
 use crate::part::Turn;
 use crate::rules::Guard;
-use crate::wire::inventory::Inventory;
 use crate::wire::message::{Document, Message};
-
-/// What one target is sent in the place of a document.
-pub(super) struct Tailored {
-    pub(super) document: Document,
-    /// The target does not fold, so sums need labels.
-    pub(super) is_foreign: bool,
-}
-
-impl Tailored {
-    /// A push of this document, or of a part of it.
-    pub(super) fn push(&self, state: Document, inventory: Option<Arc<Inventory>>) -> Message {
-        let state = if self.is_foreign { foreign::labelled(state) } else { state };
-        Message::StatePush { state: Arc::new(state), inventory }
-    }
-}
 
 impl Node {
     /// Makes a node that has just booted one that knows of no folding, parts or inventories, as the first release and
@@ -88,8 +71,8 @@ impl Node {
         &mut self,
         targets: Arc<[SocketAddr]>,
         document: &Document,
-    ) -> (Arc<[SocketAddr]>, Vec<(SocketAddr, Tailored)>) {
-        if document.counters.is_empty() || !self.knows_folding() {
+    ) -> (Arc<[SocketAddr]>, Vec<(SocketAddr, Document)>) {
+        if document.counters.is_empty() || self.nodes_folded() == 0 {
             return (targets, Vec::new());
         }
         let doubtful = self.membership.doubtful(self.replica.get());
@@ -107,43 +90,35 @@ impl Node {
     }
 
     /// What a target that is not known to fold may have of `document`; `None` if that is all of it.
-    fn tailored(&self, resident: Option<&NodeId>, document: &Document) -> Option<Tailored> {
-        let now = self.handled_at;
+    fn tailored(&self, resident: Option<&NodeId>, document: &Document) -> Option<Document> {
         let is_sum = |cell: &Cell| foreign::is_sum(self.replica.get().folds(), cell);
-        let Some(peer) = resident.and_then(|id| self.membership.foreign(now, id)) else {
-            // It may hold anything: what a sum holds, or a sum of which this node has not heard. Its own counts it needs to fold.
-            let withheld = |cell: &Cell| {
-                Some(&cell.node) != resident
-                    && (is_sum(cell) || !self.membership.is_in_touch(now, &cell.node))
-            };
-            return foreign::without(document, withheld)
-                .map(|document| Tailored { document, is_foreign: false });
-        };
-        document.counters.values().flat_map(|cells| cells.keys()).find(|cell| is_sum(cell))?;
-        // Single cells may be on their way to it from a node that has not heard of a fold yet, or in a queue.
-        let is_new = now.since(peer.first_at) <= self.timing.suspicion.saturating_add(REDIAL_MAX);
-        let mut overlapping = foreign::overlapping(self.replica.get(), &peer.document);
-        if self.turned_off == Some(Guard::SumsWithheld) {
-            overlapping.clear();
+        let is_in_touch = |id: &NodeId| self.membership.is_in_touch(self.handled_at, id);
+        let is_foreign = resident.is_some_and(|id| self.membership.is_foreign(id));
+        if is_foreign && self.turned_off == Some(Guard::SumsWithheld) {
+            return None;
         }
-        let withheld = |cell: &Cell| is_sum(cell) && (is_new || overlapping.contains(&cell.node));
-        let document = foreign::without(document, withheld).unwrap_or_else(|| document.clone());
-        Some(Tailored { document, is_foreign: true })
+
+        // A node of 0.1.2 may have sent the target a sum of which we have not heard. A recent push would have shown its label.
+        let has_shown_sums = is_foreign && resident.is_some_and(is_in_touch);
+        let may_be_in_a_sum = |cell: &Cell| !has_shown_sums && !is_in_touch(&cell.node);
+        // A node needs all of its own counts before it folds.
+        let is_needed = |cell: &Cell| !is_foreign && Some(&cell.node) == resident;
+        foreign::without(document, |cell| !is_needed(cell) && (is_sum(cell) || may_be_in_a_sum(cell)))
     }
 
     /// Pushes a tailored document of a small cluster: whole if it fits a frame, else the part whose turn it is for everybody.
     pub(super) fn send_tailored(
         &mut self,
-        (addr, tailored): (SocketAddr, Tailored),
+        (addr, tailored): (SocketAddr, Document),
         turn: &Turn,
         lane: Lane,
         out: &mut Outbox<NodeOutput>,
     ) {
-        let mut message = tailored.push(tailored.document.clone(), None);
+        let mut message = Message::push(tailored.clone());
         if !self.fits(message.measure()) {
             let boot = self.membership.boot_incarnation();
-            let part = (self.rules.part)(&mut turn.clone(), &tailored.document, self.id(), boot);
-            message = tailored.push(part, None);
+            let part = (self.rules.part)(&mut turn.clone(), &tailored, self.id(), boot);
+            message = Message::push(part);
         }
         let measure = message.measure();
         self.send_among(Arc::from([addr]), lane, message, measure, out);

@@ -14,7 +14,6 @@ use core::mem;
 use core::net::SocketAddr;
 
 use super::Node;
-use super::foreign::Tailored;
 use crate::id::{Incarnation, NodeId};
 use crate::io::{Lane, NodeOutput, Outbox};
 use crate::limits::{FAREWELLS, NEWS_ROUNDS, WHOLE_MAX};
@@ -165,19 +164,32 @@ impl Node {
             let Some(place) = self.gossip.pick(&partners) else { break };
             partners.retain(|addr| *addr != place);
         }
+
+        let inventory = self.inventory();
+        let state = self.last_state(&inventory);
+        let targets: Arc<[SocketAddr]> = partners.into();
+        let (plain, tailored) = self.tailor(Arc::clone(&targets), &state);
+        let tailored = tailored.into_iter().map(|(addr, state)| (Arc::from([addr]), state));
+        for (targets, state) in [(plain, state)].into_iter().chain(tailored) {
+            let message = push_with(state, &inventory);
+            let measure = message.measure();
+            self.send_among(targets, Lane::Farewell, message, measure, out);
+        }
+        self.send_among(targets, Lane::Farewell, Message::Leave {}, Message::Leave {}.measure(), out);
+    }
+
+    /// What the last push carries. Nobody can ask for the rest afterwards, so it has as many counts as fit into one frame.
+    fn last_state(&mut self, inventory: &Arc<Inventory>) -> Document {
         let own = of_one(self.replica.get(), self.id());
         let mut news = self.news(false);
         news.members.extend(own.members.clone());
-        let inventory = self.inventory();
-        let push =
-            |state| Message::StatePush { state: Arc::new(state), inventory: Some(Arc::clone(&inventory)) };
-        // What others count has other ways if there is too much of it.
-        let message =
-            Some(push(news)).filter(|message| self.fits(message.measure())).unwrap_or_else(|| push(own));
-        let targets: Arc<[SocketAddr]> = partners.into();
-        let measure = message.measure();
-        self.send_among(Arc::clone(&targets), Lane::Farewell, message, measure, out);
-        self.send_among(targets, Lane::Farewell, Message::Leave {}, Message::Leave {}.measure(), out);
+
+        let mut all = news.clone();
+        add_counts(&mut all, self.replica.get(), |_| true);
+        let current = foreign::without(&own, |cell| cell.incarnation != self.cell_incarnation());
+
+        let fits = |state: &Document| self.fits(push_with(state.clone(), inventory).measure());
+        [all, news, own.clone()].into_iter().find(fits).or(current).unwrap_or(own)
     }
 
     /// Whether a message of this length fits a frame.
@@ -201,7 +213,7 @@ impl Node {
         state.folds.get_or_insert_default().extend(marks.map(|(key, mark)| (key.clone(), mark)));
         let (targets, tailored) = self.tailor(targets.into(), &state);
         if !targets.is_empty() {
-            self.tell_as(targets, Tailored { document: state, is_foreign: false }, inventory, out);
+            self.tell_as(targets, state, inventory, out);
         }
         for (addr, tailored) in tailored {
             self.tell_as(Arc::from([addr]), tailored, inventory, out);
@@ -212,22 +224,22 @@ impl Node {
     fn tell_as(
         &mut self,
         targets: Arc<[SocketAddr]>,
-        state: Tailored,
+        state: Document,
         inventory: &Arc<Inventory>,
         out: &mut Outbox<NodeOutput>,
     ) {
-        let message = state.push(state.document.clone(), Some(Arc::clone(inventory)));
+        let message = push_with(state.clone(), inventory);
         let measure = message.measure();
         if self.fits(measure) {
             return self.send_among(targets, Lane::Gossip, message, measure, out);
         }
         let members = [(self.id().clone(), self.membership.own_record().clone())].into();
         let alone = Document { members, folds: Some(Folds::new()), ..Document::default() };
-        let alone = state.push(alone, Some(Arc::clone(inventory)));
+        let alone = push_with(alone, inventory);
         let measure = alone.measure();
         self.send_among(Arc::clone(&targets), Lane::Gossip, alone, measure, out);
         // It has an inventory, or it would be taken for a push of a small cluster.
-        let part = state.push(self.next_part(&state.document), Some(Arc::default()));
+        let part = push_with(self.next_part(&state), &Arc::default());
         let measure = part.measure();
         self.send_among(targets, Lane::Gossip, part, measure, out);
     }
@@ -284,6 +296,10 @@ impl Node {
         self.gossip.own_counts.push_back((self.gossip.beat, own_counts));
         Arc::new(Inventory { asks: false, items })
     }
+}
+
+fn push_with(state: Document, inventory: &Arc<Inventory>) -> Message {
+    Message::StatePush { state: Arc::new(state), inventory: Some(Arc::clone(inventory)) }
 }
 
 /// What a document says of one node: its record and its counts.

@@ -7,7 +7,7 @@ use alloc::sync::Arc;
 use super::Node;
 use crate::counter;
 use crate::id::{Incarnation, NodeId};
-use crate::limits::PAGE_BYTES_MAX;
+use crate::limits::{FOLD_ABOVE_BYTES, PAGE_BYTES_MAX};
 use crate::metrics::Table;
 use crate::rules::Guard;
 use crate::time::Instant;
@@ -15,11 +15,25 @@ use crate::wire::message::{Document, Folds, RecordStatus};
 use crate::{fold, foreign};
 
 impl Node {
+    /// How many nodes have folded their earlier boots, as far as this node knows. While it is 0 on every node, the counters are plain
+    /// grow-only counters, and folding has lost nothing.
+    pub fn nodes_folded(&self) -> usize {
+        let folds = self.replica.get().folds();
+        folds.len() - foreign::marks(folds).count()
+    }
+
+    /// Makes a node that has just booted fold as if its document were short of room: for simulations alone.
+    #[doc(hidden)]
+    pub const fn fold_eagerly(&mut self) {
+        self.folds_eagerly = true;
+    }
+
     /// Merges a pushed document (step 8).
     #[inline(never)]
     pub(super) fn merge(&mut self, now: Instant, sender: &NodeId, pushed: &Arc<Document>) {
         let known = pushed;
         let pushed = &self.align(pushed);
+        self.count_late_cells(now, sender, known);
         let room = (self.rules.room)(Table::Counters);
         let arrivals = self.membership.compare(now, self.replica.get(), pushed, sender, &mut self.notes);
         let counters =
@@ -83,6 +97,28 @@ impl Node {
         }
     }
 
+    /// Counts the signs in a push that a fold was made without somebody's counts.
+    fn count_late_cells(&mut self, now: Instant, sender: &NodeId, pushed: &Document) {
+        if self.nodes_folded() == 0 {
+            return;
+        }
+
+        // A member that stayed in touch told its cells before the fold, and only has not heard of it yet.
+        let was_away = !self.membership.is_in_touch(now, sender);
+        let ours = self.replica.get();
+        let mut late = 0;
+        for (name, cells) in &pushed.counters {
+            let held = ours.counters.get(name);
+            for (cell, value) in cells {
+                let Some(up_to) = ours.folds().get(&cell.node) else { continue };
+                let is_other_sum = cell.incarnation == *up_to
+                    && held.and_then(|held| held.get(cell)).is_some_and(|sum| sum != value);
+                late += u64::from(is_other_sum || (was_away && cell.incarnation < *up_to));
+            }
+        }
+        self.metrics.cells_folded_late = self.metrics.cells_folded_late.saturating_add(late);
+    }
+
     /// A cell that is folded takes no increments any more (the "new counter cell" rule).
     pub(super) fn renew_cell(&mut self) {
         let folded = self.replica.get().folds().get(self.id()).copied();
@@ -93,7 +129,7 @@ impl Node {
         }
     }
 
-    /// Folds what earlier boots of this node counted, once everybody has told what it knows of them.
+    /// Folds what earlier boots of this node counted, if the document needs the room and everybody has told what it knows of them.
     pub(super) fn fold(&mut self, now: Instant) {
         let due = fold::due(self.replica.get(), self.id(), self.cell_incarnation());
         let Some(up_to) = due.filter(|_| self.knows_folding()) else { return };
@@ -103,7 +139,12 @@ impl Node {
         let pushes = 2 * (self.metrics.document_bytes / PAGE_BYTES_MAX as u64 + 1);
         let is_blocked =
             self.folds_blocked_by().next().is_some() && self.turned_off != Some(Guard::UnfoldedRemembered);
-        if (self.rules.folds)(!is_young && !is_blocked && self.membership.have_told(now, pushes)) {
+        let needs_room = self.metrics.document_bytes > FOLD_ABOVE_BYTES as u64
+            || self.folds_eagerly
+            || self.turned_off == Some(Guard::FoldedForRoom);
+        if (self.rules.folds)(
+            needs_room && !is_young && !is_blocked && self.membership.have_told(now, pushes),
+        ) {
             fold::fold(self.replica.edit(), self.membership.id(), up_to);
             self.renew_cell();
         }

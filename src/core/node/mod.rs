@@ -83,6 +83,8 @@ pub struct Node {
     rules: &'static Rules,
     /// None, except in a simulation.
     turned_off: Option<Guard>,
+    /// False, except in a simulation.
+    folds_eagerly: bool,
     membership: Membership,
     replica: Replica,
     watermarks: Watermarks,
@@ -154,6 +156,7 @@ impl Node {
             timing,
             rules,
             turned_off: None,
+            folds_eagerly: false,
             membership,
             replica: Replica::new(document),
             watermarks: Watermarks::default(),
@@ -314,7 +317,7 @@ impl Node {
                     self.merge(now, &sender, &state);
                 }
                 let from = (&sender, incarnation);
-                if self.membership.told(now, from, &state, inventory.as_deref()) && !refused {
+                if self.membership.told(from, &state, inventory.as_deref()) && !refused {
                     self.mark(&sender, incarnation);
                 }
                 if (inventory.is_some() && self.knows_folding()) || !self.pushes_whole() {

@@ -25,6 +25,22 @@ pub(super) fn legacy_hosts(sketch: &mut Sketch) {
     }
 }
 
+/// Few drills fill a document, so in some the hosts fold without that: all of them, or some as during an upgrade.
+pub(super) fn eager_hosts(sketch: &mut Sketch) {
+    let mut draw = Draw::new(sketch.seed, "eager hosts");
+    let has_legacy_host = sketch.hosts.iter().any(|host| legacy::is_legacy(&host.config, 0));
+    if sketch.workloads.is_empty() || draw.one_in(if has_legacy_host { 4 } else { 2 }) {
+        return;
+    }
+
+    let is_mixed = draw.one_in(4);
+    for host in sketch.hosts.iter_mut().filter(|host| host.config.facts.is_empty()) {
+        if !is_mixed || draw.one_in(2) {
+            host.config.facts = legacy::facts(legacy::ALWAYS);
+        }
+    }
+}
+
 /// One host after the other stops and starts, at once or when the one before has folded.
 pub(super) fn rolling(sketch: &mut Sketch) {
     if sketch.draw.one_in(2) {
@@ -77,10 +93,8 @@ pub(super) fn while_a_legacy_host_is_away(sketch: &mut Sketch) {
 }
 
 /// All others restart while a host that does not fold is held, so nobody remembers it. They deploy and fold before it goes on,
-/// and deploy again once it is sent sums.
+/// and deploy again afterwards.
 fn a_legacy_host_outlives_all(sketch: &mut Sketch) {
-    // Sums follow its first push after S and 4.4 s, and the drill has to last that long.
-    sketch.pace(sketch.push_ms.max(500), sketch.suspicion_ms.max(1_500));
     let (host, at_ms) = (legacy_host(sketch), begin(sketch));
     // Its last frames have arrived by then.
     let restart_ms = at_ms + sketch.suspicion_ms;

@@ -138,6 +138,7 @@ impl Sketch {
         sketch.identities();
         sketch.drill();
         deploys::legacy_hosts(&mut sketch);
+        deploys::eager_hosts(&mut sketch);
         sketch
     }
 

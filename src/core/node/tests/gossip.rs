@@ -215,3 +215,14 @@ fn a_node_of_a_small_cluster_has_more_patience_once_a_peer_takes_it_for_large() 
     rig.until(S + 1);
     assert_eq!(rig.view(), ["n0"]);
 }
+
+#[test]
+fn a_goodbye_carries_counts_that_are_no_longer_news() {
+    let mut rig = knows(WHOLE_MAX);
+    rig.increment("own");
+    rig.until(S);
+
+    rig.sent.clear();
+    rig.handle(NodeInput::Command(Command::Leave));
+    assert_eq!(pushed(&rig.sent[0]).counters, rig.node.document().counters);
+}
