@@ -251,9 +251,9 @@ class Auditing(Caller):
         if lease.status != 200 or (tip := lease.json()["tip"]) is None:
             return
         tick = node.request("GET", f"/issuance/at?z={tip}")
-        # b78754c answers with the row itself.
+        # 0.1.0 answers with the row itself.
         row = tick.json().get("row", tick.json()) if tick.status == 200 else None
-        # 2d271c4 answers with its oldest row while that of the tip is being written.
+        # 0.1.1 answers with its oldest row while that of the tip is being written.
         if row is not None and row["window"] == tip:
             self.rows.setdefault(tip, []).append(row)
 

@@ -1,9 +1,9 @@
 """Records what a release stores and answers, for the tests that keep later versions compatible with it.
 
-    .ci/postgres python3 tests/live/record.py RELEASE --firedrilld FIREDRILLD --firedrill FIREDRILL
+    .ci/postgres python3 tests/live/record.py VERSION --firedrilld FIREDRILLD --firedrill FIREDRILL
 
-RELEASE is its commit; the binaries are built from it. This writes `src/daemon/tests/released/RELEASE` and
-`tests/released/RELEASE`, where the tests find them. It needs `pg_dump` and libfaketime.
+The binaries are built from the tag vVERSION, or from `--commit`. This writes `src/daemon/tests/released/VERSION` and
+`tests/released/VERSION`, where the tests find them. It needs `pg_dump` and libfaketime.
 
 A store is filled, and its node killed with a session open. The release then starts once more on that store, and its answers are
 recorded. The tests send the same requests to this version, on the same store.
@@ -77,6 +77,10 @@ def fill_archive(node: EarlierNode, binary: Path, out: Path) -> None:
     node.call("POST", f"{WORLD}/settle")
     node.stop()
     node.days_ago, before = DAYS_AGO, dict(node.settings)
+    # Since 0.1.2, days on which no node ran count only once the clock is confirmed. Earlier releases answer 404.
+    node.start(binary)
+    node.request("POST", "/netting/confirm-clock")
+    node.stop()
     node.settings |= {"netting.archive.after_days": "1", "netting.archive.folder": "archive"}
     node.start(binary)
     eventually(lambda: None if "archived" in node.log() else "nothing was archived")
@@ -281,7 +285,8 @@ def record_command(release: str, binary: Path, out: Path, scratch: Path) -> None
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("release", help="the commit, abbreviated as in docs/reference/compatibility.md")
+    parser.add_argument("release", help="its version, such as 0.1.2")
+    parser.add_argument("--commit", help="its sources; default: the tag of the version")
     parser.add_argument("--firedrilld", type=Path, help="record its stores and answers")
     parser.add_argument("--firedrill", type=Path, help="record its artifacts, reports and scenarios")
     args = parser.parse_args()
@@ -293,7 +298,7 @@ def main() -> int:
             parser.error(f"{out} exists, and what a release wrote does not change: remove it to record it again")
     with tempfile.TemporaryDirectory() as scratch:
         if args.firedrill is not None:
-            record_command(args.release, args.firedrill.resolve(), command, Path(scratch))
+            record_command(args.commit or f"v{args.release}", args.firedrill.resolve(), command, Path(scratch))
         if args.firedrilld is not None:
             binary = args.firedrilld.resolve()
             for store in ["sqlite", "postgres"]:

@@ -54,7 +54,7 @@ def configure(nodes: list[Node], old: Path, store: str, number: int) -> list[lis
     ledgers = [nodes] if store == "postgres" else [[node] for node in nodes]
     url = new_database("upgrade") if store == "postgres" else "sqlite:firedrill.db"
     credits = has_setting(old, "netting.credit.account")
-    # Issuance rows came to PostgreSQL together with credits: b78754c cannot issue there.
+    # Issuance rows came to PostgreSQL together with credits: 0.1.0 cannot issue there.
     issues = store == "sqlite" or credits
     for ledger in ledgers:
         for node in ledger:

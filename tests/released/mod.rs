@@ -36,7 +36,7 @@ fn released() -> PathBuf {
 
 fn releases() -> Vec<PathBuf> {
     let releases: Vec<_> = entries(&released()).into_iter().filter(|path| path.is_dir()).collect();
-    assert!(releases.len() >= 2, "releases are missing: {releases:?}");
+    assert!(releases.len() >= 3, "releases are missing: {releases:?}");
     releases
 }
 
@@ -128,7 +128,7 @@ fn the_artifacts_of_each_release_play_with_a_note_if_the_run_differs() {
 
 #[test]
 fn the_events_of_format_1_are_compared_by_their_nodes() {
-    let old = Artifact::load(&released().join("b78754c/artifacts/refutation.json")).expect("it opens");
+    let old = Artifact::load(&released().join("0.1.0/artifacts/refutation.json")).expect("it opens");
     let scenario = old.scenario().expect("it is valid");
     let options = old.options().expect("its guard exists");
     let today = Artifact::new(&scenario, &options, &drill::run(&scenario, &options).expect("it runs"));

@@ -24,7 +24,7 @@ use crate::support::{self, Daemon, eventually, firedrilld, scratch};
 const PROSE: [&str; 2] = ["error", "hint"];
 /// Fields of a release that a later one contradicted: release, route, field. docs/reference/compatibility.md has the upgrade step of each.
 const CONTRADICTED: [(&str, &str, &str); 2] =
-    [("b78754c", "/issuance/at", "amount"), ("b78754c", "/audit", "prefix_digest")];
+    [("0.1.0", "/issuance/at", "amount"), ("0.1.0", "/audit", "prefix_digest")];
 
 /// A request, and the release's response.
 #[derive(Debug, Deserialize)]
@@ -57,7 +57,7 @@ fn folders(parent: &Path) -> Vec<PathBuf> {
 
 fn releases() -> Vec<PathBuf> {
     let releases = folders(&Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released"));
-    assert!(releases.len() >= 2, "releases are missing: {releases:?}");
+    assert!(releases.len() >= 3, "releases are missing: {releases:?}");
     releases
 }
 
@@ -71,7 +71,7 @@ fn stores_with(file: &str) -> Vec<PathBuf> {
 
 /// A name for the scratch folder and the database of a store.
 fn label(test: &str, store: &Path) -> String {
-    format!("released_{test}_{}_{}", name(store.parent().unwrap()), name(store)).replace('-', "_")
+    format!("released_{test}_{}_{}", name(store.parent().unwrap()), name(store)).replace(['-', '.'], "_")
 }
 
 fn read_json<T: serde::de::DeserializeOwned>(file: &Path) -> T {
