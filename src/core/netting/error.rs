@@ -43,9 +43,11 @@ pub enum NettingError {
         /// Which movement.
         key: Key,
     },
-    /// A wallet can pay the movement once a session is settled that gives it the money. The key is free.
+    /// A wallet can pay the movement once a session is settled that gives it the money, or the movement follows an
+    /// undecided one in its batch. The key is free.
     #[error(
-        "a wallet can pay movement {0} once the session is settled that gives it the money: make the same call again"
+        "a wallet can pay movement {0} once the session is settled that gives it the money, or an earlier movement of \
+         its batch is undecided: make the same call again"
     )]
     Pending(Key),
     /// The session takes no movements any more.

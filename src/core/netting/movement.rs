@@ -46,10 +46,29 @@ impl Leg {
 }
 
 /// Balanced legs under a key. Its fields cannot be changed.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Eq, Serialize)]
 pub struct Movement {
     key: Key,
     legs: Arc<[Leg]>,
+    /// Set on the way from a caller's batch to the store, and never stored.
+    #[serde(skip)]
+    slot: Option<BatchSlot>,
+}
+
+/// A retry is the same movement, whether it comes alone or in another batch.
+impl PartialEq for Movement {
+    fn eq(&self, other: &Self) -> bool {
+        self.key == other.key && self.legs == other.legs
+    }
+}
+
+/// The position of a movement in a batch that a caller submitted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct BatchSlot {
+    pub(super) batch: u64,
+    pub(super) index: usize,
+    /// The number of movements in the batch.
+    pub(super) len: usize,
 }
 
 /// Why legs are not a valid movement.
@@ -142,7 +161,15 @@ impl Movement {
         if let Some((currency, sum)) = sums.into_iter().find(|(_, sum)| *sum != 0) {
             return Err(MovementError::Unbalanced { currency: currency.clone(), sum });
         }
-        Ok(Self { key, legs: legs.into() })
+        Ok(Self { key, legs: legs.into(), slot: None })
+    }
+
+    pub(super) const fn slot(&self) -> Option<BatchSlot> {
+        self.slot
+    }
+
+    pub(super) fn with_slot(&self, slot: Option<BatchSlot>) -> Self {
+        Self { slot, ..self.clone() }
     }
 
     /// Its name within its scope.

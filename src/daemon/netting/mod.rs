@@ -24,6 +24,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use axum::extract::rejection::PathRejection;
 use axum::extract::{Path, State};
@@ -257,14 +258,16 @@ struct Batch {
     results: Vec<Entry>,
 }
 
-/// Each movement stands for itself: one that is refused holds up no other.
+/// A movement that is refused for good holds up no other. One that stays undecided holds up all that follow it.
 async fn record_all(State(admin): State<Admin>, scope: Segment, asked: Asked) -> Answer<Batch> {
+    static NEXT_BATCH: AtomicU64 = AtomicU64::new(0);
+
     let (scope, movements) = at_the_door(&admin, Operation::Record, || {
         asked.no_parameters()?;
         Ok((read::scope(scope)?, asked.movements()?))
     })?;
     let keys: Vec<Key> = movements.iter().map(|movement| movement.key().clone()).collect();
-    let calls = movements.into_iter().map(|movement| Call::Record(scope.clone(), movement));
+    let calls = Call::batch(NEXT_BATCH.fetch_add(1, Ordering::Relaxed), &scope, &movements);
     let replies = admin.cluster.call_all(calls).await;
     // Then the whole list belongs elsewhere.
     if replies.iter().all(|reply| matches!(reply, Err(NettingError::Misrouted { .. })))

@@ -3,6 +3,7 @@
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
+use super::batch::Batches;
 use super::settling::Waiter;
 use super::{Asked, CallId, Netting, NettingEvent, NettingOutput, Reply, SESSION_FULL, WAITING_MAX, reply};
 use crate::io::Outbox;
@@ -37,9 +38,9 @@ struct Held {
 
 /// A movement and who waits for its reply.
 #[derive(Debug, Clone)]
-struct Recording {
-    call: CallId,
-    movement: Movement,
+pub(super) struct Recording {
+    pub(super) call: CallId,
+    pub(super) movement: Movement,
     tries: u8,
 }
 
@@ -60,6 +61,16 @@ impl Lane {
         }
     }
 
+    /// Fails every call that has not been sent to the store.
+    fn fail_waiting(&mut self, why: &NettingError, batches: &mut Batches, out: &mut Outbox<NettingOutput>) {
+        for recording in self.waiting.drain(..) {
+            batches.reply(&recording, Err(why.clone()), out);
+        }
+        for id in self.opening.drain(..) {
+            reply(id, Err(why.clone()), out);
+        }
+    }
+
     /// Whether somebody wants something of it.
     fn is_wanted(&self) -> bool {
         !self.waiting.is_empty() || !self.opening.is_empty()
@@ -75,14 +86,15 @@ impl Netting {
         movement: Movement,
         out: &mut Outbox<NettingOutput>,
     ) {
+        let recording = Recording { call: id, movement, tries: 0 };
         if let Err(why) = self.assert_owns(&scope) {
-            return reply(id, Err(why), out);
+            return self.batches.reply(&recording, Err(why), out);
         }
         let lane = self.lanes.entry(scope.clone()).or_default();
         if lane.pending() >= WAITING_MAX {
-            return reply(id, Err(NettingError::Busy(WAITING_MAX)), out);
+            return self.batches.reply(&recording, Err(NettingError::Busy(WAITING_MAX)), out);
         }
-        lane.waiting.push_back(Recording { call: id, movement, tries: 0 });
+        lane.waiting.push_back(recording);
         self.advance(now, scope, out);
     }
 
@@ -160,11 +172,17 @@ impl Netting {
             for id in lane.opening.drain(..) {
                 reply(id, Ok(Reply::Opened(session.clone())), out);
             }
-            if lane.waiting.is_empty() {
+            while lane.batch.len() < usize::from(self.config.batch_max)
+                && let Some(recording) = lane.waiting.pop_front()
+            {
+                match self.batches.obstacle(&recording.movement) {
+                    Some(why) => self.batches.reply(&recording, Err(why), out),
+                    None => lane.batch.push(recording),
+                }
+            }
+            if lane.batch.is_empty() {
                 return;
             }
-            let batch = lane.waiting.len().min(usize::from(self.config.batch_max));
-            lane.batch = lane.waiting.drain(..batch).collect();
             lane.busy = true;
             let movements = lane.batch.iter().map(|recording| recording.movement.clone()).collect();
             let request = Request::Accept { session: session.clone(), movements };
@@ -196,10 +214,7 @@ impl Netting {
             self.settling.add(session, None, Waiter::Nobody);
         }
         let Some(lane) = self.lanes.get_mut(scope) else { return };
-        let refused = lane.waiting.drain(..).map(|recording| recording.call).chain(lane.opening.drain(..));
-        for id in refused {
-            reply(id, Err(why.clone()), out);
-        }
+        lane.fail_waiting(why, &mut self.batches, out);
         if !lane.busy {
             self.lanes.remove(scope);
         }
@@ -236,11 +251,7 @@ impl Netting {
             }
         };
         let Some(lane) = self.lanes.get_mut(&scope) else { return };
-        let failed: Vec<CallId> =
-            lane.waiting.drain(..).map(|recording| recording.call).chain(lane.opening.drain(..)).collect();
-        for id in failed {
-            reply(id, Err(why.clone()), out);
-        }
+        lane.fail_waiting(&why, &mut self.batches, out);
         self.advance(now, scope, out);
     }
 
@@ -261,7 +272,7 @@ impl Netting {
             Ok(_) | Err(Unavailable) => {
                 let why = if answer.is_ok() { NettingError::Confused } else { NettingError::Unavailable };
                 for recording in batch {
-                    reply(recording.call, Err(why.clone()), out);
+                    self.batches.reply(&recording, Err(why.clone()), out);
                 }
                 return self.advance(now, scope, out);
             }
@@ -286,7 +297,7 @@ impl Netting {
                     continue;
                 }
             };
-            reply(recording.call, said, out);
+            self.batches.reply(&recording, said, out);
         }
         if !again.is_empty() {
             self.record_again(&scope, again, out);
@@ -304,7 +315,7 @@ impl Netting {
         for recording in again.into_iter().rev() {
             match &closed {
                 Some(session) if recording.tries > self.patience.tries => {
-                    reply(recording.call, Err(NettingError::Settled(session.clone())), out);
+                    self.batches.reply(&recording, Err(NettingError::Settled(session.clone())), out);
                 }
                 _ => lane.waiting.push_front(recording),
             }

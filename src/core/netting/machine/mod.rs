@@ -18,6 +18,7 @@
 //!
 //! Spec: docs/cluster/netting.md, Session; Settle; Orphans; List changes; What is issued.
 
+mod batch;
 mod credit;
 mod lane;
 mod settling;
@@ -30,6 +31,7 @@ use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
+use self::batch::Batches;
 pub use self::credit::CREDIT_PAUSE;
 use self::credit::Credit;
 use self::lane::Lane;
@@ -252,6 +254,7 @@ pub struct Netting {
     nonce: u64,
     opened: u64,
     lanes: BTreeMap<Scope, Lane>,
+    batches: Batches,
     /// When the sessions of lanes are due to end.
     due: BTreeSet<(Instant, Scope)>,
     settling: Settling,
@@ -274,6 +277,7 @@ impl Netting {
             nonce,
             opened: 0,
             lanes: BTreeMap::new(),
+            batches: Batches::default(),
             due: BTreeSet::new(),
             settling: Settling::default(),
             sweep: Sweep::new(config, now),

@@ -1,5 +1,6 @@
 //! One node and a store that answers when it is told to; in `world`, two nodes and everything that goes wrong.
 
+mod batch;
 mod world;
 
 use alloc::collections::BTreeMap;

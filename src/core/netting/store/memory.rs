@@ -233,10 +233,23 @@ impl LedgerState {
         if !self.sessions.contains_key(id) {
             return Answer::UnknownSession;
         }
-        Answer::Verdicts(movements.iter().map(|movement| self.accept_one(now, id, movement)).collect())
+
+        // A request mixes the movements of many callers. An undecided one holds up only the rest of its own batch.
+        let mut stalled = BTreeSet::new();
+        let mut verdicts = Vec::with_capacity(movements.len());
+        for movement in movements {
+            let batch = movement.slot().map(|slot| slot.batch);
+            let must_wait = batch.is_some_and(|batch| stalled.contains(&batch));
+            let verdict = self.accept_one(now, id, movement, must_wait);
+            if matches!(verdict, Verdict::Pending | Verdict::Altered(_)) {
+                stalled.extend(batch);
+            }
+            verdicts.push(verdict);
+        }
+        Answer::Verdicts(verdicts)
     }
 
-    fn accept_one(&mut self, now: WallTime, id: &SessionId, movement: &Movement) -> Verdict {
+    fn accept_one(&mut self, now: WallTime, id: &SessionId, movement: &Movement, must_wait: bool) -> Verdict {
         let Some(session) = self.sessions.get(id) else { return Verdict::Closed };
         let key = (session.scope.clone(), movement.key().clone());
         if let Some(known) = self.verdict_of(&key.0, &key.1, Some(movement)) {
@@ -244,6 +257,9 @@ impl LedgerState {
         }
         if session.phase != Phase::Open {
             return Verdict::Closed;
+        }
+        if must_wait {
+            return Verdict::Pending;
         }
         let positions = self.positions.get(id);
         let moved = movement.wallet_legs().map(|leg| {
@@ -267,7 +283,7 @@ impl LedgerState {
                 return Verdict::Pending;
             }
             let reason = Reason::InsufficientFunds;
-            self.keys.insert(key, Known::Rejected(movement.clone(), reason));
+            self.keys.insert(key, Known::Rejected(movement.with_slot(None), reason));
             return Verdict::Rejected(reason);
         }
         for ((account, currency), position, more) in moved {
@@ -280,8 +296,10 @@ impl LedgerState {
         let Some(session) = self.sessions.get_mut(id) else { return Verdict::Closed };
         let (seq, link) = (session.taken + 1, session.head.then(movement));
         (session.taken, session.head, session.stamp) = (seq, link, now);
-        self.entries
-            .insert((id.clone(), seq), Entry { seq, movement: movement.clone(), link, outcome: None });
+        self.entries.insert(
+            (id.clone(), seq),
+            Entry { seq, movement: movement.with_slot(None), link, outcome: None },
+        );
         self.keys.insert(key, Known::Accepted(id.clone(), seq));
         Verdict::Accepted { session: id.clone(), seq, outcome: None }
     }

@@ -1,4 +1,5 @@
-//! The contract of the store: requests and answers, each request one transaction and safe to repeat.
+//! The contract of the store: requests and answers, each request one transaction and safe to repeat. Only a
+//! reconcile may take several.
 //!
 //! A store may be slow, away, or lose the answer to something that it did. Nothing here says which of these happened:
 //! a caller without an answer asks again, and learns the result of the first attempt. So a request names everything
@@ -96,7 +97,8 @@ pub enum Verdict {
     Rejected(Reason),
     /// The balance of this wallet is not what was written. Nothing was kept.
     Altered(Account),
-    /// A wallet can pay it only once another session is settled that gives it the money. Nothing was kept.
+    /// A wallet can pay it only once another session is settled that gives it the money, or it follows an undecided
+    /// movement in its caller's batch. Nothing was kept.
     Pending,
     /// The key names another movement.
     Conflict,
