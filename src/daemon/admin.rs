@@ -7,6 +7,7 @@ use std::error::Error as _;
 use std::num::NonZeroU64;
 use std::sync::Arc;
 
+use axum::body::Bytes;
 use axum::extract::rejection::{PathRejection, QueryRejection};
 use axum::extract::{Path, Query, State};
 use axum::http::{Method, StatusCode, Uri, header};
@@ -106,12 +107,47 @@ async fn add_to_counter(
     State(admin): State<Admin>,
     name: Result<Path<String>, PathRejection>,
     add: Result<Query<Add>, QueryRejection>,
+    body: Bytes,
 ) -> Result<Json<CounterAnswer>, Problem> {
     let counter = counter(&admin, name)?;
     let hint = "the only parameter is by, a whole number from 1 to 18446744073709551615, such as ?by=5";
     let Query(add) = add.map_err(|why| Problem::of_query(&why, hint))?;
-    let value = counter.add(add.by.map_or(1, NonZeroU64::get))?;
+
+    let invalid = |error| Problem {
+        status: StatusCode::BAD_REQUEST,
+        error,
+        hint: r#"nothing was counted; give by once, as a whole number from 1 to 18446744073709551615, such as {"by":5}"#,
+    };
+    let in_body = amount_in(&body).map_err(|why| invalid(format!("the body is invalid: {why}")))?;
+    if let Some((query, body)) = add.by.zip(in_body).filter(|(query, body)| query != body) {
+        return Err(invalid(format!("by is {query} in the parameters, but {body} in the body")));
+    }
+
+    let value = counter.add(add.by.or(in_body).map_or(1, NonZeroU64::get))?;
     Ok(answer(&admin, &counter, value))
+}
+
+/// The `by` of a JSON object or a form, whatever the content type says.
+///
+/// Anything else in a body is ignored: releases up to 0.1.2 accept any body, such as the payload of a webhook.
+fn amount_in(body: &[u8]) -> Result<Option<NonZeroU64>, String> {
+    #[derive(Deserialize)]
+    struct Body {
+        by: Option<NonZeroU64>,
+    }
+
+    let text = String::from_utf8_lossy(body);
+    let text = text.trim_start_matches('\u{feff}').trim();
+    if text.starts_with('{') {
+        return serde_json::from_str::<Body>(text).map(|body| body.by).map_err(|why| why.to_string());
+    }
+
+    let mut amounts = text.split('&').filter_map(|field| field.strip_prefix("by="));
+    let Some(amount) = amounts.next() else { return Ok(None) };
+    if amounts.next().is_some() {
+        return Err("by occurs twice".to_owned());
+    }
+    amount.parse().map(Some).map_err(|why| format!("by: {why}"))
 }
 
 fn counter(admin: &Admin, name: Result<Path<String>, PathRejection>) -> Result<Counter, Problem> {

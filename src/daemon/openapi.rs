@@ -58,6 +58,24 @@ mod tests {
     }
 
     #[test]
+    fn every_response_allows_new_fields() {
+        let document = document();
+        for (method, path) in admin::routes().list {
+            let mut waiting = vec![document["paths"][path][method].get("responses").unwrap()];
+            while let Some(value) = waiting.pop() {
+                for keyword in ["additionalProperties", "unevaluatedProperties"] {
+                    assert_ne!(value[keyword], false, "{method} {path}: {value}");
+                }
+
+                waiting
+                    .extend(value["$ref"].as_str().and_then(|reference| document.pointer(&reference[1..])));
+                waiting.extend(value.as_object().into_iter().flat_map(|object| object.values()));
+                waiting.extend(value.as_array().into_iter().flatten());
+            }
+        }
+    }
+
+    #[test]
     fn it_is_of_this_version_and_every_reference_leads_somewhere() {
         let document = document();
         assert_eq!(document["info"]["version"], env!("CARGO_PKG_VERSION"));

@@ -15,11 +15,27 @@ struct Document {
     compiler: Compiler,
 }
 
+/// Forbids fields that a schema does not name. Clients must allow them, but this version has to document all that it sends.
+fn close(schema: &mut Value) {
+    if let Value::Array(items) = schema {
+        items.iter_mut().for_each(close);
+    }
+    let Value::Object(fields) = schema else { return };
+
+    // Each part of an `allOf` names only some of the fields.
+    fields.iter_mut().filter(|(key, _)| *key != "allOf").for_each(|(_, inner)| close(inner));
+    if fields.contains_key("properties") || fields.contains_key("allOf") {
+        fields.insert("unevaluatedProperties".to_owned(), false.into());
+    }
+}
+
 impl Document {
     fn of(node: &Daemon) -> Self {
         let told = node.get("/openapi.json").json();
         let mut compiler = Compiler::new();
-        compiler.add_resource("http://node/openapi.json", told.clone()).unwrap();
+        let mut closed = told.clone();
+        close(&mut closed);
+        compiler.add_resource("http://node/openapi.json", closed).unwrap();
         Self { told, schemas: Schemas::new(), compiler }
     }
 
