@@ -51,11 +51,14 @@ metadata:
 spec:
   serviceName: firedrill-peers
   replicas: 3
-  # After an outage of all pods, the first is not ready until another has sent it the rows that it lacks. Updates still
-  # replace one pod at a time, each once the one before is ready.
+  # After an outage of all pods, the first is not ready until another has sent it the rows that it lacks.
   podManagementPolicy: Parallel
+  # With Parallel, a RollingUpdate stops a pod even while one with a lower number is down, and it ignores the disruption
+  # budget. That would leave the fence without its majority, so run deploy/kubernetes/roll after each change.
   updateStrategy:
-    type: RollingUpdate
+    type: OnDelete
+    # Clears the defaults of an installation that had a RollingUpdate.
+    rollingUpdate: null
   selector:
     matchLabels:
       app.kubernetes.io/name: firedrilld

@@ -72,6 +72,15 @@ fn the_settings_of_the_stateful_set_are_valid_and_fit_the_image() {
     assert_eq!(behind(IMAGE, "USER ").next(), behind(STATEFUL_SET, "runAsUser: ").next());
 }
 
+#[test]
+fn only_evictions_replace_the_pods_of_the_stateful_set_and_their_budget_keeps_a_majority() {
+    let number = |key| behind(STATEFUL_SET, key).next().unwrap().parse::<u32>().unwrap();
+    assert!(2 * number("maxUnavailable: ") < number("replicas: "));
+
+    // A rolling update of parallel pods does not wait for those with a lower number.
+    assert_eq!(behind(STATEFUL_SET, "updateStrategy:\n    type: ").next(), Some("OnDelete"));
+}
+
 #[tokio::test]
 async fn the_pods_of_the_stateful_set_form_a_cluster_and_pass_their_probes_without_a_token() {
     let Some(url) = postgres("operate_pods").await else { return };

@@ -22,6 +22,19 @@ const CURRENT: &str = env!("CARGO_BIN_EXE_firedrilld");
 const LATER_MIGRATION: &str = "INSERT INTO _sqlx_migrations (version, description, success, checksum, execution_time) \
                                SELECT 9999, 'later', success, checksum, 0 FROM _sqlx_migrations WHERE version = 1";
 
+/// Stands in for `systemd-run`, with the properties that do not need root.
+const SYSTEMD_RUN: &str = r#"#!/bin/sh -e
+while [ "$1" != -- ]; do
+  case $1 in
+  --property=WorkingDirectory=*) mkdir -p "${1#*=*=}" && cd "${1#*=*=}" ;;
+  --property=EnvironmentFile=-*) while read -r line; do export "$line"; done <"${1#*=-}" ;;
+  esac
+  shift
+done
+shift
+exec "$@"
+"#;
+
 /// The sections for one kind of store.
 struct Sections {
     back_up: &'static str,
@@ -56,7 +69,14 @@ impl Machine {
         ] {
             fs::create_dir_all(machine.root.join(folder)).unwrap();
         }
-        for file in ["deploy/systemd/firedrill.toml", "deploy/systemd/firedrilld.service"] {
+        let systemd_run = machine.root.join("usr/local/bin/systemd-run");
+        fs::write(&systemd_run, SYSTEMD_RUN).unwrap();
+        fs::set_permissions(systemd_run, fs::Permissions::from_mode(0o755)).unwrap();
+        for file in [
+            "deploy/systemd/as-firedrill",
+            "deploy/systemd/firedrill.toml",
+            "deploy/systemd/firedrilld.service",
+        ] {
             let text =
                 fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(file)).unwrap();
             fs::write(machine.root.join("clone").join(file), machine.here(&text)).unwrap();
@@ -217,6 +237,12 @@ impl Machine {
         assert_eq!([self.pay("two", 20), self.pay("three", 3)], ["already", "posted"]);
         self.seals_above(self.seals_above(0));
         assert_eq!(self.node().get("/health/netting").status, 200);
+
+        // Only the environment file has the secret, and the URL of a PostgreSQL.
+        self.node.take().unwrap().stop();
+        let repair = self.here("firedrilld --config /etc/firedrill/firedrill.toml --repair");
+        self.shell(&repair, &self.root).unwrap_err();
+        self.shell(&format!("as-firedrill {repair}"), &self.root).unwrap();
     }
 }
 
@@ -277,4 +303,18 @@ fn every_shell_block_of_the_page_is_followed() {
     let others = blocks(PAGE).into_iter().filter(|block| !followed.contains(&block.heading));
     // It needs a cluster; `deploy.rs` compares it with the StatefulSet.
     assert_eq!(others.map(|block| block.heading).collect::<Vec<_>>(), ["Install on Kubernetes"]);
+}
+
+#[test]
+fn the_commands_of_the_page_run_with_the_settings_of_the_service() {
+    let unit = include_str!("../../../../deploy/systemd/firedrilld.service");
+    let wrapper = include_str!("../../../../deploy/systemd/as-firedrill");
+    for name in ["User=", "Group=", "UMask=", "WorkingDirectory=", "EnvironmentFile="] {
+        let setting = unit.lines().find(|line| line.starts_with(name)).unwrap();
+        assert!(wrapper.contains(&format!("--property={setting} ")), "as-firedrill lacks {setting}");
+    }
+
+    for command in blocks(PAGE).iter().flat_map(|block| commands(block.text)) {
+        assert!(!command.contains("--config") || command.starts_with("as-firedrill "), "{command}");
+    }
 }
