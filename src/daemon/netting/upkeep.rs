@@ -4,14 +4,15 @@
 
 use axum::extract::State;
 use firedrill_core::netting::error::NettingError;
-use firedrill_core::netting::machine::{Call, Reply};
+use firedrill_core::netting::store::{Answer as Answered, Request, Unavailable};
 use serde::Serialize;
-use tracing::warn;
+use tokio::sync::Mutex;
+use tracing::{info, warn};
 
-use super::meter::Operation;
+use super::meter::{ACCEPTED, Operation};
 use super::read::Asked;
 use super::refusal::Refusal;
-use super::{Answer, answered, at_the_door, confused, on};
+use super::{Answer, Netting, answered, at_the_door, confused, on};
 use crate::admin::{Admin, Json};
 
 #[derive(Debug, Serialize)]
@@ -21,18 +22,46 @@ pub(super) struct Reconciled {
     open: u64,
 }
 
+/// Goes to the store directly: a large ledger takes longer than the node waits for an answer. Each step has its own timeout.
 pub(super) async fn reconcile(State(admin): State<Admin>, asked: Asked) -> Answer<Reconciled> {
+    /// Callers that time out and retry must not use up the connections to the database.
+    static RUNNING: Mutex<()> = Mutex::const_new(());
+
     at_the_door(&admin, Operation::Reconcile, || asked.nothing_more())?;
-    match admin.cluster.call(Call::Reconcile).await {
-        Ok(Reply::Reconciled { accounts, adjusted, open }) => {
+    let netting = on(&admin)?.clone();
+    let mut stopping = admin.stopping.clone();
+    let running = RUNNING.lock().await;
+
+    // In a task, so that it finishes even if the caller hangs up.
+    let task = tokio::spawn(async move {
+        let result = tokio::select! {
+            biased;
+            result = reconcile_ledger(&netting) => result,
+            Ok(_) = stopping.wait_for(|stopping| *stopping) => Err(Refusal::of(&NettingError::Departed)),
+        };
+        drop(running);
+
+        netting.meter.called(Operation::Reconcile, result.as_ref().map_or_else(|why| why.code, |_| ACCEPTED));
+        result
+    });
+    task.await.unwrap_or_else(|_| Err(Refusal::of(&NettingError::Unavailable)))
+}
+
+async fn reconcile_ledger(netting: &Netting) -> Answer<Reconciled> {
+    match netting.ledger.handle(Request::Reconcile).await {
+        Ok(Answered::Reconciled { accounts, adjusted, open }) => {
+            info!(accounts, adjusted, open, "reconciled the ledger");
             Ok(Json(Reconciled { accounts, adjusted, open }))
         }
+        Ok(Answered::Altered(account)) => match netting.store.lacking(&account).await {
+            Ok(postings) => Err(Refusal::would_drop(&account, &postings)),
+            Err(why) => {
+                warn!(%why, "the netting store does not answer");
+                Err(Refusal::of(&NettingError::Unavailable))
+            }
+        },
         Ok(_) => Err(confused()),
-        Err(NettingError::Altered(account)) => {
-            let postings = answered(on(&admin)?.store.lacking(&account)).await?;
-            Err(Refusal::would_drop(&account, &postings))
-        }
-        Err(why) => Err(Refusal::of(&why)),
+        Err(Unavailable) => Err(Refusal::of(&NettingError::Unavailable)),
     }
 }
 

@@ -13,6 +13,7 @@ use firedrill_core::netting::store::{Line, Reason};
 use firedrill_core::time::WallTime;
 use serde::{Deserialize, Serialize};
 
+use super::clock::SET_BACK_MS;
 use super::rows::{LINES, MOVEMENTS, POSTINGS, SESSIONS, line_of, take_movement, take_posting, take_session};
 use super::settled::Settled;
 use super::tables::Job;
@@ -82,6 +83,11 @@ pub(super) struct Old {
 
 impl Job for Old {
     type Output = Vec<(Record, i64)>;
+
+    /// Another node may remove a session while this one reads its parts.
+    fn needs_snapshot(&self) -> bool {
+        true
+    }
 
     fn only_reads(&self) -> bool {
         true
@@ -154,7 +160,11 @@ async fn old<S: Sql>(db: &mut Db<'_, S>, before_ms: i64) -> Done<Vec<(Record, i6
             }
         }
     }
-    let alone = format!("WHERE {ALONE} AND at_ms < $1 ORDER BY at_ms LIMIT {OTHERS_MAX}");
+    // A line can be later than its posting. Left alone in a time that is not archived, it would mean that the posting was removed.
+    let alone = format!(
+        "WHERE {ALONE} AND at_ms < $1 AND COALESCE((SELECT MAX(at_ms) FROM lines WHERE posting = postings.id), 0) < $1 \
+         ORDER BY at_ms LIMIT {OTHERS_MAX}"
+    );
     for (row, _) in sound(db, &POSTINGS, &alone, before_ms).await? {
         let (mut memory, at_ms) = (LedgerState::default(), at_ms(&row)?);
         take_posting(&mut memory, &row)?;
@@ -189,7 +199,9 @@ async fn sound<S: Sql>(
 /// Removes records from before a time, and the lines of statements from before it, except for the last of each.
 async fn forget<S: Sql>(db: &mut Db<'_, S>, records: &[Record], before_ms: i64) -> Done<()> {
     let until_ms = archived_until(db).await?.unwrap_or(i64::MIN).max(before_ms);
-    db.put(&ARCHIVED, vec![vec![Value::Int(1), until_ms.into()]], "").await?;
+    // Another node may have archived up to a later time since that was read.
+    let is_later = "WHERE archived.until_ms < excluded.until_ms";
+    db.put(&ARCHIVED, vec![vec![Value::Int(1), until_ms.into()]], is_later).await?;
     for record in records {
         match record {
             Record::Session(settled) => {
@@ -231,4 +243,14 @@ async fn forget<S: Sql>(db: &mut Db<'_, S>, records: &[Record], before_ms: i64) 
 pub(super) async fn archived_until<S: Sql>(db: &mut Db<'_, S>) -> Done<Option<i64>> {
     let rows = db.find(&ARCHIVED, "", Vec::new()).await?;
     rows.first().map(|row| Columns::of(row.get(1..)).int("archived.until_ms")).transpose()
+}
+
+/// The SQL condition under which a row of `lines` belongs to a row of `postings`.
+///
+/// The name alone does not say so: the last line of a statement outlives its posting, whose key may then be used again.
+pub(super) fn is_own_line() -> String {
+    format!(
+        "lines.posting = postings.id AND (lines.at_ms > COALESCE((SELECT until_ms FROM archived), -1) \
+         OR lines.at_ms + {SET_BACK_MS} >= postings.at_ms)"
+    )
 }

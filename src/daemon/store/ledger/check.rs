@@ -13,9 +13,9 @@ use firedrill_core::netting::store::memory::LedgerState;
 use firedrill_core::netting::store::{Line, Request, first_broken};
 
 use super::TABLES;
-use super::archive::archived_until;
+use super::archive::{archived_until, is_own_line};
 use super::clock::SET_BACK_MS;
-use super::load::{load_entries, load_postings};
+use super::load::{load_entries, load_postings, reserved_by_positions, take_accounts};
 use super::rows::{
     ACCOUNTS, LINES, POSITIONS, POSTINGS, RESULTS, SESSIONS, line_of, place_of, take_position, take_posting,
     take_session,
@@ -113,23 +113,22 @@ async fn sessions<S: Sql>(db: &mut Db<'_, S>, rows: &[Vec<Value>]) -> Done<Vec<S
 
 /// An account has what the last line of its statement says, and has reserved what sessions need of it.
 async fn accounts<S: Sql>(db: &mut Db<'_, S>, rows: &[Vec<Value>]) -> Done<Vec<String>> {
+    let mut memory = LedgerState::default();
+    let sound: Vec<_> = rows.iter().map(|row| (row.clone(), true)).collect();
+    take_accounts(db, &mut memory, &sound).await?;
+    let reserved = reserved_by_positions(db, &memory).await?;
+
     let mut wrong = Vec::new();
     for row in rows {
-        let mut columns = Columns::of(row.get(2..));
-        let (minor, reserved) = (columns.int("accounts.minor")?, columns.int("accounts.reserved")?);
-        let count = columns.count("accounts.lines")?;
-        let (which, place) = ("WHERE account = $1 AND currency = $2", || row[..2].to_vec());
-        let last = db.find(&LINES, &format!("{which} ORDER BY number DESC LIMIT 1"), place()).await?;
-        let last = last.first().map(|row| line_of(row)).transpose()?;
-        if last.map_or((0, 0), |line| (line.number, line.balance)) != (count, minor) {
-            wrong.push(format!("{}, or its last lines", ACCOUNTS.name_of(row)));
+        let place = place_of(row)?;
+        if memory.altered.contains(&place) {
+            // A last line with a wrong checksum is named with its own table, and says nothing about the account.
+            let last = "WHERE account = $1 AND currency = $2 ORDER BY number DESC LIMIT 1";
+            if db.find_each(&LINES, last, row[..2].to_vec()).await?.iter().all(|(_, is_true)| *is_true) {
+                wrong.push(format!("{}, or its last lines", ACCOUNTS.name_of(row)));
+            }
         }
-        let mut memory = LedgerState::default();
-        for row in db.find_each(&POSITIONS, which, place()).await? {
-            take_position(&mut memory, &row)?;
-        }
-        let positions = memory.positions.values().flat_map(|positions| positions.values());
-        if positions.map(|position| position.reserved()).sum::<i64>() != reserved {
+        if memory.balances[&place.0][&place.1].reserved != reserved.get(&place).copied().unwrap_or(0) {
             wrong.push(format!("what {} has reserved", ACCOUNTS.name_of(row)));
         }
     }
@@ -138,6 +137,11 @@ async fn accounts<S: Sql>(db: &mut Db<'_, S>, rows: &[Vec<Value>]) -> Done<Vec<S
 
 /// Each line continues the one before, belongs to an account, and is a leg of its posting.
 async fn lines<S: Sql>(db: &mut Db<'_, S>, last: Option<&[Value]>, rows: &[Vec<Value>]) -> Done<Vec<String>> {
+    // The page before was read in another transaction. Its last line may have been archived or dated back since.
+    let key = last.iter().map(|row| row[..LINES.keys].to_vec()).collect();
+    let last = db.find_among(&LINES, "account, currency, number", key, "").await?;
+    let last = last.first().map(|(row, _)| row.as_slice());
+
     // The clock of the store may have been set back a little since.
     let archived = archived_until(db).await?.map_or(i64::MIN, |until| until.saturating_add(SET_BACK_MS));
     let mut memory = LedgerState::default();
@@ -168,13 +172,14 @@ async fn lines<S: Sql>(db: &mut Db<'_, S>, last: Option<&[Value]>, rows: &[Vec<V
         }
         last_read = Some((row, line));
     }
-    let owners = rows.iter().map(|row| place_of(row)).collect::<Done<BTreeSet<_>>>()?;
-    for (account, currency) in owners {
-        let which = "WHERE account = $1 AND currency = $2";
-        let names = vec![account.as_str().into(), currency.as_str().into()];
-        if db.find_each(&ACCOUNTS, which, names).await?.is_empty() {
-            wrong.push(format!("the row of accounts with account {account}, currency {currency}"));
-        }
+
+    let mut missing = rows.iter().map(|row| place_of(row)).collect::<Done<BTreeSet<_>>>()?;
+    let keys = rows.iter().map(|row| row[..2].to_vec()).collect();
+    for row in db.select_among("account, currency", "accounts", "account, currency", keys, "").await? {
+        missing.remove(&place_of(&row)?);
+    }
+    for (account, currency) in missing {
+        wrong.push(format!("the row of accounts with account {account}, currency {currency}"));
     }
     Ok(wrong)
 }
@@ -196,11 +201,16 @@ async fn postings<S: Sql>(db: &mut Db<'_, S>, rows: &[Vec<Value>]) -> Done<Vec<S
     let mut memory = LedgerState::default();
     rows.iter().try_for_each(|row| take_posting(&mut memory, row))?;
     let names = memory.postings.keys().map(|name| vec![name.as_str().into()]).collect();
-    let mut found = BTreeMap::<String, usize>::new();
-    for row in db.select_among("posting", "lines", "posting", names, "").await? {
-        *found.entry(Columns::of(Some(&row)).text("lines.posting")?).or_default() += 1;
+    let counts = format!(
+        "(SELECT id, (SELECT COUNT(*) FROM lines WHERE {}) AS listed FROM postings) AS counts",
+        is_own_line()
+    );
+    let mut found = BTreeMap::new();
+    for row in db.select_among("id, listed", &counts, "id", names, "").await? {
+        let mut columns = Columns::of(Some(&row));
+        found.insert(columns.text("postings.id")?, columns.count("the number of lines")?);
     }
-    let lacks = |(name, legs): &(String, Vec<Leg>)| found.get(name) != Some(&legs.len());
+    let lacks = |(name, legs): &(String, Vec<Leg>)| found.get(name) != Some(&(legs.len() as u64));
     let mut lacking: BTreeMap<String, Vec<Leg>> = memory.postings.into_iter().filter(lacks).collect();
     if let Some(until_ms) = archived_until(db).await? {
         // Their lines may have left the database. One without a time never had any.

@@ -17,7 +17,8 @@ use super::rows::{
     ACCOUNTS, LINES, MOVEMENTS, POSITIONS, POSTINGS, SESSIONS, line_of, place_of, take_account,
     take_movement, take_position, take_posting, take_session,
 };
-use crate::store::columns::{Columns, Done, Failure};
+use super::unlisted::Place;
+use crate::store::columns::{Columns, Done, Failure, untrue};
 use crate::store::sql::{Sql, Value};
 use crate::store::table::Db;
 
@@ -42,9 +43,17 @@ pub(super) async fn load<S: Sql>(
             let keys: BTreeSet<&Key> = movements.iter().map(Movement::key).collect();
             load_keys(db, memory, &scope, &keys).await?;
             load_wallets(db, memory, movements).await?;
-            load_positions(db, memory, None, movements.iter().flat_map(Movement::wallet_legs)).await?;
-            // A wallet without an account could not be locked: it may have been given money since.
-            load_wallets(db, memory, movements).await?;
+            loop {
+                load_positions(db, memory, None, movements.iter().flat_map(Movement::wallet_legs)).await?;
+
+                // A wallet without an account could not be locked. If it has one by now, its positions may be out of date.
+                let locked = memory.statements.len();
+                load_wallets(db, memory, movements).await?;
+                if memory.statements.len() == locked {
+                    break;
+                }
+                memory.positions.clear();
+            }
         }
         Request::Close { session, .. } => load_session(db, memory, session).await?,
         Request::Journal { session } => {
@@ -104,27 +113,31 @@ pub(super) async fn load<S: Sql>(
             load_balances(db, memory, names.collect()).await?;
         }
         Request::Transfer(movement) => {
+            // The locks come first, so that a retry waits for an attempt that is under way, and then sees its posting.
+            load_accounts(db, memory, movement.legs()).await?;
             let names = [transfer_id(movement.key())];
             load_postings(db, memory, &names).await?;
             check_new(db, memory, &names).await?;
-            load_accounts(db, memory, movement.legs()).await?;
         }
         Request::Credit { account, currency, .. } => {
             let owing = Account::issuance();
             load_balances(db, memory, BTreeSet::from([(account, currency), (&owing, currency)])).await?;
         }
-        Request::Reconcile => load_unsettled(db, memory).await?,
-        Request::Balances(accounts) => load_accounts_named(db, memory, Some(accounts)).await?,
+        Request::Balances(accounts) => load_accounts_named(db, memory, accounts).await?,
         Request::Statement { account, currency, until_ms, before, limit } => {
             load_statement(db, memory, (account, currency), (*until_ms, *before), *limit).await?;
         }
         Request::Result { scope, key } => load_keys(db, memory, scope, &BTreeSet::from([key])).await?,
-        Request::ListUnsettled { .. } | Request::Settled { .. } => {}
+        Request::ListUnsettled { .. } | Request::Settled { .. } | Request::Reconcile => {}
     }
     Ok(())
 }
 
-async fn load_session<S: Sql>(db: &mut Db<'_, S>, memory: &mut LedgerState, id: &SessionId) -> Done<()> {
+pub(super) async fn load_session<S: Sql>(
+    db: &mut Db<'_, S>,
+    memory: &mut LedgerState,
+    id: &SessionId,
+) -> Done<()> {
     load_sessions(db, memory, &format!("WHERE id = $1{}", S::LOCK), vec![id.as_str().into()]).await
 }
 
@@ -143,8 +156,8 @@ async fn load_keys<S: Sql>(
     scope: &Scope,
     keys: &BTreeSet<&Key>,
 ) -> Done<()> {
-    let names = keys.iter().map(|key| vec![scope.as_str().into(), key.as_str().into()]).collect();
-    let rows = db.find_among(&MOVEMENTS, "scope, key", names, "").await?;
+    let keys = || keys.iter().map(|key| vec![scope.as_str().into(), key.as_str().into()]).collect();
+    let rows = db.find_among(&MOVEMENTS, "scope, key", keys(), "").await?;
     rows.iter().try_for_each(|row| take_movement(memory, row))?;
     // What became of them also depends on how far their sessions have come.
     let sessions = memory.keys.values().filter_map(|known| match known {
@@ -159,6 +172,11 @@ async fn load_keys<S: Sql>(
     for row in db.find_among(&SESSIONS, "id", names, "").await? {
         take_session(memory, &SESSIONS.sound(row)?)?;
     }
+
+    // These sessions are not locked. A movement that was rejected since the first read would pass for posted with its session.
+    memory.keys.clear();
+    memory.entries.clear();
+    let rows = db.find_among(&MOVEMENTS, "scope, key", keys(), "").await?;
     rows.iter().try_for_each(|row| take_movement(memory, row))
 }
 
@@ -178,24 +196,8 @@ pub(super) async fn load_entries<S: Sql>(
     rows.iter().try_for_each(|row| take_movement(memory, row))
 }
 
-/// Every unsettled session with all that belongs to it, and every account; an altered one with the end of its statement.
-async fn load_unsettled<S: Sql>(db: &mut Db<'_, S>, memory: &mut LedgerState) -> Done<()> {
-    const ENTRIES: &str = "WHERE session IN (SELECT id FROM sessions WHERE phase <> 'settled')";
-    db.sql.lock("sessions, accounts").await?;
-    load_sessions(db, memory, "WHERE phase <> 'settled'", Vec::new()).await?;
-    let rows = db.find_each(&MOVEMENTS, ENTRIES, Vec::new()).await?;
-    rows.iter().try_for_each(|row| take_movement(memory, row))?;
-    for row in db.find_each(&POSITIONS, "", Vec::new()).await? {
-        take_position(memory, &row)?;
-    }
-    // What was posted of sessions that are being settled says what is still reserved.
-    let settling = memory.sessions.iter().filter(|(_, session)| session.phase != Phase::Open);
-    let settling: Vec<SessionId> = settling.map(|(id, _)| id.clone()).collect();
-    for id in settling {
-        let names = memory.postings_of(&id);
-        load_postings(db, memory, &names).await?;
-    }
-    load_accounts_named(db, memory, None).await?;
+/// Reads the last line of the statement of every altered account.
+pub(super) async fn load_last_lines<S: Sql>(db: &mut Db<'_, S>, memory: &mut LedgerState) -> Done<()> {
     for (account, currency) in memory.altered.clone() {
         let which = "WHERE account = $1 AND currency = $2 ORDER BY number DESC LIMIT 1";
         let names = vec![account.as_str().into(), currency.as_str().into()];
@@ -250,7 +252,10 @@ pub(super) async fn load_postings<S: Sql>(
 /// Makes sure that a posting that is not there never was: its lines would still say so, unless it is old enough to have left the
 /// database.
 async fn check_new<S: Sql>(db: &mut Db<'_, S>, memory: &LedgerState, names: &[String]) -> Done<()> {
-    const LINES: &str = "SELECT posting FROM lines WHERE posting = $1 AND at_ms > COALESCE((SELECT until_ms FROM archived), -1) LIMIT 1";
+    // One statement sees one moment. A posting that was committed since the caller looked is no finding: this transaction then
+    // violates its primary key, and starts again.
+    const LINES: &str = "SELECT posting FROM lines WHERE posting = $1 AND at_ms > COALESCE((SELECT until_ms FROM archived), -1) \
+                         AND NOT EXISTS (SELECT 1 FROM postings WHERE id = $1) LIMIT 1";
     for name in names {
         let is_known = memory.postings.contains_key(name) || memory.refused.contains_key(name);
         if !is_known && !db.fetch(LINES, vec![name.as_str().into()]).await?.is_empty() {
@@ -282,6 +287,27 @@ async fn load_positions<S: Sql>(
     found.iter().try_for_each(|row| take_position(memory, row))
 }
 
+/// What all sessions reserve of the accounts in `memory`.
+pub(super) async fn reserved_by_positions<S: Sql>(
+    db: &mut Db<'_, S>,
+    memory: &LedgerState,
+) -> Done<BTreeMap<Place, i64>> {
+    let accounts = memory.balances.keys().map(|account| vec![account.as_str().into()]).collect();
+    let mut found = LedgerState::default();
+    for row in db.find_among(&POSITIONS, "account", accounts, "").await? {
+        take_position(&mut found, &(POSITIONS.sound(row)?, true))?;
+    }
+
+    let mut sums = BTreeMap::<Place, i64>::new();
+    for (place, position) in found.positions.into_values().flatten() {
+        let sum = sums.entry(place).or_default();
+        *sum = sum
+            .checked_add(position.reserved())
+            .ok_or_else(|| untrue("positions", &"reserve more than an amount holds"))?;
+    }
+    Ok(sums)
+}
+
 /// Reads the wallets that movements take from, unless it has.
 async fn load_wallets<S: Sql>(
     db: &mut Db<'_, S>,
@@ -302,7 +328,7 @@ async fn load_accounts<S: Sql>(db: &mut Db<'_, S>, memory: &mut LedgerState, leg
 }
 
 /// Locks accounts, in the order of their names, and reads what they have.
-async fn load_balances<S: Sql>(
+pub(super) async fn load_balances<S: Sql>(
     db: &mut Db<'_, S>,
     memory: &mut LedgerState,
     accounts: BTreeSet<(&Account, &Currency)>,
@@ -318,7 +344,7 @@ async fn load_balances<S: Sql>(
 
 /// Takes in what accounts have. One that has not what the last line of its statement says is altered: its row may come from a
 /// backup.
-async fn take_accounts<S: Sql>(
+pub(super) async fn take_accounts<S: Sql>(
     db: &mut Db<'_, S>,
     memory: &mut LedgerState,
     rows: &[(Vec<Value>, bool)],
@@ -351,15 +377,14 @@ async fn take_accounts<S: Sql>(
 async fn load_accounts_named<S: Sql>(
     db: &mut Db<'_, S>,
     memory: &mut LedgerState,
-    accounts: Option<&Accounts>,
+    accounts: &Accounts,
 ) -> Done<()> {
     let rows = match accounts {
-        None => db.find_each(&ACCOUNTS, "", Vec::new()).await?,
-        Some(Accounts::Named(named)) => {
+        Accounts::Named(named) => {
             let names = named.iter().map(|account| vec![account.as_str().into()]).collect();
             db.find_among(&ACCOUNTS, "account", names, "").await?
         }
-        Some(Accounts::After(last)) => {
+        Accounts::After(last) => {
             // An account has one row per currency, and is always read completely.
             let next = format!(
                 "SELECT DISTINCT account FROM accounts WHERE account > $1 ORDER BY account LIMIT {ACCOUNTS_MAX}"

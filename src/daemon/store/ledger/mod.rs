@@ -21,6 +21,7 @@ mod history;
 mod load;
 mod note;
 mod position;
+mod reconcile;
 mod redate;
 mod repair;
 mod rows;
@@ -62,11 +63,11 @@ pub(super) use self::history::Copy;
 use self::history::{COPY, FORKS, Follow};
 pub(crate) use self::history::{History, Mark};
 use self::position::Position;
-pub(super) use self::repair::{Repaired, reconcile, repair};
+pub(super) use self::reconcile::reconcile;
+pub(super) use self::repair::{Repaired, repair};
 use self::rows::{ACCOUNTS, LINES, MOVEMENTS, POSITIONS, POSTINGS, RESULTS, SESSIONS};
 use self::settings::{Keep, SETTINGS};
 use self::tables::{Begin, Handle, Job};
-use self::unlisted::Lacking;
 use super::columns::{Done, Failure};
 use super::postgres::{self, Pool};
 use super::seals::Seals;
@@ -230,6 +231,9 @@ impl Ledger {
     /// # Errors
     /// [`LedgerError`]: nobody knows whether it was carried out.
     pub async fn handle(&self, now: WallTime, request: &Request) -> Result<Answer, LedgerError> {
+        if *request == Request::Reconcile {
+            return self.reconcile().await;
+        }
         let (answer, number) =
             self.carry_out(&Handle { now, request, copy: &self.copy, frozen: &self.frozen }).await?;
         if let Some(number) = number {
@@ -286,11 +290,6 @@ impl Ledger {
         currency: &Currency,
     ) -> Result<Option<Line>, LedgerError> {
         self.carry_out(&FirstLine(account, currency)).await
-    }
-
-    /// The postings because of which a reconcile stopped at this account.
-    pub(crate) async fn lacking(&self, account: &Account) -> Result<Vec<String>, LedgerError> {
-        self.carry_out(&Lacking(account)).await
     }
 
     /// What is older than this, with the time that it is older than; a part of it if there is much. Nothing in memory.

@@ -7,16 +7,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use firedrill_core::netting::store::memory::{LedgerState, Statement};
-use firedrill_core::netting::store::{Balance, Line, Request};
-use firedrill_core::time::WallTime;
+use firedrill_core::netting::store::memory::Statement;
+use firedrill_core::netting::store::{Balance, Line};
 
 use super::archive::archived_until;
 use super::clock::{self, Timing, Witness};
 use super::history::Copy;
-use super::load::{load, stated_lines};
+use super::load::stated_lines;
+use super::reconcile::reconcile;
 use super::rows::{ACCOUNTS, LINES, MOVEMENTS, POSTINGS, SESSIONS, account_row, line_of, line_row};
-use super::save::save;
 use super::unlisted::{self, Place, UNTIMED, Unlisted};
 use crate::store::adopt::seal;
 use crate::store::columns::{Columns, Done, Failure};
@@ -40,8 +39,14 @@ pub(in crate::store) async fn repair<S: Sql>(db: &mut Db<'_, S>, copy: &Copy) ->
                               AND NOT EXISTS (SELECT 1 FROM results WHERE session = sessions.id) ORDER BY stamp_ms, id";
     let now_ms = clock::now(db, &Witness::default(), Timing::Begins).await?;
     let mut legs = BTreeMap::<Place, Vec<Unlisted>>::new();
-    let timed = unlisted::timed(db, None).await?.into_iter().filter(|one| one.is_true);
-    for one in unlisted::untimed(db).await?.into_iter().chain(timed) {
+    let mut found = unlisted::untimed(db).await?;
+    let mut next = Some(String::new());
+    while let Some(after) = next {
+        let page = unlisted::timed(db, &after).await?;
+        found.extend(page.unlisted.into_iter().filter(|one| one.is_true));
+        next = page.next;
+    }
+    for one in found {
         legs.entry(one.place()).or_default().push(one);
     }
     let mut repaired = Repaired { rows: seal(db, &[&SESSIONS, &MOVEMENTS]).await?, ..Repaired::default() };
@@ -131,19 +136,4 @@ async fn date<S: Sql>(db: &mut Db<'_, S>, table: &Table, which: &str, now_ms: i6
         db.update(table, row).await?;
     }
     Ok(())
-}
-
-/// Rebuilds what is reserved, and altered balances, unless that would drop a posting.
-pub(in crate::store) async fn reconcile<S: Sql>(db: &mut Db<'_, S>) -> Done<()> {
-    if !unlisted::untimed(db).await?.is_empty() {
-        return Ok(());
-    }
-    let mut memory = LedgerState::default();
-    load(db, &mut memory, &Request::Reconcile).await?;
-    if unlisted::dropped(db, &memory).await?.is_some() {
-        return Ok(());
-    }
-    let (before, now_ms) = (memory.clone(), clock::wall(db).await?);
-    memory.handle(WallTime::from_unix_ms(now_ms), &Request::Reconcile);
-    save(db, now_ms, &before, &memory).await
 }

@@ -69,7 +69,11 @@ async fn save_movements<S: Sql>(
     Ok(())
 }
 
-async fn save_positions<S: Sql>(db: &mut Db<'_, S>, before: &LedgerState, after: &LedgerState) -> Done<()> {
+pub(super) async fn save_positions<S: Sql>(
+    db: &mut Db<'_, S>,
+    before: &LedgerState,
+    after: &LedgerState,
+) -> Done<()> {
     for session in before.positions.keys().filter(|session| !after.positions.contains_key(*session)) {
         db.execute("DELETE FROM positions WHERE session = $1", vec![session.as_str().into()]).await?;
     }
@@ -83,7 +87,11 @@ async fn save_positions<S: Sql>(db: &mut Db<'_, S>, before: &LedgerState, after:
     db.put(&POSITIONS, rows.collect(), "").await
 }
 
-async fn save_accounts<S: Sql>(db: &mut Db<'_, S>, before: &LedgerState, after: &LedgerState) -> Done<()> {
+pub(super) async fn save_accounts<S: Sql>(
+    db: &mut Db<'_, S>,
+    before: &LedgerState,
+    after: &LedgerState,
+) -> Done<()> {
     let (mut changed, mut created, mut lines) = (Vec::new(), Vec::new(), Vec::new());
     for (account, balances) in &after.balances {
         for (currency, now) in balances {

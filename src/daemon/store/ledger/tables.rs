@@ -89,15 +89,8 @@ impl Job for Handle<'_> {
         if let Request::Settled { after } = request {
             return Ok((settled(db, *after).await?, None));
         }
-        let reconciles = *request == Request::Reconcile;
-        if reconciles && let Some(first) = unlisted::untimed(db).await?.into_iter().next() {
-            return Ok((Answer::Altered(first.leg.account), None));
-        }
         let mut memory = LedgerState::default();
         load(db, &mut memory, request).await?;
-        if reconciles && let Some(account) = unlisted::dropped(db, &memory).await? {
-            return Ok((Answer::Altered(account), None));
-        }
         if matches!(request, Request::Result { .. }) && has_altered_movement(&memory) {
             // The key names something else than what was recorded, so nothing is known of that.
             return Ok((Answer::Verdicts(vec![Verdict::Conflict]), None));

@@ -12,17 +12,18 @@ use firedrill_core::netting::names::{Account, Currency};
 use firedrill_core::netting::store::memory::LedgerState;
 use firedrill_core::time::WallTime;
 
-use super::archive::archived_until;
+use super::archive::{archived_until, is_own_line};
 use super::rows::{POSTINGS, place_of, take_posting};
 use super::tables::Job;
-use crate::store::columns::{Done, Failure};
+use super::{Ledger, LedgerError};
+use crate::store::columns::{Columns, Done, Failure};
 use crate::store::sql::{Sql, Value};
 use crate::store::table::Db;
 
 /// Selects postings without a time, as their index has them.
 pub(super) const UNTIMED: &str = "WHERE at_ms = 0";
-/// Up to so many accounts, their postings are picked by their text before any lines are counted.
-const PICKED_MAX: usize = 8;
+/// Most postings of one page. A chunk can have hundreds of legs.
+const PAGE_MAX: usize = 256;
 
 /// An account in one currency.
 pub(super) type Place = (Account, Currency);
@@ -49,24 +50,31 @@ pub(super) async fn untimed<S: Sql>(db: &mut Db<'_, S>) -> Done<Vec<Unlisted>> {
     among(db, UNTIMED, Vec::new()).await
 }
 
-/// Those of the other postings, as far as their lines cannot have left the database: on these accounts, or on all. It reads every
-/// posting.
-pub(super) async fn timed<S: Sql>(db: &mut Db<'_, S>, on: Option<&BTreeSet<Place>>) -> Done<Vec<Unlisted>> {
+/// The legs without a line in one page of postings.
+#[derive(Debug, Default)]
+pub(super) struct Page {
+    pub(super) unlisted: Vec<Unlisted>,
+    /// The posting after which the next page begins; `None` at the end.
+    pub(super) next: Option<String>,
+}
+
+/// Those of the other postings, as far as their lines cannot have left the database. The first page begins after `""`.
+pub(super) async fn timed<S: Sql>(db: &mut Db<'_, S>, after: &str) -> Done<Page> {
     // Quotes within a name are escaped, so this occurs once in each leg.
     const LEGS: &str = "(length(legs) - length(replace(legs, '\"minor\":', ''))) / 8";
-    let mut values = vec![archived_until(db).await?.unwrap_or(0).into()];
-    let mut picked = vec!["1 = 1".to_owned()];
-    if let Some(places) = on.filter(|places| (1..=PICKED_MAX).contains(&places.len())) {
-        values.extend(places.iter().map(|(account, _)| Value::from(serde_json::json!(account).to_string())));
-        picked = (2..=values.len()).map(|place| format!("replace(legs, ${place}, '') <> legs")).collect();
-    }
-    let which = format!(
-        "WHERE refused = 0 AND at_ms > $1 AND ({}) AND (SELECT COUNT(*) FROM lines WHERE posting = postings.id) < {LEGS}",
-        picked.join(" OR ")
+
+    let last = format!(
+        "SELECT MAX(id) FROM (SELECT id FROM postings WHERE id > $1 ORDER BY id LIMIT {PAGE_MAX}) AS page"
     );
-    let mut found = among(db, &which, values).await?;
-    found.retain(|one| on.is_none_or(|places| places.contains(&one.place())));
-    Ok(found)
+    let last = db.fetch(&last, vec![after.into()]).await?;
+    let Some(last) = Columns::of(last.first()).maybe_text("postings.id")? else { return Ok(Page::default()) };
+
+    let which = format!(
+        "WHERE id > $1 AND id <= $2 AND refused = 0 AND at_ms > $3 AND (SELECT COUNT(*) FROM lines WHERE {}) < {LEGS}",
+        is_own_line()
+    );
+    let values = vec![after.into(), last.as_str().into(), archived_until(db).await?.unwrap_or(0).into()];
+    Ok(Page { unlisted: among(db, &which, values).await?, next: Some(last) })
 }
 
 async fn among<S: Sql>(db: &mut Db<'_, S>, which: &str, values: Vec<Value>) -> Done<Vec<Unlisted>> {
@@ -86,26 +94,14 @@ async fn among<S: Sql>(db: &mut Db<'_, S>, which: &str, values: Vec<Value>) -> D
     let names: BTreeSet<&str> = found.iter().map(|one| one.posting.as_str()).collect();
     let names = names.into_iter().map(|name| vec![name.into()]).collect();
     let mut listed = BTreeSet::new();
-    for row in db.select_among("account, currency, posting", "lines", "posting", names, "").await? {
+    let own_lines = format!("lines JOIN postings ON {}", is_own_line());
+    for row in db.select_among("account, currency, posting", &own_lines, "posting", names, "").await? {
         if let (Ok(place), Value::Text(posting)) = (place_of(&row), &row[2]) {
             listed.insert((posting.clone(), place));
         }
     }
     found.retain(|one| !listed.contains(&(one.posting.clone(), one.place())));
     Ok(found)
-}
-
-/// An account whose balance a reconcile of this state would restore without one of its postings.
-pub(super) async fn dropped<S: Sql>(db: &mut Db<'_, S>, memory: &LedgerState) -> Done<Option<Account>> {
-    // The others stay as they are: the last line of their statement is known to be gone.
-    let is_restored = |place: &&Place| {
-        memory.statements.get(*place).is_none_or(|one| one.count == 0 || !one.lines.is_empty())
-    };
-    let restored: BTreeSet<Place> = memory.altered.iter().filter(is_restored).cloned().collect();
-    if restored.is_empty() {
-        return Ok(None);
-    }
-    Ok(timed(db, Some(&restored)).await?.into_iter().next().map(|one| one.leg.account))
 }
 
 /// Refuses while a posting has no time: it would count as old, and leave before it is in any balance.
@@ -119,34 +115,51 @@ pub(super) async fn check_timed<S: Sql>(db: &mut Db<'_, S>) -> Done<()> {
     }
 }
 
-/// Names the postings that stop a reconcile at this account.
-pub(super) struct Lacking<'a>(pub(super) &'a Account);
+impl Ledger {
+    /// The postings because of which a reconcile stopped at this account.
+    pub(crate) async fn lacking(&self, account: &Account) -> Result<Vec<String>, LedgerError> {
+        let mut names = Vec::new();
+        let mut next = Some(String::new());
+        while let Some(after) = next {
+            let page = self.carry_out(&Lacking { account, after }).await?;
+            names.extend(page.unlisted.into_iter().map(|one| one.posting));
+            next = page.next;
+        }
+
+        names.dedup();
+        Ok(names)
+    }
+}
+
+/// Reads one page for [`Ledger::lacking`].
+struct Lacking<'a> {
+    account: &'a Account,
+    after: String,
+}
 
 impl Job for Lacking<'_> {
-    type Output = Vec<String>;
+    type Output = Page;
+
+    fn needs_snapshot(&self) -> bool {
+        true
+    }
 
     fn only_reads(&self) -> bool {
         true
     }
 
-    async fn on_tables<S: Sql>(&self, db: &mut Db<'_, S>, _now: WallTime) -> Done<Vec<String>> {
-        let mut found = untimed(db).await?;
-        if found.is_empty() {
-            let places = db
-                .fetch(
-                    "SELECT account, currency FROM accounts WHERE account = $1",
-                    vec![self.0.as_str().into()],
-                )
-                .await?;
-            let places = places.iter().map(|row| place_of(row)).collect::<Done<_>>()?;
-            found = timed(db, Some(&places)).await?;
+    async fn on_tables<S: Sql>(&self, db: &mut Db<'_, S>, _now: WallTime) -> Done<Page> {
+        let unlisted = untimed(db).await?;
+        if !unlisted.is_empty() {
+            return Ok(Page { unlisted, next: None });
         }
-        let mut names: Vec<String> = found.into_iter().map(|one| one.posting).collect();
-        names.dedup();
-        Ok(names)
+
+        let mut page = timed(db, &self.after).await?;
+        page.unlisted.retain(|one| one.leg.account == *self.account);
+        Ok(page)
     }
 
-    fn in_memory(&self, _memory: &mut LedgerState) -> Vec<String> {
-        Vec::new()
+    fn in_memory(&self, _memory: &mut LedgerState) -> Page {
+        Page::default()
     }
 }

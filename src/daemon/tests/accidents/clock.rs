@@ -11,12 +11,12 @@ use crate::altered::{self, inspect};
 use crate::ledger::wall;
 use crate::support::Daemon;
 
-const DAY_MS: i64 = 86_400_000;
+pub(super) const DAY_MS: i64 = 86_400_000;
 const YEAR_MS: i64 = 365 * DAY_MS;
 const MONTH: Duration = Duration::from_secs(30 * 86_400);
 
 /// Steps the clock of a store that no node uses: every time in it is that much earlier, which is the same to the ledger.
-async fn step(node: &Node, ms: i64) {
+pub(super) async fn step(node: &Node, ms: i64) {
     let mut backdoor = node.backdoor().await;
     for (table, column) in [
         ("sessions", "stamp_ms"),

@@ -3,7 +3,10 @@
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 mod clock;
+mod keys;
+mod races;
 mod reads;
+mod reconcile;
 mod restore;
 mod seal;
 mod settings;

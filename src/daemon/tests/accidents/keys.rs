@@ -1,0 +1,86 @@
+//! Keys that are used again after their transfer was archived.
+
+use std::time::Duration;
+
+use firedrill_core::netting::store::{Answer, Post, Request};
+
+use super::clock::{DAY_MS, step};
+use super::{Node, balance};
+use crate::altered::{inspect, transfer};
+use crate::ledger::ask;
+
+/// Gives a wallet 100, always under the same key, two days after everything was archived.
+async fn pay_rent(node: &Node, from: &str, to: &str) -> Answer {
+    let ledger = node.ledger().await;
+    tokio::time::sleep(Duration::from_millis(3)).await;
+    let (records, before_ms) = ledger.old(Duration::ZERO).await.unwrap();
+    ledger.forget(&records, before_ms).await.unwrap();
+    ledger.close().await;
+    drop(ledger);
+    step(node, 2 * DAY_MS).await;
+
+    let ledger = node.ledger().await;
+    let answer = transfer(&ledger, "rent", from, to, 100).await;
+    assert_eq!(inspect(&ledger).await, [""; 0], "{from} to {to}");
+    ledger.close().await;
+    answer
+}
+
+#[tokio::test]
+async fn an_archived_key_is_free_for_the_same_accounts_and_for_others() {
+    for node in Node::on_each("key_again").await {
+        for (from, to, outcome) in [
+            ("external:bank", "wallet:ann", Post::Posted),
+            ("external:bank", "wallet:ann", Post::Posted),
+            ("wallet:empty", "wallet:ann", Post::Refused),
+            ("external:shop", "wallet:bob", Post::Posted),
+        ] {
+            assert_eq!(pay_rent(&node, from, to).await, Answer::Post(outcome));
+        }
+
+        assert!(node.run("--repair").unwrap().contains(" 0 postings were entered"));
+        assert_eq!(balance(&node.start(), "wallet:ann"), Ok((200, 0)));
+    }
+}
+
+#[tokio::test]
+async fn the_line_of_an_archived_transfer_does_not_hide_a_missing_line_of_its_successor() {
+    for node in Node::on_each("key_hides").await {
+        for _ in 0..2 {
+            pay_rent(&node, "external:bank", "wallet:ann").await;
+        }
+        for statement in [
+            "DELETE FROM lines WHERE account = 'wallet:ann' AND number = 2",
+            "UPDATE accounts SET minor = 1 WHERE account = 'wallet:ann'",
+        ] {
+            assert_eq!(node.backdoor().await.write(statement).await, 1);
+        }
+
+        let ledger = node.ledger().await;
+        assert!(inspect(&ledger).await.contains(&"the lines of posting tx_rent".to_owned()));
+        assert!(matches!(ask(&ledger, &Request::Reconcile).await, Answer::Altered(_)));
+        ledger.close().await;
+        drop(ledger);
+
+        node.run("--repair").unwrap();
+        assert_eq!(balance(&node.start(), "wallet:ann"), Ok((200, 0)));
+    }
+}
+
+#[tokio::test]
+async fn a_transfer_stays_until_its_lines_are_old_too() {
+    for node in Node::on_each("key_late_line").await {
+        pay_rent(&node, "external:bank", "wallet:ann").await;
+
+        // After the clock is set back, a new line keeps the later time of the line before.
+        step(&node, -600_000).await;
+        let ledger = node.ledger().await;
+        let pay = || transfer(&ledger, "late", "external:bank", "wallet:ann", 1);
+        assert_eq!(pay().await, Answer::Post(Post::Posted));
+
+        tokio::time::sleep(Duration::from_millis(3)).await;
+        let (records, before_ms) = ledger.old(Duration::ZERO).await.unwrap();
+        ledger.forget(&records, before_ms).await.unwrap();
+        assert_eq!(pay().await, Answer::Post(Post::Already));
+    }
+}
