@@ -153,3 +153,19 @@ tests:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 40m
         exp_samples: [{ labels: '{alertname="FiredrillArchiveFailing",instance="bad"}', value: 1 }]
+  - input_series:
+      - { series: 'firedrill_store_fault{cause="ledger_behind",instance="bad"}', values: 1x40 }
+      - { series: 'firedrill_store_fault{cause="ledger_behind",instance="recovered"}', values: 1x5 0x35 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{alertname="FiredrillStoreFault",instance="bad"}', value: 1 }]
+  - input_series:
+      - { series: 'firedrill_store_lost_transactions_total{instance="bad"}', values: _x30 3x10 }
+      - { series: 'firedrill_store_lost_transactions_total{instance="recovered"}', values: 0x5 3x35 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{alertname="FiredrillTransactionsLost",instance="bad"}', value: 1 }]

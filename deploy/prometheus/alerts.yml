@@ -96,6 +96,23 @@ groups:
         annotations:
           summary: "The ledger is empty, where there had been money."
           description: "Stop the node, and put the ledger back or correct store.url."
+      - alert: FiredrillStoreFault
+        # The other two causes have alerts of their own.
+        expr: firedrill_store_fault{cause!~"ledger_missing|rows_unwritable"} > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The node refuses its database, or credits have stopped: {{ $labels.cause }}."
+          description: "/health/netting and the log say what to do."
+      - alert: FiredrillTransactionsLost
+        # A node can find a loss before it is scraped for the first time, and increase() would miss that.
+        expr: >-
+          firedrill_store_lost_transactions_total > 0
+          unless firedrill_store_lost_transactions_total == firedrill_store_lost_transactions_total offset 30m
+        labels: { severity: critical }
+        annotations:
+          summary: "The ledger has lost committed transactions, as after a failover to an asynchronous standby."
+          description: "Callers have to repeat their latest calls, each under its key."
       - alert: FiredrillAccountsFrozen
         expr: firedrill_netting_frozen_accounts > 0
         labels: { severity: critical }
