@@ -4,7 +4,7 @@ set -eu
 
 binary=${1:-$INSTALLED}
 peers='' nodes=''
-# b78754c takes no host names, and has no tokens.
+# 0.1.0 takes no host names, and has no tokens.
 for node in node-0 node-1 node-2; do
   found=$(getent hosts $node)
   peers="$peers\"${found%% *}:7946\","
@@ -13,7 +13,7 @@ done
 {
   echo "cluster.seed_peers = [$peers]"
   echo "netting.nodes = [$nodes]"
-  [ "$binary" = bin/b78754c ] || echo "server.write_tokens = [\"$TOKEN\"]"
+  [ "$binary" = bin/0.1.0 ] || echo "server.write_tokens = [\"$TOKEN\"]"
 } >firedrill.toml
 "$binary" --config firedrill.toml --check >/dev/null
 ln -sf "$binary" firedrilld

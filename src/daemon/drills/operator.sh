@@ -18,7 +18,7 @@ swap)
 confirm-clock)
   status=$(curl -sS -o /dev/null -w '%{http_code}' -X POST -H 'Host: localhost' -H "Authorization: Bearer $TOKEN" \
     node-0:3000/netting/confirm-clock)
-  # 2d271c4 believes any clock, and lacks the route.
+  # 0.1.1 believes any clock, and lacks the route.
   [ "$status" = 200 ] || [ "$status" = 404 ]
   ;;
 compress)
