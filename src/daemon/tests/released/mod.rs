@@ -20,6 +20,8 @@ use sqlx::{AssertSqlSafe, Connection as _};
 
 use crate::support::{self, Daemon, eventually, firedrilld, scratch};
 
+/// The default of `issuance.detail_z`.
+const DETAIL_Z: u64 = 5_000;
 /// Text for people, which may be reworded.
 const PROSE: [&str; 2] = ["error", "hint"];
 /// Fields of a release that a later one contradicted: release, route, field. docs/reference/compatibility.md has the upgrade step of each.
@@ -147,6 +149,18 @@ fn answers_that_differ(store: &Path, url: &str) -> Vec<String> {
         for (of, route, field) in CONTRADICTED {
             if of == release && path.starts_with(route) {
                 answer.as_object_mut().unwrap().remove(field);
+            }
+        }
+        // On a slow machine, the node has sealed today's window by now. It then joins the old rows, which drops their phases.
+        if path.starts_with("/issuance/at") {
+            let tip = node.get("/lease").json()["tip"].as_u64().unwrap();
+            if tip > answer["window"].as_u64().unwrap() + DETAIL_Z {
+                for row in ["", "/row"] {
+                    answer
+                        .pointer_mut(row)
+                        .and_then(Value::as_object_mut)
+                        .map(|fields| fields.remove("phase"));
+                }
             }
         }
         // An election's facts have the fields of its decision, whichever that is at the moment.
