@@ -3,6 +3,8 @@
 //!
 //! A scenario is translated word for word. One that says what only the testbed of our cluster knows is left out, with the reason. What
 //! is judged here knows nothing of the cluster's code: a verdict that differs from the one in `tests/scenarios.rs` is a finding.
+//!
+//! A host that does not fold runs `firedrilld` 0.1.0, whose path is in `FIREDRILL_TEST_OLDEST`. Without that, its drills are skipped.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -16,6 +18,7 @@ use firedrill_host::Programs;
 use serde_json::Value;
 use toml::Table;
 
+const THIS_BUILD: &str = env!("CARGO_BIN_EXE_firedrilld");
 /// Answers are asked for once a second, and a full round of them takes as long again.
 const SLACK_US: u64 = 2_000_000;
 /// What a node may lose of its counts with its power: what it has not pushed.
@@ -95,8 +98,57 @@ fn names(file: &Table) -> Vec<String> {
     names
 }
 
-/// The same drill for the program, or why there is none.
-fn translated(file: &Table) -> Result<Scenario, String> {
+/// Whether a host has the fact `simulated.folds` with this value.
+fn folds(file: &Table, host: &str, when: &str) -> bool {
+    let mut own = table(file, "config");
+    merge(&mut own, &table(&table(file, "config_for"), host));
+    texts(table(&own, "cluster").get("facts")).contains(&format!("simulated.folds={when}"))
+}
+
+/// Whether the first boot of a host runs 0.1.0.
+fn starts_old(file: &Table, host: &str) -> bool {
+    folds(file, host, "never") || folds(file, host, "after_restart")
+}
+
+/// Adapts a configuration to 0.1.0, which has no facts and resolves no names.
+fn for_oldest(settings: &mut Table, hosts: &[String]) {
+    let cluster = settings["cluster"].as_table_mut().expect("every node has it");
+    cluster.remove("facts");
+
+    // The simulator numbers its hosts from 10.0.0.1.
+    let seeds = texts(cluster.get("seed_peers"));
+    let numbered = (1..).zip(hosts).filter(|(_, host)| seeds.contains(&format!("{host}:7946")));
+    let addresses: Vec<String> = numbered.map(|(number, _)| format!("10.0.0.{number}:7946")).collect();
+    cluster.insert("seed_peers".to_owned(), addresses.into());
+}
+
+fn program(binary: &str) -> String {
+    format!("{binary} --config node.toml")
+}
+
+/// Makes the restart of a host that folds after it an upgrade to this build.
+fn upgrade(file: &Table, restart: &mut toml::Value) -> Result<(), String> {
+    let hosts = names(file);
+    let upgrades = |host: &String| folds(file, host, "after_restart");
+    let targets = texts(restart.get("target").or(Some(restart)));
+    let stays = |target: &String| hosts.contains(target) && !upgrades(target);
+    if !hosts.iter().any(upgrades) || targets.iter().all(stays) {
+        return Ok(());
+    }
+    if !targets.iter().all(upgrades) {
+        return Err("one restart upgrades some nodes and not others".to_owned());
+    }
+
+    let config = Table::from_iter([("program".to_owned(), program(THIS_BUILD).into())]);
+    let mut upgrade = restart.as_table().cloned().unwrap_or_default();
+    upgrade.insert("target".to_owned(), targets.into());
+    upgrade.insert("config".to_owned(), config.into());
+    *restart = upgrade.into();
+    Ok(())
+}
+
+/// The same drill for the program, or why there is none. `oldest` is the binary of the hosts that do not fold.
+fn translated(file: &Table, oldest: &str) -> Result<Scenario, String> {
     let restarts_with = |key: &str| {
         tables(file, "step").any(|step| step.get("restart").is_some_and(|restart| restart.get(key).is_some()))
     };
@@ -105,9 +157,6 @@ fn translated(file: &Table) -> Result<Scenario, String> {
     }
     if restarts_with("addr") {
         return Err("a node moves to another port, and programs choose their own".to_owned());
-    }
-    if table(file, "config_for").to_string().contains("simulated.folds") {
-        return Err("a node does not fold, and this binary does".to_owned());
     }
     let (names, mut nodes) = (names(file), table(file, "nodes"));
     if names.len() > PROCESSES_MAX {
@@ -128,9 +177,15 @@ fn translated(file: &Table) -> Result<Scenario, String> {
     for (place, name) in names.iter().enumerate() {
         let mut own = table(file, "config");
         merge(&mut own, &table(&table(file, "config_for"), name));
-        let files =
-            Table::from_iter([("node.toml".to_owned(), node(&own, &seeds_of(place)).to_string().into())]);
-        let mut config = Table::from_iter([("files".to_owned(), files.into())]);
+        let mut settings = node(&own, &seeds_of(place));
+        let mut config = Table::new();
+        if starts_old(file, name) {
+            for_oldest(&mut settings, &names);
+            config.insert("program".to_owned(), program(oldest).into());
+        }
+
+        let files = Table::from_iter([("node.toml".to_owned(), settings.to_string().into())]);
+        config.insert("files".to_owned(), files.into());
         if asked.is_empty() || asked.contains(name) {
             config.insert("write".to_owned(), format!("POST :3000/counters/{counter}").into());
             config.insert("read".to_owned(), format!("GET :3000/counters/{counter}").into());
@@ -141,9 +196,9 @@ fn translated(file: &Table) -> Result<Scenario, String> {
     nodes.remove("seeds_by_name");
     nodes.remove("same_millisecond");
     let text = format!(
-        "program = \"{} --config node.toml\"\nready = \"GET :3000/health\"\n\
+        "program = \"{}\"\nready = \"GET :3000/health\"\n\
          [state]\nmembers = \"GET :3000/members\"\ncounter = \"GET :3000/counters/{counter}\"\n{}",
-        env!("CARGO_BIN_EXE_firedrilld"),
+        program(THIS_BUILD),
         if table(file, "config").contains_key("issuance") {
             "audit = \"GET :3000/audit\"\nlease = \"GET :3000/lease\"\n"
         } else {
@@ -160,7 +215,12 @@ fn translated(file: &Table) -> Result<Scenario, String> {
         drill.extend(file.get(key).map(|value| (key.to_owned(), value.clone())));
     }
     let steps = drill.get_mut("step").and_then(toml::Value::as_array_mut).into_iter().flatten();
-    steps.filter_map(|step| step.get_mut("when")).for_each(in_log);
+    for step in steps {
+        step.get_mut("when").into_iter().for_each(in_log);
+        if let Some(restart) = step.get_mut("restart") {
+            upgrade(file, restart)?;
+        }
+    }
     drill.insert("nodes".to_owned(), nodes.into());
     drill.insert("config".to_owned(), config.into());
     drill.insert("config_for".to_owned(), config_for.into());
@@ -277,10 +337,13 @@ impl Seen<'_> {
         }
         let down = self.outcome.story.iter().filter(|entry| entry.text == "is down");
         let down: Vec<_> = down.map(|entry| (entry.node.as_ref(), entry.at_us)).collect();
-        // Counts are in memory: who is left keeps them, so they are gone when all are down within a round.
+        // Counts are in memory: who is left keeps them, so they are gone when all are down within a round. That includes a node that
+        // stops just then, as its goodbye goes to peers that have lost power.
+        let ends =
+            self.outcome.story.iter().filter(|entry| ["is down", "has left"].contains(&entry.text.as_str()));
         let all_down = |at_us: u64| {
-            let meanwhile = down.iter().filter(|(_, down)| (at_us..at_us + PUSHED_AFTER_US).contains(down));
-            meanwhile.map(|(node, _)| node).collect::<BTreeSet<_>>().len() == self.names.len()
+            let meanwhile = ends.clone().filter(|end| (at_us..at_us + PUSHED_AFTER_US).contains(&end.at_us));
+            meanwhile.map(|end| &end.node).collect::<BTreeSet<_>>().len() == self.names.len()
         };
         let since = down.iter().map(|(_, at_us)| *at_us).filter(|at_us| all_down(*at_us)).max().unwrap_or(0);
         // Who is cut off tells nobody.
@@ -294,7 +357,8 @@ impl Seen<'_> {
         let least = asked.iter().filter(is_kept).count() as u64;
         let most = asked.len() as u64;
         up.iter().find_map(|node| {
-            let value = self.answer(node, "counter", end_us)?["value"].as_u64()?;
+            let value = self.answer(node, "counter", end_us).and_then(|answer| answer["value"].as_u64());
+            let Some(value) = value else { return Some(format!("{node} does not say what it has counted")) };
             (!(least..=most).contains(&value)).then(|| {
                 format!("{node} has counted {value}; clients were told of {least}, and asked {most} times")
             })
@@ -322,13 +386,15 @@ fn scenarios() -> Vec<PathBuf> {
 
 #[test]
 #[ignore = "slow"]
+#[allow(clippy::print_stderr, reason = "it says which drills it skips")]
 fn the_binary_that_ships_passes_the_drills_of_the_cluster() {
     let wanted = std::env::var("FIREDRILL_TEST_OUTSIDE").ok();
+    let oldest = std::env::var("FIREDRILL_TEST_OLDEST").ok();
     let (mut failed, mut played, mut left_out) = (Vec::new(), 0, Vec::new());
     for path in scenarios() {
         let file: Table = std::fs::read_to_string(&path).expect("it is text").parse().expect("it is TOML");
         let name = path.file_stem().expect("it has a name").to_string_lossy().into_owned();
-        let scenario = match translated(&file) {
+        let scenario = match translated(&file, oldest.as_deref().unwrap_or(THIS_BUILD)) {
             Ok(scenario) => scenario,
             Err(why) => {
                 left_out.push(format!("{name}: {why}"));
@@ -339,6 +405,11 @@ fn the_binary_that_ships_passes_the_drills_of_the_cluster() {
         if wanted.as_ref().map_or(played % SAMPLE != 0, |wanted| !path.to_string_lossy().contains(wanted)) {
             continue;
         }
+        if oldest.is_none() && names(&file).iter().any(|host| starts_old(&file, host)) {
+            eprintln!("skipped {name}: set FIREDRILL_TEST_OLDEST to the path of firedrilld 0.1.0");
+            continue;
+        }
+
         let outcome = run(&Programs, &scenario, Options::TOLD).expect("it is configured");
         let never_agrees = table(&table(&file, "oracles"), "off").contains_key("views_agree");
         let cuts = |step: &Table| CUTS.iter().any(|verb| step.contains_key(*verb));
