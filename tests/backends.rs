@@ -156,7 +156,7 @@ fn rows() -> impl Iterator<Item = Row> {
         .chain(cfg!(all(target_os = "linux", target_arch = "x86_64")).then_some(PROGRAMS))
 }
 
-/// What either command of release 2d271c4 wrote.
+/// What either command of release 0.1.1 wrote.
 const RUN: &str = "scenario path about seed engine wire tick_ms sabotage verdict exit_code digest expectations violation \
     unfired_steps ineffective_faults ineffective_steps deterministic first_different_event first_different_nodes numbers reproduce \
     timeline recovered_us inputs frames_delivered frames_lost bytes_sent";

@@ -92,7 +92,7 @@ spec:
               app.kubernetes.io/name: firedrilld
       containers:
         - name: firedrilld
-          image: registry.example/firedrilld:0.1.0
+          image: registry.example/firedrilld:0.1.3
           args: [--log-format, json]
           ports:
             - { name: http, containerPort: 3000 }

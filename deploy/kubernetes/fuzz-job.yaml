@@ -47,7 +47,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: shard
-          image: registry.example/firedrill:0.1.0
+          image: registry.example/firedrill:0.1.3
           env:
             - name: FIREDRILL_SHARDS
               value: "8"

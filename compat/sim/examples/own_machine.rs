@@ -5,7 +5,7 @@
 //! One server lends a lock for 100 ms at a time, and two clients want it. Two holders at once are what must never be.
 //! There are two kinds of client: one counts its 100 ms from the answer, one from the question. Seeds tell them apart.
 
-#![allow(deprecated, reason = "the example of b78754c, which this package keeps compiling")]
+#![allow(deprecated, reason = "the example of 0.1.0, which this package keeps compiling")]
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn a_seed_gives_the_run_that_it_gave_in_b78754c() {
+    fn a_seed_gives_the_run_that_it_gave_in_the_first_release() {
         let then = "at 1.594557s client 2 takes the lock, which client 1 holds for 82µs more";
         assert_eq!(first_broken(0..1000, Count::FromAnswer), Some((8, then.to_owned())));
     }

@@ -1,4 +1,4 @@
-//! The testbed under the names of release b78754c. Deprecated: nothing else in the workspace may depend on it.
+//! The testbed under the names of release 0.1.0. Deprecated: nothing else in the workspace may depend on it.
 //!
 //! | here | use instead |
 //! |---|---|

@@ -268,7 +268,7 @@ fn what_is_no_artifact_is_refused_with_place_reason_and_remedy() {
         (refused(|_| "[1]".to_owned()), &["not an artifact", "`format`", ".toml"]),
         (
             refused(|text| text.replace("\"format\": 2", "\"format\": 9")),
-            &["format 9", "format 2", "(0.1.0)"],
+            &["format 9", "format 2", concat!("(", env!("CARGO_PKG_VERSION"), ")")],
         ),
         (refused(|text| without("seed", text)), &["failures/x.json:", "missing field `seed`", "again"]),
         (refused(|text| without("sabotage", text)), &["missing field `sabotage`"]),
@@ -276,9 +276,12 @@ fn what_is_no_artifact_is_refused_with_place_reason_and_remedy() {
         (refused(|text| text.replace("\"trail\": \"", "\"trail\": \"0")), &["no multiple of the 16"]),
         (
             refused(|text| text.replace("\"sabotage\": null", "\"sabotage\": \"courage\"")),
-            &["`courage` off", "no such guard", "0.1.0"],
+            &["`courage` off", "no such guard", env!("CARGO_PKG_VERSION")],
         ),
-        (refused(|text| text.replace("[[step]]", "[[stepp]]")), &["scenario it holds is not valid", "0.1.0"]),
+        (
+            refused(|text| text.replace("[[step]]", "[[stepp]]")),
+            &["scenario it holds is not valid", env!("CARGO_PKG_VERSION")],
+        ),
     ];
     for (message, words) in cases {
         for word in words {

@@ -158,7 +158,7 @@ impl Refusal {
             format!(
                 "statements such as that of {account} lack postings, which balances restored from them would drop: {named}"
             ),
-            "nothing was changed; make sure that your callers made these postings, stop every node, and run firedrilld --repair",
+            "no balance was changed; make sure that your callers made these postings, stop every node, and run firedrilld --repair",
         )
     }
 

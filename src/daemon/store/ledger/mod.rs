@@ -502,7 +502,7 @@ impl Failures {
         }
         let untold = self.untold;
         let what_to_do = if why.is_altered {
-            "a row of the ledger is refused: if a node of release b78754c went on after an upgrade, stop every node, and run \
+            "a row of the ledger is refused: if a node of release 0.1.0 went on after an upgrade, stop every node, and run \
              `firedrilld --repair`; otherwise copy just that row from a backup, with its checksum"
         } else {
             "the netting store does not answer: check [store] url and its server"

@@ -1,4 +1,4 @@
-//! The contract between [`EventSim`](super::EventSim) and a machine, as b78754c declared it.
+//! The contract between [`EventSim`](super::EventSim) and a machine, as 0.1.0 declared it.
 //!
 //! Absent: any behaviour. `bridge` carries it out on `firedrill-world`.
 

@@ -1,4 +1,4 @@
-//! [`EventSim`]: each lever of b78754c as a `Fault` of `firedrill-world`.
+//! [`EventSim`]: each lever of 0.1.0 as a `Fault` of `firedrill-world`.
 //!
 //! Absent: `set_addr` and `lose_disk`, which `Fault::Start` does only together with a boot, and the record of traffic.
 
