@@ -202,6 +202,7 @@ async fn netting_ready(State(admin): State<Admin>) -> (StatusCode, Json<NettingR
 async fn metrics(State(admin): State<Admin>, Extension(store): Store) -> impl IntoResponse {
     let mut text = exposition::render(admin.cluster.metrics().series());
     text.push_str(&exposition::folds_blocked(&admin.cluster.folds_blocked_by()));
+    text.push_str(&exposition::nodes_folded(admin.cluster.nodes_folded()));
     if let Some(of_issuance) =
         admin.cluster.issuance(|issuance| exposition::render(issuance.series().into_iter()))
     {

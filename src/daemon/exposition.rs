@@ -51,6 +51,19 @@ pub(crate) fn folds_blocked(peers: &[String]) -> String {
     text
 }
 
+/// The gauge that says whether folding can have lost counts.
+pub(crate) fn nodes_folded(nodes: usize) -> String {
+    let name = "firedrill_cluster_nodes_folded";
+    let mut text = String::new();
+    head(
+        &mut text,
+        name,
+        "gauge",
+        "Nodes whose earlier boots are folded into sums. Above 0, counts can be lost.",
+    );
+    format!("{text}{name} {nodes}\n")
+}
+
 /// The header of a name.
 pub(crate) fn head(text: &mut String, name: &str, kind: &str, help: &str) {
     // Writing to a String cannot fail.

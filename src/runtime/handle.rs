@@ -62,6 +62,11 @@ impl ClusterHandle {
         self.shared.look().endpoint.node().folds_blocked_by().map(str::to_owned).collect()
     }
 
+    /// How many nodes have folded the counts of their earlier boots. While it is 0 on every node, folding has lost nothing.
+    pub fn nodes_folded(&self) -> usize {
+        self.shared.look().endpoint.node().nodes_folded()
+    }
+
     /// Everything this node believes, as of the last thing it handled.
     pub fn view(&self) -> NodeView {
         self.shared.look().endpoint.view()
