@@ -43,6 +43,7 @@ const NOT_SHOWN: &str = "(not shown)";
 
 /// PostgreSQL's codes, as far as the advice differs.
 mod code {
+    pub(super) const DIVISION_BY_ZERO: &str = "22012";
     pub(super) const READ_ONLY: &str = "25006";
     pub(super) const NO_STATEMENT: &str = "26000";
     /// The user does not exist, or may not connect from here.
@@ -86,7 +87,7 @@ const MARK: &str = "SELECT current_setting('firedrill.session', true)";
 const DATABASE: &str = "SELECT to_char(pg_postmaster_start_time() AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS.US ') || oid \
                         FROM pg_database WHERE datname = current_database()";
 /// Changes when the tables are restored in place, which ends no session.
-const TABLES: &str = "COALESCE(to_regclass('_sqlx_migrations')::OID::TEXT, '')";
+const TABLES: &str = "COALESCE(to_regclass('_sqlx_migrations')::OID::BIGINT, 0)";
 
 /// A name, and a value without quotes.
 type Setting = (&'static str, &'static str);
@@ -171,8 +172,8 @@ pub(super) struct Session {
     mark: Option<String>,
     /// The answer to [`DATABASE`].
     pub(super) database: String,
-    /// What its latest transaction began on.
-    pub(super) instance: Instance,
+    /// The value of [`TABLES`] when its latest transaction began.
+    tables: i64,
 }
 
 impl Session {
@@ -198,7 +199,7 @@ impl Session {
         }
         let mark = last_text(&mut connection, format!("{}{SET_MARK}", options.set)).await?;
         let database = last_text(&mut connection, DATABASE.to_owned()).await?.unwrap_or_default();
-        Ok(Self { connection, mark, database, instance: Instance::default() })
+        Ok(Self { connection, mark, database, tables: 0 })
     }
 
     /// Begins a transaction with this statement, unless that is in another session than its own. After a failure it must not be used.
@@ -209,8 +210,26 @@ impl Session {
             return Err(Pooler::Shares.into());
         }
 
-        self.instance = Instance(fingerprint([&self.database, row.try_get(1)?]));
+        self.tables = row.try_get(1)?;
         Ok(())
+    }
+
+    /// What its latest transaction began on.
+    pub(super) fn instance(&self) -> Instance {
+        Instance(fingerprint([&self.database, &self.tables.to_string()]))
+    }
+
+    /// Commits, unless the transaction has waited for the locks of a restore, and then gone on with the restored tables.
+    pub(super) async fn commit(&mut self) -> Result<(), sqlx::Error> {
+        // An error skips the COMMIT, so the check takes no round trip of its own.
+        let statements = format!("SELECT 1 / ({TABLES} = {})::INT; COMMIT", self.tables);
+
+        match self.connection.execute(AssertSqlSafe(statements)).await {
+            Err(sqlx::Error::Database(why)) if why.code().as_deref() == Some(code::DIVISION_BY_ZERO) => {
+                Err(sqlx::Error::Protocol("the tables were restored during the transaction".to_owned()))
+            }
+            done => done.map(drop),
+        }
     }
 }
 

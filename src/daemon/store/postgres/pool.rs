@@ -112,25 +112,23 @@ impl Transaction<'_> {
         &mut self.session.connection
     }
 
-    pub(in crate::store) const fn instance(&self) -> Instance {
-        self.session.instance
+    pub(in crate::store) fn instance(&self) -> Instance {
+        self.session.instance()
     }
 
-    pub(in crate::store) async fn commit(self) -> Result<(), sqlx::Error> {
-        self.end("COMMIT").await
+    pub(in crate::store) async fn commit(mut self) -> Result<(), sqlx::Error> {
+        self.session.commit().await?;
+        self.pool.idle().push_back(self.session);
+        Ok(())
     }
 
     /// Ends it after a failure, which is the database's if there is a `cause`.
-    pub(in crate::store) async fn roll_back(self, cause: Option<&sqlx::Error>) {
+    pub(in crate::store) async fn roll_back(mut self, cause: Option<&sqlx::Error>) {
         if cause.is_none_or(|cause| cause.as_database_error().is_some() && !is_crossed(cause)) {
             // A connection that fails at this is closed, which has the same effect.
-            let _ended = self.end("ROLLBACK").await;
+            if self.session.connection.execute("ROLLBACK").await.is_ok() {
+                self.pool.idle().push_back(self.session);
+            }
         }
-    }
-
-    async fn end(mut self, statement: &'static str) -> Result<(), sqlx::Error> {
-        self.session.connection.execute(statement).await?;
-        self.pool.idle().push_back(self.session);
-        Ok(())
     }
 }
