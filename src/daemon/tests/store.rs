@@ -145,8 +145,8 @@ async fn rows_in_postgres_have_one_user_who_survives_the_end_of_a_connection() {
     assert!(!why.contains("postgres://"), "{why}");
     let mut admin = sqlx::PgConnection::connect(&url).await.unwrap();
     for seq in 1..=20 {
-        let end =
-            "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'firedrill'";
+        let end = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity \
+             WHERE application_name = 'firedrill' AND datname = current_database()";
         let (written, _) = tokio::join!(
             store.persist(batch([row("a", seq, 100 + seq, Some(0))])),
             sqlx::query(end).execute(&mut admin)

@@ -69,7 +69,7 @@ fn nodes_that_all_have_new_ids_go_on_from_the_rows_of_the_former_one() {
     let [node_a, node_b] = Node::pair("credits-replaced", &url).map(crediting);
     let a = node_a.start();
     let _b = node_b.start();
-    patiently("a takeover", || (a.get("/lease").json()["epoch"] == 1).then_some(()));
+    patiently("a takeover", || (a.get("/lease").json()["lease"]["epoch"] == 1).then_some(()));
     a.stop();
 
     let a = node_a.start();

@@ -78,7 +78,7 @@ impl Server {
     }
 
     fn serve(&self, data: &str, port: u16) {
-        let options = format!("-F -h 127.0.0.1 -p {port} -k .");
+        let options = format!("-F -h 127.0.0.1 -p {port} -c unix_socket_directories=");
         self.run("pg_ctl", &["-D", data, "-l", "log", "-o", &options, "start"]);
     }
 

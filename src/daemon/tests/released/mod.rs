@@ -263,7 +263,12 @@ fn every_route_metric_setting_and_flag_of_each_release_is_still_there() {
         ]);
         for (kind, then) in read_json::<BTreeMap<String, Vec<String>>>(&release.join("names.json")) {
             assert!(!then.is_empty(), "{} names no {kind}", name(&release));
-            let gone = then.iter().filter(|then| !now[kind.as_str()].contains(*then));
+            // The label of this series is the version itself.
+            let then = then.iter().map(|then| match then.starts_with("firedrill_build_info{version=") {
+                true => concat!("firedrill_build_info{version=\"", env!("CARGO_PKG_VERSION"), "\"}"),
+                false => then,
+            });
+            let gone = then.filter(|then| !now[kind.as_str()].contains(*then));
             found.extend(gone.map(|gone| format!("{kind} of {}: `{gone}` is gone", name(&release))));
         }
     }
