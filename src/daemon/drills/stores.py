@@ -43,8 +43,15 @@ def note_rows() -> None:
 
 
 def kept_rows() -> None:
+    """Runs after a power loss. The sessions of the earlier processes hold their locks for up to 11 s."""
     shown = json.loads(SHOWN.read_text())
+    deadline = time.monotonic() + 30
+
     for node in NODES:
+        while (status := request(node, "GET", "/health/ready")[0]) != 200 and time.monotonic() < deadline:
+            time.sleep(1)
+        always(status == 200, "every node starts again", node=node)
+
         kept = call(node, f"/audit?window={shown['digest_to']}")
         always(shown["rows"] > 0 and kept == shown, "no row is lost", node=node, shown=shown, kept=kept)
 
