@@ -102,6 +102,15 @@ impl Peer {
         Some(self.silent_since.after(limit).after(Duration::from_micros(1)))
     }
 
+    /// The member has raised a fact. Its beats go on under a new checksum, and were not recognised until this record came. So the
+    /// record counts as a beat, or a large cluster would take the member for silent.
+    pub(super) fn facts_raised(&mut self, now: Instant, record_sum: u32) {
+        self.record_sum = record_sum;
+        if self.is_present() && self.beat != Beat::NONE {
+            self.silent_since = now;
+        }
+    }
+
     /// Silence since the later of the last frame heard and the adoption of the incarnation.
     pub(super) fn unrefreshed(&self, now: Instant, rules: &Rules) -> Duration {
         let refreshed = |heard| (rules.refreshed_at)(heard, self.adopted_at);

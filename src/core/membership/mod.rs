@@ -373,6 +373,9 @@ impl Membership {
         if peer.is_present() {
             self.view_version += 1;
         }
+        if !is_newer && old.is_some_and(|old| old.status == new.status && old.facts.precede(&new.facts)) {
+            peer.facts_raised(now, record_sum(id, new));
+        }
         let is_gone = (self.rules.is_gone)(peer.said_goodbye, peer.left_at.is_some());
         self.record_changed(id, new);
         if is_gone {
