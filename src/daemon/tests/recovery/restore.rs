@@ -36,6 +36,7 @@ fn a_running_node_neither_aborts_a_restore_nor_writes_to_the_restored_rows() {
         }
         let restored = rows();
         daemon.logs("were replaced, as by a restore");
+        assert_eq!(daemon.metric("firedrill_store_fault{cause=\"rows_unwritable\"}"), 1);
         assert_eq!(rows(), restored, "the next row would leave a gap");
     }
     let _daemon = node.start();
