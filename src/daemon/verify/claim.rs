@@ -49,13 +49,16 @@ pub(super) struct Store {
 pub(super) struct Claim {
     pub(super) stance: Stance,
     pub(super) store: Store,
+    /// Whether a second node has agreed on this ledger. One that started alone may have the wrong URL.
+    pub(super) is_confirmed: bool,
 }
 
 impl Claim {
-    /// The revision comes first, because gossip keeps the greater of two values.
+    /// The revision comes first, because gossip keeps the greater of two values. A confirmed stance is in upper case.
     pub(super) fn encode(self, revision: u32) -> String {
         let Store { ledger, lineage: Lineage(lineage), instance: Instance(instance), position } = self.store;
-        let stance = self.stance.letter();
+        let letter = self.stance.letter();
+        let stance = if self.is_confirmed { letter.to_ascii_uppercase() } else { letter.to_owned() };
         format!("{revision:08x}.{stance}.{ledger:016x}.{lineage:016x}.{instance:016x}.{position:016x}")
     }
 
@@ -63,7 +66,7 @@ impl Claim {
     pub(super) fn parse(text: &str) -> Option<Self> {
         let mut fields = text.split('.').skip(1);
         let letter = fields.next()?;
-        let stance = Stance::ALL.into_iter().find(|stance| stance.letter() == letter)?;
+        let stance = Stance::ALL.into_iter().find(|stance| stance.letter().eq_ignore_ascii_case(letter))?;
 
         let mut number = || u64::from_str_radix(fields.next().filter(|field| field.len() == 16)?, 16).ok();
         let store = Store {
@@ -72,7 +75,7 @@ impl Claim {
             instance: Instance(number()?),
             position: number()?,
         };
-        Some(Self { stance, store })
+        Some(Self { stance, store, is_confirmed: letter != stance.letter() })
     }
 }
 
@@ -90,7 +93,7 @@ mod tests {
         for (revision, stance) in (0..300).zip(Stance::ALL.into_iter().cycle()) {
             let [ledger, lineage, instance, position] = [(); 4].map(|()| rng.u64() >> rng.between(0, 63));
             let store = Store { ledger, lineage: Lineage(lineage), instance: Instance(instance), position };
-            let claim = Claim { stance, store };
+            let claim = Claim { stance, store, is_confirmed: revision % 3 == 0 };
             let text = claim.encode(revision);
 
             assert_eq!(Claim::parse(&text), Some(claim));

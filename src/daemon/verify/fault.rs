@@ -55,11 +55,13 @@ impl Fault {
             }
             Self::LedgerBehind => {
                 "the database lacks transactions that the cluster has committed, so it is an outdated copy or another ledger: \
-                 let [store] url lead to the original again. To give those transactions up, stop every node, then start them"
+                 let [store] url lead to the original again. To give those transactions up, stop every node, then start them all \
+                 with this url"
             }
             Self::PeersDiffer => {
-                "nodes of this cluster use different databases, so money could be spent twice: give every node the same [store] \
-                 url, and restart those whose url you changed. After a failover, this ends when all nodes have reconnected"
+                "nodes of this cluster use different databases. During a move or a failover, this ends when the last node has \
+                 followed. Otherwise find out which is the real ledger, and restart the other nodes with its [store] url. Each \
+                 database may have payments that the other lacks, which callers then have to repeat"
             }
             Self::IssuerGone => {
                 "credits have stopped, because the holder in /lease was renamed or removed, and a node does not take over alone: \

@@ -64,7 +64,8 @@ impl Exchange {
     /// A large cluster recognises members by a checksum of their records, so those must not change with every transaction.
     pub(super) fn update(&mut self, cluster: &ClusterHandle, claim: Claim, peers: &Peers) {
         let old = self.published;
-        let has_only_advanced = old.stance == Stance::Serving
+        let has_only_advanced = old.is_confirmed == claim.is_confirmed
+            && old.stance == Stance::Serving
             && claim.stance == Stance::Serving
             && old.store.instance == claim.store.instance;
 

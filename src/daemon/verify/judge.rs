@@ -130,16 +130,36 @@ impl Judge {
         self.served = Some(store);
         self.announce(now, Stance::Serving, store);
 
-        // A peer on a complete copy is the start of a move. One more transaction here would make that copy useless.
-        let is_complete_copy =
-            |other: Store| other.ledger == store.ledger && other.position == store.position;
-        if peers
-            .elsewhere(store)
-            .any(|(_, claim)| claim.stance == Stance::Serving || is_complete_copy(claim.store))
-        {
+        // A peer that refuses a copy because of this database vouches for it, too.
+        let confirms = |peer: &Claim| {
+            let expects_it =
+                peer.stance == Stance::Behind && peer.is_confirmed && peer.store.lineage == store.lineage;
+            peer.store.instance == store.instance || expects_it
+        };
+        self.claim.is_confirmed |= peers.claims.values().any(confirms);
+
+        if peers.elsewhere(store).any(|(_, claim)| self.yields_to(claim)) {
             return Verdict::Refuse(Fault::PeersDiffer);
         }
         Verdict::Serve { lost: 0 }
+    }
+
+    /// Whether this serving node has to stop for a peer on another instance.
+    ///
+    /// If the peer's store is further, this node may be the one on the copy. If it is just as far, a move has begun, and one more
+    /// transaction here would make that copy useless.
+    fn yields_to(&self, peer: &Claim) -> bool {
+        if peer.stance == Stance::Serving {
+            return true;
+        }
+        if !self.claim.is_confirmed {
+            // This node started alone, and may have taken a copy beyond the position of the original.
+            return peer.store.position > 0;
+        }
+
+        let own = self.claim.store;
+        let is_former_primary = peer.store.lineage == own.lineage && peer.store.position > own.position;
+        peer.store.position >= own.position && !is_former_primary
     }
 
     /// Decides for a node that has started or reconnected.
@@ -154,13 +174,13 @@ impl Judge {
 
         // After a failover there is no original to go back to, so a loss is reported instead of refused.
         let is_failover = self.served.is_some_and(|served| served.lineage == store.lineage);
-        let original =
-            self.reports.values().find(|report| outdates(report, store)).map(|report| report.store);
+        let original = self.reports.values().find(|report| outdates(report, store)).copied();
         if !is_failover && (lacks_writes || original.is_some()) {
             // Only a restart makes a node forget, so only a node that was started here has to pass the knowledge on.
             let stance = if self.served.is_some() { Stance::Idle } else { Stance::Behind };
-            let expected = self.served.or(original).unwrap_or(store);
+            let expected = self.served.or(original.map(|report| report.store)).unwrap_or(store);
             self.announce(now, stance, Store { instance: store.instance, ..expected });
+            self.claim.is_confirmed |= original.is_some_and(|report| report.is_confirmed);
             return Verdict::Refuse(Fault::LedgerBehind);
         }
 
@@ -180,14 +200,13 @@ impl Judge {
     fn collect_reports(&mut self, store: Store, peers: &Peers) {
         for (node, claim) in peers.departed.iter().chain(&peers.claims) {
             let is_here = claim.store.instance == store.instance;
-            let is_report = match claim.stance {
-                Stance::Serving | Stance::Idle => !is_here,
-                Stance::Behind => is_here,
-                // Nobody has verified its store, but an empty one cannot be the better of the two.
-                Stance::Waiting => !is_here && store.position == 0,
-            };
+            let is_report = claim.store.position > 0 && is_here == (claim.stance == Stance::Behind);
+            let was_confirmed = self.reports.get(node).is_some_and(|report| report.is_confirmed);
 
-            if is_report && claim.store.position > 0 {
+            if is_report && (claim.stance == Stance::Waiting || (was_confirmed && !claim.is_confirmed)) {
+                // Nobody has verified that store, so this must not replace what an earlier process of the peer has said.
+                self.reports.entry(node.clone()).or_insert(*claim);
+            } else if is_report {
                 self.reports.insert(node.clone(), *claim);
             } else if is_here && claim.stance == Stance::Idle {
                 // The peer's own URL leads here now: the database was restored in place.
@@ -212,7 +231,7 @@ impl Judge {
         if stance != self.claim.stance || store.instance != self.claim.store.instance {
             self.claimed_at = now;
         }
-        self.claim = Claim { stance, store };
+        self.claim = Claim { stance, store, ..self.claim };
     }
 }
 
@@ -222,10 +241,14 @@ fn serves_on(claim: &Claim, store: Store) -> bool {
 
 /// Whether a peer's report shows that `store` is an outdated copy, or another ledger.
 fn outdates(report: &Claim, store: Store) -> bool {
-    if report.store.ledger != store.ledger {
-        return true;
-    }
+    let is_further = report.store.ledger != store.ledger || report.store.position > store.position;
 
-    let is_failed_primary = report.stance == Stance::Idle && report.store.lineage == store.lineage;
-    report.store.position > store.position && !is_failed_primary
+    match report.stance {
+        // A primary has failed, and this is its standby.
+        Stance::Idle if report.store.lineage == store.lineage => false,
+        Stance::Idle | Stance::Serving if report.is_confirmed => is_further,
+        Stance::Behind => is_further,
+        // One node's word stands against another's. The operator chooses, unless this store is empty.
+        Stance::Idle | Stance::Serving | Stance::Waiting => store.position == 0,
+    }
 }

@@ -9,7 +9,7 @@ use firedrill_runtime::ClusterHandle;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::{error, info, warn};
 
-use super::claim::{Stance, Store};
+use super::claim::{Claim, Stance, Store};
 use super::fault::Fault;
 use super::gossip::Exchange;
 use super::judge::{Judge, Peers, Reading, Verdict};
@@ -203,7 +203,7 @@ impl LedgerCheck {
             error!(
                 transactions,
                 "the ledger has lost committed transactions, as after a restore or a failover to an asynchronous standby. Netting \
-                 goes on without them: callers have to repeat their latest calls, each under its key"
+                 goes on without them: callers have to repeat their latest calls, in the original order and each under its key"
             );
         }
     }
@@ -224,12 +224,15 @@ impl LedgerCheck {
 
         match fault {
             Some(fault) => {
-                let elsewhere: Vec<&str> =
-                    peers.elsewhere(claim.store).map(|(node, _)| node.as_str()).collect();
+                let describe =
+                    |(node, claim): (_, &Claim)| format!("{node} at position {}", claim.store.position);
+                let elsewhere: Vec<String> = peers.elsewhere(claim.store).map(describe).collect();
+                let position = (fault == Fault::PeersDiffer).then_some(claim.store.position);
                 let peers_elsewhere = (!elsewhere.is_empty()).then(|| elsewhere.join(", "));
                 let evidence = state.evidence.as_deref().filter(|_| fault == Fault::LedgerMissing);
                 error!(
                     cause = fault.cause(),
+                    position,
                     peers_elsewhere,
                     "netting answers 503: {}",
                     evidence.unwrap_or(fault.message())

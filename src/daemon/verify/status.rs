@@ -64,7 +64,7 @@ impl StoreStatus {
     /// Why netting is not ready, as far as the verification knows.
     pub(crate) fn netting_problem(&self) -> Option<&'static str> {
         if !self.is_up() {
-            return Some("the database does not answer: the log says why");
+            return Some("the database does not answer, or is not usable yet: the log says why");
         }
 
         let found = self.lock();

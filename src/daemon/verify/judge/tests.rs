@@ -138,6 +138,27 @@ fn both_sides_of_a_partition_stop_when_they_find_that_they_served_on_different_s
 }
 
 #[test]
+fn a_node_that_started_first_on_the_wrong_store_stops_when_it_hears_the_others() {
+    for wrong in [OLD_COPY, STANDBY, EMPTY, FOREIGN, Store { position: 11, ..OLD_COPY }] {
+        let mut nodes = Nodes::serving();
+        nodes.isolated = Some(0);
+        assert_eq!(nodes.restart(0, wrong).settle()[0], SERVES);
+
+        nodes.isolated = None;
+        assert_eq!(nodes.restart(1, ORIGINAL).restart(2, ORIGINAL).settle(), [DIFFER; 3]);
+        assert_eq!(nodes.restart(0, ORIGINAL).settle(), [SERVES; 3], "{wrong:?}");
+    }
+}
+
+#[test]
+fn choosing_the_older_of_two_stores_is_reported_as_a_loss() {
+    let mut nodes = Nodes::serving();
+    assert_eq!(nodes.restart(0, OLD_COPY).restart(1, ORIGINAL).restart(2, ORIGINAL).settle(), [DIFFER; 3]);
+    assert_eq!(nodes.restart(1, OLD_COPY).restart(2, OLD_COPY).settle(), [SERVES; 3]);
+    assert_eq!(nodes.lost[0], 1);
+}
+
+#[test]
 fn nodes_that_hear_each_other_never_serve_on_two_instances() {
     for seed in 0..300 {
         let mut rng = Seed::from_u64(seed).rng();
