@@ -40,7 +40,12 @@ fn said(scenario: &Scenario) -> String {
     scenario.expects.iter_mut().for_each(|expect| expect.span = Span::default());
     // A `Secret` shows nothing of itself.
     let secrets: Vec<&[u8]> = scenario.hosts.iter().map(|host| host.config.secret.as_bytes()).collect();
-    format!("{scenario:#?}\n{secrets:?}")
+    let text = format!("{scenario:#?}\n{secrets:?}");
+
+    // The `config` of a restart keeps the place of each of its keys and values.
+    let mut parts = text.split(" Span {");
+    let first = parts.next().unwrap_or_default().to_owned();
+    parts.fold(first, |said, part| said + part.split_once('}').expect("a span ends").1)
 }
 
 /// Writes, reads and writes again; gives the text.
