@@ -7,6 +7,7 @@ use firedrill_core::issuance::window::Epoch;
 use firedrill_core::metrics::{IssuanceMetrics, Metrics};
 use firedrill_core::wire::Reject;
 
+use super::bounds::{bound, on};
 use super::catalog::{self, About, FactName, Kind};
 use super::issuance;
 use super::model::{Bound, Ending, EventPattern, Fact, HostIx, Span};
@@ -22,12 +23,12 @@ pub(super) fn fact(
 ) -> Option<Fact> {
     if let FactName::Lease | FactName::Belief(..) | FactName::SealedBy | FactName::Decision | FactName::Audit =
         fact.fact
-        && issuance::is_missing(fact.name, entry.key_span, scope, problems)
+        && scope.lacks_issuance(fact.name, entry.key_span, problems)
     {
         return None;
     }
     if let FactName::Balance | FactName::Session = fact.fact
-        && netting::is_missing(fact.name, entry.key_span, scope, problems)
+        && scope.lacks_netting(fact.name, entry.key_span, problems)
     {
         return None;
     }
@@ -156,61 +157,6 @@ fn label(fields: &Fields<'_>, name: &str, problems: &mut Problems) -> Option<Opt
     Some(Some((wanted.to_owned(), value.to_owned())))
 }
 
-/// The hosts of `on`; all running ones, an empty list, when absent.
-pub(super) fn on(fields: &Fields<'_>, scope: &Scope<'_>, problems: &mut Problems) -> Option<Vec<HostIx>> {
-    match fields.entry("on") {
-        Some(entry) => scope.named(entry, problems),
-        None => Some(Vec::new()),
-    }
-}
-
-/// Exactly one of `equals`, `at_least`, `at_most`.
-pub(super) fn bound(fields: &Fields<'_>, what: &str, place: Span, problems: &mut Problems) -> Option<Bound> {
-    let only = one_bound(fields, what, place, problems)?;
-    match (only.key.as_str(), &only.node.value) {
-        ("equals", Value::Text(text)) if text == "truth" && what == "counter" => Some(Bound::Truth),
-        ("equals", Value::Text(text)) if what == "counter" => {
-            file::wrong(
-                only,
-                catalog::kinds::NUMBER_OR_TRUTH,
-                &format!("{text:?} is not a number"),
-                problems,
-            );
-            None
-        }
-        ("at_least", _) => fields.count("at_least", problems).map(Bound::AtLeast),
-        ("at_most", _) => fields.count("at_most", problems).map(Bound::AtMost),
-        _ => fields.count("equals", problems).map(Bound::Equals),
-    }
-}
-
-/// The one bound that is given.
-pub(super) fn one_bound<'t>(
-    fields: &Fields<'t>,
-    what: &str,
-    place: Span,
-    problems: &mut Problems,
-) -> Option<&'t Entry> {
-    let given: Vec<&'t Entry> =
-        ["equals", "at_least", "at_most"].iter().filter_map(|name| fields.entry(name)).collect();
-    match given.as_slice() {
-        [] => {
-            problems
-                .add(place, format!("`{what}` says nothing about the value"), "no bound")
-                .help("add `equals`, `at_least` or `at_most`");
-            None
-        }
-        [only] => Some(only),
-        [first, second, ..] => {
-            problems
-                .add(second.key_span, format!("`{what}` has more than one bound"), "one too many")
-                .also(first.key_span, "the first")
-                .help("write two expectations");
-            None
-        }
-    }
-}
-
 /// Keys that may accompany an event's name.
 const BESIDE: [&str; 4] = ["on", "reason", "epoch", "elapsed"];
 
@@ -324,10 +270,10 @@ fn pattern(
     scope: &Scope<'_>,
     problems: &mut Problems,
 ) -> Option<EventPattern> {
-    if event.is_of_issuance() && issuance::is_missing(event.name, entry.key_span, scope, problems) {
+    if event.is_of_issuance() && scope.lacks_issuance(event.name, entry.key_span, problems) {
         return None;
     }
-    if event.is_of_netting() && netting::is_missing(event.name, entry.key_span, scope, problems) {
+    if event.is_of_netting() && scope.lacks_netting(event.name, entry.key_span, problems) {
         return None;
     }
     let seen_on = match (on, event.about) {

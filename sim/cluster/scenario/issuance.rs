@@ -7,24 +7,13 @@ use firedrill_core::issuance::decimal::Decimal;
 use firedrill_core::issuance::election::Decision;
 use firedrill_core::issuance::window::Epoch;
 
+use super::bounds::{on, one_bound};
 use super::catalog::{self, AUDIT_FIGURES, Kind};
-use super::facts::{on, one_bound};
-use super::model::{AuditFigure, Bound, Fact, Span};
+use super::model::{AuditFigure, Bound, Fact};
 use super::scope::Scope;
 
 /// The decision that names a successor.
 const SUCCESSOR_IS: &str = "successor_is";
-
-/// Reports that a word speaks of issuance where no host takes part in it; whether it is so.
-pub(super) fn is_missing(word: &str, span: Span, scope: &Scope<'_>, problems: &mut Problems) -> bool {
-    let missing = !scope.issuance;
-    if missing {
-        problems
-            .add(span, format!("`{word}` is about issuance, and no host takes part in one"), "nobody to ask")
-            .help("add [config.issuance] with issuer = \"a\", or another host that should seal first");
-    }
-    missing
-}
 
 /// `{ holder = "b", epoch = 1 }`.
 pub(super) fn lease(entry: &Entry, scope: &Scope<'_>, problems: &mut Problems) -> Option<Fact> {

@@ -14,7 +14,7 @@ use firedrill_core::config::{Config, Layer, Origin, Place};
 use toml::de::{DeTable, DeValue};
 
 use super::catalog;
-use super::hosts::{Nodes, SECRET, address};
+use super::nodes::{Nodes, SECRET, address};
 
 /// Where a file says how single hosts are configured from their first restart on.
 pub(super) const RESTARTED: &str = "config_restarted";

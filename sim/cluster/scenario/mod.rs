@@ -33,6 +33,7 @@
 //!
 //! Absent: running anything, and reading a clock or the environment; files are read through a resolver.
 
+mod bounds;
 pub mod catalog;
 mod facts;
 pub mod hosts;
@@ -40,11 +41,15 @@ mod issuance;
 mod layers;
 pub mod model;
 mod netting;
+mod nodes;
+mod options;
 mod read;
 pub(crate) mod rollout;
+mod scene;
 pub mod schema;
 mod scope;
 mod sense;
+mod terms;
 mod write;
 
 use std::path::Path;
@@ -52,30 +57,11 @@ use std::path::Path;
 use firedrill::backend::Source;
 use firedrill::file::{Files, Problems};
 pub use firedrill::file::{Found, Problem, Report, Resolver, Unreadable, find};
-pub(crate) use hosts::{SECRET, Seeds, address, made_up};
 pub use model::Scenario;
+pub(crate) use nodes::{SECRET, Seeds, address, made_up};
+pub use options::LoadOptions;
 pub(crate) use sense::{before_genesis, impossible, strangers};
 pub(crate) use write::reread_issuance;
-
-use crate::engine::{EngineKind, Wire};
-
-/// What a scenario is read for.
-#[derive(Debug, Clone, Copy)]
-pub struct LoadOptions {
-    /// The engine that will run it; verbs it cannot do are refused.
-    pub engine: EngineKind,
-    /// The wire that was asked for, if any; `Fast` refuses what needs real bytes.
-    pub wire: Option<Wire>,
-    /// The oracles there are; empty when unknown, and then their names go unchecked.
-    pub oracles: &'static [&'static str],
-}
-
-impl LoadOptions {
-    /// For an engine, with the wire left open and the names of oracles unchecked.
-    pub const fn for_engine(engine: EngineKind) -> Self {
-        Self { engine, wire: None, oracles: &[] }
-    }
-}
 
 impl Scenario {
     /// Reads a scenario and what it includes from disk.

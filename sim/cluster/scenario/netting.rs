@@ -3,26 +3,15 @@
 use firedrill::file::{self, Entry, Fields, Problems, Value, suggestion};
 use firedrill_core::netting::names::{Account, Currency, Scope as MoneyScope, TextError};
 
+use super::bounds::{bound, one_bound};
 use super::catalog::{self, Kind, PHASES};
-use super::facts::{bound, one_bound};
 use super::model::{Bound, Fact, Host, Span, Transfers};
-use super::scope::Scope;
-
-/// Reports that a word speaks of netting where no host takes part in it; whether it is so.
-pub(super) fn is_missing(word: &str, span: Span, scope: &Scope<'_>, problems: &mut Problems) -> bool {
-    let missing = !scope.netting;
-    if missing {
-        problems
-            .add(span, format!("`{word}` is about netting, and no host takes part in it"), "nobody to ask")
-            .help("add [config.netting]; the harness lists the nodes");
-    }
-    missing
-}
+use super::scope::{Scope, named};
 
 /// `{ wallets = 16, scopes = 4 }`; every key has a default.
 pub(super) fn transfers(entry: &Entry, scope: &Scope<'_>, problems: &mut Problems) -> Option<Transfers> {
     let table = file::entry_table(entry, Kind::table(catalog::TRANSFER), problems)?;
-    if is_missing("transfer", entry.key_span, scope, problems) {
+    if scope.lacks_netting("transfer", entry.key_span, problems) {
         return None;
     }
     let fields = Fields::open(table, catalog::TRANSFER, "`transfer`", entry.key_span, problems);
@@ -143,26 +132,4 @@ fn own_name<T>(
     problems: &mut Problems,
 ) -> Option<T> {
     named(entry, file::text(entry, Kind::TEXT, problems)?, what, make, problems)
-}
-
-/// A name of the netting, in an entry.
-fn named<T>(
-    entry: &Entry,
-    text: &str,
-    what: &str,
-    make: impl Fn(&str) -> Result<T, TextError>,
-    problems: &mut Problems,
-) -> Option<T> {
-    match make(text) {
-        Ok(made) => Some(made),
-        Err(why) => {
-            file::wrong(entry, Kind::TEXT, &format!("the {what} {why}"), problems);
-            None
-        }
-    }
-}
-
-/// A scope's name.
-pub(super) fn scope_named(entry: &Entry, text: &str, problems: &mut Problems) -> Option<MoneyScope> {
-    named(entry, text, "scope", MoneyScope::new, problems)
 }

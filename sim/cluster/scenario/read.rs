@@ -8,12 +8,13 @@ use std::time::Duration;
 use firedrill_core::id::CounterName;
 use toml::de::DeTable;
 
-use super::LoadOptions;
 use super::catalog::{self, HOSTS_MAX_EVENT, HOSTS_MAX_TURMOIL};
-use super::hosts::{self, Nodes};
+use super::hosts;
 use super::layers::Layers;
 use super::model::{Host, SEED_DEFAULT, Scenario, Span, Step, Work, Workload};
 use super::netting;
+use super::nodes::Nodes;
+use super::options::LoadOptions;
 use super::rollout;
 use super::scope::Scope;
 use super::sense;

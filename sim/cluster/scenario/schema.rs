@@ -4,9 +4,8 @@
 //! reader does not. The reader is stricter: a schema cannot check rules that involve several places in the file
 //! (hosts, ids, times, engines).
 
-use firedrill::schema::{Language, described, hosts, one_of, shared, text};
+use firedrill::schema::{Language, described, one_of};
 use firedrill_core::config::{KEYS, Kind as ConfigKind, SECTIONS, keys_of};
-use firedrill_core::issuance::election::Decision;
 use firedrill_core::wire::Reject;
 use serde_json::{Map, Value, json};
 
@@ -23,31 +22,6 @@ pub fn schema() -> Value {
         "A fire drill for a small cluster: hosts, network, workload, faults, and what must hold.",
         &[("event", event(&language)), ("config", config())],
     )
-}
-
-pub(super) fn number_or_truth() -> Value {
-    json!({ "anyOf": [{ "type": "integer", "minimum": 0 }, { "const": "truth" }] })
-}
-
-pub(super) fn number_or_amount() -> Value {
-    json!({ "anyOf": [{ "type": "integer", "minimum": 0 }, text("^[0-9]+(\\.[0-9]{1,12})?$")] })
-}
-
-pub(super) fn minor() -> Value {
-    json!({ "type": "integer" })
-}
-
-pub(super) fn decision() -> Value {
-    let words = Decision::NAMES.join("|");
-    text(&format!("^({words}|successor_is_.+)$"))
-}
-
-pub(super) fn config_ref() -> Value {
-    shared("config")
-}
-
-pub(super) fn view() -> Value {
-    json!({ "anyOf": [hosts(), Language::default().object(catalog::VIEW)] })
 }
 
 fn facts(language: &Language<'_>) -> Map<String, Value> {

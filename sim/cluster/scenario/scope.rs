@@ -1,20 +1,16 @@
 //! What the parts of a scenario know about each other: hosts, steps, counters, limits, the chosen engine.
 
-use firedrill::file::{self, Entry, Problems, Table, Value, list, suggestion};
-use firedrill::scenario::{Ids, Names, Scene, Verb};
+use firedrill::file::{self, Entry, Problems, Value, list, suggestion};
+use firedrill::scenario::{Ids, Names};
 use std::time::Duration;
 
 use firedrill_core::id::NodeId;
-use firedrill_core::netting::names::Account;
+use firedrill_core::netting::names::{Account, Scope as MoneyScope, TextError};
 
-use super::LoadOptions;
 use super::catalog::{self, Kind};
-use super::facts;
-use super::hosts::{Nodes, unknown_host};
-use super::issuance;
-use super::model::{EventPattern, Fact, HOLDER, HostIx, SUCCESSOR, Span, Target, Transfers, owned, owner};
-use super::netting;
-use crate::engine::{EngineKind, Wire};
+use super::model::{HOLDER, HostIx, SUCCESSOR, Span, Target, Transfers, owned, owner};
+use super::nodes::{Nodes, unknown_host};
+use super::options::LoadOptions;
 
 /// Everything a step or an expectation may refer to.
 #[derive(Debug)]
@@ -38,6 +34,36 @@ pub(super) struct Scope<'s> {
 }
 
 impl Scope<'_> {
+    /// Reports that a word speaks of issuance where no host takes part in it; whether it is so.
+    pub(super) fn lacks_issuance(&self, word: &str, span: Span, problems: &mut Problems) -> bool {
+        let missing = !self.issuance;
+        if missing {
+            problems
+                .add(
+                    span,
+                    format!("`{word}` is about issuance, and no host takes part in one"),
+                    "nobody to ask",
+                )
+                .help("add [config.issuance] with issuer = \"a\", or another host that should seal first");
+        }
+        missing
+    }
+
+    /// Reports that a word speaks of netting where no host takes part in it; whether it is so.
+    pub(super) fn lacks_netting(&self, word: &str, span: Span, problems: &mut Problems) -> bool {
+        let missing = !self.netting;
+        if missing {
+            problems
+                .add(
+                    span,
+                    format!("`{word}` is about netting, and no host takes part in it"),
+                    "nobody to ask",
+                )
+                .help("add [config.netting]; the harness lists the nodes");
+        }
+        missing
+    }
+
     /// The node id of a host.
     pub(super) fn id(&self, host: HostIx) -> Option<NodeId> {
         let own = || self.nodes.names.get(host.0).and_then(|host| NodeId::new(&host.name).ok());
@@ -107,12 +133,12 @@ impl Names for Scope<'_> {
         if let Value::Text(text) = &entry.node.value {
             if let Some((symbol, _)) = catalog::SYMBOLS.iter().find(|(symbol, _)| symbol == text) {
                 let of_issuance = [HOLDER, SUCCESSOR].iter().any(|target| target.symbol() == Some(symbol));
-                let missing = of_issuance && issuance::is_missing(text, entry.node.span, self, problems);
+                let missing = of_issuance && self.lacks_issuance(text, entry.node.span, problems);
                 return (!missing).then_some(Target::Symbol((*symbol).into()));
             }
             if let Some(scope) = owned(text) {
-                let missing = netting::is_missing(text, entry.node.span, self, problems);
-                let scope = netting::scope_named(entry, scope, problems);
+                let missing = self.lacks_netting(text, entry.node.span, problems);
+                let scope = named(entry, scope, "scope", MoneyScope::new, problems);
                 return scope.filter(|_| !missing).map(|scope| owner(&scope));
             }
             if self.nodes.find(text).is_none() && !self.nodes.names.is_empty() {
@@ -131,57 +157,19 @@ impl Names for Scope<'_> {
     }
 }
 
-impl Scene for Scope<'_> {
-    type Event = EventPattern;
-    type Fact = Fact;
-
-    fn verbs(&self) -> &[&'static Verb] {
-        catalog::verbs()
-    }
-
-    fn time_limit(&self) -> Option<Duration> {
-        self.time_limit
-    }
-
-    fn ids(&self) -> &Ids {
-        &self.steps
-    }
-
-    fn later(&self) -> Vec<(HostIx, Span)> {
-        let hosts = self.nodes.names.iter().enumerate().filter(|(_, host)| !host.from_start);
-        hosts.map(|(ix, host)| (HostIx(ix), host.span)).collect()
-    }
-
-    fn event(&self, table: &Table, place: Span, problems: &mut Problems) -> Option<EventPattern> {
-        facts::event(table, place, self, problems)
-    }
-
-    fn is_event(&self, word: &str) -> bool {
-        catalog::events().any(|event| event.name == word)
-    }
-
-    fn facts(&self) -> Vec<&'static str> {
-        catalog::FACTS.iter().map(|fact| fact.name).collect()
-    }
-
-    fn fact(&self, entry: &Entry, problems: &mut Problems) -> Option<Fact> {
-        let fact = catalog::FACTS.iter().find(|fact| fact.name == entry.key)?;
-        facts::fact(fact, entry, self, problems)
-    }
-
-    fn happens(&self, fact: &Fact) -> bool {
-        fact.is_event()
-    }
-
-    fn refuses(&self, verb: &Verb, entry: &Entry, problems: &mut Problems) -> bool {
-        let fast = self.options.engine == EngineKind::Event && self.options.wire == Some(Wire::Fast);
-        if fast && catalog::needs_bytes(verb) {
-            let problem = format!("`{}` needs real bytes, and --wire fast has none", verb.name);
-            problems
-                .add(entry.key_span, problem, "needs --wire full")
-                .help("remove --wire; such a scenario runs full by itself");
+/// A name of the netting, in an entry.
+pub(super) fn named<T>(
+    entry: &Entry,
+    text: &str,
+    what: &str,
+    make: impl Fn(&str) -> Result<T, TextError>,
+    problems: &mut Problems,
+) -> Option<T> {
+    match make(text) {
+        Ok(made) => Some(made),
+        Err(why) => {
+            file::wrong(entry, Kind::TEXT, &format!("the {what} {why}"), problems);
+            None
         }
-        catalog::is_of_issuance(verb) && issuance::is_missing(verb.name, entry.key_span, self, problems)
-            || catalog::is_of_netting(verb) && netting::is_missing(verb.name, entry.key_span, self, problems)
     }
 }

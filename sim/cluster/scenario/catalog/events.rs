@@ -3,7 +3,7 @@
 
 use firedrill_core::io::{CloseReason, ResetReason};
 
-use crate::scenario::model::Ending;
+use crate::scenario::terms::Ending;
 
 /// What the value of an event names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

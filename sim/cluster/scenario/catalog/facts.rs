@@ -5,8 +5,10 @@ use std::fmt;
 use firedrill::scenario::{Belief, CLAIM, Sort};
 use firedrill_core::node::Node;
 
+use super::kinds::ON;
+pub use super::kinds::VIEW;
 use super::{Key, Kind, key, kinds, need};
-use crate::scenario::model::{AuditFigure, PhaseName};
+use crate::scenario::terms::{AuditFigure, PhaseName};
 
 /// Which fact.
 #[derive(Debug, Clone, Copy)]
@@ -62,16 +64,12 @@ impl PartialEq for Fact {
 
 impl Eq for Fact {}
 
-const ON: Key = key("on", Kind::HOSTS, "Only on these hosts [default: every running host].");
 const EQUALS: Key =
     key("equals", kinds::NUMBER_OR_TRUTH, "Exactly this; \"truth\" is what the workload has added so far.");
 const EQUALS_NUMBER: Key = key("equals", Kind::count(0, i64::MAX.unsigned_abs()), "Exactly this.");
 const AT_LEAST: Key = key("at_least", Kind::count(0, i64::MAX.unsigned_abs()), "At least this.");
 const AT_MOST: Key = key("at_most", Kind::count(0, i64::MAX.unsigned_abs()), "At most this.");
 
-/// The keys of `view` in its long form.
-pub const VIEW: &[Key] =
-    &[ON, need("members", Kind::TEXTS, "The hosts whose ids are in the view, including the viewer.")];
 /// The keys of `counter`.
 pub const COUNTER: &[Key] =
     &[need("name", kinds::COUNTER_NAME, "Which counter."), EQUALS, AT_LEAST, AT_MOST, ON];

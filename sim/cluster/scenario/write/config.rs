@@ -11,8 +11,8 @@ use firedrill_core::config::{
 };
 use firedrill_core::id::NodeId;
 
-use crate::scenario::hosts::{SECRET, Seeds, address};
 use crate::scenario::model::Host;
+use crate::scenario::nodes::{SECRET, Seeds, address};
 
 /// Keys of a section with their values.
 pub(super) type Entries = Vec<(&'static str, Written)>;

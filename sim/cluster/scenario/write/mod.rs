@@ -18,8 +18,8 @@ mod netting;
 mod targets;
 
 use super::catalog::NODES;
-use super::hosts::{Seeds, made_up};
 use super::model::{Host, SEED_DEFAULT, Scenario, Work, Workload};
+use super::nodes::{Seeds, made_up};
 pub(crate) use config::reread_issuance;
 pub(super) use config::settings;
 use config::{Entries, Layers, restarted};
