@@ -10,6 +10,7 @@
 pub mod artifact;
 #[doc(hidden)]
 pub mod backend;
+mod compat;
 pub mod digest;
 pub mod drill;
 pub mod engine;

@@ -10,7 +10,6 @@
 pub(crate) mod clocks;
 pub mod event;
 mod history;
-pub(crate) mod legacy;
 mod store_server;
 pub mod traffic;
 pub mod turmoil;
@@ -35,6 +34,7 @@ pub use firedrill_world::{FaultId, Flow, HostState, Passage, Stats, Way};
 use serde::{Deserialize, Serialize};
 
 use crate::sabotage::Sabotage;
+use crate::scenario::Folding;
 use crate::scenario::model::{FloodKind, HostIx, StoreSpec};
 
 /// The wall clock of a host without offset at true time zero: 2026-01-01T00:00:00Z, the same on every engine.
@@ -51,9 +51,11 @@ fn prepare(node: &mut Node, config: &Config, boot: u32, sabotage: Option<&Sabota
     if let Some(guard) = sabotage.and_then(|sabotage| Guard::named(sabotage.guard)) {
         node.turn_off(guard);
     }
-    if legacy::is_legacy(&config.cluster, boot) {
+
+    let folding = Folding::of(&config.cluster);
+    if folding.is_off(boot) {
         node.forgo_folding();
-    } else if legacy::always_folds(&config.cluster.facts) {
+    } else if folding == Folding::Always {
         node.fold_eagerly();
     }
 }

@@ -19,7 +19,6 @@ use super::agreement::cells;
 use super::folds::holds;
 use super::sight::{Sight, Subject};
 use super::world::{PeerIx, World};
-use crate::engine::legacy;
 use crate::scenario::model::HostIx;
 
 /// Sending steps remembered for each incarnation. Of an older frame, only what it carried counts.
@@ -162,8 +161,7 @@ impl PlainCounters {
 
         if let Some(up_to) = folds.get(node.id()).filter(|up_to| Some(*up_to) > self.forced.get(node.id())) {
             self.is_crowded = self.is_crowded || is_crowded(sight.world, node.document());
-            let own = node.document().members.get(node.id());
-            if self.is_crowded || own.is_some_and(|own| legacy::always_folds(&own.facts)) {
+            if self.is_crowded || sight.world.always_folds(sight.look.host) {
                 self.forced.insert(node.id().clone(), *up_to);
             }
         }

@@ -33,7 +33,7 @@ use super::nature::{delay_max, is_calm, twins_differ};
 use super::stray::{Retention, Strays};
 use super::ways::Ways;
 use crate::scenario::model::{HostIx, LinkSpec, Scenario};
-use crate::scenario::rollout;
+use crate::scenario::{Folding, rollout};
 
 /// How far clocks are from true time in a cluster that keeps time, in microseconds.
 const CLOCK_OFF_MAX_US: u64 = 1_000_000;
@@ -70,6 +70,8 @@ pub struct World {
     counters: BTreeMap<CounterName, CounterTruth>,
     /// Nodes find their seeds wherever these are.
     seeds_by_name: bool,
+    /// By host; empty where no scenario describes the hosts.
+    folding: Vec<Folding>,
     reused: Vec<Reuse>,
     reuse_allowed: bool,
     net: LinkSpec,
@@ -114,10 +116,16 @@ impl World {
         let mut world =
             Self::of(facts.collect(), scenario.net, seed_diameter(&scenario.hosts), reuse_allowed);
         world.seeds_by_name = scenario.seeds_by_name;
+        world.folding = scenario.hosts.iter().map(|host| Folding::of(&host.config)).collect();
         for (host, described) in world.hosts.iter_mut().zip(&scenario.hosts) {
             host.clock_wrong = described.wall_offset_us.unsigned_abs() > CLOCK_OFF_MAX_US;
         }
         world
+    }
+
+    /// Whether the scenario makes a host fold even if its document has room.
+    pub(super) fn always_folds(&self, host: HostIx) -> bool {
+        self.folding.get(host.0) == Some(&Folding::Always)
     }
 
     /// The world before the first boot of these hosts on such a network, with seeds of that diameter.
@@ -147,6 +155,7 @@ impl World {
             former: Vec::new(),
             counters: BTreeMap::new(),
             seeds_by_name: false,
+            folding: Vec::new(),
             reused: Vec::new(),
             reuse_allowed,
             net,

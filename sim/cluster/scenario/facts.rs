@@ -10,7 +10,7 @@ use firedrill_core::wire::Reject;
 use super::bounds::{bound, on};
 use super::catalog::{self, About, FactName, Kind};
 use super::issuance;
-use super::model::{Bound, Ending, EventPattern, Fact, HostIx, Span};
+use super::model::{Ending, EventPattern, Fact, Span};
 use super::netting;
 use super::scope::Scope;
 

@@ -117,7 +117,7 @@ pub(super) fn hosts(
             false => Ok(None),
         };
         match config.and_then(|config| Ok((config, restarted?))) {
-            Ok((config, restarted)) => {
+            Ok((mut config, restarted)) => {
                 let id = config.cluster.node_id.clone().or_else(|| NodeId::new(&name.name).ok());
                 let Some(id) = id else { continue };
                 if !config.cluster.enabled {
@@ -129,6 +129,13 @@ pub(super) fn hosts(
                     problems
                         .add(name.span, format!("`{}` advertises a host name", name.name), "this host")
                         .help("a drill has no name server: write an IP address in `advertise_addr`");
+                }
+                if let Some(folding) = nodes.folding(&name.name)
+                    && folding.apply(&mut config.cluster).is_err()
+                {
+                    problems
+                        .add(name.span, format!("the facts of `{}` are too long", name.name), "this host")
+                        .help("shorten its `facts` by 28 bytes: a host in `folds` advertises one more");
                 }
                 hosts.push(Host {
                     name: name.name.clone(),

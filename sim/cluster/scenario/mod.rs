@@ -36,6 +36,7 @@
 mod bounds;
 pub mod catalog;
 mod facts;
+mod folding;
 pub mod hosts;
 mod issuance;
 mod layers;
@@ -57,6 +58,7 @@ use std::path::Path;
 use firedrill::backend::Source;
 use firedrill::file::{Files, Problems};
 pub use firedrill::file::{Found, Problem, Report, Resolver, Unreadable, find};
+pub(crate) use folding::Folding;
 pub use model::Scenario;
 pub(crate) use nodes::{SECRET, Seeds, address, made_up};
 pub use options::LoadOptions;

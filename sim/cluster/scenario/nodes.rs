@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 use firedrill::file::{self, Entry, Fields, Problems, suggestion, values};
 
 use super::catalog::{self, Kind};
+use super::folding::Folding;
 use super::model::{HostIx, Span};
 
 /// The secret of a cluster whose scenario names none. Protects nothing: simulated frames stay in the process.
@@ -67,6 +68,8 @@ pub(super) struct Nodes {
     pub(super) issued: u64,
     pub(super) seeds: Seeds,
     pub(super) walls: BTreeMap<String, i64>,
+    /// By the name of a host, or `all`.
+    folds: BTreeMap<String, Folding>,
 }
 
 impl Nodes {
@@ -111,6 +114,7 @@ impl Nodes {
             issued: 0,
             seeds: Seeds::All,
             walls: BTreeMap::new(),
+            folds: BTreeMap::new(),
         };
         let Some((entry, table)) = top.table("nodes", problems) else { return nodes };
         let fields = Fields::open(table, catalog::NODES, "[nodes]", entry.key_span, problems);
@@ -128,7 +132,32 @@ impl Nodes {
                 nodes.wall(wall, problems);
             }
         }
+        if let Some((_, folds)) = fields.table("folds", problems) {
+            for entry in &folds.entries {
+                nodes.read_folding(entry, problems);
+            }
+        }
         nodes
+    }
+
+    /// What `folds` says about a host, if anything.
+    pub(super) fn folding(&self, host: &str) -> Option<Folding> {
+        self.folds.get(host).or(self.folds.get("all")).copied()
+    }
+
+    fn read_folding(&mut self, entry: &Entry, problems: &mut Problems) {
+        if entry.key != "all" && self.find(&entry.key).is_none() {
+            self.unknown(entry, problems);
+        }
+
+        let Some(name) = file::text(entry, catalog::kinds::FOLDING, problems) else { return };
+        let Some(folding) = Folding::named(name) else {
+            problems
+                .add(entry.node.span, format!("unknown value `{name}` in `folds`"), "here")
+                .help(suggestion(name, || Folding::NAMES.iter().copied(), "the values"));
+            return;
+        };
+        self.folds.insert(entry.key.clone(), folding);
     }
 
     fn named(&mut self, fields: &Fields<'_>, nodes: &Entry, problems: &mut Problems) {

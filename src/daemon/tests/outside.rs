@@ -98,11 +98,10 @@ fn names(file: &Table) -> Vec<String> {
     names
 }
 
-/// Whether a host has the fact `simulated.folds` with this value.
+/// Whether `folds` in `[nodes]` gives a host this value.
 fn folds(file: &Table, host: &str, when: &str) -> bool {
-    let mut own = table(file, "config");
-    merge(&mut own, &table(&table(file, "config_for"), host));
-    texts(table(&own, "cluster").get("facts")).contains(&format!("simulated.folds={when}"))
+    let folds = table(&table(file, "nodes"), "folds");
+    folds.get(host).or(folds.get("all")).and_then(toml::Value::as_str) == Some(when)
 }
 
 /// Whether the first boot of a host runs 0.1.0.
@@ -192,6 +191,7 @@ fn translated(file: &Table, oldest: &str) -> Result<Scenario, String> {
         }
         config_for.insert(name.clone(), config.into());
     }
+    nodes.remove("folds");
     nodes.remove("seeds");
     nodes.remove("seeds_by_name");
     nodes.remove("same_millisecond");

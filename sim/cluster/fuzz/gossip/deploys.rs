@@ -1,19 +1,17 @@
 //! Stories of deploys: hosts restart in turn and fold their counts, also beside hosts that do not fold.
 
-use firedrill_core::facts::Facts;
-
 use super::{Draw, INTERVALS_MAX, Sketch};
-use crate::engine::legacy;
 use crate::fuzz::planned::one;
+use crate::scenario::Folding;
 use crate::scenario::catalog::on;
-use crate::scenario::model::HostIx;
+use crate::scenario::model::{Host, HostIx};
 
 /// Now and then a host of any drill does not fold, or not before its upgrade; rarely two.
 pub(super) fn legacy_hosts(sketch: &mut Sketch) {
     let mut draw = Draw::new(sketch.seed, "legacy hosts");
     // Of two hosts with one id, nobody can tell which one folds.
     if sketch.hosts.iter().skip(1).any(|host| host.id == sketch.hosts[0].id) {
-        return sketch.hosts.iter_mut().for_each(|host| host.config.facts = Facts::default());
+        return sketch.hosts.iter_mut().for_each(|host| fold(host, Folding::WhenFull));
     }
     // Such a node stops pushing when its document outgrows the frame, and then no view agrees.
     if sketch.workloads.len() > 2 || !draw.one_in(12) {
@@ -21,22 +19,22 @@ pub(super) fn legacy_hosts(sketch: &mut Sketch) {
     }
     for _ in 0..draw.pick(&[1, 1, 1, 2]) {
         let host = draw.index(sketch.hosts.len());
-        sketch.hosts[host].config.facts = legacy::facts(draw.pick(&[legacy::NEVER, legacy::AFTER_RESTART]));
+        fold(&mut sketch.hosts[host], draw.pick(&[Folding::Never, Folding::AfterRestart]));
     }
 }
 
 /// Few drills fill a document, so in some the hosts fold without that: all of them, or some as during an upgrade.
 pub(super) fn eager_hosts(sketch: &mut Sketch) {
     let mut draw = Draw::new(sketch.seed, "eager hosts");
-    let has_legacy_host = sketch.hosts.iter().any(|host| legacy::is_legacy(&host.config, 0));
+    let has_legacy_host = sketch.hosts.iter().any(|host| Folding::of(&host.config).is_off(0));
     if sketch.workloads.is_empty() || draw.one_in(if has_legacy_host { 4 } else { 2 }) {
         return;
     }
 
     let is_mixed = draw.one_in(4);
-    for host in sketch.hosts.iter_mut().filter(|host| host.config.facts.is_empty()) {
+    for host in sketch.hosts.iter_mut().filter(|host| Folding::of(&host.config) == Folding::WhenFull) {
         if !is_mixed || draw.one_in(2) {
-            host.config.facts = legacy::facts(legacy::ALWAYS);
+            fold(host, Folding::Always);
         }
     }
 }
@@ -135,9 +133,13 @@ fn begin(sketch: &mut Sketch) -> u64 {
     sketch.opening()
 }
 
+fn fold(host: &mut Host, folding: Folding) {
+    folding.apply(&mut host.config).expect("a drawn host has no other facts");
+}
+
 fn legacy_host(sketch: &mut Sketch) -> HostIx {
     let host = sketch.host();
-    sketch.hosts[host.0].config.facts = legacy::facts(legacy::NEVER);
+    fold(&mut sketch.hosts[host.0], Folding::Never);
     host
 }
 

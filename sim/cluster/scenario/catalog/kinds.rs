@@ -5,6 +5,8 @@ use firedrill::schema::{Language, hosts, shared, text};
 use firedrill_core::issuance::election::Decision;
 use serde_json::{Value, json};
 
+use crate::scenario::folding::Folding;
+
 /// The name of a counter.
 pub const COUNTER_NAME: Kind =
     Kind::new(Form::Text, "a counter", "the name of a counter in quotes, such as \"sightings\"");
@@ -31,6 +33,14 @@ pub const REASONS: Kind = Kind::new(
     Form::Named(&Kind::TEXT),
     "a table",
     "oracles and reasons, such as { agreement = \"the secrets differ\" }",
+);
+/// When one host folds.
+pub(crate) const FOLDING: Kind = Kind::choice(Folding::NAMES);
+/// Host names, and when each folds.
+pub(super) const FOLDS: Kind = Kind::new(
+    Form::Named(&FOLDING),
+    "a table",
+    "hosts and when they fold, such as { all = \"always\", old = \"never\" }",
 );
 /// The production configuration.
 pub const CONFIG: Kind = Kind::new(

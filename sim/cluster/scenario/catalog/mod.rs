@@ -89,6 +89,12 @@ pub const NODES: &[Key] = &[
     ),
     key("wall", Kind::WALLS, "How far wall clocks are off at the start."),
     key(
+        "folds",
+        kinds::FOLDS,
+        "When hosts, or `all` others, fold the counts of their earlier boots: \"when_full\" (the default), \"never\" as in 0.1.0, \
+         \"after_restart\" for a host whose first restart upgrades it, or \"always\" as in 0.1.1 and 0.1.2.",
+    ),
+    key(
         "issued",
         Kind::count(1, ISSUED_MAX),
         "Windows that were issued before the drill, a row for each, by an issuer that restarted every day. The rows are \

@@ -11,6 +11,7 @@ use firedrill_core::config::{
 };
 use firedrill_core::id::NodeId;
 
+use crate::compat::declared_facts;
 use crate::scenario::model::Host;
 use crate::scenario::nodes::{SECRET, Seeds, address};
 
@@ -65,7 +66,7 @@ impl Layers {
         let suspicions = hosts.iter().map(|host| host.config.suspicion_timeout_ms);
         layers
             .share("suspicion_timeout_ms", suspicions, usual.suspicion_timeout_ms, |ms| Written::number(*ms));
-        layers.share("facts", hosts.iter().map(|host| &host.config.facts), &usual.facts, |facts| {
+        layers.share("facts", hosts.iter().map(|host| declared_facts(&host.config)), Vec::new(), |facts| {
             let texts: Vec<String> = facts.iter().map(|(name, value)| format!("{name}={value}")).collect();
             Written::texts(texts.iter().map(String::as_str))
         });

@@ -18,6 +18,7 @@ mod netting;
 mod targets;
 
 use super::catalog::NODES;
+use super::folding::Folding;
 use super::model::{Host, SEED_DEFAULT, Scenario, Work, Workload};
 use super::nodes::{Seeds, made_up};
 pub(crate) use config::reread_issuance;
@@ -95,6 +96,7 @@ impl Scenario {
         if !walls.is_empty() {
             page.entry("wall", &Written::Table(walls));
         }
+        self.write_folds(page);
         if self.seeds_by_name {
             page.entry("seeds_by_name", &Written::Atom("true".to_owned()));
         }
@@ -104,6 +106,18 @@ impl Scenario {
         if self.same_millisecond {
             page.entry("same_millisecond", &Written::Atom("true".to_owned()));
         }
+    }
+
+    fn write_folds(&self, page: &mut Page) {
+        let hosts = self.hosts.iter().map(|host| (host.name.as_str(), Folding::of(&host.config)));
+        let mut folds: Vec<_> = hosts.filter(|(_, folding)| *folding != Folding::WhenFull).collect();
+        let Some(&(_, first)) = folds.first() else { return };
+        if folds.len() == self.hosts.len() && folds.iter().all(|(_, folding)| *folding == first) {
+            folds = vec![("all", first)];
+        }
+
+        let entries = folds.into_iter().map(|(host, folding)| (bare(host), Written::text(folding.name())));
+        page.entry("folds", &Written::Table(entries.collect()));
     }
 
     fn write_config(&self, layers: &Layers, page: &mut Page) {
