@@ -7,6 +7,7 @@ mod assertions;
 mod campaigns;
 mod causes;
 mod checks;
+mod diagnostics;
 mod drivers;
 mod look;
 mod services;
