@@ -12,7 +12,7 @@ use crate::exit::Exit;
 use crate::file::find;
 use crate::fuzz;
 use crate::outcome::Failure;
-use crate::scenario::{Campaign, Scenario};
+use crate::scenario::{Campaign, DrillSpec};
 use crate::seeds::{SEEDS_VAR, Seeds};
 use crate::system::{System, Words};
 
@@ -69,7 +69,7 @@ fn tests<S: System>(system: &Arc<S>, folder: &Path) -> Result<Vec<Trial>, String
         let name = file.path.strip_prefix(folder).unwrap_or(&file.path).with_extension("");
         let name = name.display().to_string();
         // What is wrong with a file is for its own test to say.
-        if let Ok(scenario) = Scenario::load(&file.path, Words::<S>::of_system().vocabulary())
+        if let Ok(scenario) = DrillSpec::load(&file.path, Words::<S>::of_system().dialect())
             && let Some(campaign) = scenario.campaign.clone()
         {
             let system = Arc::clone(system);
@@ -123,7 +123,7 @@ fn call<S: System>(system: &S, arguments: &[&str]) -> Result<(), Failed> {
 }
 
 /// Plays the random drills that a file asks for.
-fn fuzz_like<S: System>(system: &S, scenario: &Scenario, campaign: &Campaign) -> Result<(), Failed> {
+fn fuzz_like<S: System>(system: &S, scenario: &DrillSpec, campaign: &Campaign) -> Result<(), Failed> {
     let Some(finds) = &campaign.finds else {
         return call(
             system,

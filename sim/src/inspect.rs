@@ -9,7 +9,7 @@ use firedrill_world::{HostIx, Instant, Machine, Sim};
 use serde::Serialize;
 
 use crate::outcome::Entry;
-use crate::scenario::{Scenario, StepIx};
+use crate::scenario::{DrillSpec, StepIx};
 use crate::stop::Stop;
 
 /// Where a run is held.
@@ -53,7 +53,7 @@ pub struct Look {
 #[non_exhaustive]
 pub struct Held<'a, M: Machine> {
     /// Its drill. No further step fires, and the built-in clients ask no more.
-    pub scenario: &'a Scenario,
+    pub scenario: &'a DrillSpec,
     /// Its nodes.
     pub sim: &'a mut Sim<M>,
     /// What has happened so far.

@@ -16,6 +16,7 @@ pub mod basis;
 pub mod campaign;
 pub mod clients;
 pub mod command;
+mod compat;
 pub mod drill;
 pub mod exit;
 pub mod file;

@@ -5,8 +5,10 @@
 
 use serde_json::{Map, Value, json};
 
+#[expect(deprecated, reason = "released items keep their paths")]
+pub use crate::compat::functions::schema;
 use crate::file::{Form, Key, Kind};
-use crate::scenario::{BREAKPOINT, CLAIM, EventRow, Sort, Verb, Vocabulary, WINDOWS, is_for_programs, top};
+use crate::scenario::{BREAKPOINT, CLAIM, Dialect, EventRow, Sort, Verb, WINDOWS, top};
 
 /// The words that the files of one system can use.
 #[derive(Debug, Clone, Default)]
@@ -22,7 +24,7 @@ pub struct Language<'w> {
 }
 
 /// The schema of the files of a system that has these words.
-pub fn schema(words: &Vocabulary) -> Value {
+pub fn schema_of(words: &Dialect) -> Value {
     let symbols = words.symbols.iter().map(|symbol| symbol.name).collect();
     let messages = words.messages.iter().map(|message| message.name).collect();
     let mut language = Language { symbols, messages, verbs: &words.verbs, facts: Map::new() };
@@ -41,7 +43,7 @@ pub fn schema(words: &Vocabulary) -> Value {
         .collect();
     events.insert("on".to_owned(), described(who(), "Seen on this host; on any when absent."));
     let mut event = one_of(events, 2);
-    if is_for_programs(words) {
+    if words.capabilities.breakpoints {
         event = json!({ "anyOf": [event, language.value(Kind::table(BREAKPOINT))] });
     }
     let mut schema = language.file(
@@ -206,6 +208,7 @@ pub fn one_of(properties: Map<String, Value>, most: usize) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::scenario::Vocabulary;
     use crate::scenario::{EventRow, FactRow};
 
     #[test]
@@ -215,7 +218,7 @@ mod tests {
             facts: vec![FactRow { name: "term", doc: "The term.", sort: Sort::Number }],
             ..Vocabulary::default()
         };
-        let schema = schema(&words);
+        let schema = schema_of(&words.into());
         let step = &schema["properties"]["step"]["items"]["properties"];
         for verb in &words.verbs {
             assert!(step[verb.name]["description"].is_string(), "{}", verb.name);

@@ -11,13 +11,14 @@ use serde::de::DeserializeOwned;
 
 use crate::clients::Clients;
 use crate::drill::CallWatch;
-use crate::file::Table;
+use crate::file::{Problems, Table};
 use crate::inspect::{Inspector, Look};
 use crate::orchestrator::Orchestrator;
+use crate::scenario::stack::Stack;
 use crate::scenario::{
-    ANSWERS, ANSWERS_CLIENTS, Action, Args, BOOTS, Belief, CHECKED, CONVERGES, EXITS, EventRow, FactRow,
-    InvariantRow, LINEARIZABLE, MessageRow, STAYS_UP, Scenario, SettingRow, Severe, Sort, SymbolRow, Verb,
-    Vocabulary, WORKLOAD,
+    ANSWERS, ANSWERS_CLIENTS, Action, Args, BOOTS, Belief, CHECKED, CONVERGES, Capabilities, Dialect,
+    DrillSpec, EXITS, EventRow, FactRow, InvariantRow, LINEARIZABLE, MessageRow, STAYS_UP, SettingRow,
+    Severe, Sort, SymbolRow, Verb, Vocabulary, WORKLOAD,
 };
 
 /// A cluster of state machines that scenario files can drill.
@@ -121,9 +122,26 @@ pub trait System: Clone + Send + Sync + 'static {
     #[doc(hidden)]
     fn watch_calls(_node: &mut Self::Node, _watch: CallWatch) {}
 
+    /// Which parts of the scenario language it supports beyond its words.
+    #[doc(hidden)]
+    fn capabilities() -> Capabilities {
+        Capabilities::default()
+    }
+
+    /// Reads the configuration of a host. `stack` is empty unless the file has one.
+    #[doc(hidden)]
+    fn configure(
+        table: &Table,
+        _host: HostIx,
+        _stack: &Stack,
+        problems: &mut Problems,
+    ) -> Option<Self::Config> {
+        crate::file::configured(table, problems)
+    }
+
     /// What acts across the nodes of a run.
     #[doc(hidden)]
-    fn orchestrator(_scenario: &Scenario) -> Option<Box<dyn Orchestrator<Self::Node>>> {
+    fn orchestrator(_scenario: &DrillSpec) -> Option<Box<dyn Orchestrator<Self::Node>>> {
         None
     }
 
@@ -132,7 +150,7 @@ pub trait System: Clone + Send + Sync + 'static {
     /// # Errors
     /// Why that is not possible.
     #[doc(hidden)]
-    fn inspector(_scenario: &Scenario, _look: &Look) -> Result<Box<dyn Inspector<Self::Node>>, String> {
+    fn inspector(_scenario: &DrillSpec, _look: &Look) -> Result<Box<dyn Inspector<Self::Node>>, String> {
         Err("only programs can be looked into".to_owned())
     }
 
@@ -225,7 +243,7 @@ type MakesRequest<S> = fn(&Args) -> <<S as System>::Node as Machine>::Request;
 
 /// The words of a system, each with the function that gives it its meaning.
 pub struct Words<S: System> {
-    pub(crate) vocabulary: Vocabulary,
+    pub(crate) dialect: Dialect,
     pub(crate) events: Vec<ReadsEvent<S>>,
     pub(crate) facts: Vec<ReadsNode<S, Belief>>,
     pub(crate) symbols: Vec<(&'static str, ReadsNode<S, bool>)>,
@@ -236,27 +254,27 @@ impl<S: System> Words<S> {
     /// All words of a system.
     pub fn of_system() -> Self {
         let mut words = Self {
-            vocabulary: Vocabulary::default(),
+            dialect: Dialect { vocabulary: Vocabulary::default(), capabilities: S::capabilities() },
             events: Vec::new(),
             facts: Vec::new(),
             symbols: Vec::new(),
             requests: Vec::new(),
         };
         S::words(&mut words);
-        words.vocabulary.events.extend([BOOTS, EXITS]);
+        words.dialect.events.extend([BOOTS, EXITS]);
         if let Some(clients) = S::clients() {
-            words.vocabulary.clients = true;
-            words.vocabulary.events.push(ANSWERS);
-            words.vocabulary.invariants.extend([ANSWERS_CLIENTS, CONVERGES]);
-            words.vocabulary.invariants.extend((!clients.is_eventual).then_some(LINEARIZABLE));
-            words.vocabulary.invariants.push(WORKLOAD);
+            words.dialect.clients = true;
+            words.dialect.events.push(ANSWERS);
+            words.dialect.invariants.extend([ANSWERS_CLIENTS, CONVERGES]);
+            words.dialect.invariants.extend((!clients.is_eventual).then_some(LINEARIZABLE));
+            words.dialect.invariants.push(WORKLOAD);
         }
         let own = Invariants::<S>::of_system();
-        words.vocabulary.invariants.extend(own.iter().map(|invariant| invariant.row));
-        words.vocabulary.invariants.extend((!judges(&own, STAYS_UP)).then_some(STAYS_UP));
-        words.vocabulary.invariants.push(CHECKED);
-        words.vocabulary.survives = S::survives();
-        words.vocabulary.quorum = S::quorum;
+        words.dialect.invariants.extend(own.iter().map(|invariant| invariant.row));
+        words.dialect.invariants.extend((!judges(&own, STAYS_UP)).then_some(STAYS_UP));
+        words.dialect.invariants.push(CHECKED);
+        words.dialect.survives = S::survives();
+        words.dialect.quorum = S::quorum;
         words
     }
 
@@ -268,7 +286,7 @@ impl<S: System> Words<S> {
         doc: &'static str,
         about: fn(&Event<S>) -> Option<About>,
     ) -> &mut Self {
-        self.vocabulary.events.push(EventRow::new(name, doc));
+        self.dialect.events.push(EventRow::new(name, doc));
         self.events.push(about);
         self
     }
@@ -280,7 +298,7 @@ impl<S: System> Words<S> {
         doc: &'static str,
         line: fn(&Event<S>) -> Option<About>,
     ) -> &mut Self {
-        self.vocabulary.events.push(EventRow { name, doc, has_text: true });
+        self.dialect.events.push(EventRow { name, doc, has_text: true });
         self.events.push(line);
         self
     }
@@ -293,14 +311,14 @@ impl<S: System> Words<S> {
         sort: Sort,
         read: fn(&S::Node) -> Belief,
     ) -> &mut Self {
-        self.vocabulary.facts.push(FactRow { name, doc, sort });
+        self.dialect.facts.push(FactRow { name, doc, sort });
         self.facts.push(read);
         self
     }
 
     /// A word for hosts that steps can act on, such as `leader`: those of which this is true when the step fires.
     pub fn target(&mut self, name: &'static str, doc: &'static str, is: fn(&S::Node) -> bool) -> &mut Self {
-        self.vocabulary.symbols.push(SymbolRow { name, doc });
+        self.dialect.symbols.push(SymbolRow { name, doc });
         self.symbols.push((name, is));
         self
     }
@@ -308,7 +326,7 @@ impl<S: System> Words<S> {
     /// A kind of message, by the name that [`Machine::frame_kind`] gives it. Steps can cut, hold and replay messages of one kind
     /// alone: `only = "vote"`.
     pub fn message(&mut self, name: &'static str, doc: &'static str) -> &mut Self {
-        self.vocabulary.messages.push(MessageRow { name, doc });
+        self.dialect.messages.push(MessageRow { name, doc });
         self
     }
 
@@ -322,13 +340,13 @@ impl<S: System> Words<S> {
             let text = format!("{name} = {value}");
             Table::parse(&text).unwrap_or_else(|why| panic!("the setting `{text}` is not TOML: {why}"))
         };
-        self.vocabulary.settings.push(SettingRow { name, values: values.iter().map(table).collect() });
+        self.dialect.settings.push(SettingRow { name, values: values.iter().map(table).collect() });
         self
     }
 
     /// A verb that asks the nodes it names something. Its row acts by [`Act::Own`](crate::scenario::Act::Own).
     pub fn verb(&mut self, verb: &'static Verb, request: MakesRequest<S>) -> &mut Self {
-        self.vocabulary.verbs.push(verb);
+        self.dialect.verbs.push(verb);
         self.requests.push((verb.name, request));
         self
     }
@@ -336,18 +354,23 @@ impl<S: System> Words<S> {
     /// A verb whose fault lives inside the nodes it names: see [`System::suffer`].
     #[doc(hidden)]
     pub fn fault(&mut self, verb: &'static Verb) {
-        self.vocabulary.verbs.push(verb);
+        self.dialect.verbs.push(verb);
     }
 
     /// An invariant that the [orchestrator](System::orchestrator) checks.
     #[doc(hidden)]
     pub fn invariant(&mut self, row: InvariantRow) {
-        self.vocabulary.invariants.push(row);
+        self.dialect.invariants.push(row);
     }
 
     /// What files can say.
     pub const fn vocabulary(&self) -> &Vocabulary {
-        &self.vocabulary
+        &self.dialect.vocabulary
+    }
+
+    /// The dialect in which the files of this system are read.
+    pub const fn dialect(&self) -> &Dialect {
+        &self.dialect
     }
 }
 
@@ -453,7 +476,7 @@ impl<S: System> Invariants<S> {
 
 /// The cluster at one moment, as an invariant sees it.
 pub struct Cluster<'a, S: System> {
-    pub(crate) scenario: &'a Scenario,
+    pub(crate) scenario: &'a DrillSpec,
     pub(crate) sim: &'a Sim<S::Node>,
     pub(crate) events: &'a [(HostIx, Event<S>)],
 }

@@ -5,9 +5,9 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
 
-use firedrill::drill::{Options, run};
+use firedrill::drill::{Options, run_drill};
 use firedrill::outcome::Failure;
-use firedrill::scenario::Scenario;
+use firedrill::scenario::DrillSpec;
 use firedrill::{
     Answer, Boot, Clients, Effects, Input, Instant, Machine, Now, RequestId, System, Words, WriteId, Written,
     fuzz,
@@ -148,9 +148,9 @@ fn failures(defect: &str, seeds: u64) -> BTreeSet<Failure> {
     );
     let none = |_: &Path| Err(std::io::ErrorKind::NotFound.into());
     let like =
-        Scenario::parse(&text, Path::new("sets.toml"), &none, words.vocabulary()).expect("it is a scenario");
-    let drills = (0..seeds).map(|seed| fuzz::draw(seed, words.vocabulary(), Some(&like)));
-    let outcome = |drill: Scenario| run(&Sets, &drill, Options::default()).expect("it is configured");
+        DrillSpec::parse(&text, Path::new("sets.toml"), &none, words.dialect()).expect("it is a scenario");
+    let drills = (0..seeds).map(|seed| fuzz::draw_drill(seed, words.dialect(), Some(&like)));
+    let outcome = |drill: DrillSpec| run_drill(&Sets, &drill, Options::default()).expect("it is configured");
     drills
         .filter_map(|drill| outcome(drill).failure())
         .filter(|failure| *failure != Failure::StepNeverFired)

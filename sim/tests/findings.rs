@@ -3,22 +3,22 @@
 use std::path::Path;
 
 use firedrill::Words;
-use firedrill::drill::{Options, Outcome, Parting, run, run_twice};
+use firedrill::drill::{Options, Outcome, Parting, run_drill, run_drill_twice};
 use firedrill::file::Report;
 use firedrill::fuzz;
 use firedrill::outcome::Failure;
-use firedrill::scenario::Scenario;
-use firedrill::shrink::{ShrinkLimits, shrink};
+use firedrill::scenario::DrillSpec;
+use firedrill::shrink::{ShrinkLimits, shrink_drill};
 
 use crate::store::Store;
 
-fn read(text: &str) -> Result<Scenario, Report> {
+fn read(text: &str) -> Result<DrillSpec, Report> {
     let none = |_: &Path| Err(std::io::ErrorKind::NotFound.into());
-    Scenario::parse(text, Path::new("drill.toml"), &none, Words::<Store>::of_system().vocabulary())
+    DrillSpec::parse(text, Path::new("drill.toml"), &none, Words::<Store>::of_system().dialect())
 }
 
 /// A server that loses power as often as a client was answered after 3 s, with one defect.
-fn drill(defect: &str) -> Scenario {
+fn drill(defect: &str) -> DrillSpec {
     let text = format!(
         "name = \"power\"\nabout = \"The server loses power.\"\ntime_limit = \"6s\"\nnodes.count = 1\n\
          config.defect = \"{defect}\"\n[[step]]\nat = \"3s\"\npause = \"a\"\nfor = \"10ms\"\n\
@@ -27,8 +27,8 @@ fn drill(defect: &str) -> Scenario {
     read(&text).unwrap_or_else(|report| panic!("{report}"))
 }
 
-fn play(scenario: &Scenario) -> Outcome {
-    run(&Store, scenario, Options::default()).unwrap_or_else(|report| panic!("{report}"))
+fn play(scenario: &DrillSpec) -> Outcome {
+    run_drill(&Store, scenario, Options::default()).unwrap_or_else(|report| panic!("{report}"))
 }
 
 /// The invariant that breaks.
@@ -56,7 +56,7 @@ fn a_drill_finds_what_clients_and_operators_would() {
 #[test]
 fn what_nobody_can_read_any_more_is_missed() {
     let scenario = drill("forgets");
-    let failures = (0..50).filter_map(|seed| play(&Scenario { seed, ..scenario.clone() }).failure());
+    let failures = (0..50).filter_map(|seed| play(&scenario.clone().with_seed(seed)).failure());
     let unread = failures.filter(|failure| *failure == Failure::Invariant("answers_clients".to_owned()));
     assert!(unread.count() > 0, "a key that is gone is refused, and nobody minds");
 }
@@ -71,7 +71,7 @@ fn a_step_that_waits_in_vain_hides_no_failure() {
 
 #[test]
 fn answers_that_differ_from_run_to_run_are_reported() {
-    let played = run_twice(&Store, &drill("answers_at_random"), Options::default()).unwrap();
+    let played = run_drill_twice(&Store, &drill("answers_at_random"), Options::default()).unwrap();
     assert!(played.is_err(), "two runs with different answers are not the same run");
 }
 
@@ -79,10 +79,10 @@ fn answers_that_differ_from_run_to_run_are_reported() {
 fn an_acknowledged_write_that_a_power_loss_takes_back_is_found_and_shrunk_to_a_file_that_fails_alike() {
     let lost = Failure::Invariant("linearizable".to_owned());
     let scenario = drill("answers_early");
-    let failing = (0..100).map(|seed| Scenario { seed, ..scenario.clone() });
+    let failing = (0..100).map(|seed| scenario.clone().with_seed(seed));
     let failing = failing.into_iter().find(|scenario| play(scenario).failure().as_ref() == Some(&lost));
     let failing = failing.expect("one of a hundred seeds loses a write");
-    let shrunk = shrink(&Store, &failing, &lost, Options::default(), ShrinkLimits::default())
+    let shrunk = shrink_drill(&Store, &failing, &lost, Options::default(), ShrinkLimits::default())
         .unwrap()
         .expect("it fails");
     let text = shrunk.scenario.to_toml("Shrunk.");
@@ -95,19 +95,23 @@ fn an_acknowledged_write_that_a_power_loss_takes_back_is_found_and_shrunk_to_a_f
 
 #[test]
 fn two_runs_that_differ_are_reported_with_the_first_difference() {
-    let found = run_twice(&Store, &drill("shares_state"), Options::default()).unwrap();
+    let found = run_drill_twice(&Store, &drill("shares_state"), Options::default()).unwrap();
     let Err(Parting { at, happened, .. }) = found else { panic!("the runs differ") };
     assert_eq!(at, firedrill::Instant::ZERO);
     assert!(happened[0].contains("a boots"), "{happened:?}");
-    assert!(run_twice(&Store, &drill("none"), Options::default()).unwrap().is_ok());
+    assert!(run_drill_twice(&Store, &drill("none"), Options::default()).unwrap().is_ok());
 }
 
 #[test]
 fn a_defect_that_is_known_passes_until_it_is_fixed() {
-    let known = |defect| Scenario { fails: Some("no_panic".to_owned()), ..drill(defect) };
-    let is_as_told = |scenario: &Scenario| play(scenario).is_as_told(scenario);
-    assert!(is_as_told(&known("panics")));
-    assert!(!is_as_told(&known("none")) && !is_as_told(&known("falls_silent")));
+    let known = |defect| {
+        let mut known = drill(defect);
+        known.fails = Some("no_panic".to_owned());
+        known
+    };
+    let is_as_specified = |scenario: &DrillSpec| play(scenario).is_as_specified(scenario);
+    assert!(is_as_specified(&known("panics")));
+    assert!(!is_as_specified(&known("none")) && !is_as_specified(&known("falls_silent")));
 }
 
 #[test]
@@ -127,8 +131,8 @@ fn how_long_recovery_takes_is_for_the_system_to_say() {
 fn random_drills_leave_enough_nodes_to_serve_clients() {
     let (words, like) = (Words::<Store>::of_system(), drill("none"));
     for seed in 0..200 {
-        let drill = fuzz::draw(seed, words.vocabulary(), Some(&like));
-        let outcome = run(&Store, &drill, Options::TOLD).expect("it is configured");
+        let drill = fuzz::draw_drill(seed, words.dialect(), Some(&like));
+        let outcome = run_drill(&Store, &drill, Options::TOLD).expect("it is configured");
         let too_few = outcome.story.iter().find(|entry| {
             entry.text.contains("too few to serve clients") || entry.text.starts_with("no node is up")
         });
@@ -144,7 +148,7 @@ fn every_random_drill_can_be_kept_as_a_file_and_a_single_node_gets_no_partition(
         let like = read(&like).expect("it is valid");
         let mut actions = Vec::new();
         for seed in 0..300 {
-            let drill = fuzz::draw(seed, words.vocabulary(), Some(&like));
+            let drill = fuzz::draw_drill(seed, words.dialect(), Some(&like));
             read(&drill.to_toml("")).unwrap_or_else(|problem| panic!("seed {seed}: {problem:?}"));
             actions.extend(drill.steps.into_iter().map(|step| step.action));
         }

@@ -1,7 +1,7 @@
 //! What the simulated machine cannot do: it is named, and no program is blamed for it.
 
 use firedrill::command;
-use firedrill::drill::{Options, run};
+use firedrill::drill::{Options, run_drill};
 use firedrill::exit::Exit;
 use firedrill::fuzz::{self, Limits};
 use firedrill::seeds::Seeds;
@@ -13,7 +13,7 @@ use crate::{drill, play, told};
 /// Why a drill of a program has no outcome.
 fn refused(program: &str, more: &str) -> String {
     let report =
-        run(&Programs, &drill(1, program, more), Options::default()).map(|outcome| outcome.failure());
+        run_drill(&Programs, &drill(1, program, more), Options::default()).map(|outcome| outcome.failure());
     command::render(&report.expect_err("this cannot be simulated"))
 }
 
@@ -61,14 +61,14 @@ fn the_command_says_that_it_cannot_run_the_drill_and_keeps_no_finding() {
     for args in [vec!["run", &file], vec!["fuzz", &file, "--seeds", "0..20", "--keep", &findings]] {
         let (mut out, mut err) = (Vec::new(), Vec::new());
         let args = args.into_iter().map(str::to_owned);
-        let exit = command::run(&Programs, &folder, args, &mut out, &mut err);
+        let exit = command::run_drill(&Programs, &folder, args, &mut out, &mut err);
         let err = String::from_utf8_lossy(&err);
         assert!(exit == Exit::Invalid && err.contains("calls unshare"), "{exit:?}: {err}");
     }
     assert!(!std::path::Path::new(&findings).exists());
     std::fs::remove_dir_all(folder).unwrap();
     let scenario = drill(1, "/usr/bin/unshare --fork --ipc true", "");
-    let played = fuzz::campaign(&Programs, Seeds { from: 0, to: 20 }, Some(&scenario), Limits::default());
+    let played = fuzz::run_campaign(&Programs, Seeds { from: 0, to: 20 }, Some(&scenario), Limits::default());
     assert_eq!((played.refused, played.found), (Some(0), Vec::new()));
 }
 

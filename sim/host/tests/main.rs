@@ -24,9 +24,9 @@ mod why;
 
 use std::path::{Path, PathBuf};
 
-use firedrill::drill::{Options, Outcome, run, run_twice};
+use firedrill::drill::{Options, Outcome, run_drill, run_drill_twice};
 use firedrill::outcome::Failure;
-use firedrill::scenario::Scenario;
+use firedrill::scenario::DrillSpec;
 use firedrill::{Words, fuzz};
 use firedrill_host::Programs;
 
@@ -38,28 +38,28 @@ fn example(name: &str) -> PathBuf {
 }
 
 /// A drill of so many nodes that run a program, with more behind `[config]`.
-fn drill(nodes: usize, program: &str, more: &str) -> Scenario {
+fn drill(nodes: usize, program: &str, more: &str) -> DrillSpec {
     read(nodes, program, more).unwrap_or_else(|problems| panic!("{problems}"))
 }
 
-fn read(nodes: usize, program: &str, more: &str) -> Result<Scenario, String> {
+fn read(nodes: usize, program: &str, more: &str) -> Result<DrillSpec, String> {
     let text = format!(
         "name = \"test\"\nabout = \"-\"\ntime_limit = \"10s\"\n[nodes]\ncount = {nodes}\n[config]\nprogram = \"{program}\"\n{more}"
     );
     parse(&text)
 }
 
-fn parse(text: &str) -> Result<Scenario, String> {
+fn parse(text: &str) -> Result<DrillSpec, String> {
     let none = |_: &Path| Err(std::io::ErrorKind::NotFound.into());
     let words = Words::<Programs>::of_system();
-    let scenario = Scenario::parse(text, Path::new("test.toml"), &none, words.vocabulary());
+    let scenario = DrillSpec::parse(text, Path::new("test.toml"), &none, words.dialect());
     let scenario = scenario.map_err(|report| format!("{report:?}"))?;
-    firedrill::drill::check::<Programs>(&scenario).map_err(|report| format!("{report:?}"))?;
+    firedrill::drill::check_drill::<Programs>(&scenario).map_err(|report| format!("{report:?}"))?;
     Ok(scenario)
 }
 
-fn play(scenario: &Scenario, seed: u64) -> Outcome {
-    run(&Programs, scenario, Options { seed: Some(seed), ..Options::TOLD }).expect("it is configured")
+fn play(scenario: &DrillSpec, seed: u64) -> Outcome {
+    run_drill(&Programs, scenario, Options { seed: Some(seed), ..Options::TOLD }).expect("it is configured")
 }
 
 /// What the programs printed, and what was noticed of them.
@@ -69,7 +69,7 @@ fn told(outcome: &Outcome) -> String {
 
 const SERVES: &str = "write = \"PUT /keys/{key} {value}\"\nread = \"GET /keys/{key}\"\n";
 
-fn store(flags: &str) -> Scenario {
+fn store(flags: &str) -> DrillSpec {
     drill(3, &format!("{} {{index}} {{peers:9000}}{flags}", example("kv").display()), SERVES)
 }
 
@@ -122,8 +122,8 @@ fn what_cannot_run_is_refused_with_the_reason() {
 fn a_replicated_store_survives_random_drills_and_the_same_seed_gives_the_same_run() {
     let (store, words) = (store(""), Words::<Programs>::of_system());
     for seed in 0..20 {
-        let drill = fuzz::draw(seed, words.vocabulary(), Some(&store));
-        let outcome = run_twice(&Programs, &drill, Options::default()).expect("it is configured");
+        let drill = fuzz::draw_drill(seed, words.dialect(), Some(&store));
+        let outcome = run_drill_twice(&Programs, &drill, Options::default()).expect("it is configured");
         let outcome = outcome.unwrap_or_else(|parting| panic!("seed {seed}: {parting}"));
         let failure = outcome.failure().filter(|failure| *failure != Failure::StepNeverFired);
         assert_eq!(failure, None, "seed {seed}: {:?}", outcome.violation);
@@ -135,8 +135,8 @@ fn a_replicated_store_survives_random_drills_and_the_same_seed_gives_the_same_ru
 fn a_store_that_answers_before_its_log_is_on_disk_loses_what_it_acknowledged() {
     let (store, words) = (store(" --no-sync"), Words::<Programs>::of_system());
     let fails = |seed: &u64| {
-        let drill = fuzz::draw(*seed, words.vocabulary(), Some(&store));
-        run(&Programs, &drill, Options::default()).expect("it is configured").failure()
+        let drill = fuzz::draw_drill(*seed, words.dialect(), Some(&store));
+        run_drill(&Programs, &drill, Options::default()).expect("it is configured").failure()
             == Some(Failure::Invariant("linearizable".to_owned()))
     };
     assert!((0..1_000).any(|seed| fails(&seed)), "no seed notices");
@@ -204,7 +204,7 @@ fn skipped(why: &str) {
 }
 
 /// A Redis server that syncs its log this often, where there is one.
-fn redis(syncs: &str) -> Option<Scenario> {
+fn redis(syncs: &str) -> Option<DrillSpec> {
     let server = server("FIREDRILL_TEST_REDIS")?;
     let command = format!("{server} --appendonly yes --appendfsync {syncs} --save '' --protected-mode no");
     let speaks =
@@ -233,7 +233,7 @@ fn a_server_that_nobody_here_wrote_keeps_what_it_synced_and_nothing_else() {
 }
 
 /// An etcd cluster, of which one member is cut off, with clients that read like this.
-fn etcd(read: &str) -> Option<Scenario> {
+fn etcd(read: &str) -> Option<DrillSpec> {
     let server = server("FIREDRILL_TEST_ETCD")?;
     let command = format!(
         "{server} --name {{node}} --data-dir data --enable-v2 \
@@ -252,7 +252,7 @@ fn etcd(read: &str) -> Option<Scenario> {
 #[test]
 fn an_etcd_cluster_reads_what_was_written_only_if_it_asks_a_quorum() {
     let (Some(local), Some(quorum)) = (etcd(""), etcd("?quorum=true")) else { return };
-    let played = run_twice(&Programs, &quorum, Options::default()).expect("it is configured");
+    let played = run_drill_twice(&Programs, &quorum, Options::default()).expect("it is configured");
     let played = played.unwrap_or_else(|parting| panic!("{parting}"));
     assert_eq!(played.failure(), None);
     assert_eq!(play(&local, 1).failure(), Some(Failure::Invariant("linearizable".to_owned())));

@@ -2,7 +2,7 @@
 
 use std::process::{Command, Stdio};
 
-use firedrill::drill::{Options, run};
+use firedrill::drill::{Options, run_drill};
 use firedrill_host::Programs;
 
 use crate::examples::scenarios;
@@ -20,7 +20,7 @@ fn every_example_gives_the_same_digests_in_two_processes() {
         for scenario in scenarios() {
             for seed in 0..seeds {
                 let options = Options { seed: Some(seed), ..Options::default() };
-                let outcome = run(&Programs, &scenario, options).expect("it is configured");
+                let outcome = run_drill(&Programs, &scenario, options).expect("it is configured");
                 println!("\ndigest of {}, seed {seed}: {:016x}", scenario.name, outcome.digest);
             }
         }

@@ -4,8 +4,8 @@
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use firedrill::drill::{Options, run, run_twice};
-use firedrill::scenario::Scenario;
+use firedrill::drill::{Options, run_drill, run_drill_twice};
+use firedrill::scenario::DrillSpec;
 use firedrill_host::Programs;
 
 use crate::{parse, server, told};
@@ -16,7 +16,7 @@ const AT_NIGHT: &str = "FIREDRILL_TEST_ALL_SERVERS";
 /// Tells a process to play so many seeds, and to print their digests and its memory.
 const PLAYS: &str = "FIREDRILL_TEST_PLAYS";
 
-fn example(name: &str) -> Scenario {
+fn example(name: &str) -> DrillSpec {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../../examples/{name}.toml"));
     parse(&std::fs::read_to_string(path).expect("it is an example"))
         .unwrap_or_else(|problems| panic!("{problems}"))
@@ -35,7 +35,7 @@ fn does_its_job(name: &str, variable: &str) {
         return;
     }
     let scenario = example(name);
-    let outcome = run_twice(&Programs, &scenario, Options::TOLD).expect("it is configured");
+    let outcome = run_drill_twice(&Programs, &scenario, Options::TOLD).expect("it is configured");
     let outcome = outcome.unwrap_or_else(|parting| panic!("{parting}"));
     let story = told(&outcome);
     assert!(outcome.failure().is_none() && outcome.idle.is_empty(), "{:?}\n{story}", outcome.violation);
@@ -78,7 +78,7 @@ fn three_hundred_seeds_of_nginx_repeat_in_two_processes_with_flat_memory() {
     if std::env::var_os(PLAYS).is_some() {
         let scenario = example("nginx");
         for seed in 0..SEEDS as u64 {
-            let outcome = run(&Programs, &scenario, Options { seed: Some(seed), ..Options::default() })
+            let outcome = run_drill(&Programs, &scenario, Options { seed: Some(seed), ..Options::default() })
                 .expect("it is configured");
             let statm = std::fs::read_to_string("/proc/self/statm").unwrap();
             println!(

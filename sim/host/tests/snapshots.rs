@@ -4,30 +4,35 @@ use std::time::Duration;
 
 use firedrill::Instant;
 use firedrill::drill::{Branch, Driver, Options};
-use firedrill::scenario::{Scenario, Start, Step};
+use firedrill::scenario::{DrillSpec, Start, Step};
 use firedrill::stop::Stop;
 use firedrill_host::Programs;
 
 use crate::{SERVES, drill, example};
 
-fn store(more: &str) -> Scenario {
+fn store(more: &str) -> DrillSpec {
     let store = drill(
         3,
         &format!("{} {{index}} {{peers:9000}}", example("kv").display()),
         &format!("{SERVES}{more}"),
     );
-    Scenario { time_limit: Duration::from_secs(4), ..store }
+    ending_after(4, store)
 }
 
-fn digest(scenario: &Scenario, options: Options) -> u64 {
+fn ending_after(seconds: u64, mut drill: DrillSpec) -> DrillSpec {
+    drill.time_limit = Duration::from_secs(seconds);
+    drill
+}
+
+fn digest(scenario: &DrillSpec, options: Options) -> u64 {
     Programs.judge(scenario, options, &Stop::default()).expect("it is configured").outcome.digest
 }
 
 /// Plays runs from a snapshot of the first, and from their starts. Returns their digests.
-fn assert_alike(at: Duration, runs: &[(Scenario, Options)]) -> Vec<u64> {
+fn assert_alike(at: Duration, runs: &[(DrillSpec, Options)]) -> Vec<u64> {
     let stop = Stop::default();
     let mut snapshot = Programs.snapshot(&runs[0].0, runs[0].1, at, &stop).expect("it gets there");
-    let play = |(scenario, options): &(Scenario, Options)| {
+    let play = |(scenario, options): &(DrillSpec, Options)| {
         assert!(snapshot.fits(scenario, *options), "{}", scenario.to_toml(""));
         let said =
             snapshot.play(scenario, *options, &stop, &|judged| judged.outcome.digest.to_le_bytes().to_vec());
@@ -79,16 +84,15 @@ fn a_snapshot_serves_drills_whose_later_steps_differ_and_no_others() {
     let with =
         |later: &str| store(&format!("[[step]]\nat = '500ms'\nshort_reads = 'any'\nfor = '2s'\n{later}"));
     let (kill, at) = (with("[[step]]\nat = '2s'\nrestart = 'any'"), Duration::from_secs(2));
-    let shorter =
-        Scenario { time_limit: Duration::from_secs(3), ..with("[[step]]\nat = '2500ms'\nreset = 'b'") };
+    let shorter = ending_after(3, with("[[step]]\nat = '2500ms'\nreset = 'b'"));
     assert_alike(at, &[kill.clone(), with(""), shorter].map(|drill| (drill, Options::default())));
     let snapshot = Programs.snapshot(&kill, Options::default(), at, &Stop::default()).expect("it gets there");
     let others = [
         with("[[step]]\nat = '1999ms'\nrestart = 'any'"),
         with("[[step]]\nwhen = { answers = 'a' }\nafter = '3s'\nrestart = 'a'"),
         store(""),
-        Scenario { seed: 2, ..kill.clone() },
-        Scenario { time_limit: Duration::from_secs(5), ..kill.clone() },
+        kill.clone().with_seed(2),
+        ending_after(5, kill.clone()),
     ];
     others
         .iter()
@@ -115,8 +119,7 @@ step = [{ when.log = '0', restart = 'first' }, { at = '0s', restart = 'any' }]",
     )
     .unwrap();
     let random = Programs.random(Some(&stack));
-    let drills =
-        [stack.clone(), Scenario { seed: 999, ..stack.clone() }].into_iter().chain((0..8).map(random));
+    let drills = [stack.clone(), stack.clone().with_seed(999)].into_iter().chain((0..8).map(random));
     let digests =
         assert_alike(Duration::ZERO, &Vec::from_iter(drills.map(|drill| (drill, Options::default()))));
     assert_ne!(digests[0], digests[1]);

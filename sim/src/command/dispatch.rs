@@ -22,7 +22,7 @@ use super::{explain, fuzz, init, list, look, merge, replay, run as running, shri
 use crate::backend::{Backend, Call, Halt, Settings};
 use crate::drill::{self, Judged, is_outcome};
 use crate::exit::Exit;
-use crate::scenario::Scenario;
+use crate::scenario::DrillSpec;
 use crate::stop::Stop;
 use crate::system::System;
 use crate::systems;
@@ -186,7 +186,7 @@ fn dispatch(context: &mut Context<'_>, arguments: Vec<OsString>) -> Result<Exit,
 }
 
 /// The story of a run and its verdict. Long ones are shortened unless `is_verbose`.
-pub fn told(scenario: &Scenario, outcome: &drill::Outcome, is_verbose: bool) -> String {
+pub fn story(scenario: &DrillSpec, outcome: &drill::Outcome, is_verbose: bool) -> String {
     let (head, fails) = (systems::head(scenario), scenario.fails.clone());
     let reproduce = format!("{} run {} --seed {}", name(), quoted(head.path()), outcome.seed);
     let outcome = systems::outcome(scenario, "event", Judged::of(scenario, outcome.clone()));

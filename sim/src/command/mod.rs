@@ -47,7 +47,7 @@ mod why;
 
 pub(crate) use self::called::{COMMAND, as_test};
 pub(crate) use self::dispatch::of_process;
-pub use self::dispatch::{main, run, told};
+pub use self::dispatch::{main, run, story};
 #[doc(hidden)]
 pub use self::dispatch::{of_backends, perform, quiet_panics};
 #[doc(hidden)]
@@ -61,3 +61,5 @@ pub use self::shell::quoted;
 pub use self::text::render;
 #[doc(hidden)]
 pub use self::why::SearchArgs;
+#[expect(deprecated, reason = "released items keep their paths")]
+pub use crate::compat::functions::told;

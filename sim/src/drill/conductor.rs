@@ -18,19 +18,20 @@ use super::outcome::{Firing, Outcome};
 use super::standing::{Standing, Token};
 use crate::say::time;
 use crate::scenario::{
-    Act, Action, Cast, Expect, Fact, Moment, Pattern, Scenario, Setting, Start, Step, StepIx, Target, Window,
+    Act, Action, Cast, DrillSpec, Expect, Fact, Moment, Pattern, Setting, Start, Step, StepIx, Target,
+    Trigger, Window,
 };
 
 /// How long a step is put off while nodes are asked for their roles.
 const ASK_AGAIN: Duration = Duration::from_millis(1);
 
-/// What a scenario has for the conductor.
+/// What a scenario has for the conductor. `T` is what steps wait for, where that is more than events.
 #[derive(Debug)]
-pub struct Script<'s, E, F> {
+pub struct Script<'s, E, F, T = E> {
     /// The names of the hosts.
     pub hosts: Vec<&'s str>,
     /// The drill, in the order of the file.
-    pub steps: &'s [Step<E>],
+    pub steps: &'s [Step<T>],
     /// What must hold.
     pub expects: &'s [Expect<F, E>],
     /// The network when no fault acts on it.
@@ -41,10 +42,10 @@ pub struct Script<'s, E, F> {
     pub time_limit: Duration,
 }
 
-impl<'s> Script<'s, Pattern, Fact> {
+impl<'s> Script<'s, Pattern, Fact, Trigger> {
     /// What a scenario has for the conductor, with disks that are like this when no fault acts on them.
     #[doc(hidden)]
-    pub fn of(scenario: &'s Scenario, disk: DiskHealth) -> Self {
+    pub fn of(scenario: &'s DrillSpec, disk: DiskHealth) -> Self {
         Self {
             hosts: scenario.hosts.iter().map(|host| host.name.as_str()).collect(),
             steps: &scenario.steps,
@@ -78,8 +79,8 @@ struct Lasting {
 
 /// One run of a drill.
 #[derive(Debug)]
-pub struct Conductor<'s, L: Levers> {
-    script: Script<'s, L::Event, L::Fact>,
+pub struct Conductor<'s, L: Levers, T = <L as Levers>::Event> {
+    script: Script<'s, L::Event, L::Fact, T>,
     seed: Seed,
     /// What each step draws from.
     seeds: Vec<Seed>,
@@ -97,6 +98,14 @@ pub struct Conductor<'s, L: Levers> {
 impl<'s, L: Levers> Conductor<'s, L> {
     /// At the start of a run. Symbols are drawn from the seed.
     pub fn new(script: Script<'s, L::Event, L::Fact>, seed: &Seed, levers: L) -> Self {
+        Self::with_triggers(script, seed, levers)
+    }
+}
+
+impl<'s, L: Levers, T> Conductor<'s, L, T> {
+    /// As [`Conductor::new`], for steps with any type of trigger.
+    #[doc(hidden)]
+    pub fn with_triggers(script: Script<'s, L::Event, L::Fact, T>, seed: &Seed, levers: L) -> Self {
         Self {
             seed: seed.clone(),
             variation: Variation::default(),
@@ -145,7 +154,7 @@ impl<'s, L: Levers> Conductor<'s, L> {
     /// Goes on with another script, which begins with the same `common` steps. None of the others has had an influence so far.
     pub(super) fn adopt(
         &mut self,
-        script: Script<'s, L::Event, L::Fact>,
+        script: Script<'s, L::Event, L::Fact, T>,
         common: usize,
         branch: Option<Branch>,
     ) {
@@ -523,7 +532,7 @@ impl<'s, L: Levers> Conductor<'s, L> {
     }
 }
 
-impl<E, F> Script<'_, E, F> {
+impl<E, F, T> Script<'_, E, F, T> {
     /// What a step does, its hosts by name.
     fn say(&self, action: &Action) -> String {
         action.say(|host| self.hosts.get(host.0).copied().unwrap_or("?"))
@@ -551,9 +560,9 @@ fn expects_at<F, E>(
 }
 
 /// What each step draws from. Its label is what the step says, so other steps may come and go.
-fn seeds<E, F>(script: &Script<'_, E, F>, seed: &Seed) -> Vec<Seed> {
+fn seeds<E, F, T>(script: &Script<'_, E, F, T>, seed: &Seed) -> Vec<Seed> {
     let mut namesakes: BTreeMap<String, u64> = BTreeMap::new();
-    let seed_of = |step: &Step<E>| {
+    let seed_of = |step: &Step<T>| {
         let label = step.id.clone().unwrap_or_else(|| script.say(&step.action));
         let own = seed.fork(&label);
         let earlier = namesakes.entry(label).or_default();

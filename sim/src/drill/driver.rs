@@ -12,17 +12,17 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::outcome::{Judged, Options};
-use super::play::{Unplayed, Unseen, check, inspect, judge, roles};
+use super::play::{Unplayed, Unseen, check_drill, inspect, judge, roles};
 use super::snapshot::{self, Snapshot};
 use crate::file::{Report, Resolver};
 use crate::fuzz::{Survey, drawn, spare};
 use crate::inspect::{Evidence, Look};
-use crate::scenario::{Scenario, Tuning, Vocabulary, is_for_programs};
+use crate::scenario::{Dialect, DrillSpec};
 use crate::stop::Stop;
 use crate::system::{Apart, System, Words};
 
 /// The random drill of each seed.
-pub type Random = Box<dyn Fn(u64) -> Scenario + Send + Sync>;
+pub type Random = Box<dyn Fn(u64) -> DrillSpec + Send + Sync>;
 
 /// Reads, draws and plays scenarios.
 pub trait Driver: Clone + Send + Sync + 'static {
@@ -31,8 +31,8 @@ pub trait Driver: Clone + Send + Sync + 'static {
     /// Whether code, and not the file, says which hosts there are. Shrinking then neither removes nor renames one.
     const HAS_FIXED_HOSTS: bool = false;
 
-    /// The words that its scenarios have.
-    fn vocabulary() -> Vocabulary;
+    /// The words that its scenarios have, and its capabilities.
+    fn dialect() -> Dialect;
 
     /// The keys of `[config]`, with what they mean.
     fn settings() -> &'static [(&'static str, &'static str)] {
@@ -53,18 +53,18 @@ pub trait Driver: Clone + Send + Sync + 'static {
     ///
     /// # Errors
     /// Everything that is wrong with it.
-    fn read(&self, text: &str, path: &Path, resolver: &Resolver<'_>) -> Result<Scenario, Report>;
+    fn read(&self, text: &str, path: &Path, resolver: &Resolver<'_>) -> Result<DrillSpec, Report>;
 
     /// Plays a scenario to its end, unless `stop` is due before.
     ///
     /// # Errors
     /// Why there is no outcome. A drill that fails has one.
-    fn judge(&self, scenario: &Scenario, options: Options, stop: &Stop) -> Result<Judged, Unplayed>;
+    fn judge(&self, scenario: &DrillSpec, options: Options, stop: &Stop) -> Result<Judged, Unplayed>;
 
     /// Plays a scenario up to a moment, if runs can go on from copies of that.
     fn snapshot(
         &self,
-        _scenario: &Scenario,
+        _scenario: &DrillSpec,
         _options: Options,
         _at: Duration,
         _stop: &Stop,
@@ -78,7 +78,7 @@ pub trait Driver: Clone + Send + Sync + 'static {
     /// Why there is nothing to see.
     fn inspect(
         &self,
-        _scenario: &Scenario,
+        _scenario: &DrillSpec,
         _run: (u64, &Stop),
         _look: &Look,
         _streams: (&mut dyn Write, &mut dyn Write),
@@ -87,18 +87,19 @@ pub trait Driver: Clone + Send + Sync + 'static {
     }
 
     /// The hosts that random drills must not end.
-    fn spared(&self, scenario: &Scenario) -> Vec<HostIx>;
+    fn spared(&self, scenario: &DrillSpec) -> Vec<HostIx>;
 
     /// Random drills, with the hosts and settings of `like`.
-    fn random(&self, like: Option<&Scenario>) -> Random {
+    fn random(&self, like: Option<&DrillSpec>) -> Random {
         let spared = like.map(|like| self.spared(like)).unwrap_or_default();
-        let (words, like) = (Self::vocabulary(), like.cloned());
-        let tuning = Tuning::of(like.as_ref(), &words);
-        let survey = like.as_ref().filter(|_| is_for_programs(&words) && !tuning.is_unaimed).map(|like| {
-            // If it cannot be played, the first drill says why.
-            observe(self, &Survey::drill(like, &spared, &words), |judged| Survey::of(like, &judged))
-                .unwrap_or_default()
-        });
+        let (words, like) = (Self::dialect(), like.cloned());
+        let tuning = like.as_ref().map(|like| like.fuzz.clone()).unwrap_or_default();
+        let survey =
+            like.as_ref().filter(|_| words.capabilities.breakpoints && !tuning.is_unaimed).map(|like| {
+                // If it cannot be played, the first drill says why.
+                observe(self, &Survey::drill(like, &spared, &words), |judged| Survey::of(like, &judged))
+                    .unwrap_or_default()
+            });
         Box::new(move |seed| {
             let mut drill = drawn(seed, &words, like.as_ref(), &tuning, survey.as_ref());
             spare(&mut drill, &spared, &words);
@@ -110,7 +111,7 @@ pub trait Driver: Clone + Send + Sync + 'static {
 /// What `tell` makes of a run with its story and its calls. It has a process of its own, as that of a campaign has to stay small.
 pub(crate) fn observe<S: Driver, T: Serialize + DeserializeOwned>(
     system: &S,
-    scenario: &Scenario,
+    scenario: &DrillSpec,
     tell: impl Fn(Judged) -> T + Sync,
 ) -> Option<T> {
     let play = || system.judge(scenario, Options::TOLD, &Stop::default()).ok().map(&tell);
@@ -119,8 +120,8 @@ pub(crate) fn observe<S: Driver, T: Serialize + DeserializeOwned>(
 }
 
 impl<S: System> Driver for S {
-    fn vocabulary() -> Vocabulary {
-        Words::<S>::of_system().vocabulary
+    fn dialect() -> Dialect {
+        Words::<S>::of_system().dialect
     }
 
     fn settings() -> &'static [(&'static str, &'static str)] {
@@ -135,18 +136,18 @@ impl<S: System> Driver for S {
         S::files_read()
     }
 
-    fn read(&self, text: &str, path: &Path, resolver: &Resolver<'_>) -> Result<Scenario, Report> {
-        let scenario = Scenario::parse(text, path, resolver, &Self::vocabulary())?;
-        check::<S>(&scenario).map(|()| scenario)
+    fn read(&self, text: &str, path: &Path, resolver: &Resolver<'_>) -> Result<DrillSpec, Report> {
+        let scenario = DrillSpec::parse(text, path, resolver, &Self::dialect())?;
+        check_drill::<S>(&scenario).map(|()| scenario)
     }
 
-    fn judge(&self, scenario: &Scenario, options: Options, stop: &Stop) -> Result<Judged, Unplayed> {
+    fn judge(&self, scenario: &DrillSpec, options: Options, stop: &Stop) -> Result<Judged, Unplayed> {
         judge(self, scenario, options, stop)
     }
 
     fn snapshot(
         &self,
-        scenario: &Scenario,
+        scenario: &DrillSpec,
         options: Options,
         at: Duration,
         stop: &Stop,
@@ -156,7 +157,7 @@ impl<S: System> Driver for S {
 
     fn inspect(
         &self,
-        scenario: &Scenario,
+        scenario: &DrillSpec,
         run: (u64, &Stop),
         look: &Look,
         streams: (&mut dyn Write, &mut dyn Write),
@@ -164,7 +165,7 @@ impl<S: System> Driver for S {
         inspect(self, scenario, run, look, streams)
     }
 
-    fn spared(&self, scenario: &Scenario) -> Vec<HostIx> {
+    fn spared(&self, scenario: &DrillSpec) -> Vec<HostIx> {
         roles::<S>(scenario).into_iter().filter(|(_, role)| role.ends).map(|(host, _)| host).collect()
     }
 }

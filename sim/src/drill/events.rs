@@ -10,13 +10,13 @@ use super::words;
 use crate::inert;
 use crate::outcome::{Entry, EntryKind, ExpectationResult, Violation};
 use crate::say::untimed;
-use crate::scenario::{self, Fact, Pattern, Scenario, Start, StepIx, Subject};
+use crate::scenario::{self, DrillSpec, Fact, Pattern, Start, StepIx, Subject, Trigger};
 use crate::system::About;
 
 /// The events of one run.
 #[non_exhaustive]
 pub struct Events<'s> {
-    pub(super) scenario: &'s Scenario,
+    pub(super) scenario: &'s DrillSpec,
     keeps_story: bool,
     /// The steps that wait for an event.
     pub armed: Vec<StepIx>,
@@ -34,7 +34,7 @@ pub struct Events<'s> {
 
 impl<'s> Events<'s> {
     /// Before the first event.
-    pub fn new(scenario: &'s Scenario, keeps_story: bool) -> Self {
+    pub fn new(scenario: &'s DrillSpec, keeps_story: bool) -> Self {
         Self {
             scenario,
             keeps_story,
@@ -102,7 +102,7 @@ impl<'s> Events<'s> {
         expectations.event(at, is, || format!("it happened on {}", scenario.name_of(on)));
         armed.retain(|ix| {
             let step = &scenario.steps[ix.0];
-            let comes = matches!(&step.start, Start::AfterEvent(wanted, _) if is(wanted));
+            let comes = matches!(&step.start, Start::AfterEvent(Trigger::Event(wanted), _) if is(wanted));
             triggered.extend(comes.then_some((*ix, at, on)));
             !comes || step.each_time
         });

@@ -57,10 +57,10 @@ pub(crate) use outcome::{BOOTS, HAS_LEFT, IS_DOWN};
 pub use outcome::{Beliefs, Firing, Options, Outcome};
 #[doc(hidden)]
 pub use play::{Unplayed, Unseen};
-pub use play::{check, is_outcome, run};
+pub use play::{check_drill, is_outcome, run_drill};
 pub(crate) use player::Player;
 pub(crate) use repeat::parting;
-pub use repeat::{Parting, run_twice};
+pub use repeat::{Parting, run_drill_twice};
 pub(crate) use shared_boot::{SEEDS_A_BOOT, SEEDS_A_SETUP, SHARED_BOOT, shared_boot};
 #[doc(hidden)]
 pub use snapshot::Snapshot;
@@ -71,3 +71,6 @@ pub use trail::Mark;
 #[doc(hidden)]
 pub use watchdog::Pulse;
 pub(crate) use watchdog::is_stuck;
+
+#[expect(deprecated, reason = "released items keep their paths")]
+pub use crate::compat::functions::{check, run, run_twice};

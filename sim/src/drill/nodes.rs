@@ -3,12 +3,12 @@
 use firedrill_world::{HostIx, HostState, Sim};
 
 use super::expect::{Demand, Witnesses};
-use crate::scenario::{Belief, Claim, Fact, Pattern, Scenario};
+use crate::scenario::{Belief, Claim, DrillSpec, Fact, Pattern};
 use crate::system::{System, Words};
 
 /// The nodes of a run, as expectations ask them.
 pub(super) struct Nodes<'a, S: System> {
-    pub(super) scenario: &'a Scenario,
+    pub(super) scenario: &'a DrillSpec,
     pub(super) words: &'a Words<S>,
     pub(super) sim: &'a Sim<S::Node>,
 }

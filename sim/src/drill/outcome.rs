@@ -13,7 +13,7 @@ use crate::clients::{History, Operation};
 use crate::file::Report;
 use crate::identity;
 use crate::outcome::{Entry, EntryKind, ExpectationResult, Failure, Happening, Verdict, Violation};
-use crate::scenario::{CHECKED, InvariantRow, Scenario, StepIx};
+use crate::scenario::{CHECKED, DrillSpec, InvariantRow, StepIx};
 
 /// What a story says of a process that begins, ends, or ends by itself.
 pub(crate) const BOOTS: &str = "boots";
@@ -149,12 +149,12 @@ pub struct Judged {
 
 impl Judged {
     /// An outcome of which nothing else is known.
-    pub(crate) fn of(scenario: &Scenario, outcome: Outcome) -> Self {
+    pub(crate) fn of(scenario: &DrillSpec, outcome: Outcome) -> Self {
         Self::new(scenario, outcome, Basis::default(), "")
     }
 
     /// The verdict of a run. It is incomplete if nothing failed and a check was missed. `kind` is that of the node that failed.
-    pub fn new(scenario: &Scenario, mut outcome: Outcome, basis: Basis, kind: &str) -> Self {
+    pub fn new(scenario: &DrillSpec, mut outcome: Outcome, basis: Basis, kind: &str) -> Self {
         if let Some(missed) = basis.missed().filter(|_| outcome.failure().is_none()) {
             let fact = format!("`{}` did not run: {}", missed.check, missed.why);
             outcome.violation = Some(Violation { liveness: true, ..CHECKED.broken(outcome.end, fact) });
@@ -259,7 +259,7 @@ impl Outcome {
     }
 
     /// Whether it ended as its file says: it passed, or failed by the defect that is known.
-    pub fn is_as_told(&self, scenario: &Scenario) -> bool {
+    pub fn is_as_specified(&self, scenario: &DrillSpec) -> bool {
         match &scenario.fails {
             Some(known) => {
                 // An outcome does not know the kinds of its nodes.
@@ -273,7 +273,7 @@ impl Outcome {
         }
     }
 
-    fn identity(&self, scenario: &Scenario, kind: &str) -> Option<String> {
+    fn identity(&self, scenario: &DrillSpec, kind: &str) -> Option<String> {
         let hosts = scenario.host_names();
         Some(identity::of(&self.failure()?, self.violation.as_ref(), &self.expectations, kind, &hosts))
     }

@@ -20,7 +20,7 @@ use crate::inspect::{Evidence, Inspector, Look, Moment};
 use crate::orchestrator::Phase;
 use crate::outcome::{EntryKind, Violation};
 use crate::say::time;
-use crate::scenario::{NO_PANIC, Scenario};
+use crate::scenario::{DrillSpec, NO_PANIC, Trigger};
 use crate::stop::Stop;
 use crate::system::{Role, System, When, Words};
 
@@ -52,7 +52,7 @@ const WITHOUT_QUORUM: Duration = Duration::from_secs(10);
 ///
 /// # Errors
 /// A [`Report`] when the system cannot read its configuration, or when the run fails after the simulation could not do something.
-pub fn run<S: System>(system: &S, scenario: &Scenario, options: Options) -> Result<Outcome, Report> {
+pub fn run_drill<S: System>(system: &S, scenario: &DrillSpec, options: Options) -> Result<Outcome, Report> {
     match judge(system, scenario, options, &Stop::default()) {
         Ok(Judged { void: Some(report), .. }) | Err(Unplayed::Invalid(report)) => Err(report),
         Ok(judged) => Ok(judged.outcome),
@@ -72,7 +72,7 @@ pub enum Unplayed {
 /// Plays a scenario to its end, unless `stop` is due before.
 pub(super) fn judge<S: System>(
     system: &S,
-    scenario: &Scenario,
+    scenario: &DrillSpec,
     options: Options,
     stop: &Stop,
 ) -> Result<Judged, Unplayed> {
@@ -99,7 +99,7 @@ pub enum Unseen {
 /// Plays a scenario up to the moment of a look, and does what that is for.
 pub(super) fn inspect<S: System>(
     system: &S,
-    scenario: &Scenario,
+    scenario: &DrillSpec,
     (seed, stop): (u64, &Stop),
     look: &Look,
     (out, err): (&mut dyn Write, &mut dyn Write),
@@ -135,8 +135,8 @@ pub(super) enum Purpose<S: System> {
 
 /// A run that has begun.
 pub(super) struct Playing<'s, S: System> {
-    conductor: Conductor<'s, Simulated<'s, S>>,
-    scenario: &'s Scenario,
+    conductor: Conductor<'s, Simulated<'s, S>, Trigger>,
+    scenario: &'s DrillSpec,
     /// What all draws come from, and the seed that the run goes by.
     seed: (Seed, u64),
     /// When it begins to have its own luck.
@@ -148,7 +148,7 @@ pub(super) struct Playing<'s, S: System> {
 }
 
 /// With a limit on inputs, unless there is one.
-fn limited<S: System>(options: Options, scenario: &Scenario) -> Options {
+fn limited<S: System>(options: Options, scenario: &DrillSpec) -> Options {
     Options { inputs_max: options.inputs_max.or(Some(inputs_max::<S>(scenario))), ..options }
 }
 
@@ -156,7 +156,7 @@ impl<'s, S: System> Playing<'s, S> {
     /// Boots the nodes, of which one may panic.
     pub(super) fn begin(
         system: &S,
-        scenario: &'s Scenario,
+        scenario: &'s DrillSpec,
         words: &'s Words<S>,
         options: Options,
         stop: &'s Stop,
@@ -179,8 +179,9 @@ impl<'s, S: System> Playing<'s, S> {
                 cluster.hold.inspector = Some(inspector);
             }
             let set_up = cluster.set_up();
-            let mut conductor = Conductor::new(Script::of(scenario, DISK), &seed.fork("drill"), cluster)
-                .branching(options.branch);
+            let mut conductor =
+                Conductor::with_triggers(Script::of(scenario, DISK), &seed.fork("drill"), cluster)
+                    .branching(options.branch);
             if set_up.is_continue() {
                 conductor.begin();
                 conductor.levers.admit_clients(&mut conductor.agenda);
@@ -203,7 +204,7 @@ impl<'s, S: System> Playing<'s, S> {
     }
 
     /// Goes on as the run of another scenario, which has been the same so far, and begins with the same `common` steps.
-    pub(super) fn adopt(&mut self, scenario: &'s Scenario, common: usize, options: Options, stop: &'s Stop) {
+    pub(super) fn adopt(&mut self, scenario: &'s DrillSpec, common: usize, options: Options, stop: &'s Stop) {
         (self.scenario, self.seed.1) = (scenario, options.seed.unwrap_or(scenario.seed));
         self.conductor.levers.adopt(scenario, common, limited::<S>(options, scenario), stop);
         self.conductor.adopt(Script::of(scenario, DISK), common, options.branch);
@@ -243,7 +244,7 @@ impl<'s, S: System> Playing<'s, S> {
         }
         let unsupported = cluster.unsupported.clone();
         let mut judged = judged(self.conductor, &phases);
-        let fails = judged.outcome.failure().is_some() && !judged.outcome.is_as_told(scenario);
+        let fails = judged.outcome.failure().is_some() && !judged.outcome.is_as_specified(scenario);
         judged.void = unsupported
             .filter(|_| fails)
             .map(|lack| no_outcome(scenario, judged.outcome.seed, &lack))
@@ -253,7 +254,7 @@ impl<'s, S: System> Playing<'s, S> {
 }
 
 /// Where nodes are programs, only firedrill can panic.
-fn own_panic<S: System>(scenario: &Scenario, outcome: &Outcome) -> Option<Report> {
+fn own_panic<S: System>(scenario: &DrillSpec, outcome: &Outcome) -> Option<Report> {
     let panic =
         S::in_a_copy().and(outcome.violation.as_ref()).filter(|broken| broken.oracle == NO_PANIC.name)?;
     let mut problems = Problems::default();
@@ -264,7 +265,7 @@ fn own_panic<S: System>(scenario: &Scenario, outcome: &Outcome) -> Option<Report
 }
 
 /// Why a run that failed says nothing of the system.
-fn no_outcome(scenario: &Scenario, seed: u64, lack: &Violation) -> Report {
+fn no_outcome(scenario: &DrillSpec, seed: u64, lack: &Violation) -> Report {
     let fact = crate::inert::lines(&lack.fact);
     let (what, to_do) = fact.split_once('\n').unwrap_or((&fact, ""));
     let at = time(Duration::from_micros(lack.at_us));
@@ -301,18 +302,18 @@ fn caught<T>(action: impl FnOnce() -> T) -> Result<T, Box<Violation>> {
 
 /// How long a cluster may take to recover. A client that waits for an answer that was lost asks nobody else before its patience
 /// ends, and the next one has to have time to answer.
-fn recovers_within<S: System>(scenario: &Scenario) -> Duration {
+fn recovers_within<S: System>(scenario: &DrillSpec) -> Duration {
     scenario.settle_within.unwrap_or_else(S::settles_within).max(scenario.clients.patience * 2)
 }
 
 impl Phases {
-    fn of<S: System>(scenario: &Scenario) -> Self {
+    fn of<S: System>(scenario: &DrillSpec) -> Self {
         Self { within: recovers_within::<S>(scenario), ..Self::default() }
     }
 }
 
 /// More inputs than a cluster that comes to rest ever handles.
-fn inputs_max<S: System>(scenario: &Scenario) -> u64 {
+fn inputs_max<S: System>(scenario: &DrillSpec) -> u64 {
     const A_SECOND: u64 = 20_000;
     let within = recovers_within::<S>(scenario);
     (scenario.time_limit + within * 2).as_secs().max(1) * scenario.hosts.len() as u64 * A_SECOND
@@ -320,7 +321,7 @@ fn inputs_max<S: System>(scenario: &Scenario) -> u64 {
 
 /// The recovery. Breaks when an invariant does.
 fn after_the_drill<'s, S: System>(
-    conductor: &mut Conductor<'s, Simulated<'s, S>>,
+    conductor: &mut Conductor<'s, Simulated<'s, S>, Trigger>,
     phases: &mut Phases,
 ) -> Run {
     conductor.end_drill();
@@ -342,7 +343,7 @@ fn after_the_drill<'s, S: System>(
     Run::Continue(())
 }
 
-fn wait_for_commands<'s, S: System>(conductor: &mut Conductor<'s, Simulated<'s, S>>) -> Run {
+fn wait_for_commands<'s, S: System>(conductor: &mut Conductor<'s, Simulated<'s, S>, Trigger>) -> Run {
     while !conductor.levers.advance() {
         conductor.run_to(conductor.levers.now().after(LOOK_EVERY))?;
     }
@@ -350,7 +351,10 @@ fn wait_for_commands<'s, S: System>(conductor: &mut Conductor<'s, Simulated<'s, 
 }
 
 /// What was acknowledged has to be there: clients read it once more.
-fn read_back<'s, S: System>(conductor: &mut Conductor<'s, Simulated<'s, S>>, within: Duration) -> Run {
+fn read_back<'s, S: System>(
+    conductor: &mut Conductor<'s, Simulated<'s, S>, Trigger>,
+    within: Duration,
+) -> Run {
     let within = if conductor.levers.has_quorum() { within } else { within.min(WITHOUT_QUORUM) };
     let until = conductor.levers.now().after(within);
     let mut differs = None;
@@ -381,7 +385,10 @@ fn read_back<'s, S: System>(conductor: &mut Conductor<'s, Simulated<'s, S>>, wit
 }
 
 /// After the last fault: clients are answered again. Then they pause, and everything that has to hold again does, and goes on to.
-fn recover<'s, S: System>(conductor: &mut Conductor<'s, Simulated<'s, S>>, phases: &mut Phases) -> Run {
+fn recover<'s, S: System>(
+    conductor: &mut Conductor<'s, Simulated<'s, S>, Trigger>,
+    phases: &mut Phases,
+) -> Run {
     let until = conductor.levers.now().after(phases.within);
     let mut since = None;
     loop {
@@ -418,13 +425,13 @@ fn recover<'s, S: System>(conductor: &mut Conductor<'s, Simulated<'s, S>>, phase
 ///
 /// # Errors
 /// A [`Report`] with everything that is wrong.
-pub fn check<S: System>(scenario: &Scenario) -> Result<(), Report> {
-    Settings::<S::Config>::new(scenario).map(drop)
+pub fn check_drill<S: System>(scenario: &DrillSpec) -> Result<(), Report> {
+    Settings::<S>::new(scenario).map(drop)
 }
 
 /// What each host is for, by every configuration that the scenario gives it.
-pub(super) fn roles<S: System>(scenario: &Scenario) -> Vec<(HostIx, Role)> {
-    let all = Settings::<S::Config>::new(scenario).map(|settings| settings.all).unwrap_or_default();
+pub(super) fn roles<S: System>(scenario: &DrillSpec) -> Vec<(HostIx, Role)> {
+    let all = Settings::<S>::new(scenario).map(|settings| settings.all).unwrap_or_default();
     all.iter().map(|(host, config)| (*host, S::role(config))).collect()
 }
 

@@ -9,7 +9,7 @@ use super::driver::Driver;
 use super::outcome::{Judged, Options};
 use super::play::Unplayed;
 use super::snapshot::Snapshot;
-use crate::scenario::Scenario;
+use crate::scenario::DrillSpec;
 use crate::stop::Stop;
 
 /// Plays one run after the other, each from the last snapshot if that fits.
@@ -26,7 +26,7 @@ impl<'a, S: Driver> Player<'a, S> {
     /// What `tell` makes of a run. If no snapshot fits, one is taken at `keep`, which later runs are likely to share.
     pub(crate) fn play<T: Serialize + DeserializeOwned>(
         &mut self,
-        scenario: &Scenario,
+        scenario: &DrillSpec,
         (options, stop): (Options, &Stop),
         keep: Duration,
         tell: impl Fn(Judged) -> T,

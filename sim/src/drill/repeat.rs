@@ -5,10 +5,10 @@ use std::fmt;
 use firedrill_world::{Duration, Instant};
 
 use super::outcome::{Judged, Options, Outcome};
-use super::play::run;
+use super::play::run_drill;
 use crate::file::Report;
 use crate::say::time;
-use crate::scenario::Scenario;
+use crate::scenario::DrillSpec;
 use crate::system::System;
 
 /// Two runs of one scenario and one seed that part.
@@ -40,19 +40,19 @@ impl fmt::Display for Parting {
 ///
 /// # Errors
 /// A [`Report`] when the system cannot read its configuration.
-pub fn run_twice<S: System>(
+pub fn run_drill_twice<S: System>(
     system: &S,
-    scenario: &Scenario,
+    scenario: &DrillSpec,
     options: Options,
 ) -> Result<Result<Outcome, Parting>, Report> {
     let marked = Options { marks: true, ..options };
-    let (one, other) = (run(system, scenario, marked)?, run(system, scenario, marked)?);
+    let (one, other) = (run_drill(system, scenario, marked)?, run_drill(system, scenario, marked)?);
     let (one, other) = (Judged::of(scenario, one), Judged::of(scenario, other));
     Ok(parting(scenario, &one, &other).map_or(Ok(one.outcome), Err))
 }
 
 /// Where two runs that kept their marks diverge, if they do.
-pub(crate) fn parting(scenario: &Scenario, one: &Judged, other: &Judged) -> Option<Parting> {
+pub(crate) fn parting(scenario: &DrillSpec, one: &Judged, other: &Judged) -> Option<Parting> {
     let (first, second) = (&one.outcome, &other.outcome);
     if first.digest == second.digest {
         return None;

@@ -3,34 +3,34 @@
 use std::sync::{Arc, Mutex, PoisonError};
 
 use firedrill_world::HostIx;
-use serde::de::DeserializeOwned;
 
-use crate::file::{Problems, Report, Table, configured};
+use crate::file::{Problems, Report, Table};
 use crate::scenario::stack::Stack;
-use crate::scenario::{Args, Scenario};
+use crate::scenario::{Args, DrillSpec};
+use crate::system::System;
 
 /// The configuration of every host, as of now.
-pub(super) struct Settings<C> {
+pub(super) struct Settings<S: System> {
     tables: Vec<Table>,
     /// Empty unless the file has services.
     pub(super) stack: Stack,
     /// What nodes are given when they boot.
-    pub(super) configs: Arc<Mutex<Vec<C>>>,
+    pub(super) configs: Arc<Mutex<Vec<S::Config>>>,
     /// Every configuration that a host has from the start, or that a step may give it.
-    pub(super) all: Vec<(HostIx, C)>,
+    pub(super) all: Vec<(HostIx, S::Config)>,
     /// What could not be read on the way.
     pub(super) problems: Problems,
 }
 
-impl<C: DeserializeOwned + Clone> Settings<C> {
+impl<S: System> Settings<S> {
     /// As nodes begin. Whatever a step lays over that is checked too, as if every step before it had fired.
     ///
     /// # Errors
     /// A [`Report`] with everything that is wrong.
-    pub(super) fn new(scenario: &Scenario) -> Result<Self, Report> {
+    pub(super) fn new(scenario: &DrillSpec) -> Result<Self, Report> {
         let mut problems = Problems::default();
         let mut tables = Vec::with_capacity(scenario.hosts.len());
-        let stack = Stack::of(scenario).unwrap_or_default();
+        let stack = scenario.stack.clone().unwrap_or_default();
         for (ix, host) in scenario.hosts.iter().enumerate() {
             let mut table = scenario.config.clone();
             stack.configure(HostIx(ix), &mut table);
@@ -40,9 +40,9 @@ impl<C: DeserializeOwned + Clone> Settings<C> {
             tables.push(table);
         }
         let read = |(host, table): (usize, &Table)| {
-            configured(&stack.complete(HostIx(host), table.clone()), &mut problems)
+            S::configure(&stack.complete(HostIx(host), table.clone()), HostIx(host), &stack, &mut problems)
         };
-        let configs: Vec<C> = tables.iter().enumerate().filter_map(read).collect();
+        let configs: Vec<S::Config> = tables.iter().enumerate().filter_map(read).collect();
         let mut all: Vec<_> = (0..).map(HostIx).zip(configs.iter().cloned()).collect();
         if problems.is_empty() {
             let mut laid = tables.clone();
@@ -56,7 +56,12 @@ impl<C: DeserializeOwned + Clone> Settings<C> {
                     .filter(|(host, _)| named.is_empty() || named.iter().any(|named| named.0 == *host));
                 for (host, table) in hosts {
                     table.merge(over.clone());
-                    let config = configured(&stack.complete(HostIx(host), table.clone()), &mut problems);
+                    let config = S::configure(
+                        &stack.complete(HostIx(host), table.clone()),
+                        HostIx(host),
+                        &stack,
+                        &mut problems,
+                    );
                     all.extend(config.map(|config| (HostIx(host), config)));
                 }
             }
@@ -71,7 +76,12 @@ impl<C: DeserializeOwned + Clone> Settings<C> {
         for host in args.hosts("target") {
             let table = &mut self.tables[host.0];
             table.merge(over.clone());
-            if let Some(config) = configured(&self.stack.complete(*host, table.clone()), &mut self.problems) {
+            if let Some(config) = S::configure(
+                &self.stack.complete(*host, table.clone()),
+                *host,
+                &self.stack,
+                &mut self.problems,
+            ) {
                 self.configs.lock().unwrap_or_else(PoisonError::into_inner)[host.0] = config;
             }
         }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::file::{Value, values};
-use crate::scenario::Scenario;
+use crate::scenario::DrillSpec;
 
 /// The key of `[config]` that says how long neighbouring seeds run alike.
 pub(crate) const SHARED_BOOT: &str = "shared_boot";
@@ -13,14 +13,14 @@ pub(crate) const SEEDS_A_BOOT: u64 = 8;
 pub(crate) const SEEDS_A_SETUP: u64 = 1000;
 
 /// Up to when a drill of programs runs as the first seed of its group.
-pub(crate) fn shared_boot(scenario: &Scenario) -> Option<Duration> {
+pub(crate) fn shared_boot(scenario: &DrillSpec) -> Option<Duration> {
     let Value::Text(text) = &scenario.config.get(SHARED_BOOT)?.node.value else { return None };
     Some(values::duration(text).ok()?.min(scenario.time_limit))
         .filter(|until| !until.is_zero() && !scenario.is_stack())
 }
 
 /// Up to when a drill of programs runs as another seed, and which that is.
-pub(super) fn shared_luck(scenario: &Scenario, seed: u64) -> Option<(Duration, u64)> {
+pub(super) fn shared_luck(scenario: &DrillSpec, seed: u64) -> Option<(Duration, u64)> {
     if scenario.is_stack() {
         return Some((Duration::ZERO, seed - seed % SEEDS_A_SETUP));
     }

@@ -25,8 +25,8 @@ use crate::inert;
 use crate::orchestrator::{Orchestrator, Phase};
 use crate::outcome::{EntryKind, Violation};
 use crate::scenario::{
-    ANSWERS, Breakpoint, Claim, ClientLoad, Fact, InvariantRow, LOG, STAYS_UP, Scenario, Start, StepIx,
-    TIME_GOES_ON, Window,
+    ANSWERS, Claim, ClientLoad, DrillSpec, Fact, InvariantRow, LOG, STAYS_UP, Start, StepIx, TIME_GOES_ON,
+    Window,
 };
 use crate::stop::Stop;
 use crate::system::{About, Boot, Cluster, Invariant, Invariants, System, When, Words, judges};
@@ -62,7 +62,7 @@ impl Task for Turn {
 
 /// The cluster of one run.
 pub(super) struct Simulated<'s, S: System> {
-    scenario: &'s Scenario,
+    scenario: &'s DrillSpec,
     words: &'s Words<S>,
     options: Options,
     sim: Sim<S::Node>,
@@ -88,7 +88,7 @@ pub(super) struct Simulated<'s, S: System> {
     beliefs: Vec<Beliefs>,
     /// The claims of expectations on which no node has had anything to say, and why.
     unobserved: Vec<(Claim, &'static str)>,
-    pub(super) settings: Settings<S::Config>,
+    pub(super) settings: Settings<S>,
     basis: Basis,
     /// Who has done its work.
     finished: BTreeSet<HostIx>,
@@ -112,8 +112,8 @@ pub(super) struct Simulated<'s, S: System> {
 impl<'s, S: System> Simulated<'s, S> {
     pub(super) fn new(
         system: &S,
-        scenario: &'s Scenario,
-        settings: Settings<S::Config>,
+        scenario: &'s DrillSpec,
+        settings: Settings<S>,
         words: &'s Words<S>,
         seed: &Seed,
         options: Options,
@@ -216,7 +216,7 @@ impl<'s, S: System> Simulated<'s, S> {
     }
 
     /// Goes on as the run of another scenario, which has been the same so far.
-    pub(super) fn adopt(&mut self, scenario: &'s Scenario, common: usize, options: Options, stop: &'s Stop) {
+    pub(super) fn adopt(&mut self, scenario: &'s DrillSpec, common: usize, options: Options, stop: &'s Stop) {
         self.events.armed.retain(|step| step.0 < common);
         self.calls.disarm(StepIx(common));
         (self.scenario, self.events.scenario, self.options, self.stop) = (scenario, scenario, options, stop);
@@ -317,7 +317,7 @@ impl<'s, S: System> Simulated<'s, S> {
         self.made.extend(calls.into_iter().map(|call| Call { at_us: now.as_micros(), ..call }));
         for (step, host, call) in hits {
             let Start::AfterEvent(_, delay) = self.scenario.steps[step.0].start else { continue };
-            if now.after(delay) >= Instant::ZERO.after(Breakpoint::end(self.scenario)) {
+            if now.after(delay) >= Instant::ZERO.after(self.scenario.end_of_breakpoints()) {
                 continue;
             }
             call.into_iter().for_each(|call| self.tell(Some(host), EntryKind::Event, || inert::line(&call)));

@@ -9,19 +9,19 @@ use firedrill_world::Instant;
 use super::outcome::{Judged, Options};
 use super::play::{Playing, Purpose};
 use super::shared_boot::{shared_boot, shared_luck};
-use crate::scenario::{Breakpoint, Scenario, Start, Step, Window, earliest_with_breakpoints};
+use crate::scenario::{Breakpoint, DrillSpec, Start, Step, Trigger, Window, earliest_with_breakpoints};
 use crate::stop::Stop;
 use crate::system::{InACopy, System, Words};
 
 /// A run that is held at a moment. No other simulation can run in this process while it exists.
 pub trait Snapshot {
     /// Whether a run would be the same up to that moment.
-    fn fits(&self, scenario: &Scenario, options: Options) -> bool;
+    fn fits(&self, scenario: &DrillSpec, options: Options) -> bool;
 
     /// Plays such a run to its end. Gives what `tell` makes of it; nothing if it has no outcome.
     fn play(
         &mut self,
-        scenario: &Scenario,
+        scenario: &DrillSpec,
         options: Options,
         stop: &Stop,
         tell: &dyn Fn(Judged) -> Vec<u8>,
@@ -29,7 +29,7 @@ pub trait Snapshot {
 }
 
 struct Held<S: System> {
-    scenario: &'static Scenario,
+    scenario: &'static DrillSpec,
     options: Options,
     at: Duration,
     /// Only a copy takes it.
@@ -40,7 +40,7 @@ struct Held<S: System> {
 /// Plays a scenario up to a moment. `None` if the system cannot be copied, or if the run ends before.
 pub(super) fn take<S: System>(
     system: &S,
-    scenario: &Scenario,
+    scenario: &DrillSpec,
     options: Options,
     at: Duration,
     stop: &Stop,
@@ -57,9 +57,9 @@ pub(super) fn take<S: System>(
 }
 
 impl<S: System> Snapshot for Held<S> {
-    fn fits(&self, scenario: &Scenario, options: Options) -> bool {
+    fn fits(&self, scenario: &DrillSpec, options: Options) -> bool {
         let kept = |options: Options| (options.story, options.trace, options.marks, options.inputs_max);
-        let seed = |scenario: &Scenario, options: Options| {
+        let seed = |scenario: &DrillSpec, options: Options| {
             let seed = options.seed.unwrap_or(scenario.seed);
             shared_luck(scenario, seed)
                 .filter(|(until, _)| *until >= self.at)
@@ -75,7 +75,7 @@ impl<S: System> Snapshot for Held<S> {
 
     fn play(
         &mut self,
-        scenario: &Scenario,
+        scenario: &DrillSpec,
         options: Options,
         stop: &Stop,
         tell: &dyn Fn(Judged) -> Vec<u8>,
@@ -91,17 +91,17 @@ impl<S: System> Snapshot for Held<S> {
 }
 
 /// How many steps two scenarios begin with alike.
-fn common_steps(one: &Scenario, other: &Scenario) -> usize {
-    let said = |Step { id, start, action, lasts, each_time, every, until, span: _ }: &Step| {
+fn common_steps(one: &DrillSpec, other: &DrillSpec) -> usize {
+    let said = |Step { id, start, action, lasts, each_time, every, until, span: _ }: &Step<Trigger>| {
         (id.clone(), start.clone(), action.clone(), *lasts, *each_time, *every, *until)
     };
     one.steps.iter().zip(&other.steps).take_while(|(one, other)| said(one) == said(other)).count()
 }
 
 /// Before which moment the steps behind the `common` ones make no difference. `None` if a run prepares for one.
-pub(crate) fn first_influence(scenario: &Scenario, common: usize) -> Option<Duration> {
+pub(crate) fn first_influence(scenario: &DrillSpec, common: usize) -> Option<Duration> {
     let moments = earliest_with_breakpoints(&scenario.steps);
-    let influence = |(ix, step): (usize, &Step)| match step.start {
+    let influence = |(ix, step): (usize, &Step<Trigger>)| match step.start {
         _ if step.action.args.config("config").is_some() || step.action.is("replay_frames") => None,
         Start::At(at) => Some(at),
         Start::AfterStep(before, _) => Some(moments[before.0]),
@@ -114,8 +114,8 @@ pub(crate) fn first_influence(scenario: &Scenario, common: usize) -> Option<Dura
 }
 
 /// Before which moment two scenarios run alike, given the same luck. `None` if they do not even begin alike.
-pub(crate) fn alike_until(one: &Scenario, other: &Scenario) -> Option<Duration> {
-    let setting = |it: &Scenario| {
+pub(crate) fn alike_until(one: &DrillSpec, other: &DrillSpec) -> Option<Duration> {
+    let setting = |it: &DrillSpec| {
         // The deadlines of these expectations end with the time limit.
         let limit = it
             .expects
@@ -126,6 +126,7 @@ pub(crate) fn alike_until(one: &Scenario, other: &Scenario) -> Option<Duration> 
             "{:?}",
             (
                 &it.hosts,
+                &it.stack,
                 it.net,
                 it.clients,
                 &it.config,

@@ -11,8 +11,8 @@ use super::*;
 use crate::file::Report;
 use crate::fuzz;
 use crate::outcome::Verdict;
-use crate::scenario::{Belief, Scenario, Sort};
-use crate::shrink::{ShrinkLimits, shrink};
+use crate::scenario::{Belief, DrillSpec, Sort};
+use crate::shrink::{ShrinkLimits, shrink_drill};
 use crate::system::{Boot, System, Words};
 
 const EVERY: Duration = Duration::from_millis(100);
@@ -120,11 +120,11 @@ impl System for Pulse {
 }
 
 /// A drill of three nodes and ten seconds with these steps and expectations.
-fn read(drill: &str) -> Result<Scenario, Report> {
+fn read(drill: &str) -> Result<DrillSpec, Report> {
     let top = "name = \"pulse\"\nabout = \"A test.\"\ntime_limit = \"10s\"\nnodes = { names = [\"a\", \"b\", \"c\"] }\n";
     let none = |_: &Path| Err(std::io::ErrorKind::NotFound.into());
     let words = Words::<Pulse>::of_system();
-    Scenario::parse(&format!("{top}{drill}"), Path::new("pulse.toml"), &none, words.vocabulary())
+    DrillSpec::parse(&format!("{top}{drill}"), Path::new("pulse.toml"), &none, words.dialect())
 }
 
 /// How such a drill ends, also when it was written and read again.
@@ -133,10 +133,11 @@ fn verdict(drill: &str) -> Verdict {
     let text = scenario.to_toml("");
     let none = |_: &Path| Err(std::io::ErrorKind::NotFound.into());
     let words = Words::<Pulse>::of_system();
-    let again = Scenario::parse(&text, Path::new("again.toml"), &none, words.vocabulary())
+    let again = DrillSpec::parse(&text, Path::new("again.toml"), &none, words.dialect())
         .unwrap_or_else(|report| panic!("{report}\n{text}"));
     assert_eq!(again.to_toml(""), text);
-    let [one, two] = [&scenario, &again].map(|scenario| run(&Pulse, scenario, Options::default()).unwrap());
+    let [one, two] =
+        [&scenario, &again].map(|scenario| run_drill(&Pulse, scenario, Options::default()).unwrap());
     assert_eq!(one.digest, two.digest, "{text}");
     one.verdict()
 }
@@ -238,7 +239,7 @@ fn next_is_one_host_after_another() {
     let rolled_out = "\n\
         [[step]]\nat = \"1s\"\nkill = \"b\"\n\
         [[step]]\nat = \"2s\"\npause = \"next\"\nfor = \"1s\"\nevery = \"3s\"\nuntil = \"8s\"\n";
-    let outcome = run(&Pulse, &read(rolled_out).unwrap(), Options::TOLD).unwrap();
+    let outcome = run_drill(&Pulse, &read(rolled_out).unwrap(), Options::TOLD).unwrap();
     let paused = outcome.story.iter().filter(|entry| entry.text.starts_with("pause"));
     let paused: Vec<&str> = paused.map(|entry| entry.text.as_str()).collect();
     assert_eq!(paused, ["pause a for 1 s", "pause c for 1 s", "pause a for 1 s"]);
@@ -251,7 +252,7 @@ fn settings_that_a_restart_cannot_bring_are_told_at_their_place() {
     };
     let refused = |config: &str| {
         let scenario = read(&drill(config)).expect("only the system knows its settings");
-        let report = check::<Pulse>(&scenario).expect_err("the system does not take them");
+        let report = check_drill::<Pulse>(&scenario).expect_err("the system does not take them");
         crate::command::render(&report)
     };
     insta::assert_snapshot!([refused("{ vote = false }"), refused("{ votes = 3 }")].join("\n"));
@@ -260,19 +261,19 @@ fn settings_that_a_restart_cannot_bring_are_told_at_their_place() {
 #[test]
 fn in_some_drawn_drills_settings_differ_and_change() {
     let words = Words::<Pulse>::of_system();
-    let drawn: Vec<Scenario> = (0..200).map(|seed| fuzz::draw(seed, words.vocabulary(), None)).collect();
+    let drawn: Vec<DrillSpec> = (0..200).map(|seed| fuzz::draw_drill(seed, words.dialect(), None)).collect();
     let differ = drawn.iter().filter(|drill| !drill.config_for.is_empty()).count();
     let brings =
-        |drill: &&Scenario| drill.steps.iter().any(|step| step.action.args.config("config").is_some());
+        |drill: &&DrillSpec| drill.steps.iter().any(|step| step.action.args.config("config").is_some());
     let change = drawn.iter().filter(brings).count();
     assert!((35..65).contains(&differ) && (12..35).contains(&change), "{differ} {change}");
     for drill in drawn.iter().filter(brings) {
         let text = drill.to_toml("");
         let none = |_: &Path| Err(std::io::ErrorKind::NotFound.into());
-        let read = Scenario::parse(&text, Path::new("drawn.toml"), &none, words.vocabulary());
+        let read = DrillSpec::parse(&text, Path::new("drawn.toml"), &none, words.dialect());
         let read = read.unwrap_or_else(|report| panic!("{report}\n{text}"));
         assert_eq!(read.to_toml(""), text);
-        check::<Pulse>(&read).unwrap_or_else(|report| panic!("{report}\n{text}"));
+        check_drill::<Pulse>(&read).unwrap_or_else(|report| panic!("{report}\n{text}"));
     }
 }
 
@@ -283,10 +284,10 @@ fn settings_that_do_not_matter_go_when_a_drill_is_shrunk() {
         [[expect]]\nat_end = { votes = { is = true, on = \"b\" } }\n";
     let scenario = read(drill).unwrap_or_else(|report| panic!("{report}"));
     let failure =
-        run(&Pulse, &scenario, Options::default()).unwrap().failure().expect("b hears no votes of a");
+        run_drill(&Pulse, &scenario, Options::default()).unwrap().failure().expect("b hears no votes of a");
     let limits = ShrinkLimits { keep_nodes: true, ..ShrinkLimits::default() };
     let shrunk =
-        shrink(&Pulse, &scenario, &failure, Options::default(), limits).unwrap().expect("it fails so");
+        shrink_drill(&Pulse, &scenario, &failure, Options::default(), limits).unwrap().expect("it fails so");
     assert_eq!(
         shrunk.scenario.steps.len() + shrunk.scenario.config_for.len(),
         1,

@@ -4,7 +4,7 @@ use firedrill_world::{HostIx, Instant, Trigger};
 
 use crate::outcome::Happening;
 use crate::say::counted;
-use crate::scenario::Scenario;
+use crate::scenario::DrillSpec;
 
 /// How many inputs of a run are kept to be compared.
 const MARKS_MAX: usize = 1 << 20;
@@ -42,7 +42,7 @@ impl Mark {
     }
 
     /// Its moment and what it was, if it is of a kind that no story shows: a timer, or the answer of a disk.
-    pub(crate) fn untold(&self, scenario: &Scenario) -> Option<(Instant, String)> {
+    pub(crate) fn untold(&self, scenario: &DrillSpec) -> Option<(Instant, String)> {
         let is_untold = matches!(self.trigger, Trigger::Wake | Trigger::Persisted(_));
         is_untold.then(|| (self.at, happens(self.trigger, scenario.name_of(HostIx(self.host)))))
     }

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use firedrill_world::{Effects, Input, Instant, Machine, Now};
 
-use super::{Options, Outcome, run};
+use super::{Options, Outcome, run_drill};
 use crate::outcome::EntryKind;
-use crate::scenario::{Belief, Scenario, Sort};
-use crate::shrink::{ShrinkLimits, shrink};
+use crate::scenario::{Belief, DrillSpec, Sort};
+use crate::shrink::{ShrinkLimits, shrink_drill};
 use crate::system::{About, Boot, System, Words};
 
 /// How often a node beats.
@@ -74,23 +74,24 @@ impl System for Hearts {
     }
 }
 
-fn read(drill: &str) -> Result<Scenario, String> {
+fn read(drill: &str) -> Result<DrillSpec, String> {
     let text = format!(
         "name = \"hearts\"\nabout = \"Hearts.\"\ntime_limit = \"20s\"\n[nodes]\nnames = [\"a\", \"b\"]\n{drill}"
     );
     let none = |_: &Path| Err(std::io::ErrorKind::NotFound.into());
     let words = Words::<Hearts>::of_system();
-    let scenario = Scenario::parse(&text, Path::new("hearts.toml"), &none, words.vocabulary())
+    let scenario = DrillSpec::parse(&text, Path::new("hearts.toml"), &none, words.dialect())
         .map_err(|report| report.render(miette::GraphicalTheme::none(), 400))?;
     let again = scenario.to_toml("");
-    let read = Scenario::parse(&again, Path::new("again.toml"), &none, words.vocabulary());
+    let read = DrillSpec::parse(&again, Path::new("again.toml"), &none, words.dialect());
     assert_eq!(read.unwrap_or_else(|report| panic!("{report}\n{again}")).to_toml(""), again);
     Ok(scenario)
 }
 
 fn play(drill: &str) -> Outcome {
     let scenario = read(drill).unwrap_or_else(|report| panic!("{report}"));
-    run(&Hearts, &scenario, Options { story: true, inputs_max: Some(10_000), ..Options::default() }).unwrap()
+    run_drill(&Hearts, &scenario, Options { story: true, inputs_max: Some(10_000), ..Options::default() })
+        .unwrap()
 }
 
 /// Whether each expectation of a drill held, and what was seen where it did not.
@@ -261,7 +262,8 @@ fn a_smaller_drill_misses_an_expectation_that_began_to_count() {
     );
     let failure = crate::outcome::Failure::Expectation;
     let shrunk =
-        shrink(&Hearts, &scenario.unwrap(), &failure, Options::default(), ShrinkLimits::default()).unwrap();
+        shrink_drill(&Hearts, &scenario.unwrap(), &failure, Options::default(), ShrinkLimits::default())
+            .unwrap();
     let text = shrunk.expect("it fails so").scenario.to_toml("");
     assert!(text.contains("restart") && !text.contains("kill"), "{text}");
 }

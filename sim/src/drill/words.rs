@@ -2,31 +2,35 @@
 
 use crate::say::time;
 use crate::scenario::{
-    Action, Breakpoint, Expect, Fact, Moment, Pattern, Scenario, Start, Step, Subject, Window,
+    Action, DrillSpec, Expect, Fact, Moment, Pattern, Start, Step, Subject, Trigger, Window,
 };
 
 /// What a step does, its hosts by name: `partition [a] [b, c]`.
-pub(crate) fn action(scenario: &Scenario, action: &Action) -> String {
+pub(crate) fn action(scenario: &DrillSpec, action: &Action) -> String {
     action.say(|host| scenario.name_of(host))
 }
 
 /// A step as its file has it, with its moment.
-pub(crate) fn step(scenario: &Scenario, step: &Step) -> String {
+pub(crate) fn step(scenario: &DrillSpec, step: &Step<Trigger>) -> String {
     let action = action(scenario, &step.action);
     match &step.start {
         Start::At(at) => format!("{action} at {}", time(*at)),
         Start::AfterStep(_, after) => format!("{action}, {} after another step", time(*after)),
         Start::AfterEvent(event, after) => {
             let each = if step.each_time { "each " } else { "" };
-            format!("{action}, {} after {each}{}", time(*after), pattern(scenario, event))
+            format!("{action}, {} after {each}{}", time(*after), trigger(scenario, event))
         }
     }
 }
 
-fn pattern(scenario: &Scenario, pattern @ Pattern { event, about, on }: &Pattern) -> String {
-    if let Some(breakpoint) = Breakpoint::of(pattern) {
-        return breakpoint.say(|host| scenario.name_of(host));
+fn trigger(scenario: &DrillSpec, trigger: &Trigger) -> String {
+    match trigger {
+        Trigger::Event(event) => pattern(scenario, event),
+        Trigger::Breakpoint(breakpoint) => breakpoint.say(|host| scenario.name_of(host)),
     }
+}
+
+fn pattern(scenario: &DrillSpec, Pattern { event, about, on }: &Pattern) -> String {
     let about = match about {
         Subject::Any => "any".to_owned(),
         Subject::Host(host) => scenario.name_of(*host).to_owned(),
@@ -37,7 +41,7 @@ fn pattern(scenario: &Scenario, pattern @ Pattern { event, about, on }: &Pattern
 }
 
 /// An expectation.
-pub(crate) fn expect(scenario: &Scenario, Expect { window, from, until, fact, .. }: &Expect) -> String {
+pub(crate) fn expect(scenario: &DrillSpec, Expect { window, from, until, fact, .. }: &Expect) -> String {
     let fact = match fact {
         Fact::Event(event) => pattern(scenario, event),
         Fact::Claim(claim) => claim.say(|host| scenario.name_of(host)),

@@ -13,7 +13,7 @@ use crate::drill::SEEDS_A_BOOT;
 use crate::file::Form;
 use crate::scenario::stack::{Role, Stack};
 use crate::scenario::{
-    Action, Breakpoint, Operation, Scenario, Start, Step, StepIx, Target, Tuning, Value, Verb,
+    Action, Breakpoint, DrillSpec, FuzzOptions, Operation, Start, Step, StepIx, Target, Trigger, Value, Verb,
 };
 
 /// Fewest and most episodes.
@@ -27,22 +27,22 @@ const BOOT_SEEDS: u64 = 2;
 const MILLISECOND: Duration = Duration::from_millis(1);
 
 /// Steps that belong together, and when they begin. `after` counts within them.
-pub(super) type Episode = (Duration, Vec<Step>);
+pub(super) type Episode = (Duration, Vec<Step<Trigger>>);
 
 /// What the episodes of one drill are drawn from.
 pub(super) struct Aim<'a> {
     draw: Draw<'a>,
-    drill: &'a Scenario,
+    drill: &'a DrillSpec,
     stack: Option<&'a Stack>,
     survey: &'a Survey,
-    tuning: &'a Tuning,
+    tuning: &'a FuzzOptions,
     kinds: Vec<&'static Verb>,
     /// No fault comes before, except in a boot.
     calm: Duration,
 }
 
 /// Whether a drill's first fault comes while its programs start for the first time. The set-up of a stack has no faults.
-pub(super) fn strikes_boot(drill: &Scenario) -> bool {
+pub(super) fn strikes_boot(drill: &DrillSpec) -> bool {
     !drill.is_stack() && drill.seed % SEEDS_A_BOOT >= SEEDS_A_BOOT - BOOT_SEEDS
 }
 
@@ -59,9 +59,9 @@ fn weight(verb: &Verb) -> u64 {
 impl<'a> Aim<'a> {
     pub(super) fn new(
         draw: &Draw<'a>,
-        drill: &'a Scenario,
+        drill: &'a DrillSpec,
         stack: Option<&'a Stack>,
-        (survey, tuning): (&'a Survey, &'a Tuning),
+        (survey, tuning): (&'a Survey, &'a FuzzOptions),
         calm: Duration,
     ) -> Self {
         let draw = Draw { rng: Seed::from_u64(drill.seed).fork("aim").rng(), words: draw.words };
@@ -211,9 +211,9 @@ impl<'a> Aim<'a> {
     }
 
     /// At a breakpoint, or a little later: what a call begins often matters more than the call.
-    fn hit(&mut self, breakpoint: Breakpoint) -> Start {
+    fn hit(&mut self, breakpoint: Breakpoint) -> Start<Trigger> {
         let delay = if self.draw.one_in(3).is_some() { self.draw.span(1, 2) } else { Duration::ZERO };
-        Start::AfterEvent(breakpoint.pattern(), delay)
+        Start::AfterEvent(Trigger::Breakpoint(breakpoint), delay)
     }
 
     /// This host, a role, all of its replicas, or all of them but this one.
@@ -231,14 +231,20 @@ impl<'a> Aim<'a> {
     }
 
     /// A fault, and what follows from it.
-    fn episode(&mut self, begins: Duration, start: Start, verb: &'static Verb, target: Target) -> Episode {
+    fn episode(
+        &mut self,
+        begins: Duration,
+        start: Start<Trigger>,
+        verb: &'static Verb,
+        target: Target,
+    ) -> Episode {
         let left = self.drill.time_limit.saturating_sub(begins);
         let mut steps = Vec::new();
         self.strike(&mut steps, start, verb, target.clone(), left);
         let felled: Vec<HostIx> = match &steps[0].start {
             _ if steps.len() == 1 => Vec::new(),
             Start::AfterEvent(event, _) if target == Target::THERE => {
-                Breakpoint::of(event).iter().flat_map(|it| &it.on).copied().map(HostIx).collect()
+                event.breakpoint().map(|_| event.hosts()).unwrap_or_default()
             }
             Start::At(_) | Start::AfterStep(..) | Start::AfterEvent(..) => target.hosts().to_vec(),
         };
@@ -257,8 +263,8 @@ impl<'a> Aim<'a> {
     /// Adds a fault that is over within `left`, with its restart.
     fn strike(
         &mut self,
-        steps: &mut Vec<Step>,
-        start: Start,
+        steps: &mut Vec<Step<Trigger>>,
+        start: Start<Trigger>,
         verb: &'static Verb,
         target: Target,
         left: Duration,
@@ -306,11 +312,11 @@ fn breakpoint(point: &Point, on: &[HostIx]) -> Breakpoint {
 }
 
 /// Puts episodes between the steps of a drill, which all have a moment.
-pub(super) fn merge(steps: Vec<Step>, mut episodes: Vec<Episode>) -> Vec<Step> {
-    let moment = |step: &Step| if let Start::At(at) = step.start { at } else { Duration::ZERO };
+pub(super) fn merge(steps: Vec<Step<Trigger>>, mut episodes: Vec<Episode>) -> Vec<Step<Trigger>> {
+    let moment = |step: &Step<Trigger>| if let Start::At(at) = step.start { at } else { Duration::ZERO };
     episodes.extend(steps.into_iter().map(|step| (moment(&step), vec![step])));
     episodes.sort_by_key(|(begins, _)| *begins);
-    let mut all: Vec<Step> = Vec::new();
+    let mut all: Vec<Step<Trigger>> = Vec::new();
     for (_, mut steps) in episodes {
         for step in &mut steps {
             if let Start::AfterStep(before, _) = &mut step.start {

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::campaign::{self as shared, Generator, Plan, Report, Steered, Wish};
 use crate::outcome::Failure;
-use crate::scenario::{Demands, Scenario};
+use crate::scenario::{Demands, DrillSpec};
 use crate::seeds::{Seeds, Shard};
 use crate::steer::Corpus;
 use crate::stop::{Stop, now};
@@ -101,26 +101,26 @@ pub struct Played {
     pub refused: Option<u64>,
 }
 
-/// Plays the drills of seeds on every core. [`draw`](super::draw()) gives the drill of a seed again, so the faults are not
+/// Plays the drills of seeds on every core. [`draw_drill`](super::draw_drill) gives the drill of a seed again, so the faults are not
 /// aimed at system calls as those of the command are.
-pub fn campaign<S: System>(system: &S, seeds: Seeds, like: Option<&Scenario>, limits: Limits) -> Played {
-    campaign_with(system, seeds, like, limits, &Corpus::default())
+pub fn run_campaign<S: System>(system: &S, seeds: Seeds, like: Option<&DrillSpec>, limits: Limits) -> Played {
+    run_campaign_with(system, seeds, like, limits, &Corpus::default())
 }
 
 /// The same with a corpus, which may steer the campaign, and end it.
-pub fn campaign_with<S: System>(
+pub fn run_campaign_with<S: System>(
     system: &S,
     seeds: Seeds,
-    like: Option<&Scenario>,
+    like: Option<&DrillSpec>,
     limits: Limits,
-    corpus: &Corpus<Scenario>,
+    corpus: &Corpus<DrillSpec>,
 ) -> Played {
     play(RandomDrills::plain(system.clone(), like.cloned()), seeds, limits, corpus)
 }
 
 /// Plays the drills that the command `fuzz` would.
 #[doc(hidden)]
-pub fn aimed_campaign<S: System>(system: &S, seeds: Seeds, like: &Scenario) -> Played {
+pub fn aimed_campaign<S: System>(system: &S, seeds: Seeds, like: &DrillSpec) -> Played {
     let draws = RandomDrills::new(system.clone(), "", Some(like.clone()), Demands::default());
     play(draws, seeds, Limits::default(), &Corpus::default())
 }
@@ -129,7 +129,7 @@ fn play<S: System>(
     draws: RandomDrills<S>,
     seeds: Seeds,
     limits: Limits,
-    corpus: &Corpus<Scenario>,
+    corpus: &Corpus<DrillSpec>,
 ) -> Played {
     let generator: Arc<dyn Generator> = Arc::new(Steered(draws, corpus));
     let Limits { shard, budget, fail_fast, .. } = limits;

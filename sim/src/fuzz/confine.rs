@@ -4,11 +4,11 @@ use firedrill_world::{HostIx, Seed};
 
 use super::draw::Draw;
 use crate::scenario::stack::{Faults, Stack};
-use crate::scenario::{Breakpoint, Scenario, Start, Step, Target, Tuning, Vocabulary, without_steps};
+use crate::scenario::{Dialect, DrillSpec, FuzzOptions, Start, Step, Target, Trigger, without_steps};
 
-pub(crate) fn confine(drill: &mut Scenario, tuning: &Tuning, words: &Vocabulary) {
+pub(crate) fn confine(drill: &mut DrillSpec, tuning: &FuzzOptions, words: &Dialect) {
     let mut draw = Draw { rng: Seed::from_u64(drill.seed).fork("confine").rng(), words };
-    let (stack, hosts) = (Stack::of(drill), drill.hosts.len());
+    let hosts = drill.hosts.len();
     // The same host in each step, as a restart has to follow the fault whose damage it shows.
     let shift = draw.host(hosts).0;
     let mut kept = vec![true; drill.steps.len()];
@@ -26,7 +26,7 @@ pub(crate) fn confine(drill: &mut Scenario, tuning: &Tuning, words: &Vocabulary)
             down.extend(named);
         }
         if Faults::is_fault(verb) && !ends_a_fault {
-            kept[ix] = tuning.draws(verb) && retarget(step, tuning, stack.as_ref(), shift).is_some();
+            kept[ix] = tuning.draws(verb) && retarget(step, tuning, drill.stack.as_ref(), shift).is_some();
             kept[ix] &= step.action.objection(hosts).is_none();
             faults.extend(kept[ix].then_some(ix));
         }
@@ -47,15 +47,16 @@ pub(crate) fn confine(drill: &mut Scenario, tuning: &Tuning, words: &Vocabulary)
 }
 
 /// Makes a step strike none but the targets. Of a link, one end has to be among them.
-fn retarget(step: &mut Step, tuning: &Tuning, stack: Option<&Stack>, shift: usize) -> Option<()> {
+fn retarget(
+    step: &mut Step<Trigger>,
+    tuning: &FuzzOptions,
+    stack: Option<&Stack>,
+    shift: usize,
+) -> Option<()> {
     let Some(mut allowed) = tuning.targets.clone() else { return Some(()) };
     allowed.retain(|host| stack.is_none_or(|stack| stack.admits(step.action.verb.name, *host)));
     let instead = allowed[shift.checked_rem(allowed.len())?];
-    let mut there: Vec<HostIx> =
-        Breakpoint::of_step(step).iter().flat_map(|it| &it.on).copied().map(HostIx).collect();
-    if let Start::AfterEvent(event, _) = &step.start {
-        there.extend(event.on);
-    }
+    let there = if let Start::AfterEvent(trigger, _) = &step.start { trigger.hosts() } else { Vec::new() };
     let is_allowed = |target: &Target| {
         let role = target.symbol().and_then(|name| stack?.role(name));
         let hosts = role

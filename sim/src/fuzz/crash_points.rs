@@ -6,22 +6,23 @@ use firedrill_world::{HostIx, micros};
 
 use super::draw::at;
 use crate::drill::Call;
-use crate::scenario::stack::Stack;
-use crate::scenario::{Action, Breakpoint, Scenario, Start, Step, StepIx, Target, Tuning, Value, Vocabulary};
+use crate::scenario::{
+    Action, Breakpoint, Dialect, DrillSpec, FuzzOptions, Start, Step, StepIx, Target, Trigger, Value,
+};
 
 /// How long a node stays down.
 const DOWN_FOR: Duration = Duration::from_millis(100);
 
 /// A drill, and the calls that its programs make in it.
 pub(crate) struct CrashPoints {
-    drill: Scenario,
+    drill: DrillSpec,
     calls: Vec<Call>,
 }
 
 impl CrashPoints {
     /// The drill as it is played with a crash, which may fail a command or keep an expectation from holding.
-    pub(crate) fn drill(file: &Scenario) -> Scenario {
-        let mut drill = Scenario { expects: Vec::new(), fails: None, campaign: None, ..file.clone() };
+    pub(crate) fn drill(file: &DrillSpec) -> DrillSpec {
+        let mut drill = DrillSpec { expects: Vec::new(), fails: None, campaign: None, ..file.clone() };
         for step in drill.steps.iter_mut().filter(|step| step.action.is("run")) {
             step.action.args.0.insert("may_fail", Value::Truth(true));
         }
@@ -29,13 +30,18 @@ impl CrashPoints {
     }
 
     /// `calls` are those of a run of that drill.
-    pub(crate) fn new(drill: Scenario, mut calls: Vec<Call>, spared: &[HostIx], tuning: &Tuning) -> Self {
-        let stack = Stack::of(&drill);
+    pub(crate) fn new(
+        drill: DrillSpec,
+        mut calls: Vec<Call>,
+        spared: &[HostIx],
+        tuning: &FuzzOptions,
+    ) -> Self {
+        let stack = &drill.stack;
         let admits = |host| {
             tuning.admits("kill", host)
                 && stack.as_ref().map_or(!spared.contains(&host), |stack| stack.admits("kill", host))
         };
-        calls.retain(|call| admits(HostIx(call.host)) && call.at_us < micros(Breakpoint::end(&drill)));
+        calls.retain(|call| admits(HostIx(call.host)) && call.at_us < micros(drill.end_of_breakpoints()));
         Self { drill, calls }
     }
 
@@ -44,7 +50,7 @@ impl CrashPoints {
     }
 
     /// The drill with the power loss of this number. The last two steps are that and the restart.
-    pub(crate) fn draw(&self, number: u64, words: &Vocabulary) -> Option<Scenario> {
+    pub(crate) fn draw(&self, number: u64, words: &Dialect) -> Option<DrillSpec> {
         let (before, rest) = self.calls.split_at_checked(usize::try_from(number).ok()?)?;
         let call = rest.first()?;
         let (operation, from) = (call.operation, Duration::from_micros(call.at_us));
@@ -68,7 +74,7 @@ impl CrashPoints {
         let down_for = DOWN_FOR.min(self.drill.time_limit - from - Duration::from_micros(1));
         let mut drill = self.drill.clone();
         drill.steps.extend([
-            step(Start::AfterEvent(point.pattern(), Duration::ZERO), "kill")?,
+            step(Start::AfterEvent(Trigger::Breakpoint(point), Duration::ZERO), "kill")?,
             step(Start::AfterStep(StepIx(self.drill.steps.len()), down_for), "restart")?,
         ]);
         (drill.name, drill.about) =

@@ -11,8 +11,8 @@ use firedrill_world::{HostIx, Rng, Seed};
 
 use crate::file::{Form, Key, Span, Table};
 use crate::scenario::{
-    ANSWERS, Act, Action, Pattern, Scenario, SettingRow, Severe, Start, Step, Subject, Target, Tuning, Value,
-    Verb, Vocabulary, is_for_programs,
+    ANSWERS, Act, Action, Dialect, DrillSpec, FuzzOptions, Pattern, SettingRow, Severe, Start, Step, Subject,
+    Target, Trigger, Value, Verb, Vocabulary,
 };
 
 /// Fewest and most faults, those that bring a node back aside.
@@ -41,23 +41,23 @@ pub(super) fn fells(verb: &str) -> bool {
 const NOT_DRAWN: [&str; 4] = ["any", "down", "next", "there"];
 
 /// Verbs that are not drawn by themselves: `for` and the end of a drill end what stands, and nobody is left to be added.
-pub(super) fn is_drawn(verb: &Verb, words: &Vocabulary) -> bool {
+pub(super) fn is_drawn(verb: &Verb, words: &Dialect) -> bool {
     let survives = |severe| words.survives.contains(&severe);
     match verb.name {
         "restart" | "add_node" => false,
-        "run" if is_for_programs(words) => false,
+        "run" if words.capabilities.programs => false,
         "corrupt_frames" => survives(Severe::CorruptMessages),
         "replay_frames" => survives(Severe::ReplayedMessages),
-        name if SEVERE.contains(&name) && is_for_programs(words) => false,
+        name if SEVERE.contains(&name) && words.capabilities.programs => false,
         _ => !matches!(verb.act, Act::Ends(_)),
     }
 }
 
 /// Whether a value of a key is drawn.
-fn is_mild(key: &str, value: &str, words: &Vocabulary) -> bool {
+fn is_mild(key: &str, value: &str, words: &Dialect) -> bool {
     match (key, value) {
         ("lose_disk", _) => words.survives.contains(&Severe::LostDisk),
-        ("port", _) => !is_for_programs(words),
+        ("port", _) => !words.capabilities.programs,
         ("state", "unsynced") => words.survives.contains(&Severe::UnsyncedDisk),
         _ => true,
     }
@@ -66,9 +66,10 @@ fn is_mild(key: &str, value: &str, words: &Vocabulary) -> bool {
 /// The steps of a seed for a scenario of another back end: faults of these verbs, each at a fixed moment.
 #[doc(hidden)]
 pub fn faults<E>(seed: u64, words: &Vocabulary, hosts: usize, time_limit: Duration) -> Vec<Step<E>> {
+    let words = &Dialect::from(words.clone());
     let mut draw = Draw { rng: Seed::from_u64(seed).fork("fuzz").rng(), words };
     let limit_ms = u64::try_from(time_limit.as_millis()).unwrap_or(u64::MAX);
-    in_order(draw.faults(hosts, (calm_ms(limit_ms), limit_ms), &Tuning::default()))
+    in_order(draw.faults(hosts, (calm_ms(limit_ms), limit_ms), &FuzzOptions::default()))
 }
 
 pub(super) fn calm_ms(limit_ms: u64) -> u64 {
@@ -102,9 +103,10 @@ pub(super) fn at<E>(moment: Duration, action: Action) -> Step<E> {
 }
 
 /// Whether so many nodes may be down in the end that the cluster owes nobody anything. Such a drill shows little.
-pub(crate) fn may_end_below_quorum(scenario: &Scenario, words: &Vocabulary) -> bool {
+pub(crate) fn may_end_below_quorum(scenario: &DrillSpec, words: &Dialect) -> bool {
     let hosts = scenario.hosts.len();
-    let is_all = |step: &Step| step.action.is("restart") && step.action.args.hosts("target").is_empty();
+    let is_all =
+        |step: &Step<Trigger>| step.action.is("restart") && step.action.args.hosts("target").is_empty();
     let back = scenario.steps.iter().rposition(|step| is_all(step) && matches!(step.start, Start::At(_)));
     let (mut down, mut by_role) = (BTreeSet::new(), 0);
     for (place, step) in scenario.steps.iter().enumerate() {
@@ -126,7 +128,7 @@ pub(crate) fn may_end_below_quorum(scenario: &Scenario, words: &Vocabulary) -> b
 /// A generator's randomness.
 pub(super) struct Draw<'w> {
     pub(super) rng: Rng,
-    pub(super) words: &'w Vocabulary,
+    pub(super) words: &'w Dialect,
 }
 
 impl Draw<'_> {
@@ -163,7 +165,7 @@ impl Draw<'_> {
         &mut self,
         hosts: usize,
         (calm_ms, limit_ms): (u64, u64),
-        tuning: &Tuning,
+        tuning: &FuzzOptions,
     ) -> Vec<Planned> {
         let mut verbs: Vec<&'static Verb> =
             self.words.verbs.iter().copied().filter(|verb| is_drawn(verb, self.words)).collect();
@@ -177,7 +179,7 @@ impl Draw<'_> {
         }
         let (kill, restart) =
             (self.words.verb("kill").filter(|_| tuning.draws("kill")), self.words.verb("restart"));
-        let usual = if is_for_programs(self.words) { FAULTS_OF_PROGRAMS } else { FAULTS };
+        let usual = if self.words.capabilities.programs { FAULTS_OF_PROGRAMS } else { FAULTS };
         let mut planned = Vec::new();
         for _ in 0..self.between(tuning.intensity.map_or(usual, |most| (most.div_ceil(2), most))) {
             // Power losses are what most systems get wrong.
@@ -219,7 +221,7 @@ impl Draw<'_> {
 
     /// Settings differ while a change is rolled out: in one drill of four a host has one of its own, and in half of those a
     /// restart brings another.
-    pub(super) fn differ(&mut self, scenario: &mut Scenario) -> Option<(u64, Action)> {
+    pub(super) fn differ(&mut self, scenario: &mut DrillSpec) -> Option<(u64, Action)> {
         let settings: Vec<&SettingRow> = self.words.settings.iter().collect();
         if settings.is_empty() || self.one_in(4).is_none() {
             return None;
@@ -240,18 +242,18 @@ impl Draw<'_> {
 
     /// The moments that matter are those at which something happens: one step in three waits for an event, and half of those
     /// strike there. A power loss matters most right after an answer.
-    pub(super) fn aim(&mut self, step: &mut Step) {
+    pub(super) fn aim(&mut self, step: &mut Step<Trigger>) {
         if self.words.events.is_empty() || self.one_in(3).is_none() {
             return;
         }
         let answers = self.words.event(ANSWERS.name).filter(|_| step.action.is("kill"));
         let mut events = self.words.events.clone();
         // Most programs never have these.
-        events.retain(|event| !is_for_programs(self.words) || !["asserts", "ran"].contains(&event.name));
+        events.retain(|event| !self.words.capabilities.programs || !["asserts", "ran"].contains(&event.name));
         let event = answers.unwrap_or_else(|| self.one_of(&events));
         let delay = if self.one_in(2).is_some() { Duration::ZERO } else { self.span(1, 3) };
         let about = if event.has_text { Subject::Text(String::new()) } else { Subject::Any };
-        step.start = Start::AfterEvent(Pattern { event: event.name, about, on: None }, delay);
+        step.start = Start::AfterEvent(Trigger::Event(Pattern { event: event.name, about, on: None }), delay);
         // What is acknowledged before it is on enough disks is lost when a whole site loses power.
         let aimed = match self.between((1, 4)) {
             1 if answers.is_some() => Some(Target::ALL),

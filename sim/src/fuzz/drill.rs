@@ -10,10 +10,9 @@ use super::draw::{Draw, at, calm_ms, in_order, may_end_below_quorum, may_give_up
 use super::survey::Survey;
 use super::{programs, stack};
 use crate::file::Table;
-use crate::scenario::stack::Stack;
 use crate::scenario::{
-    Action, Breakpoint, CHECKED, ClientLoad, Host, Scenario, Start, Step, Target, Tuning, Vocabulary,
-    is_for_programs, made_up,
+    Action, Breakpoint, CHECKED, ClientLoad, Dialect, DrillSpec, FuzzOptions, Host, Start, Step, Target,
+    Trigger, made_up,
 };
 
 /// Fewest and most hosts of a drawn drill.
@@ -24,8 +23,9 @@ const LASTS_MS: (u64, u64) = (20_000, 60_000);
 /// The drill of a seed. `like` gives it everything but its seed, steps and expectations.
 ///
 /// Its faults may keep a check from running. That is not the system's fault, so it does not fail the drill.
-pub fn draw(seed: u64, words: &Vocabulary, like: Option<&Scenario>) -> Scenario {
-    let mut scenario = drawn(seed, words, like, &Tuning::of(like, words), None);
+pub fn draw_drill(seed: u64, words: &Dialect, like: Option<&DrillSpec>) -> DrillSpec {
+    let options = like.map(|like| like.fuzz.clone()).unwrap_or_default();
+    let mut scenario = drawn(seed, words, like, &options, None);
     if words.invariants.iter().any(|row| row.name == CHECKED.name) {
         scenario.off.entry(CHECKED.name.to_owned()).or_insert_with(|| "the faults are random".to_owned());
     }
@@ -35,11 +35,11 @@ pub fn draw(seed: u64, words: &Vocabulary, like: Option<&Scenario>) -> Scenario 
 /// The same for a campaign, which counts the drills that missed a check. With a survey, its faults are aimed.
 pub(crate) fn drawn(
     seed: u64,
-    words: &Vocabulary,
-    like: Option<&Scenario>,
-    tuning: &Tuning,
+    words: &Dialect,
+    like: Option<&DrillSpec>,
+    tuning: &FuzzOptions,
     survey: Option<&Survey>,
-) -> Scenario {
+) -> DrillSpec {
     let mut draw = Draw { rng: Seed::from_u64(seed).fork("fuzz").rng(), words };
     let mut scenario = like.cloned().unwrap_or_else(|| {
         let many = usize::try_from(draw.between(HOSTS)).unwrap_or(2);
@@ -56,18 +56,18 @@ pub(crate) fn drawn(
     };
     scenario.time_limit = Duration::from_millis(limit_ms);
     let mut calm_ms = calm_ms(limit_ms);
-    let stack = Stack::of(&scenario);
+    let stack = scenario.stack.clone();
     if stack.is_some() {
         // It is whole when the drill begins.
         calm_ms /= 5;
-    } else if is_for_programs(words) && !(survey.is_some() && aimed::strikes_boot(&scenario)) {
+    } else if words.capabilities.programs && !(survey.is_some() && aimed::strikes_boot(&scenario)) {
         let calm = programs::share_boot(&mut scenario, Duration::from_millis(calm_ms));
         calm_ms = u64::try_from(calm.as_millis()).unwrap_or(u64::MAX).min(limit_ms - limit_ms / 10);
     }
     let times = (calm_ms, limit_ms);
     let mut planned =
         if survey.is_some() { Vec::new() } else { draw.faults(scenario.hosts.len(), times, tuning) };
-    let [first, mut second] = if is_for_programs(words) {
+    let [first, mut second] = if words.capabilities.programs {
         programs::in_turn(&scenario, words, times, tuning)
     } else {
         Default::default()
@@ -84,7 +84,7 @@ pub(crate) fn drawn(
     let commands: Vec<_> =
         stack.iter().flat_map(|stack| stack::commands(stack, seed, words, times)).collect();
     for step in in_order([&first[..], &second, &commands].concat()) {
-        let is_later = |other: &Step| matches!((&other.start, &step.start), (Start::At(other), Start::At(own)) if other > own);
+        let is_later = |other: &Step<Trigger>| matches!((&other.start, &step.start), (Start::At(other), Start::At(own)) if other > own);
         let place = scenario.steps.iter().position(is_later).unwrap_or(scenario.steps.len());
         scenario.steps.insert(place, step);
     }
@@ -112,7 +112,7 @@ pub(crate) fn drawn(
 }
 
 /// Shortens the waits and faults that cannot be over by the time limit. No file may have those, and a finding has to be a file.
-fn end_in_time(scenario: &mut Scenario, words: &Vocabulary) {
+fn end_in_time(scenario: &mut DrillSpec, words: &Dialect) {
     let mut left = scenario.time_limit;
     for step in &mut scenario.steps {
         if let Some(from) = Breakpoint::of_step(step).and_then(|breakpoint| breakpoint.from) {
@@ -126,7 +126,7 @@ fn end_in_time(scenario: &mut Scenario, words: &Vocabulary) {
             }
         }
         // Who gives up is restarted a millisecond before the end, and must not meet the fault again.
-        let gives_up = is_for_programs(words) && may_give_up(step.action.verb.name);
+        let gives_up = words.capabilities.programs && may_give_up(step.action.verb.name);
         let left = left
             .checked_sub(Duration::from_millis(2))
             .filter(|early| gives_up && !early.is_zero())
@@ -136,13 +136,14 @@ fn end_in_time(scenario: &mut Scenario, words: &Vocabulary) {
 }
 
 /// A scenario in which nothing happens.
-fn blank(hosts: Vec<Host>) -> Scenario {
-    Scenario {
+fn blank(hosts: Vec<Host>) -> DrillSpec {
+    DrillSpec {
         name: String::new(),
         about: String::new(),
         seed: 1,
         time_limit: Duration::from_secs(10),
         hosts,
+        stack: None,
         net: LinkSpec::DEFAULT,
         clients: ClientLoad::USUAL,
         config: Table::default(),
@@ -153,6 +154,7 @@ fn blank(hosts: Vec<Host>) -> Scenario {
         settle_within: None,
         fails: None,
         campaign: None,
+        fuzz: FuzzOptions::default(),
         files: Vec::new(),
     }
 }

@@ -12,14 +12,18 @@ mod stack;
 mod survey;
 mod timed;
 
-pub use self::campaign::{Found, Limits, Pace, Played, Progress, aimed_campaign, campaign, campaign_with};
+pub use self::campaign::{
+    Found, Limits, Pace, Played, Progress, aimed_campaign, run_campaign, run_campaign_with,
+};
 pub(crate) use self::confine::confine;
 pub(crate) use self::crash_points::CrashPoints;
 pub use self::draw::faults;
 pub(crate) use self::draw::{GOES_DOWN, may_end_below_quorum};
-pub use self::drill::draw;
+pub use self::drill::draw_drill;
 pub(crate) use self::drill::drawn;
 pub(crate) use self::spare::spare;
 pub(crate) use self::stack::fit_to_stack;
 pub(crate) use self::survey::{Survey, shape};
 pub(crate) use self::timed::Timed;
+#[expect(deprecated, reason = "released items keep their paths")]
+pub use crate::compat::functions::{campaign, campaign_with, draw};

@@ -10,7 +10,7 @@ use firedrill_world::{HostIx, Seed};
 use super::draw::{Draw, Planned, fells, is_drawn};
 use crate::drill::{SEEDS_A_BOOT, SHARED_BOOT, shared_boot};
 use crate::file::{Table, Value, values};
-use crate::scenario::{Act, Action, Scenario, Target, Tuning, Vocabulary};
+use crate::scenario::{Act, Action, Dialect, DrillSpec, FuzzOptions, Target};
 
 /// Faults whose damage shows when a program reads its files, or resolves its names, at its start.
 const SHOW_AT_BOOT: [&str; 6] =
@@ -23,7 +23,7 @@ const HIDDEN_BY_RESTARTS: [&str; 3] = ["reset", "half_open", "dns_failure"];
 /// Faults that only a program which serves its clients can feel.
 const NEED_LOAD: [&str; 3] = ["starve", "delay_connection", "disk"];
 
-fn survives(scenario: &Scenario, fault: &str) -> bool {
+fn survives(scenario: &DrillSpec, fault: &str) -> bool {
     let Some(Value::List(faults)) = scenario.config.get("survives").map(|entry| &entry.node.value) else {
         return false;
     };
@@ -31,7 +31,7 @@ fn survives(scenario: &Scenario, fault: &str) -> bool {
 }
 
 /// Lets neighbouring seeds boot alike, up to the first moment at which a fault may come. Returns that moment.
-pub(super) fn share_boot(scenario: &mut Scenario, calm: Duration) -> Duration {
+pub(super) fn share_boot(scenario: &mut DrillSpec, calm: Duration) -> Duration {
     let ends = |config: &Table| config.get("ends").is_some_and(|entry| entry.node.value == Value::Bool(true));
     // A test may be over before, and eight seeds would try the same.
     let is_test = ends(&scenario.config) || scenario.config_for.values().any(ends);
@@ -47,10 +47,10 @@ pub(super) fn share_boot(scenario: &mut Scenario, calm: Duration) -> Duration {
 
 /// The two faults whose turn it is with this seed.
 pub(super) fn in_turn(
-    scenario: &Scenario,
-    words: &Vocabulary,
+    scenario: &DrillSpec,
+    words: &Dialect,
     (calm_ms, limit_ms): (u64, u64),
-    tuning: &Tuning,
+    tuning: &FuzzOptions,
 ) -> [Vec<Planned>; 2] {
     let mut draw = Draw { rng: Seed::from_u64(scenario.seed).fork("in turn").rng(), words };
     let mut kinds = kinds(scenario, &mut draw);
@@ -80,7 +80,7 @@ pub(super) fn undisturbed_until(first: &[Planned]) -> Duration {
     Duration::from_millis(needs_load.map_or(0, |(at_ms, lasts_ms, _)| at_ms + lasts_ms.unwrap_or(0) / 2))
 }
 
-fn kinds(scenario: &Scenario, draw: &mut Draw<'_>) -> Vec<Action> {
+fn kinds(scenario: &DrillSpec, draw: &mut Draw<'_>) -> Vec<Action> {
     let (words, hosts, mut kinds) = (draw.words, scenario.hosts.len(), Vec::new());
     for verb in &words.verbs {
         let with =

@@ -6,10 +6,10 @@ use std::time::Duration;
 use firedrill_world::{HostIx, Seed};
 
 use super::draw::{at, fells, may_give_up};
-use crate::scenario::{Action, Scenario, Start, Target, Vocabulary};
+use crate::scenario::{Action, Dialect, DrillSpec, Start, Target};
 
 /// Aims the faults that end a program away from the `spared` hosts. Targets become names, so that the drill is still a file.
-pub(crate) fn spare(drill: &mut Scenario, spared: &[HostIx], words: &Vocabulary) {
+pub(crate) fn spare(drill: &mut DrillSpec, spared: &[HostIx], words: &Dialect) {
     let Some(restart) = words.verb("restart").filter(|_| !drill.is_stack()) else { return };
     let hosts = drill.hosts.len();
     let last = |target| {
@@ -48,8 +48,11 @@ pub(crate) fn spare(drill: &mut Scenario, spared: &[HostIx], words: &Vocabulary)
             let any = rng.between(0, others.len().saturating_sub(1) as u64);
             struck.extend(usize::try_from(any).ok().and_then(|any| others.get(any)));
         }
-        if let (Start::AfterEvent(event, _), true) = (&mut step.start, *target == Target::THERE) {
-            event.on = struck.first().copied();
+        if let Start::AfterEvent(trigger, _) = &mut step.start
+            && *target == Target::THERE
+            && let Some(host) = struck.first()
+        {
+            trigger.watch_only(*host);
         }
         match (verb, matches!(step.start, Start::At(_))) {
             ("restart", true) => down.retain(|host| !struck.contains(host)),

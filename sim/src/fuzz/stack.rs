@@ -6,10 +6,12 @@ use firedrill_world::{HostIx, Seed};
 
 use super::draw::{Draw, Planned, at, fells};
 use crate::scenario::stack::{Offered, Role, Stack};
-use crate::scenario::{ANSWERS, Action, Pattern, Scenario, Start, Step, Subject, Target, Value, Vocabulary};
+use crate::scenario::{
+    ANSWERS, Action, Dialect, DrillSpec, Pattern, Start, Step, Subject, Target, Trigger, Value,
+};
 
 /// The commands of the file. A fault may keep them from succeeding.
-pub(super) fn offered(stack: &Stack, words: &Vocabulary) -> impl Iterator<Item = Action> {
+pub(super) fn offered(stack: &Stack, words: &Dialect) -> impl Iterator<Item = Action> {
     stack.commands.iter().filter_map(|Offered { command, on }| {
         let run = Action::new(words.verb("run")?);
         Some(run.with("on", on.clone()).with("command", &**command).with("may_fail", Value::Truth(true)))
@@ -20,7 +22,7 @@ pub(super) fn offered(stack: &Stack, words: &Vocabulary) -> impl Iterator<Item =
 pub(super) fn commands(
     stack: &Stack,
     seed: u64,
-    words: &Vocabulary,
+    words: &Dialect,
     (calm_ms, limit_ms): (u64, u64),
 ) -> Vec<Planned> {
     let mut draw = Draw { rng: Seed::from_u64(seed).fork("commands").rng(), words };
@@ -34,22 +36,22 @@ pub(super) fn commands(
 }
 
 /// Gives each step targets that may have its fault, and leaves it out if there is none.
-pub(super) fn aim(drill: &mut Scenario, stack: &Stack, words: &Vocabulary) {
+pub(super) fn aim(drill: &mut DrillSpec, stack: &Stack, words: &Dialect) {
     let mut draw = Draw { rng: Seed::from_u64(drill.seed).fork("stack").rng(), words };
     let shift = draw.host(stack.hosts.len()).0;
     drill.steps.retain_mut(|step| step.action.is("run") || aim_step(step, stack, shift, &mut draw).is_some());
 }
 
 /// The same for a variation of a drill.
-pub(crate) fn fit_to_stack(drill: &mut Scenario, words: &Vocabulary) {
-    if let Some(stack) = Stack::of(drill) {
+pub(crate) fn fit_to_stack(drill: &mut DrillSpec, words: &Dialect) {
+    if let Some(stack) = drill.stack.clone() {
         aim(drill, &stack, words);
         bring_back(drill, words);
     }
 }
 
 /// Whoever went down comes back, so that every check can run.
-pub(super) fn bring_back(drill: &mut Scenario, words: &Vocabulary) {
+pub(super) fn bring_back(drill: &mut DrillSpec, words: &Dialect) {
     let restart =
         words.verb("restart").filter(|_| drill.steps.iter().any(|step| fells(step.action.verb.name)));
     let last = drill.time_limit.saturating_sub(Duration::from_millis(1));
@@ -58,7 +60,7 @@ pub(super) fn bring_back(drill: &mut Scenario, words: &Vocabulary) {
 }
 
 fn aim_step(
-    Step { action, start, .. }: &mut Step,
+    Step { action, start, .. }: &mut Step<Trigger>,
     stack: &Stack,
     shift: usize,
     draw: &mut Draw<'_>,
@@ -70,9 +72,11 @@ fn aim_step(
         action.args.0.remove("wall");
     }
     let mut event = if let Start::AfterEvent(event, _) = start { Some(event) } else { None };
-    if let Some(event) = event.as_mut().filter(|event| event.event == ANSWERS.name && stack.driver.is_none())
+    if let Some(Trigger::Event(event)) = &mut event
+        && event.event == ANSWERS.name
+        && stack.driver.is_none()
     {
-        **event = Pattern { event: "log", about: Subject::Text(String::new()), on: None };
+        *event = Pattern { event: "log", about: Subject::Text(String::new()), on: None };
     }
     for target in action.args.targets_mut().filter(|target| **target != Target::DOWN) {
         let is_one = target.hosts().len() == 1;
@@ -92,7 +96,7 @@ fn aim_step(
                 named.retain(|host| hosts.contains(host));
             }
         } else if let Some(event) = event.as_mut().filter(|_| *target == Target::THERE) {
-            event.on = Some(instead);
+            event.watch_only(instead);
         }
     }
     if action.args.0.contains_key("from") && action.args.0.get("from") == action.args.0.get("to") {

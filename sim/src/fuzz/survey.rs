@@ -12,8 +12,7 @@ use super::draw::{at, calm_ms};
 use super::stack::offered;
 use crate::drill::{Call, Judged};
 use crate::outcome::EntryKind;
-use crate::scenario::stack::Stack;
-use crate::scenario::{Action, Operation, Scenario, Target, Vocabulary};
+use crate::scenario::{Action, Dialect, DrillSpec, Operation, Target};
 
 /// How long the programs are watched after their restart.
 const RECOVERY: Duration = Duration::from_secs(5);
@@ -61,8 +60,8 @@ pub(crate) struct Survey {
 
 impl Survey {
     /// The drill to learn from. It runs each command that the file offers.
-    pub(crate) fn drill(like: &Scenario, spared: &[HostIx], words: &Vocabulary) -> Scenario {
-        let stack = Stack::of(like);
+    pub(crate) fn drill(like: &DrillSpec, spared: &[HostIx], words: &Dialect) -> DrillSpec {
+        let stack = &like.stack;
         let limit = like.time_limit.min(OBSERVED_MAX);
         let commands = stack.iter().flat_map(|stack| offered(stack, words));
         let mut steps: Vec<_> = commands.map(|command| at(limit / 2, command)).collect();
@@ -76,7 +75,7 @@ impl Survey {
         if let Some(restart) = words.verb("restart").filter(|_| !hosts.is_empty()) {
             steps.push(at(limit, Action::new(restart).with("target", Target::Hosts(hosts))));
         }
-        Scenario {
+        DrillSpec {
             time_limit: limit.saturating_add(RECOVERY),
             // Nobody asks for its verdict.
             settle_within: Some(Duration::from_millis(1)),
@@ -87,7 +86,7 @@ impl Survey {
     }
 
     /// Of the run of [`Survey::drill`], with its story and its calls.
-    pub(crate) fn of(like: &Scenario, judged: &Judged) -> Self {
+    pub(crate) fn of(like: &DrillSpec, judged: &Judged) -> Self {
         let (limit_us, names) = (micros(like.time_limit.min(OBSERVED_MAX)), like.host_names());
         let booted_us = if like.is_stack() { 1 } else { calm_ms(limit_us / 1_000) * 1_000 };
         let lines = judged
@@ -122,7 +121,7 @@ impl Survey {
         // A line that every start prints, or that comes all the time, marks no moment.
         let at_boot = points.iter().filter(|point| point.phase == Phase::Boot);
         let at_boot: BTreeSet<_> = at_boot.map(|point| (point.object.clone(), hosts(point))).collect();
-        let stack = Stack::of(like);
+        let stack = &like.stack;
         let replicas = |host| {
             let service = stack.as_ref().and_then(|stack| stack.service_of(HostIx(host)));
             service.map_or(names.len(), |service| service.hosts.len())

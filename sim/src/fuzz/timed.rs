@@ -7,7 +7,7 @@ use std::time::Duration;
 use firedrill_world::{HostIx, Passage, Seed};
 
 use super::draw::{Draw, Planned, fells, in_order, is_drawn};
-use crate::scenario::{Action, Scenario, Target, Verb, Vocabulary};
+use crate::scenario::{Action, Dialect, DrillSpec, Target, Verb};
 
 /// Fewest and most faults, not counting restarts.
 const FAULTS: (u64, u64) = (1, 4);
@@ -15,8 +15,8 @@ const FAULTS: (u64, u64) = (1, 4);
 /// What the drills of one campaign are drawn from.
 pub(crate) struct Timed {
     /// It gives them everything but their seeds and steps.
-    pub(crate) like: Scenario,
-    pub(crate) words: Vocabulary,
+    pub(crate) like: DrillSpec,
+    pub(crate) words: Dialect,
     /// The verbs that may be drawn.
     pub(crate) verbs: Vec<&'static Verb>,
     /// The hosts that may be killed, paused and the like. Links of the others are still cut.
@@ -29,12 +29,12 @@ pub(crate) struct Timed {
 
 impl Timed {
     /// The verbs that have something to act on.
-    pub(crate) fn possible(words: &Vocabulary, hosts: usize, targets: usize) -> Vec<&'static Verb> {
+    pub(crate) fn possible(words: &Dialect, hosts: usize, targets: usize) -> Vec<&'static Verb> {
         let has_object = |verb: &Verb| if acts_on_hosts(verb) { targets > 0 } else { hosts > 1 };
         words.verbs.iter().copied().filter(|verb| is_drawn(verb, words) && has_object(verb)).collect()
     }
 
-    pub(crate) fn draw(&self, seed: u64) -> Scenario {
+    pub(crate) fn draw(&self, seed: u64) -> DrillSpec {
         let mut draw = Draw { rng: Seed::from_u64(seed).fork("fuzz").rng(), words: &self.words };
         let (mut planned, mut delay_ms): (Vec<Planned>, _) = (Vec::new(), 0);
         let faults = if self.verbs.is_empty() { 0 } else { draw.between(FAULTS) };
@@ -60,7 +60,7 @@ impl Timed {
             planned.push((at_ms, verb.lasts().then_some(lasts_ms), action));
         }
         let end_ms = planned.iter().map(|(at_ms, lasts_ms, _)| at_ms + lasts_ms.unwrap_or(0) + 1).max();
-        Scenario {
+        DrillSpec {
             name: format!("seed-{seed}"),
             about: format!("Drawn from seed {seed}."),
             seed,

@@ -10,7 +10,7 @@ use super::test::Test;
 use crate::drill::{Driver, HAS_LEFT, Judged, Options, Outcome, Random, Unplayed};
 use crate::file::{Problem, Problems, Report, Resolver, Table, Written, list};
 use crate::fuzz::Timed;
-use crate::scenario::{Host, Scenario, Vocabulary};
+use crate::scenario::{Dialect, DrillSpec, Host};
 use crate::stop::Stop;
 use crate::system::Apart;
 
@@ -23,7 +23,7 @@ pub(super) struct OfTest<D> {
 
 impl<D: Driver> OfTest<D> {
     /// When the last client ended; the time limit if there is none.
-    fn end_of(&self, scenario: &Scenario, run: &Outcome) -> Duration {
+    fn end_of(&self, scenario: &DrillSpec, run: &Outcome) -> Duration {
         let is_client = |node: &String| self.test.clients.contains(node);
         let left = run
             .story
@@ -37,15 +37,15 @@ impl<D: Driver> Driver for OfTest<D> {
     const ENGINE: &'static str = D::ENGINE;
     const HAS_FIXED_HOSTS: bool = true;
 
-    fn vocabulary() -> Vocabulary {
-        D::vocabulary()
+    fn dialect() -> Dialect {
+        D::dialect()
     }
 
     fn isolation() -> Option<Apart> {
         D::isolation()
     }
 
-    fn read(&self, text: &str, path: &Path, resolver: &Resolver<'_>) -> Result<Scenario, Report> {
+    fn read(&self, text: &str, path: &Path, resolver: &Resolver<'_>) -> Result<DrillSpec, Report> {
         let names = || self.test.hosts.iter().map(String::as_str);
         let text = match Table::parse(text) {
             Ok(file) if file.get("nodes").is_none() => {
@@ -69,22 +69,22 @@ impl<D: Driver> Driver for OfTest<D> {
         problems.finish(&scenario.files.clone(), Some(scenario))
     }
 
-    fn judge(&self, scenario: &Scenario, options: Options, stop: &Stop) -> Result<Judged, Unplayed> {
+    fn judge(&self, scenario: &DrillSpec, options: Options, stop: &Stop) -> Result<Judged, Unplayed> {
         self.driver.judge(scenario, options, stop)
     }
 
-    fn spared(&self, scenario: &Scenario) -> Vec<HostIx> {
+    fn spared(&self, scenario: &DrillSpec) -> Vec<HostIx> {
         let is_spared = |name: &String| self.test.clients.contains(name) || self.test.spared.contains(name);
         (0..scenario.hosts.len()).filter(|host| is_spared(&scenario.hosts[*host].name)).map(HostIx).collect()
     }
 
-    fn random(&self, like: Option<&Scenario>) -> Random {
+    fn random(&self, like: Option<&DrillSpec>) -> Random {
         let like = like.expect("the back end of a test has a usual file");
-        let calm = Scenario { steps: Vec::new(), expects: Vec::new(), ..like.clone() };
+        let calm = DrillSpec { steps: Vec::new(), expects: Vec::new(), ..like.clone() };
         // If it cannot be played, neither can the first random drill, which reports that.
         let run =
             self.judge(&calm, Options::TOLD, &Stop::default()).map_or(Outcome::blank(0), |run| run.outcome);
-        let (end, spared, words) = (self.end_of(like, &run), self.spared(like), D::vocabulary());
+        let (end, spared, words) = (self.end_of(like, &run), self.spared(like), D::dialect());
         let targets: Vec<HostIx> =
             (0..like.hosts.len()).map(HostIx).filter(|host| !spared.contains(host)).collect();
         let mut verbs = Timed::possible(&words, like.hosts.len(), targets.len());

@@ -25,7 +25,7 @@ use crate::exit::Exit;
 use crate::file::{self, Written, list};
 use crate::fuzz::Timed;
 use crate::harness::{SEED_VAR, var};
-use crate::scenario::Scenario;
+use crate::scenario::DrillSpec;
 use crate::seeds::{SEEDS_VAR, Seeds};
 use crate::stop::Stop;
 use crate::systems;
@@ -48,7 +48,7 @@ pub struct Player<D> {
     driver: OfTest<D>,
     place: Place,
     /// The test's own scenario, and the file that has it.
-    scenario: Scenario,
+    scenario: DrillSpec,
     file: PathBuf,
 }
 
@@ -135,7 +135,7 @@ impl<D: Engine> Player<D> {
 
     /// Plays a seed twice: a run that does not repeat shows nothing.
     #[track_caller]
-    fn play(&self, scenario: &Scenario, seed: u64) -> Outcome {
+    fn play(&self, scenario: &DrillSpec, seed: u64) -> Outcome {
         let options = Options { seed: Some(seed), marks: true, ..Options::TOLD };
         let [one, other] = [(); 2].map(|()| self.driver.judge(scenario, options, &Stop::default()));
         if let (Ok(one), Ok(other)) = (one, other) {
@@ -146,7 +146,7 @@ impl<D: Engine> Player<D> {
                     D::UNSEEDED
                 );
             }
-            if one.void.is_none() && one.outcome.is_as_told(scenario) {
+            if one.void.is_none() && one.outcome.is_as_specified(scenario) {
                 return one.outcome;
             }
         }
@@ -251,7 +251,7 @@ fn check<D: Driver>(test: &Test) -> Result<(), String> {
     }
     let targets =
         test.hosts.iter().filter(|name| !test.clients.contains(name) && !test.spared.contains(name)).count();
-    let possible = Timed::possible(&D::vocabulary(), test.hosts.len(), targets);
+    let possible = Timed::possible(&D::dialect(), test.hosts.len(), targets);
     let Some(faults) = &test.faults else { return Ok(()) };
     let known = || list(possible.iter().map(|verb| verb.name));
     match faults.iter().find(|fault| possible.iter().all(|verb| verb.name != *fault)) {

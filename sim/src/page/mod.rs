@@ -23,6 +23,9 @@ pub use html::{COMMON, html};
 pub use legend::{Frames, Leads, Legend, Sign};
 pub(crate) use programs::{Line, LineKind, Programs};
 pub use render::page;
-pub use run::{draw, of_run};
+pub use run::{export, of_drill};
 pub(crate) use run::{legend, of_system, trace as trace_of};
 pub use summary::{Believed, Explanation, Summary};
+
+#[expect(deprecated, reason = "released items keep their paths")]
+pub use crate::compat::functions::{draw_page as draw, of_run};

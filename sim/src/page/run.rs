@@ -8,7 +8,7 @@ use super::summary::{Explanation, Summary};
 use super::trace::{Band, DOWN, Fate, Lane, Mark, Message, Span, Trace};
 use crate::drill::{Firing, Outcome, words};
 use crate::outcome::{Entry, EntryKind};
-use crate::scenario::Scenario;
+use crate::scenario::DrillSpec;
 
 /// Firings that are drawn: a step may fire after every answer.
 const SPANS_MAX: usize = 1_000;
@@ -20,13 +20,13 @@ pub(crate) fn legend() -> Legend {
 
 /// The page of a run that was played with [`Options::story`](crate::drill::Options) and `trace`. `reproduce` is the command that
 /// shows it again.
-pub fn of_run(scenario: &Scenario, outcome: &Outcome, reproduce: &str) -> String {
+pub fn of_drill(scenario: &DrillSpec, outcome: &Outcome, reproduce: &str) -> String {
     of_system(scenario, outcome, reproduce, None, None)
 }
 
 /// The same with the chance of failure over time, or with what is known of programs.
 pub(crate) fn of_system(
-    scenario: &Scenario,
+    scenario: &DrillSpec,
     outcome: &Outcome,
     reproduce: &str,
     why: Option<&Explanation>,
@@ -40,12 +40,12 @@ pub(crate) fn of_system(
 }
 
 /// Such a run for another tool.
-pub fn draw(drawing: Drawing, scenario: &Scenario, outcome: &Outcome) -> String {
+pub fn export(drawing: Drawing, scenario: &DrillSpec, outcome: &Outcome) -> String {
     summarised(scenario, outcome, "", |summary| drawing.text(&trace(scenario, outcome), &legend(), summary))
 }
 
 fn summarised(
-    scenario: &Scenario,
+    scenario: &DrillSpec,
     outcome: &Outcome,
     reproduce: &str,
     show: impl FnOnce(&Summary<'_>) -> String,
@@ -81,11 +81,11 @@ fn summarised(
 }
 
 /// What can be drawn of a run that was played with `trace`.
-pub(crate) fn trace(scenario: &Scenario, outcome: &Outcome) -> Trace {
+pub(crate) fn trace(scenario: &DrillSpec, outcome: &Outcome) -> Trace {
     trace_with(scenario, outcome, |_| true)
 }
 
-fn trace_with(scenario: &Scenario, outcome: &Outcome, is_marked: impl Fn(&Entry) -> bool) -> Trace {
+fn trace_with(scenario: &DrillSpec, outcome: &Outcome, is_marked: impl Fn(&Entry) -> bool) -> Trace {
     let end_us = outcome.end.as_micros();
     let place = |name: &str| scenario.hosts.iter().position(|host| host.name == name);
     let marks = outcome.story.iter().filter(|entry| is_marked(entry)).filter_map(|entry| {
@@ -158,7 +158,7 @@ fn bands(marks: &[Mark], lane: usize, end_us: u64) -> Vec<Band> {
 }
 
 /// Every step that fired, for as long as it stood.
-fn spans(scenario: &Scenario, outcome: &Outcome) -> Vec<Span> {
+fn spans(scenario: &DrillSpec, outcome: &Outcome) -> Vec<Span> {
     let limit_us = outcome.drill_end.map_or(outcome.end, |end| end).as_micros();
     let mut told = outcome
         .story

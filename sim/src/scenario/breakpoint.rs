@@ -1,19 +1,15 @@
 //! Breakpoints: a step of a drill of programs waits for a system call, or for the nth line of a log.
-//!
-//! [`Pattern`] is released and cannot grow. So a breakpoint travels as the text of one, behind a line break, which no line of a log
-//! has.
 
 use std::time::Duration;
 
 use firedrill_world::HostIx;
 use serde::{Deserialize, Serialize};
 
-use super::model::{Pattern, Scenario, Start, Step, Subject};
+use super::model::{Pattern, Start, Step};
 use super::scene::{Scene, within_limit};
 use crate::file::{Fields, Key, Kind, Problems, Span, Table, Value, Written, key};
 use crate::say;
 
-const MARK: char = '\n';
 const CALL: &str = "call";
 pub(crate) const LOG: &str = "log";
 
@@ -111,8 +107,39 @@ impl Operation {
 }
 
 /// What a step waits for.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Breakpoint {
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Trigger {
+    /// An event that a node reports.
+    Event(Pattern),
+    /// A system call of a program, or the nth line of its log.
+    Breakpoint(Breakpoint),
+}
+
+impl Trigger {
+    pub(crate) const fn breakpoint(&self) -> Option<&Breakpoint> {
+        if let Self::Breakpoint(breakpoint) = self { Some(breakpoint) } else { None }
+    }
+
+    /// The hosts that it watches. Empty if it watches all.
+    pub(crate) fn hosts(&self) -> Vec<HostIx> {
+        match self {
+            Self::Event(pattern) => Vec::from_iter(pattern.on),
+            Self::Breakpoint(breakpoint) => breakpoint.on.iter().copied().map(HostIx).collect(),
+        }
+    }
+
+    pub(crate) fn watch_only(&mut self, host: HostIx) {
+        match self {
+            Self::Event(pattern) => pattern.on = Some(host),
+            Self::Breakpoint(breakpoint) => breakpoint.on = vec![host.0],
+        }
+    }
+}
+
+/// A point in the execution of a program, such as `when = { call = "sync", file = "wal", nth = 3 }`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Breakpoint {
     pub(crate) operation: Operation,
     /// The `file`, `port` or `log`; empty for any.
     pub(crate) object: String,
@@ -124,36 +151,15 @@ pub(crate) struct Breakpoint {
 }
 
 impl Breakpoint {
-    pub(crate) fn of(pattern: &Pattern) -> Option<Self> {
-        let Subject::Text(text) = &pattern.about else { return None };
-        let own: Self = serde_json::from_str(text.strip_prefix(MARK)?).ok()?;
-        Some(Self { on: pattern.on.map_or(own.on, |host| vec![host.0]), ..own })
-    }
-
-    pub(crate) fn of_step(step: &Step) -> Option<Self> {
-        if let Start::AfterEvent(pattern, _) = &step.start { Self::of(pattern) } else { None }
-    }
-
-    /// No step fires at a breakpoint from here on. Random drills restart whoever is down a millisecond before their end, and a
-    /// fault at the first call of that boot would leave it down.
-    pub(crate) fn end(scenario: &Scenario) -> Duration {
-        scenario.time_limit.saturating_sub(Duration::from_millis(1))
+    pub(crate) const fn of_step(step: &Step<Trigger>) -> Option<&Self> {
+        if let Start::AfterEvent(trigger, _) = &step.start { trigger.breakpoint() } else { None }
     }
 
     /// Changes the breakpoint of a step, if it has one.
-    pub(crate) fn edit(step: &mut Step, change: impl FnOnce(&mut Self)) {
-        if let Start::AfterEvent(pattern, _) = &mut step.start
-            && let Some(mut breakpoint) = Self::of(pattern)
-        {
-            change(&mut breakpoint);
-            *pattern = breakpoint.pattern();
+    pub(crate) fn edit(step: &mut Step<Trigger>, change: impl FnOnce(&mut Self)) {
+        if let Start::AfterEvent(Trigger::Breakpoint(breakpoint), _) = &mut step.start {
+            change(breakpoint);
         }
-    }
-
-    pub(crate) fn pattern(&self) -> Pattern {
-        let text = format!("{MARK}{}", serde_json::to_string(self).unwrap_or_default());
-        let event = if self.operation == Operation::Log { LOG } else { CALL };
-        Pattern { event, about: Subject::Text(text), on: None }
     }
 
     /// Whether it is about such operations of this host.
@@ -268,6 +274,6 @@ impl Breakpoint {
 }
 
 /// As [`earliest`](super::earliest), where a breakpoint may count from a moment of its own.
-pub(crate) fn earliest_with_breakpoints(steps: &[Step]) -> Vec<Duration> {
+pub(crate) fn earliest_with_breakpoints(steps: &[Step<Trigger>]) -> Vec<Duration> {
     super::steps::earliest_from(steps, |step| Breakpoint::of_step(step)?.from)
 }

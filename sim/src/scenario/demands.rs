@@ -51,13 +51,14 @@ pub struct Demands {
 impl Demands {
     /// Reads them from the top of a file. The names of invariants go unchecked if none are given.
     pub fn read(top: &Fields<'_>, invariants: &[&str], problems: &mut Problems) -> Self {
-        Self::read_with(top, FUZZ, invariants, problems)
+        let fuzz = section(top, FUZZ, problems);
+        Self::read_with(top, fuzz.as_ref(), invariants, problems)
     }
 
-    /// The same, where `[fuzz]` has other keys.
+    /// The same, where the caller has opened `[fuzz]`.
     pub(super) fn read_with(
         top: &Fields<'_>,
-        fuzz: Key,
+        fuzz: Option<&Fields<'_>>,
         invariants: &[&str],
         problems: &mut Problems,
     ) -> Self {
@@ -67,9 +68,8 @@ impl Demands {
             check_invariant(rule, entry.node.span, invariants, problems);
             Some(text.to_owned())
         };
-        let campaign = top.table(FUZZ.name, problems).map(|(entry, table)| {
-            let fields = Fields::open(table, fuzz.kind.keys(), "[fuzz]", entry.key_span, problems);
-            let finds = invariant(&fields, "finds", problems);
+        let campaign = fuzz.map(|fields| {
+            let finds = invariant(fields, "finds", problems);
             Campaign { seeds: fields.count("seeds", problems).unwrap_or(USUAL_SEEDS), finds }
         });
         // The reader of expectations says what is wrong with them.
@@ -87,6 +87,12 @@ impl Demands {
         let told = &mut Problems::default();
         Self::read(&Fields::open(file, KEYS, "", file.span, told), &[], told)
     }
+}
+
+/// Opens a table at the top of a file, if the file has it.
+pub(super) fn section<'t>(top: &Fields<'t>, key: Key, problems: &mut Problems) -> Option<Fields<'t>> {
+    let (entry, table) = top.table(key.name, problems)?;
+    Some(Fields::open(table, key.kind.keys(), &format!("[{}]", key.name), entry.key_span, problems))
 }
 
 /// Reports an invariant that does not exist: nothing would ever break it.

@@ -1,10 +1,11 @@
 //! A scenario with fewer steps, as shrinking and fuzzing need it.
 
 use super::breakpoint::earliest_with_breakpoints;
-use super::model::{Moment, Scenario, Start, StepIx};
+use super::model::{Moment, Start, StepIx};
+use super::spec::DrillSpec;
 
 /// The same drill with fewer steps. Who counted from one that is gone fires when it would have.
-pub(crate) fn without_steps(scenario: &Scenario, keep: impl Fn(usize) -> bool) -> Scenario {
+pub(crate) fn without_steps(scenario: &DrillSpec, keep: impl Fn(usize) -> bool) -> DrillSpec {
     let moments = earliest_with_breakpoints(&scenario.steps);
     let place = |StepIx(ix): StepIx| keep(ix).then(|| StepIx((0..ix).filter(|ix| keep(*ix)).count()));
     let mut less = scenario.clone();

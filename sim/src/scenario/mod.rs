@@ -1,6 +1,6 @@
 //! Scenarios: what is done to a cluster, and what must come of it.
 //!
-//! A [`Scenario`] is one type for all systems. What is special about one stands in its [`Vocabulary`]: rows of verbs, events
+//! A [`DrillSpec`] is one type for all systems. What is special about one stands in its [`Dialect`]: rows of verbs, events
 //! and facts. Its configuration stays as it was written, until the system reads it.
 
 mod action;
@@ -10,18 +10,21 @@ mod breakpoint;
 mod claim;
 mod clients;
 mod demands;
+mod dialect;
 mod expects;
 mod fewer;
+mod fuzz_options;
+mod header;
 mod hosts;
 mod model;
 mod net;
 mod read;
 mod scene;
 mod scope;
+mod spec;
 #[doc(hidden)]
 pub mod stack;
 mod steps;
-mod tuning;
 mod values;
 mod verb;
 mod verbs;
@@ -35,46 +38,53 @@ pub use args::{Args, Target, Value};
 pub use belief::{Belief, Sort};
 #[doc(hidden)]
 pub use breakpoint::Operation;
-pub(crate) use breakpoint::{BREAKPOINT, Breakpoint, LOG, earliest_with_breakpoints};
+pub(crate) use breakpoint::{BREAKPOINT, LOG, earliest_with_breakpoints};
+pub use breakpoint::{Breakpoint, Trigger};
 pub use claim::{CLAIM, Claim, Wanted, claim};
 pub use clients::{CLIENTS, ClientLoad};
 pub use demands::{Demands, FAILS, FUZZ};
 pub(crate) use demands::{InFuzz, USUAL_SEEDS};
+#[doc(hidden)]
+pub use dialect::Capabilities;
+pub use dialect::Dialect;
 pub(crate) use expects::WINDOWS;
 pub use expects::{EXPECT, expects};
 pub(crate) use fewer::without_steps;
+#[doc(hidden)]
+pub use fuzz_options::FuzzOptions;
+#[doc(hidden)]
+pub use header::{Header, HeaderScope};
 pub(crate) use hosts::made_up;
-pub use model::{
-    Campaign, Expect, Fact, Host, Moment, Pattern, Scenario, Start, Step, StepIx, Subject, Window,
-};
+pub use model::{Campaign, Expect, Fact, Host, Moment, Pattern, Start, Step, StepIx, Subject, Window};
 pub use net::{NET, net, write_net};
 pub use read::TOP;
-pub(crate) use read::top;
+pub(crate) use read::{fuzz_options, top};
 pub use scene::{Ids, Scene, within_limit};
 pub use scope::HOSTS_MAX;
+pub use spec::DrillSpec;
 pub use steps::{STEP, Steps, earliest, ids, steps};
-pub(crate) use tuning::Tuning;
 pub use values::{Names, action};
 pub use verb::{Act, Cast, LinkChange, Need, Objection, Setting, Verb, ways};
 pub use verbs::{FROM, TO, VERBS, WHO};
 #[doc(hidden)]
 pub use words::CHECKED;
 pub(crate) use words::WORKLOAD;
-pub(crate) use words::is_for_programs;
 pub use words::{
     ANSWERS, ANSWERS_CLIENTS, BOOTS, CONVERGES, DOWN, EXITS, EventRow, FactRow, InvariantRow, LINEARIZABLE,
     MessageRow, NEXT, NO_PANIC, STAYS_UP, SYMBOLS, SettingRow, Severe, SymbolRow, THERE, TIME_GOES_ON,
     Vocabulary,
 };
 
+#[expect(deprecated, reason = "released items keep their paths")]
+pub use crate::compat::scenario::Scenario;
 use crate::file::{Files, Problem, Problems, Report, Resolver, SourceFile, unreadable};
 
-impl Scenario {
+impl DrillSpec {
     /// Reads a scenario and what it includes from disk.
     ///
     /// # Errors
     /// A [`Report`] with everything that is wrong.
-    pub fn load(path: &Path, words: &Vocabulary) -> Result<Self, Report> {
+    pub fn load(path: &Path, words: &Dialect) -> Result<Self, Report> {
         match crate::file::read(path) {
             Ok(text) => Self::parse(&text, path, &crate::file::read, words),
             Err(error) => {
@@ -89,12 +99,7 @@ impl Scenario {
     ///
     /// # Errors
     /// A [`Report`] with everything that is wrong.
-    pub fn parse(
-        text: &str,
-        path: &Path,
-        resolver: &Resolver<'_>,
-        words: &Vocabulary,
-    ) -> Result<Self, Report> {
+    pub fn parse(text: &str, path: &Path, resolver: &Resolver<'_>, words: &Dialect) -> Result<Self, Report> {
         let mut problems = Problems::default();
         let files = Files::gather(path, text.to_owned(), resolver, &mut problems);
         if !problems.is_empty() {

@@ -1,52 +1,13 @@
-//! What a scenario says, once it has been read and checked.
+//! The parts of a scenario: hosts, steps and expectations.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
-use firedrill_world::{HostIx, LinkSpec};
+use firedrill_world::HostIx;
 use serde::{Deserialize, Serialize};
 
 use super::action::Action;
 use super::claim::Claim;
-use super::clients::ClientLoad;
-use crate::file::{SourceFile, Span, Table};
-
-/// A checked scenario.
-#[derive(Debug, Clone)]
-pub struct Scenario {
-    /// Short name, unique in a folder.
-    pub name: String,
-    /// The story in a sentence or two.
-    pub about: String,
-    /// The seed to use unless the command names one.
-    pub seed: u64,
-    /// When faults are over and the cluster has to recover.
-    pub time_limit: Duration,
-    /// The hosts, in the order of the file.
-    pub hosts: Vec<Host>,
-    /// The network when no fault acts on it.
-    pub net: LinkSpec,
-    /// Who asks the cluster, where the system says how.
-    pub clients: ClientLoad,
-    /// `[config]`: what every node is configured with.
-    pub config: Table,
-    /// `[config_for.X]`: what single hosts have instead.
-    pub config_for: BTreeMap<String, Table>,
-    /// The drill, in the order of the file.
-    pub steps: Vec<Step>,
-    /// What must hold.
-    pub expects: Vec<Expect>,
-    /// Invariants turned off, each with the reason.
-    pub off: BTreeMap<String, String>,
-    /// How long the cluster may take to recover; as long as the system says when `None`.
-    pub settle_within: Option<Duration>,
-    /// The invariant that a defect breaks which is known and not fixed yet.
-    pub fails: Option<String>,
-    /// Random drills like this one that belong to its test.
-    pub campaign: Option<Campaign>,
-    /// What was read.
-    pub files: Vec<SourceFile>,
-}
+use crate::file::Span;
 
 /// `[fuzz]`: random drills on the nodes, configuration, clients and network of a file.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -200,24 +161,4 @@ pub enum Fact {
     Event(Pattern),
     /// Nodes hold this for true.
     Claim(Claim),
-}
-
-impl Scenario {
-    /// The name of a host.
-    pub fn name_of(&self, host: HostIx) -> &str {
-        self.hosts.get(host.0).map_or("?", |host| host.name.as_str())
-    }
-
-    /// The names of all hosts.
-    pub(crate) fn host_names(&self) -> Vec<&str> {
-        self.hosts.iter().map(|host| host.name.as_str()).collect()
-    }
-
-    /// The names of hosts, for people.
-    pub fn names_of(&self, hosts: &[HostIx]) -> String {
-        if hosts.is_empty() {
-            return "nobody".to_owned();
-        }
-        hosts.iter().map(|host| self.name_of(*host)).collect::<Vec<_>>().join(", ")
-    }
 }

@@ -1,30 +1,30 @@
 //! From the merged tables to a checked scenario.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use super::clients::{CLIENTS, clients};
-use super::demands::{Demands, FAILS, check_invariant};
+use super::demands::FAILS;
+use super::dialect::Dialect;
 use super::expects::{EXPECT, expects};
+use super::fuzz_options::FuzzOptions;
+use super::header::{Header, HeaderScope};
 use super::hosts::{NODES, hosts};
-use super::model::{Host, Scenario};
+use super::model::Host;
 use super::net::{NET, net};
 use super::scope::Scope;
+use super::spec::DrillSpec;
 use super::stack;
-use super::steps::{STEP, Steps, ids, steps};
-use super::tuning::{TUNED_FUZZ, Tuning};
-use super::words::{NO_PANIC, TIME_GOES_ON, Vocabulary, is_for_programs};
-use crate::file::{
-    Fields, Files, Form, Key, Kind, Problems, Table, Value, entry_table, key, need, suggestion, text,
-};
+use super::steps::{STEP, Steps, ids, steps_with};
+use super::words::{NO_PANIC, TIME_GOES_ON};
+use crate::file::{Fields, Files, Form, Key, Kind, Problems, Table, entry_table, key, need, suggestion};
 
 /// The top of a scenario file.
 pub const TOP: &[Key] = &[
-    need("name", Kind::ID, "Short name of the scenario, unique in its folder."),
-    need("about", Kind::TEXT, "The story in a sentence or two: what happens, and what must come of it."),
-    key("seed", Kind::count(0, u64::MAX), "The seed to use unless the command names one; 1 when absent."),
-    need("time_limit", Kind::DURATION, "When faults are over and the cluster has to recover."),
-    key("include", Kind::TEXTS, "Files to lay under this one, by paths relative to it."),
+    Header::NAME,
+    Header::ABOUT,
+    Header::SEED,
+    Header::TIME_LIMIT,
+    Header::INCLUDE,
     need("nodes", Kind::table(NODES), "The hosts of the run."),
     key("config", Kind::CONFIG, "How every node is configured."),
     key(
@@ -36,50 +36,30 @@ pub const TOP: &[Key] = &[
     key("clients", Kind::table(CLIENTS), "The workload: how many clients, how often, and what share reads."),
     key("step", Kind::tables(STEP), "The drill: one verb at one moment."),
     key("expect", Kind::tables(EXPECT), "What must hold, and when."),
-    key("oracles", Kind::table(ORACLES), "Invariants this scenario has to break."),
-    key("liveness", Kind::table(LIVENESS), "How the run ends."),
+    Header::ORACLES,
+    Header::LIVENESS,
     FAILS,
-    TUNED_FUZZ,
+    Header::FUZZ,
 ];
 
-/// `[oracles]`.
-const ORACLES: &[Key] = &[key(
-    "off",
-    Kind::new(Form::Named(&Kind::TEXT), "a table", "names of invariants and reasons"),
-    "Invariants to turn off, each with the reason why this scenario must break it.",
-)];
-
-/// `[liveness]`.
-const LIVENESS: &[Key] = &[key(
-    "settle_within",
-    Kind::DURATION,
-    "How long the cluster may take to recover [default: the system's own limit].",
-)];
-
-/// The seed of a scenario that names none.
-pub(super) const SEED_DEFAULT: u64 = 1;
-
 /// The top of a file with these words.
-pub(crate) fn top(words: &Vocabulary) -> &'static [Key] {
-    if is_for_programs(words) { &stack::TOP_OF_PROGRAMS } else { TOP }
+pub(crate) fn top(words: &Dialect) -> &'static [Key] {
+    if words.capabilities.programs { &stack::TOP_OF_PROGRAMS } else { TOP }
 }
 
 /// Reads and checks everything.
-pub(super) fn scenario(files: &Files, words: &Vocabulary, problems: &mut Problems) -> Option<Scenario> {
+pub(super) fn scenario(files: &Files, words: &Dialect, problems: &mut Problems) -> Option<DrillSpec> {
     let merged = files.merge(&files.documents());
     let top = Fields::open(&merged, top(words), "a scenario", merged.span, problems);
-    let name = top.id("name", problems);
-    let about = top.text("about", problems);
-    let seed = top.count("seed", problems).unwrap_or(SEED_DEFAULT);
-    let time_limit = top.period("time_limit", problems);
-    let sections = stack::sections(&merged).filter(|_| is_for_programs(words));
+
+    let sections = stack::sections(&merged).filter(|_| words.capabilities.programs);
     let mut stack = sections.as_ref().map(|sections| stack::read(sections, problems)).unwrap_or_default();
     let (mut hosts, later) = hosts(&top, words, problems);
     if let Some(nodes) = top.entry("nodes").filter(|_| !stack.hosts.is_empty()) {
         problems
             .add(nodes.key_span, "[nodes] and the services both say which hosts there are", "one too many")
             .help("leave out [nodes]; a service has `replicas`");
-    } else if is_for_programs(words) && sections.is_none() && top.entry("nodes").is_none() {
+    } else if words.capabilities.programs && sections.is_none() && top.entry("nodes").is_none() {
         problems
             .add(merged.span, "a scenario needs `nodes`", "`nodes` is missing")
             .help("write [nodes] with count = 3, or a [service.NAME] for each part of a stack");
@@ -90,38 +70,78 @@ pub(super) fn scenario(files: &Files, words: &Vocabulary, problems: &mut Problem
     );
     let config_for = config_for(&top, &hosts, problems);
     stack.read_faults_of_hosts(&config_for, problems);
+
     let tables = top.tables("step", problems);
     let names = hosts.iter().map(|host| host.name.clone()).collect();
-    let scope = Scope { words, hosts: names, stack, later, steps: ids(&tables, problems), time_limit };
-    let Steps { steps, earliest, .. } = steps(&tables, &scope, problems);
+    let mut scope =
+        Scope { words, hosts: names, stack, later, steps: ids(&tables, problems), time_limit: None };
+    let header = header(&top, files, &scope, problems);
+    scope.time_limit = header.time_limit;
+
+    let Steps { steps, earliest, .. } = steps_with(&tables, &scope, &Scope::TRIGGERS, problems);
     let expects = expects(&top, &scope, &earliest, problems);
+
     let mut config = top.table("config", problems).map(|(_, table)| table.clone()).unwrap_or_default();
-    if let Some(sections) = sections {
+    if let Some(sections) = &sections {
         if let Some(faults) = config.get("faults") {
             problems.add(faults.key_span, "`faults` is no key of [config]", "write it for each service");
         }
-        config.merge(stack::table(sections.span, [(stack::SECTIONS, Value::Table(sections))]));
+        // Messages about the configuration as a whole point here, and a stack may have no [config].
+        config.span = sections.span;
     }
-    let Demands { fails, campaign, .. } = Demands::read_with(&top, TUNED_FUZZ, &invariants(words), problems);
-    Tuning::read(&top, &scope, problems);
-    Some(Scenario {
+
+    Some(DrillSpec {
         net: net(&top, problems),
         clients: clients(&top, words.clients, problems),
+        name: header.name,
+        about: header.about,
+        seed: header.seed,
+        time_limit: header.time_limit?,
+        hosts,
+        stack: sections.map(|_| scope.stack),
         config,
         config_for,
-        off: off(&top, words, problems),
-        settle_within: settle_within(&top, problems),
-        fails,
-        campaign,
-        name: name?.to_owned(),
-        about: about?.to_owned(),
-        seed,
-        time_limit: time_limit?,
-        hosts,
         steps,
         expects,
+        off: header.off,
+        settle_within: header.settle_within,
+        fails: header.demands.fails,
+        campaign: header.demands.campaign,
+        fuzz: header.fuzz,
         files: files.files.clone(),
     })
+}
+
+fn header(top: &Fields<'_>, files: &Files, scope: &Scope<'_>, problems: &mut Problems) -> Header {
+    let invariants: Vec<&str> = scope.words.all_invariants().map(|invariant| invariant.name).collect();
+    let mut fatal = vec![NO_PANIC.name, TIME_GOES_ON.name];
+    fatal.extend(scope.words.capabilities.programs.then_some(stack::SETUP.name));
+
+    let scope = HeaderScope {
+        names: scope,
+        verbs: &scope.words.verbs,
+        admits: &|verb, host| scope.stack.hosts.is_empty() || scope.stack.admits(verb, host),
+        invariants: &invariants,
+        fatal: &fatal,
+    };
+    Header::read(top, files, &scope, problems)
+}
+
+/// The fuzz options that accepted files give to the hosts of a drill, which may have been edited since.
+pub(crate) fn fuzz_options(files: &Files, drill: &DrillSpec) -> FuzzOptions {
+    let scope = Scope {
+        words: &Dialect::default(),
+        hosts: drill.hosts.iter().map(|host| host.name.clone()).collect(),
+        stack: drill.stack.clone().unwrap_or_default(),
+        later: Vec::new(),
+        steps: BTreeMap::new(),
+        time_limit: None,
+    };
+
+    let ignored = &mut Problems::default();
+    let merged = files.merge(&files.documents());
+    let top = Fields::open(&merged, TOP, "", merged.span, ignored);
+    header(&top, files, &scope, ignored).fuzz
 }
 
 fn config_for(top: &Fields<'_>, hosts: &[Host], problems: &mut Problems) -> BTreeMap<String, Table> {
@@ -139,35 +159,4 @@ fn config_for(top: &Fields<'_>, hosts: &[Host], problems: &mut Problems) -> BTre
         );
     }
     found
-}
-
-/// Invariants that the scenario turns off, each with a reason.
-fn off(top: &Fields<'_>, words: &Vocabulary, problems: &mut Problems) -> BTreeMap<String, String> {
-    let Some((entry, table)) = top.table("oracles", problems) else { return BTreeMap::new() };
-    let fields = Fields::open(table, ORACLES, "[oracles]", entry.key_span, problems);
-    let Some((_, reasons)) = fields.table("off", problems) else { return BTreeMap::new() };
-    let mut off = BTreeMap::new();
-    for entry in &reasons.entries {
-        let name = entry.key.as_str();
-        if [NO_PANIC.name, TIME_GOES_ON.name].contains(&name)
-            || name == stack::SETUP.name && is_for_programs(words)
-        {
-            problems
-                .add(entry.key_span, format!("`{name}` cannot be turned off"), "this ends the run")
-                .help(format!("for a defect that you know, write fails = \"{name}\" at the top of the file"));
-        } else {
-            check_invariant(name, entry.key_span, &invariants(words), problems);
-        }
-        off.extend(text(entry, Kind::TEXT, problems).map(|reason| (entry.key.clone(), reason.to_owned())));
-    }
-    off
-}
-
-fn invariants(words: &Vocabulary) -> Vec<&'static str> {
-    words.all_invariants().map(|invariant| invariant.name).collect()
-}
-
-fn settle_within(top: &Fields<'_>, problems: &mut Problems) -> Option<Duration> {
-    let (entry, table) = top.table("liveness", problems)?;
-    Fields::open(table, LIVENESS, "[liveness]", entry.key_span, problems).period("settle_within", problems)
 }

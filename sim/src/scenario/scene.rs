@@ -35,18 +35,6 @@ pub trait Scene: Names {
     /// Reads an event.
     fn event(&self, table: &Table, place: Span, problems: &mut Problems) -> Option<Self::Event>;
 
-    /// Reads what a step waits for.
-    #[doc(hidden)]
-    fn trigger(&self, table: &Table, place: Span, problems: &mut Problems) -> Option<Self::Event> {
-        self.event(table, place, problems)
-    }
-
-    /// The moment from which a step waits for this, unless that is when the step before it fires.
-    #[doc(hidden)]
-    fn counts_from(&self, _trigger: &Self::Event) -> Option<Duration> {
-        None
-    }
-
     /// Whether an event has this name.
     fn is_event(&self, word: &str) -> bool;
 

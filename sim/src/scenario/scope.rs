@@ -5,15 +5,15 @@ use std::time::Duration;
 use firedrill_world::HostIx;
 
 use super::args::Target;
-use super::breakpoint::Breakpoint;
+use super::breakpoint::{Breakpoint, Trigger};
 use super::claim::claim;
+use super::dialect::Dialect;
 use super::model::{Fact, Pattern, Subject};
 use super::scene::{Ids, Scene};
 use super::stack::Stack;
+use super::steps::Triggers;
 use super::values::Names;
 use super::verb::Verb;
-use super::words::Vocabulary;
-use super::words::is_for_programs;
 use crate::file::{
     Entry, Kind, Problems, Span, Table, Value as Written, entry_table, list, suggestion, text, texts,
 };
@@ -24,7 +24,7 @@ pub const HOSTS_MAX: usize = 512;
 /// What steps and expectations may refer to.
 #[derive(Debug)]
 pub(super) struct Scope<'s> {
-    pub(super) words: &'s Vocabulary,
+    pub(super) words: &'s Dialect,
     /// The names of the hosts.
     pub(super) hosts: Vec<String>,
     /// Empty unless the file has services.
@@ -36,6 +36,16 @@ pub(super) struct Scope<'s> {
 }
 
 impl Scope<'_> {
+    pub(super) const TRIGGERS: Triggers<Self, Trigger> =
+        Triggers { read: Self::trigger, counts_from: |trigger| trigger.breakpoint()?.from };
+
+    fn trigger(&self, table: &Table, place: Span, problems: &mut Problems) -> Option<Trigger> {
+        if self.words.capabilities.breakpoints && Breakpoint::is_in(table) {
+            return Breakpoint::read(table, place, self, problems).map(Trigger::Breakpoint);
+        }
+        pattern(table, place, self, problems).map(Trigger::Event)
+    }
+
     /// One host by name.
     pub(super) fn host(&self, name: &str, span: Span, problems: &mut Problems) -> Option<HostIx> {
         let found = self.hosts.iter().position(|host| host == name).map(HostIx);
@@ -137,7 +147,7 @@ impl Scene for Scope<'_> {
     }
 
     fn event(&self, table: &Table, place: Span, problems: &mut Problems) -> Option<Pattern> {
-        if is_for_programs(self.words) && Breakpoint::is_in(table) {
+        if self.words.capabilities.breakpoints && Breakpoint::is_in(table) {
             problems
                 .add(
                     place,
@@ -146,17 +156,6 @@ impl Scene for Scope<'_> {
                 )
                 .help("write it in the `when` of a step, and give that an id which the expectation names");
             return None;
-        }
-        pattern(table, place, self, problems)
-    }
-
-    fn counts_from(&self, trigger: &Pattern) -> Option<Duration> {
-        Breakpoint::of(trigger)?.from
-    }
-
-    fn trigger(&self, table: &Table, place: Span, problems: &mut Problems) -> Option<Pattern> {
-        if is_for_programs(self.words) && Breakpoint::is_in(table) {
-            return Some(Breakpoint::read(table, place, self, problems)?.pattern());
         }
         pattern(table, place, self, problems)
     }

@@ -76,9 +76,26 @@ pub struct Steps<E> {
 
 /// Reads every step.
 pub fn steps<S: Scene>(tables: &[(Span, &Table)], scene: &S, problems: &mut Problems) -> Steps<S::Event> {
+    steps_with(tables, scene, &Triggers { read: S::event, counts_from: |_| None }, problems)
+}
+
+/// How a table under `when` becomes a trigger of type `E`.
+pub(super) struct Triggers<S, E> {
+    pub(super) read: fn(&S, &Table, Span, &mut Problems) -> Option<E>,
+    /// The moment from which a step waits for the trigger, unless that is when the step before it fires.
+    pub(super) counts_from: fn(&E) -> Option<Duration>,
+}
+
+/// Reads every step, where steps can wait for more than events.
+pub(super) fn steps_with<S: Scene, E>(
+    tables: &[(Span, &Table)],
+    scene: &S,
+    triggers: &Triggers<S, E>,
+    problems: &mut Problems,
+) -> Steps<E> {
     let mut steps = Steps { steps: Vec::new(), earliest: Vec::new(), latest_at: None, added: Vec::new() };
     for (ix, (span, table)) in tables.iter().enumerate() {
-        let step = steps.step(StepIx(ix), table, *span, scene, problems);
+        let step = steps.step(StepIx(ix), table, *span, scene, triggers, problems);
         steps.steps.extend(step);
     }
     for (host, place) in scene.later().into_iter().filter(|(host, _)| !steps.added.contains(host)) {
@@ -91,20 +108,21 @@ pub fn steps<S: Scene>(tables: &[(Span, &Table)], scene: &S, problems: &mut Prob
 }
 
 impl<E> Steps<E> {
-    fn step<S: Scene<Event = E>>(
+    fn step<S: Scene>(
         &mut self,
         ix: StepIx,
         table: &Table,
         span: Span,
         scene: &S,
+        triggers: &Triggers<S, E>,
         problems: &mut Problems,
     ) -> Option<Step<E>> {
         let before = problems.len();
         let words: Vec<&'static str> = scene.verbs().iter().map(|verb| verb.name).collect();
         let fields = Fields::open_with(table, STEP, &words, "a step", span, problems);
         let typo = problems.len() > before;
-        let start = self.start(ix, &fields, span, scene, problems);
-        self.note_earliest(start.as_ref(), &fields, scene, problems);
+        let start = self.start(ix, &fields, span, scene, triggers, problems);
+        self.note_earliest(start.as_ref(), &fields, scene, triggers, problems);
         let lasts = fields.period("for", problems);
         let each_time = each_time(&fields, start.as_ref(), problems);
         let (every, until) = repeats(&fields, self.earliest.get(ix.0).copied(), scene, problems);
@@ -128,12 +146,13 @@ impl<E> Steps<E> {
     }
 
     /// `at`, or `when` with or without `after`, or `after` alone.
-    fn start<S: Scene<Event = E>>(
+    fn start<S: Scene>(
         &mut self,
         ix: StepIx,
         fields: &Fields<'_>,
         span: Span,
         scene: &S,
+        triggers: &Triggers<S, E>,
         problems: &mut Problems,
     ) -> Option<Start<E>> {
         let after = fields.duration("after", problems);
@@ -157,7 +176,9 @@ impl<E> Steps<E> {
                 self.in_order(moment, at, problems);
                 Some(Start::At(moment))
             }
-            (None, Some(when), _) => when_fires(ix, when, after.unwrap_or_default(), scene, problems),
+            (None, Some(when), _) => {
+                when_fires(ix, when, after.unwrap_or_default(), scene, triggers, problems)
+            }
             (None, None, Some(entry)) => match ix.0.checked_sub(1) {
                 Some(before) => Some(Start::AfterStep(StepIx(before), after?)),
                 None => {
@@ -200,11 +221,12 @@ impl<E> Steps<E> {
     }
 
     /// The earliest moment the step can fire, as far as the file tells.
-    fn note_earliest<S: Scene<Event = E>>(
+    fn note_earliest<S: Scene>(
         &mut self,
         start: Option<&Start<E>>,
         fields: &Fields<'_>,
         scene: &S,
+        triggers: &Triggers<S, E>,
         problems: &mut Problems,
     ) {
         let last = self.earliest.last().copied().unwrap_or_default();
@@ -214,7 +236,7 @@ impl<E> Steps<E> {
                 self.earliest.get(step.0).copied().unwrap_or_default().saturating_add(*after)
             }
             Some(Start::AfterEvent(event, after)) => {
-                scene.counts_from(event).unwrap_or(last).saturating_add(*after)
+                (triggers.counts_from)(event).unwrap_or(last).saturating_add(*after)
             }
             None => last,
         };
@@ -233,7 +255,7 @@ impl<E> Steps<E> {
     }
 
     /// A fault is over before it fires again, and before the liveness phase.
-    fn over_in_time<S: Scene<Event = E>>(
+    fn over_in_time<S: Scene>(
         &self,
         fields: &Fields<'_>,
         lasts: Option<Duration>,
@@ -260,7 +282,7 @@ impl<E> Steps<E> {
     }
 
     /// Hosts of `nodes.later`: started once, by `add_node`, before anything is done to them.
-    fn comes_and_goes<S: Scene<Event = E>>(
+    fn comes_and_goes<S: Scene>(
         &mut self,
         action: &Action,
         entry: &Entry,
@@ -304,17 +326,17 @@ impl<E> Steps<E> {
 }
 
 /// The id of an earlier step, or an event.
-fn when_fires<S: Scene>(
+fn when_fires<S: Scene, E>(
     ix: StepIx,
     entry: &Entry,
     after: Duration,
     scene: &S,
+    triggers: &Triggers<S, E>,
     problems: &mut Problems,
-) -> Option<Start<S::Event>> {
+) -> Option<Start<E>> {
     match &entry.node.value {
-        Written::Table(table) => {
-            scene.trigger(table, entry.key_span, problems).map(|event| Start::AfterEvent(event, after))
-        }
+        Written::Table(table) => (triggers.read)(scene, table, entry.key_span, problems)
+            .map(|event| Start::AfterEvent(event, after)),
         Written::Text(id) => {
             let step = step(id, entry, scene, problems)?;
             if step >= ix {

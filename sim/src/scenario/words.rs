@@ -219,7 +219,3 @@ impl Vocabulary {
         self.symbols.iter().find(|symbol| symbol.name == name).map(|symbol| symbol.name)
     }
 }
-
-pub(crate) fn is_for_programs(words: &Vocabulary) -> bool {
-    words.verb("fail_sync").is_some()
-}

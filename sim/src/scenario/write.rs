@@ -4,15 +4,16 @@
 
 use firedrill_world::HostIx;
 
-use super::breakpoint::Breakpoint;
+use super::breakpoint::Trigger;
 use super::clients::write_clients;
-use super::model::{Campaign, Expect, Fact, Moment, Pattern, Scenario, Start, Step, StepIx, Subject, Window};
+use super::header::SEED_DEFAULT;
+use super::model::{Campaign, Expect, Fact, Moment, Pattern, Start, Step, StepIx, Subject, Window};
 use super::net::write_net;
-use super::read::SEED_DEFAULT;
-use super::stack::{self, SECTIONS};
-use crate::file::{Page, Table, Value, Written as Text, bare};
+use super::spec::DrillSpec;
+use super::stack;
+use crate::file::{Page, Table, Written as Text, bare};
 
-impl Scenario {
+impl DrillSpec {
     /// The scenario as a file that begins with this comment, `# ` before each of its lines.
     pub fn to_toml(&self, comment: &str) -> String {
         self.write(comment, None)
@@ -42,6 +43,7 @@ impl Scenario {
             page.section("[fuzz]");
             page.entry("seeds", &Text::number(*seeds));
             finds.iter().for_each(|invariant| page.entry("finds", &Text::text(invariant)));
+            self.fuzz.write(|host| self.name_of(host), &mut page);
         }
         (0..self.steps.len()).for_each(|ix| self.write_step(ix, &mut page));
         self.expects.iter().for_each(|expect| self.write_expect(expect, &mut page));
@@ -49,14 +51,12 @@ impl Scenario {
     }
 
     fn write_setting(&self, page: &mut Page) {
-        let mut config = self.config.clone();
-        config.entries.retain(|entry| entry.key != SECTIONS);
-        if let Some(Value::Table(sections)) = self.config.get(SECTIONS).map(|entry| &entry.node.value) {
-            stack::write_sections(sections, page);
+        if let Some(stack) = &self.stack {
+            stack::write_sections(&stack.sections, page);
         } else {
             self.write_nodes(page);
         }
-        write_table("config", &config, page);
+        write_table("config", &self.config, page);
         for (host, table) in &self.config_for {
             write_table(&format!("config_for.{}", bare(host)), table, page);
         }
@@ -101,8 +101,8 @@ impl Scenario {
                 page.entry("when", &Text::text(&self.id_of(before.0).unwrap_or_default()));
                 page.entry("after", &Text::duration(*after));
             }
-            Start::AfterEvent(pattern, after) => {
-                page.entry("when", &self.pattern(pattern));
+            Start::AfterEvent(trigger, after) => {
+                page.entry("when", &self.trigger(trigger));
                 if *each_time {
                     page.entry("each_time", &Text::Atom("true".to_owned()));
                 }
@@ -119,7 +119,7 @@ impl Scenario {
 
     /// The id of a step: its own, or one made up where others need it.
     fn id_of(&self, ix: usize) -> Option<String> {
-        let needs = |(other, step): (usize, &Step)| matches!(&step.start, Start::AfterStep(before, _) if before.0 == ix && other != ix + 1);
+        let needs = |(other, step): (usize, &Step<Trigger>)| matches!(&step.start, Start::AfterStep(before, _) if before.0 == ix && other != ix + 1);
         let is_needed = self.steps.iter().enumerate().any(needs)
             || self
                 .expects
@@ -165,10 +165,14 @@ impl Scenario {
         }
     }
 
-    fn pattern(&self, pattern @ Pattern { event, about, on }: &Pattern) -> Text {
-        if let Some(breakpoint) = Breakpoint::of(pattern) {
-            return breakpoint.written(|host| self.name_of(host));
+    fn trigger(&self, trigger: &Trigger) -> Text {
+        match trigger {
+            Trigger::Event(pattern) => self.pattern(pattern),
+            Trigger::Breakpoint(breakpoint) => breakpoint.written(|host| self.name_of(host)),
         }
+    }
+
+    fn pattern(&self, Pattern { event, about, on }: &Pattern) -> Text {
         let one = |host: &Option<HostIx>| host.map_or_else(|| Text::text("any"), |host| self.host(host));
         let about = match about {
             Subject::Any => Text::text("any"),

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use firedrill_world::Instant;
 
 use crate::drill::{Firing, Judged};
-use crate::scenario::{Action, CONVERGES, LINEARIZABLE, Scenario};
+use crate::scenario::{Action, CONVERGES, DrillSpec, LINEARIZABLE};
 
 /// How a step keeps a disk from storing, if it does.
 fn fault_of_disk(action: &Action) -> Option<&str> {
@@ -19,7 +19,7 @@ fn fault_of_disk(action: &Action) -> Option<&str> {
 }
 
 /// The faults of disks under which their nodes acknowledged writes, in a run whose history is wrong after that.
-pub(super) fn ignored_faults(scenario: &Scenario, judged: &Judged) -> BTreeSet<String> {
+pub(super) fn ignored_faults(scenario: &DrillSpec, judged: &Judged) -> BTreeSet<String> {
     let of_history =
         judged.outcome.violation.iter().find(|it| [LINEARIZABLE.name, CONVERGES.name].contains(&it.oracle));
     let Some(broken) = of_history.map(|broken| Instant::from_micros(broken.at_us)) else {

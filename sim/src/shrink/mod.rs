@@ -17,11 +17,13 @@ use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+#[expect(deprecated, reason = "released items keep their paths")]
+pub use crate::compat::functions::{Shrunk, fails_alike, missed, shrink};
 use crate::drill::{self, Driver, Judged, Options, Outcome, Player, Unplayed, alike_until};
 use crate::file::Report;
 use crate::identity;
 use crate::outcome::{ExpectationResult, Failure};
-use crate::scenario::{Expect, Fact, Scenario, without_steps};
+use crate::scenario::{DrillSpec, Expect, Fact, without_steps};
 use crate::stop::{Decided, Stop};
 use crate::system::System;
 
@@ -44,9 +46,10 @@ impl Default for ShrinkLimits {
 
 /// The smallest drill that was found.
 #[derive(Debug, Clone)]
-pub struct Shrunk {
+#[non_exhaustive]
+pub struct ShrunkDrill {
     /// The drill; its seed is the one it fails under.
-    pub scenario: Scenario,
+    pub scenario: DrillSpec,
     /// How it fails.
     pub outcome: Outcome,
     /// Runs that it took.
@@ -57,7 +60,7 @@ pub struct Shrunk {
 
 /// Which expectations were missed that had begun to count, by what they are about. One that never did says nothing of why others
 /// are missed.
-pub fn missed(scenario: &Scenario, outcome: &Outcome) -> BTreeSet<String> {
+pub fn missed_expectations(scenario: &DrillSpec, outcome: &Outcome) -> BTreeSet<String> {
     let missed =
         |result: &ExpectationResult| !result.held && result.seen.as_deref() != Some(drill::NEVER_OPENED);
     let about = |expect: &Expect| match &expect.fact {
@@ -72,8 +75,8 @@ pub fn missed(scenario: &Scenario, outcome: &Outcome) -> BTreeSet<String> {
 }
 
 /// Whether a drill fails for the same reason as another did, which missed these expectations.
-pub fn fails_alike(
-    scenario: &Scenario,
+pub fn is_same_failure(
+    scenario: &DrillSpec,
     outcome: &Outcome,
     failure: &Failure,
     before: &BTreeSet<String>,
@@ -81,20 +84,20 @@ pub fn fails_alike(
     outcome.failure().as_ref() == Some(failure)
         && (*failure != Failure::Expectation
             || before.is_empty()
-            || !missed(scenario, outcome).is_disjoint(before))
+            || !missed_expectations(scenario, outcome).is_disjoint(before))
 }
 
 /// Makes a drill that fails with `failure` smaller, within these limits, and keeps the identity of that failure. None when it does not fail so.
 ///
 /// # Errors
 /// A [`Report`] when the system cannot read its configuration.
-pub fn shrink<S: System>(
+pub fn shrink_drill<S: System>(
     system: &S,
-    scenario: &Scenario,
+    scenario: &DrillSpec,
     failure: &Failure,
     options: Options,
     limits: ShrinkLimits,
-) -> Result<Option<Shrunk>, Report> {
+) -> Result<Option<ShrunkDrill>, Report> {
     let stop = Stop::default().within(limits.budget);
     match search(system, scenario, Some(failure), (options, limits), &stop, &mut |_, _| ()) {
         Ok(shrunk) => Ok(shrunk),
@@ -115,8 +118,8 @@ pub(crate) struct Wanted {
 
 impl Wanted {
     /// That of this run, if it failed.
-    pub(crate) fn of(scenario: &Scenario, judged: &Judged) -> Option<Self> {
-        let (identity, missed) = (judged.identity.clone(), missed(scenario, &judged.outcome));
+    pub(crate) fn of(scenario: &DrillSpec, judged: &Judged) -> Option<Self> {
+        let (identity, missed) = (judged.identity.clone(), missed_expectations(scenario, &judged.outcome));
         Some(Self {
             failure: judged.outcome.failure()?,
             identity,
@@ -127,12 +130,12 @@ impl Wanted {
         })
     }
 
-    fn reason(scenario: &Scenario, judged: &Judged) -> Option<String> {
+    fn reason(scenario: &DrillSpec, judged: &Judged) -> Option<String> {
         identity::reason_of_check(judged.outcome.violation.as_ref(), &scenario.host_names())
     }
 
     /// Whether a drill has what it takes to show it.
-    fn may_be_in(&self, scenario: &Scenario) -> bool {
+    fn may_be_in(&self, scenario: &DrillSpec) -> bool {
         match &self.failure {
             Failure::Expectation => !scenario.expects.is_empty(),
             Failure::StepNeverFired => !scenario.steps.is_empty(),
@@ -141,17 +144,17 @@ impl Wanted {
     }
 
     /// Whether a run shows it. The words of an expectation change as it shrinks, so that is known by what it is about.
-    pub(crate) fn is(&self, scenario: &Scenario, judged: &Judged) -> bool {
+    pub(crate) fn is(&self, scenario: &DrillSpec, judged: &Judged) -> bool {
         // Most checks fail under the same name if a service is left down.
         let has_same_cause = judged.down <= self.down && Self::reason(scenario, judged) == self.reason;
         judged.void.is_none()
             && (has_same_cause || !scenario.is_stack())
-            && fails_alike(scenario, &judged.outcome, &self.failure, &self.missed)
+            && is_same_failure(scenario, &judged.outcome, &self.failure, &self.missed)
             && (self.failure == Failure::Expectation || judged.identity == self.identity)
     }
 
     /// The same, and by the same [cause]. Of several faults that were ignored, one is enough.
-    fn is_by_its_cause(&self, scenario: &Scenario, judged: &Judged) -> bool {
+    fn is_by_its_cause(&self, scenario: &DrillSpec, judged: &Judged) -> bool {
         self.is(scenario, judged)
             && (self.ignored_faults.is_empty()
                 || !self.ignored_faults.is_disjoint(&cause::ignored_faults(scenario, judged)))
@@ -176,17 +179,17 @@ fn patience(original: &Outcome) -> Option<Duration> {
     (patience < Duration::from_micros(original.recovers_within_us)).then_some(patience)
 }
 
-/// As [`shrink`], until `stop` is due, for any failure unless one is `known`. `progress` is told the runs and the smallest drill so far.
+/// As [`shrink_drill`], until `stop` is due, for any failure unless one is `known`. `progress` is told the runs and the smallest drill so far.
 pub(crate) fn search<S: Driver>(
     system: &S,
-    scenario: &Scenario,
+    scenario: &DrillSpec,
     known: Option<&Failure>,
     (options, limits): (Options, ShrinkLimits),
     stop: &Stop,
-    progress: &mut dyn FnMut(u64, &Scenario),
-) -> Result<Option<Shrunk>, Unplayed> {
+    progress: &mut dyn FnMut(u64, &DrillSpec),
+) -> Result<Option<ShrunkDrill>, Unplayed> {
     let seed = options.seed.unwrap_or(scenario.seed);
-    let least = Scenario { seed, campaign: None, ..scenario.clone() };
+    let least = DrillSpec { seed, campaign: None, ..scenario.clone() };
     let options = Options { seed: None, story: false, trace: false, ..options };
     let mut first = system.judge(&least, options, &known.map_or(stop.clone(), |_| Stop::default()))?;
     if let Some(void) = first.void.take() {
@@ -198,27 +201,29 @@ pub(crate) fn search<S: Driver>(
         return Ok(None);
     };
     let runs = Cell::new(1);
-    let play_until = |scenario: &Scenario, stop: &Stop| {
+    let play_until = |scenario: &DrillSpec, stop: &Stop| {
         runs.set(runs.get() + 1);
         // What cannot be played shows nothing.
         let judged = system.judge(scenario, options, stop).ok()?;
         wanted.is(scenario, &judged).then_some(judged.outcome)
     };
-    let play = |scenario: &Scenario| play_until(scenario, stop);
+    let play = |scenario: &DrillSpec| play_until(scenario, stop);
     let keep_nodes = limits.keep_nodes || S::HAS_FIXED_HOSTS || scenario.is_stack();
     let is_slow = S::isolation().is_some();
     let fails_at = is_slow.then(|| fails_at(&first.outcome));
     let patience = patience(&first.outcome).filter(|_| is_slow);
     let until_decided = stop.or_at((wanted.failure == Failure::Expectation).then_some(Decided::AllHeld));
-    let mut reduce = |mut least: Scenario| {
+    let mut reduce = |mut least: DrillSpec| {
         let (mut player, mut known) = (Player::new(system), BTreeMap::new());
         // Whether it fails. Drills without their steps come up again and again.
-        let mut fails = |candidate: &Scenario, least: &Scenario| {
+        let mut fails = |candidate: &DrillSpec, least: &DrillSpec| {
             wanted.may_be_in(candidate)
                 && *known.entry(candidate.to_toml("")).or_insert_with(|| {
                     runs.set(runs.get() + 1);
-                    let hurried =
-                        Scenario { settle_within: patience.or(candidate.settle_within), ..candidate.clone() };
+                    let hurried = DrillSpec {
+                        settle_within: patience.or(candidate.settle_within),
+                        ..candidate.clone()
+                    };
                     // A run that has used up its patience would have gone on otherwise with the file's own.
                     let tell = |judged: Judged| {
                         wanted.is_by_its_cause(candidate, &judged)
@@ -236,9 +241,9 @@ pub(crate) fn search<S: Driver>(
                         .unwrap_or(false)
                 })
         };
-        let calm = |scenario: &Scenario| without_steps(scenario, |_| false);
+        let calm = |scenario: &DrillSpec| without_steps(scenario, |_| false);
         let by_itself = fails(&calm(&least), &least);
-        let mut tree = plainer::tree(least.clone(), keep_nodes, fails_at, &S::vocabulary());
+        let mut tree = plainer::tree(least.clone(), keep_nodes, fails_at, &S::dialect());
         let mut goes_on = tree.simplify();
         let mut left = limits.runs_max;
         while goes_on && left > 0 {
@@ -265,7 +270,7 @@ pub(crate) fn search<S: Driver>(
     let hurried = hangs.then(|| plainer::hurried(&least, waits)).and_then(|hurried| {
         play(&hurried)?;
         let (small, finished) = reduce(hurried);
-        let small = Scenario { settle_within: least.settle_within, ..small };
+        let small = DrillSpec { settle_within: least.settle_within, ..small };
         play_until(&small, &Stop::default()).map(|came| (small, came, finished))
     });
     let (mut least, mut outcome, finished) = hurried.unwrap_or_else(|| {
@@ -278,8 +283,8 @@ pub(crate) fn search<S: Driver>(
     });
     // A test brings its own clients, so most have no use for a smaller [clients].
     if S::HAS_FIXED_HOSTS {
-        let plain = Scenario { clients: scenario.clients, ..least.clone() };
+        let plain = DrillSpec { clients: scenario.clients, ..least.clone() };
         (least, outcome) = play(&plain).map_or((least, outcome), |came| (plain, came));
     }
-    Ok(Some(Shrunk { scenario: least, outcome, runs: runs.get(), finished }))
+    Ok(Some(ShrunkDrill { scenario: least, outcome, runs: runs.get(), finished }))
 }

@@ -13,10 +13,9 @@ use super::tree::{Edit, Part, Shape, Stage, Tree};
 use super::values::{Unit, visit};
 use crate::drill::{SEEDS_A_SETUP, SHARED_BOOT};
 use crate::file::Form;
-use crate::scenario::stack::Stack;
 use crate::scenario::{
-    Action, Breakpoint, ClientLoad, Fact, Host, Moment, Pattern, Scenario, Start, Step, Subject, Target,
-    Value, Verb, Vocabulary, Window, earliest_with_breakpoints, made_up, without_steps,
+    Action, Breakpoint, ClientLoad, Dialect, DrillSpec, Fact, Host, Moment, Pattern, Start, Step, Subject,
+    Target, Trigger, Value, Verb, Window, earliest_with_breakpoints, made_up, without_steps,
 };
 
 /// Beyond so many steps, pairs of them are too many to try.
@@ -27,22 +26,21 @@ const LAST_STAGE: usize = 9;
 /// A scenario that fails, as a whole. With `keep_nodes`, every proposal has its hosts. Where runs are slow, `fails_at` is the moment
 /// of the failure.
 pub(super) fn tree(
-    scenario: Scenario,
+    scenario: DrillSpec,
     keep_nodes: bool,
     fails_at: Option<Duration>,
-    words: &Vocabulary,
-) -> Tree<Scenario> {
+    words: &Dialect,
+) -> Tree<DrillSpec> {
     let (words, verbs) = (words.clone(), words.verbs.clone());
-    let names = |scenario: &Scenario| -> Vec<String> {
+    let names = |scenario: &DrillSpec| -> Vec<String> {
         scenario.hosts.iter().map(|host| host.name.clone()).collect()
     };
     let kept = keep_nodes.then(|| names(&scenario));
     // A finding has to pass once its defect is fixed, and a check that had no time to run is no pass.
-    let periods =
-        Stack::of(&scenario).into_iter().flat_map(|stack| stack.checks).filter_map(|check| check.every);
+    let periods = scenario.stack.iter().flat_map(|stack| &stack.checks).filter_map(|check| check.every);
     let shortest = (periods.max().unwrap_or_default() * 2).min(scenario.time_limit);
     // Whatever the reader would not take is none.
-    let settle = move |candidate: Scenario| {
+    let settle = move |candidate: DrillSpec| {
         if kept.as_ref().is_some_and(|kept| *kept != names(&candidate)) {
             return None;
         }
@@ -51,11 +49,11 @@ pub(super) fn tree(
         }
         let none = |_: &Path| Err(std::io::ErrorKind::NotFound.into());
         let is_valid =
-            Scenario::parse(&candidate.to_toml(""), Path::new("shrunk.toml"), &none, &words).is_ok();
+            DrillSpec::parse(&candidate.to_toml(""), Path::new("shrunk.toml"), &none, &words).is_ok();
         is_valid.then_some(candidate)
     };
-    let fingerprint = |scenario: &Scenario| xxh3_128(scenario.to_toml("").as_bytes());
-    let stage = move |scenario: &Scenario, number| match fails_at {
+    let fingerprint = |scenario: &DrillSpec| xxh3_128(scenario.to_toml("").as_bytes());
+    let stage = move |scenario: &DrillSpec, number| match fails_at {
         Some(fails_at) => frugal_stage(scenario, number, fails_at, &verbs),
         None => stage(scenario, number, &verbs),
     };
@@ -63,12 +61,12 @@ pub(super) fn tree(
 }
 
 /// A drill that ends with its last step, and then waits a small part of the time that it has to recover.
-pub(super) fn hurried(scenario: &Scenario, waits: Duration) -> Scenario {
-    let is_timed = |step: &Step| matches!(step.start, Start::At(_)) && step.every.is_none();
+pub(super) fn hurried(scenario: &DrillSpec, waits: Duration) -> DrillSpec {
+    let is_timed = |step: &Step<Trigger>| matches!(step.start, Start::At(_)) && step.every.is_none();
     let last = moments(scenario).into_iter().rfind(|moment| *moment < scenario.time_limit);
     let end =
         last.filter(|_| scenario.steps.iter().all(is_timed)).map(|last| last + Duration::from_millis(1));
-    Scenario {
+    DrillSpec {
         time_limit: end.unwrap_or(scenario.time_limit),
         settle_within: Some(waits / 20),
         ..scenario.clone()
@@ -77,11 +75,11 @@ pub(super) fn hurried(scenario: &Scenario, waits: Duration) -> Scenario {
 
 /// The stages for slow runs: first what makes all later runs cheaper, and no new round before the last stage.
 fn frugal_stage(
-    scenario: &Scenario,
+    scenario: &DrillSpec,
     number: usize,
     fails_at: Duration,
     verbs: &[&'static Verb],
-) -> Stage<Scenario> {
+) -> Stage<DrillSpec> {
     let Some(usual) = number.checked_sub(1) else {
         let end = Duration::from_secs(fails_at.as_secs() + 1);
         return Stage::Parts(vec![Part::Edits(vec![
@@ -101,15 +99,15 @@ fn frugal_stage(
 
 /// Each step alone, and all but each, with other seeds of the same set-up. Every step moves the timing of real programs, so most
 /// that a race seems to need only happen to put it in place.
-fn with_other_luck(scenario: &Scenario) -> Vec<Edit<Scenario>> {
-    let mut edits: Vec<Edit<Scenario>> = Vec::new();
+fn with_other_luck(scenario: &DrillSpec) -> Vec<Edit<DrillSpec>> {
+    let mut edits: Vec<Edit<DrillSpec>> = Vec::new();
     for (is_alone, shift) in [(true, 1), (true, 2), (false, 1), (true, 3), (false, 2)] {
         for ix in (0..scenario.steps.len()).rev() {
             edits.push(Box::new(move |scenario| {
                 let less = without_steps(scenario, |other| (other == ix) == is_alone);
                 let place = scenario.seed % SEEDS_A_SETUP;
                 if (1..scenario.steps.len()).contains(&less.steps.len()) {
-                    *scenario = Scenario {
+                    *scenario = DrillSpec {
                         seed: (less.seed - place).wrapping_add((place + shift) % SEEDS_A_SETUP),
                         ..less
                     };
@@ -121,23 +119,23 @@ fn with_other_luck(scenario: &Scenario) -> Vec<Edit<Scenario>> {
 }
 
 /// Leaves out what comes after a moment.
-fn end_by(scenario: &mut Scenario, end: Duration) {
+fn end_by(scenario: &mut DrillSpec, end: Duration) {
     let moments = earliest_with_breakpoints(&scenario.steps);
     *scenario = without_steps(scenario, |ix| moments[ix] < end);
     moments_mut(scenario, &mut |moment| *moment = end.min(*moment));
 }
 
-fn no_clients(scenario: &mut Scenario) {
+fn no_clients(scenario: &mut DrillSpec) {
     if !scenario.is_stack() {
         scenario.clients = ClientLoad { count: 0, ..ClientLoad::USUAL };
     }
 }
 
 /// What there is to try in a stage.
-fn stage(scenario: &Scenario, number: usize, verbs: &[&'static Verb]) -> Stage<Scenario> {
-    let steps = || Box::new(|scenario: &Scenario| scenario.steps.len());
+fn stage(scenario: &DrillSpec, number: usize, verbs: &[&'static Verb]) -> Stage<DrillSpec> {
+    let steps = || Box::new(|scenario: &DrillSpec| scenario.steps.len());
     let keep_steps = || {
-        Box::new(|scenario: &mut Scenario, kept: &[usize]| {
+        Box::new(|scenario: &mut DrillSpec, kept: &[usize]| {
             *scenario = without_steps(scenario, |ix| kept.contains(&ix));
         })
     };
@@ -162,8 +160,8 @@ fn stage(scenario: &Scenario, number: usize, verbs: &[&'static Verb]) -> Stage<S
 }
 
 /// A plain cluster, and steps in fewer or simpler words.
-fn simpler(scenario: &Scenario, verbs: &[&'static Verb]) -> Vec<Edit<Scenario>> {
-    let mut edits: Vec<Edit<Scenario>> = vec![
+fn simpler(scenario: &DrillSpec, verbs: &[&'static Verb]) -> Vec<Edit<DrillSpec>> {
+    let mut edits: Vec<Edit<DrillSpec>> = vec![
         Box::new(|scenario| scenario.net = LinkSpec::DEFAULT),
         Box::new(|scenario| scenario.hosts.iter_mut().for_each(|host| host.wall_offset_us = 0)),
         Box::new(no_clients),
@@ -210,7 +208,7 @@ fn simpler(scenario: &Scenario, verbs: &[&'static Verb]) -> Vec<Edit<Scenario>> 
 ///
 /// What is shortened is the stretch between one moment that the scenario names and the next; whatever comes later moves along,
 /// so the order of things stays.
-fn numbers(scenario: &Scenario) -> Vec<Part<Scenario>> {
+fn numbers(scenario: &DrillSpec) -> Vec<Part<DrillSpec>> {
     let stretch = |rank: usize| Part::Number {
         value: Box::new(move |scenario| stretch(scenario, rank).map_or(0, |(_, long)| micros(long))),
         floor: 0,
@@ -224,9 +222,9 @@ fn numbers(scenario: &Scenario) -> Vec<Part<Scenario>> {
             });
         }),
     };
-    let mut parts: Vec<Part<Scenario>> = (0..moments(scenario).len()).rev().map(stretch).collect();
+    let mut parts: Vec<Part<DrillSpec>> = (0..moments(scenario).len()).rev().map(stretch).collect();
     parts.extend((0..scenario.expects.len()).map(|ix| Part::Number {
-        value: Box::new(move |scenario: &Scenario| {
+        value: Box::new(move |scenario: &DrillSpec| {
             let mut window = scenario.expects[ix].window;
             window.length_mut().map_or(0, |length| micros(*length))
         }),
@@ -266,7 +264,7 @@ fn numbers(scenario: &Scenario) -> Vec<Part<Scenario>> {
 }
 
 /// Shows every moment that the scenario names.
-fn moments_mut(scenario: &mut Scenario, change: &mut dyn FnMut(&mut Duration)) {
+fn moments_mut(scenario: &mut DrillSpec, change: &mut dyn FnMut(&mut Duration)) {
     for step in &mut scenario.steps {
         // A fault that begins at a known moment ends at one.
         if let Start::At(at) = &mut step.start {
@@ -298,7 +296,7 @@ fn moments_mut(scenario: &mut Scenario, change: &mut dyn FnMut(&mut Duration)) {
 }
 
 /// The moments that the scenario names, in order, each once, without the start of the run.
-fn moments(scenario: &Scenario) -> Vec<Duration> {
+fn moments(scenario: &DrillSpec) -> Vec<Duration> {
     let mut moments = Vec::new();
     moments_mut(&mut scenario.clone(), &mut |moment| moments.push(*moment));
     moments.sort_unstable();
@@ -308,7 +306,7 @@ fn moments(scenario: &Scenario) -> Vec<Duration> {
 }
 
 /// A moment by its rank, and how long it is since the one before.
-fn stretch(scenario: &Scenario, rank: usize) -> Option<(Duration, Duration)> {
+fn stretch(scenario: &DrillSpec, rank: usize) -> Option<(Duration, Duration)> {
     let moments = moments(scenario);
     let before = rank.checked_sub(1).and_then(|before| moments.get(before)).copied().unwrap_or_default();
     let moment = *moments.get(rank)?;
@@ -316,7 +314,7 @@ fn stretch(scenario: &Scenario, rank: usize) -> Option<(Duration, Duration)> {
 }
 
 /// Hosts a, b, c …
-fn rename(scenario: &mut Scenario) {
+fn rename(scenario: &mut DrillSpec) {
     let many = scenario.hosts.len();
     let renamed = |(ix, host): (usize, &mut Host)| {
         (std::mem::replace(&mut host.name, made_up(ix, many)), made_up(ix, many))
@@ -327,14 +325,14 @@ fn rename(scenario: &mut Scenario) {
 }
 
 /// Leaves only the hosts at these places.
-fn keep_hosts(scenario: &mut Scenario, kept: &[usize]) {
+fn keep_hosts(scenario: &mut DrillSpec, kept: &[usize]) {
     for gone in (0..scenario.hosts.len()).rev().filter(|ix| !kept.contains(ix)) {
         *scenario = without_host(scenario, HostIx(gone));
     }
 }
 
 /// The same drill without a host, and without what was about it alone.
-fn without_host(scenario: &Scenario, gone: HostIx) -> Scenario {
+fn without_host(scenario: &DrillSpec, gone: HostIx) -> DrillSpec {
     let remap = |host: HostIx| (host != gone).then(|| HostIx(host.0 - usize::from(host > gone)));
     let hosts = |hosts: &[HostIx]| -> Vec<HostIx> { hosts.iter().filter_map(|host| remap(*host)).collect() };
     let pattern = |Pattern { event, about, on }: &Pattern| -> Option<Pattern> {
@@ -363,8 +361,12 @@ fn without_host(scenario: &Scenario, gone: HostIx) -> Scenario {
             *on = on.iter().filter_map(|host| Some(remap(HostIx(*host))?.0)).collect();
         });
         let start = match &step.start {
-            Start::AfterEvent(event, delay) => pattern(event).map(|event| Start::AfterEvent(event, *delay)),
-            other @ (Start::At(_) | Start::AfterStep(..)) => Some(other.clone()),
+            Start::AfterEvent(Trigger::Event(event), delay) => {
+                pattern(event).map(|event| Start::AfterEvent(Trigger::Event(event), *delay))
+            }
+            other @ (Start::At(_) | Start::AfterStep(..) | Start::AfterEvent(Trigger::Breakpoint(_), _)) => {
+                Some(other.clone())
+            }
         };
         match action(&step.action).zip(start) {
             Some((action, start)) => (step.action, step.start) = (action, start),

@@ -198,6 +198,21 @@ impl<D> Corpus<D> {
         })
     }
 
+    /// Lends a campaign this corpus with its drills converted to another type, and keeps what the campaign adds.
+    pub(crate) fn lend_as<E, T>(&self, campaign: impl FnOnce(&Corpus<E>) -> T) -> T
+    where
+        E: for<'a> From<&'a D>,
+        D: for<'a> From<&'a E>,
+    {
+        let files = self.files.iter().map(|(path, drill)| (path.clone(), E::from(drill))).collect();
+        let lent = Corpus::new(self.steering.clone(), files);
+        *lent.state() = self.state().converted();
+
+        let result = campaign(&lent);
+        *self.state() = lent.state().converted();
+        result
+    }
+
     pub(super) fn state(&self) -> MutexGuard<'_, State<D>> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -233,6 +248,26 @@ const fn horizon(number: u64) -> u64 {
 }
 
 impl<D> State<D> {
+    fn converted<E: for<'a> From<&'a D>>(&self) -> State<E> {
+        let passed = |(drill, reached): &(D, Reached)| (E::from(drill), reached.clone());
+        let kept = |kept: &Kept<D>| Kept {
+            number: kept.number,
+            drill: E::from(&kept.drill),
+            news: kept.news.clone(),
+            has_new_state: kept.has_new_state,
+            cost: kept.cost,
+        };
+
+        State {
+            next: self.next,
+            early: self.early.iter().map(|(number, result)| (*number, result.as_ref().map(passed))).collect(),
+            not_passed: self.not_passed.clone(),
+            seen: self.seen.clone(),
+            kept: self.kept.iter().map(kept).collect(),
+            quiet_after: self.quiet_after,
+        }
+    }
+
     /// How many of the drills that were played count: threads may have gone past the end.
     pub(super) fn counted(&self, played: u64) -> u64 {
         played.min(self.quiet_after.unwrap_or(self.next))

@@ -7,7 +7,7 @@ use crate::basis::Basis;
 use crate::drill::{Call, Firing, Outcome};
 use crate::fuzz::shape;
 use crate::outcome::EntryKind;
-use crate::scenario::Scenario;
+use crate::scenario::DrillSpec;
 
 /// Two faults that are no further apart are a pair.
 pub(crate) const NEAR: Duration = Duration::from_secs(2);
@@ -15,7 +15,7 @@ pub(crate) const NEAR: Duration = Duration::from_secs(2);
 const WORDS_MAX: usize = 10;
 
 /// Of a run that was played with [`Options::TOLD`](crate::drill::Options::TOLD).
-pub(crate) fn reached(scenario: &Scenario, outcome: &Outcome, calls: &[Call], basis: &Basis) -> Reached {
+pub(crate) fn reached(scenario: &DrillSpec, outcome: &Outcome, calls: &[Call], basis: &Basis) -> Reached {
     let events = outcome.story.iter().filter(|entry| entry.kind == EntryKind::Event);
     let events = events.map(|entry| general(&entry.text, scenario));
     let beliefs = outcome.beliefs.iter().flatten().flat_map(|(subject, changes)| {
@@ -39,7 +39,7 @@ pub(crate) fn reached(scenario: &Scenario, outcome: &Outcome, calls: &[Call], ba
 }
 
 /// A text without numbers, names of hosts and dates. With them nearly every run would be new, and no campaign ever quiet.
-fn general(text: &str, scenario: &Scenario) -> String {
+fn general(text: &str, scenario: &DrillSpec) -> String {
     let mut words = crate::say::general(text, &scenario.host_names());
     words.truncate(WORDS_MAX);
     words.join(" ")

@@ -12,8 +12,8 @@ use crate::campaign::{Generator, Report, Steered, Terms};
 use crate::drill::{Driver, SHARED_BOOT};
 use crate::file::Table;
 use crate::results::Rule;
-use crate::scenario::Scenario;
-use crate::schema::schema;
+use crate::scenario::DrillSpec;
+use crate::schema::schema_of;
 use crate::steer::{self, Corpus};
 
 const PROGRAMS: &str = "programs";
@@ -47,7 +47,7 @@ pub(crate) const fn of_test<S: Driver>(system: S, name: &'static str, usual: Pat
 }
 
 impl<S: Driver> Systems<S> {
-    fn read(&self, source: &Source, settings: &Settings) -> Result<Scenario, Halt> {
+    fn read(&self, source: &Source, settings: &Settings) -> Result<DrillSpec, Halt> {
         let scenario = self.system.read(&source.text, &source.path, &|path| source.include(path))?;
         match settings.iter().find(|(flag, value)| *flag != "engine" || *value != S::ENGINE) {
             Some((flag, _)) => {
@@ -82,12 +82,12 @@ impl<S: Driver> Backend for Systems<S> {
             // The campaign is about today's program and settings, not about those of the night that kept the file.
             let like = like.clone().filter(|_| steer::is_generated(&file.path));
             if let Some(like) = like.clone().filter(|like| like.is_stack() || drill.is_stack()) {
-                let Scenario { name, about, seed, time_limit, steps, expects, hosts, .. } = drill;
+                let DrillSpec { name, about, seed, time_limit, steps, expects, hosts, .. } = drill;
                 // Its steps are for other hosts.
                 if hosts != like.hosts {
                     continue;
                 }
-                drill = Scenario {
+                drill = DrillSpec {
                     name,
                     about,
                     seed,
@@ -98,11 +98,11 @@ impl<S: Driver> Backend for Systems<S> {
                     campaign: None,
                     ..like
                 };
-            } else if let Some(Scenario { mut config, off, files, .. }) = like {
+            } else if let Some(DrillSpec { mut config, off, files, .. }) = like {
                 // That is a part of its luck.
                 config.entries.retain(|entry| entry.key != SHARED_BOOT);
                 config.entries.extend(drill.config.get(SHARED_BOOT).cloned());
-                drill = Scenario { config, off, files, ..drill };
+                drill = DrillSpec { config, off, files, ..drill };
             }
             files.push((file.path.clone(), drill));
         }
@@ -126,13 +126,13 @@ impl<S: Driver> Backend for Systems<S> {
     }
 
     fn rules(&self) -> Vec<Rule> {
-        let words = S::vocabulary();
+        let words = S::dialect();
         let rows = words.all_invariants();
         rows.map(|row| Rule { name: row.name, demand: row.demands, source: "", kind: "invariant" }).collect()
     }
 
     fn schema(&self) -> serde_json::Value {
-        schema(&S::vocabulary())
+        schema_of(&S::dialect())
     }
 
     fn listings(&self) -> Vec<Listing> {

@@ -14,7 +14,7 @@ use crate::inspect::{Aim, Evidence, Look, Loss, Moment, Process};
 use crate::outcome::{Entry, EntryKind, Violation};
 use crate::page::{Line, LineKind, Programs};
 use crate::say::{counted, seconds, time};
-use crate::scenario::{CHECKED, CONVERGES, Scenario, without_steps};
+use crate::scenario::{CHECKED, CONVERGES, DrillSpec, without_steps};
 use crate::stop::Stop;
 
 /// Losses that are told. A power loss takes many pages that a database restores from its log.
@@ -58,7 +58,7 @@ impl Cause {
     /// Plays the run once more to look into it, and a few others. `None` unless the nodes are programs.
     pub(super) fn of<S: Driver>(
         system: &S,
-        scenario: &Scenario,
+        scenario: &DrillSpec,
         (outcome, history): (&Outcome, &[clients::Entry]),
         stop: &Stop,
     ) -> Option<Self> {
@@ -106,7 +106,7 @@ impl Cause {
     /// What the page shows of it and of its run.
     pub(super) fn page<'a>(
         &'a self,
-        scenario: &Scenario,
+        scenario: &DrillSpec,
         story: &'a [Entry],
         history: &[clients::Entry],
     ) -> Programs<'a> {
@@ -152,7 +152,7 @@ fn waiting(mut processes: Vec<Process>, broken: Option<&Violation>) -> Vec<Proce
 
 /// A write that only reached the memory of a program leaves no trace on its disk. That the node synced nothing after it does.
 fn unsynced(
-    scenario: &Scenario,
+    scenario: &DrillSpec,
     outcome: &Outcome,
     evidence: &Evidence,
     named: &[&clients::Entry],
@@ -184,7 +184,7 @@ fn unsynced(
 }
 
 /// Every checker names operations by their nodes and their exact times.
-fn named(scenario: &Scenario, broken: &Violation, history: &[clients::Entry]) -> Vec<usize> {
+fn named(scenario: &DrillSpec, broken: &Violation, history: &[clients::Entry]) -> Vec<usize> {
     let text = format!("{} {} ", broken.fact, broken.contradiction).replace([',', ';'], " ");
     let is_told = |at: firedrill_world::Instant| {
         let at = time(Duration::from_micros(at.as_micros()));
@@ -223,7 +223,7 @@ fn likely(all: &[Loss], failed_us: u64, broken: Option<&Violation>, named: &[&cl
 
 /// Who answered the last read that the verdict names, and since when that node had not heard from the other servers.
 fn silence(
-    scenario: &Scenario,
+    scenario: &DrillSpec,
     outcome: &Outcome,
     history: &[clients::Entry],
     named: &[&clients::Entry],
@@ -261,7 +261,7 @@ fn silence(
 /// The most similar run that passes, in words, and the shapes of its lines.
 fn passing_run<S: Driver>(
     system: &S,
-    scenario: &Scenario,
+    scenario: &DrillSpec,
     seed: u64,
     stop: &Stop,
 ) -> Option<(String, BTreeSet<String>)> {

@@ -9,11 +9,12 @@ use super::drill::Loaded;
 use crate::backend::{Drill, Halt};
 use crate::campaign::{CRASH_POINT, Coverage, Draws, Kept, Reach, Report, Tested, Tester};
 use crate::drill::{Driver, Judged, Options, Player, Random, first_influence, observe, shared_boot, words};
-use crate::fuzz::{CrashPoints, confine, draw, fit_to_stack, may_end_below_quorum, spare};
+use crate::fuzz::{CrashPoints, confine, draw_drill, fit_to_stack, may_end_below_quorum, spare};
 use crate::identity;
 use crate::outcome::Failure;
 use crate::scenario::{
-    CHECKED, Demands, Fact, Pattern, Scenario, Start, Tuning, Vocabulary, earliest_with_breakpoints,
+    CHECKED, Demands, Dialect, DrillSpec, Fact, FuzzOptions, Pattern, Start, Trigger,
+    earliest_with_breakpoints,
 };
 use crate::steer::{self, Drills, Outline, Reached, reached};
 use crate::stop::Stop;
@@ -22,27 +23,27 @@ use crate::system::Apart;
 pub(crate) struct RandomDrills<S: Driver> {
     system: S,
     backend: &'static str,
-    like: Option<Scenario>,
+    like: Option<DrillSpec>,
     kept: Kept<Fact, Pattern>,
     /// The hosts that have to run to their end.
     spared: Vec<HostIx>,
-    words: Vocabulary,
-    tuning: Tuning,
+    words: Dialect,
+    tuning: FuzzOptions,
     random: Random,
     /// How many there are, if the seeds number those.
     crash_points: Option<u64>,
 }
 
 impl<S: Driver> RandomDrills<S> {
-    pub(crate) fn new(system: S, backend: &'static str, like: Option<Scenario>, demands: Demands) -> Self {
+    pub(crate) fn new(system: S, backend: &'static str, like: Option<DrillSpec>, demands: Demands) -> Self {
         let random = system.random(like.as_ref());
         Self::of(system, backend, like, &demands, random)
     }
 
-    /// Those of [`draw`], which the seed and the file alone decide.
-    pub(crate) fn plain(system: S, like: Option<Scenario>) -> Self {
-        let (words, file) = (S::vocabulary(), like.clone());
-        let random = Box::new(move |seed| draw(seed, &words, file.as_ref()));
+    /// Those of [`draw_drill`], which the seed and the file alone decide.
+    pub(crate) fn plain(system: S, like: Option<DrillSpec>) -> Self {
+        let (words, file) = (S::dialect(), like.clone());
+        let random = Box::new(move |seed| draw_drill(seed, &words, file.as_ref()));
         Self::of(system, "", like, &Demands::default(), random)
     }
 
@@ -50,10 +51,10 @@ impl<S: Driver> RandomDrills<S> {
     pub(super) fn at_crash_points(
         system: S,
         backend: &'static str,
-        file: Scenario,
+        file: DrillSpec,
         demands: Demands,
     ) -> Result<Self, Halt> {
-        let (drill, words) = (CrashPoints::drill(&file), S::vocabulary());
+        let (drill, words) = (CrashPoints::drill(&file), S::dialect());
         let seen = observe(&system, &drill, |judged| (judged.identity, judged.calls));
         let calls = match seen {
             Some((None, calls)) => calls,
@@ -62,8 +63,7 @@ impl<S: Driver> RandomDrills<S> {
             }
             None => return Err("the drill was not played to its end; `run` shows why".to_owned().into()),
         };
-        let points =
-            CrashPoints::new(drill.clone(), calls, &system.spared(&file), &Tuning::of(Some(&file), &words));
+        let points = CrashPoints::new(drill.clone(), calls, &system.spared(&file), &file.fuzz);
         let crash_points = Some(points.count());
         let random = Box::new(move |number| points.draw(number, &words).unwrap_or_else(|| drill.clone()));
         Ok(Self { crash_points, ..Self::of(system, backend, Some(file), &demands, random) })
@@ -72,7 +72,7 @@ impl<S: Driver> RandomDrills<S> {
     fn of(
         system: S,
         backend: &'static str,
-        like: Option<Scenario>,
+        like: Option<DrillSpec>,
         demands: &Demands,
         random: Random,
     ) -> Self {
@@ -81,17 +81,17 @@ impl<S: Driver> RandomDrills<S> {
             .flat_map(|like| like.expects.iter().map(|expect| (expect.clone(), words::expect(like, expect))));
         let kept = Kept::new(expects, demands);
         let spared = like.as_ref().map(|like| system.spared(like)).unwrap_or_default();
-        let words = S::vocabulary();
-        let tuning = Tuning::of(like.as_ref(), &words);
+        let words = S::dialect();
+        let tuning = like.as_ref().map(|like| like.fuzz.clone()).unwrap_or_default();
         Self { system, backend, like, kept, spared, words, tuning, random, crash_points: None }
     }
 
-    fn prepared(&self, drill: &Scenario, for_corpus: bool) -> (Scenario, Options) {
+    fn prepared(&self, drill: &DrillSpec, for_corpus: bool) -> (DrillSpec, Options) {
         let options = if for_corpus { Options::TOLD } else { Options::default() };
-        (Scenario { expects: self.kept.with_goals(&drill.expects), ..drill.clone() }, options)
+        (DrillSpec { expects: self.kept.with_goals(&drill.expects), ..drill.clone() }, options)
     }
 
-    fn tested(&self, seed: u64, drill: &Scenario, for_corpus: bool, mut judged: Judged) -> Tested {
+    fn tested(&self, seed: u64, drill: &DrillSpec, for_corpus: bool, mut judged: Judged) -> Tested {
         let goals = self.kept.take_goals(&mut judged.outcome.expectations);
         let Judged { outcome, mut basis, identity, void, events, calls, .. } = judged;
         // A step that waits for an event in vain, and a check that could not run, are nobody's fault.
@@ -146,21 +146,21 @@ impl<S: Driver> RandomDrills<S> {
     }
 
     /// Whether the reader accepts it. A variation may not get past it.
-    fn can_be_a_file(&self, drill: &Scenario) -> bool {
+    fn can_be_a_file(&self, drill: &DrillSpec) -> bool {
         let no_includes = |_: &Path| Err(std::io::ErrorKind::NotFound.into());
-        Scenario::parse(&drill.to_toml(""), Path::new("drill.toml"), &no_includes, &self.words).is_ok()
+        DrillSpec::parse(&drill.to_toml(""), Path::new("drill.toml"), &no_includes, &self.words).is_ok()
     }
 }
 
 impl<S: Driver> Drills for RandomDrills<S> {
-    type Drill = Scenario;
-    type Event = Pattern;
+    type Drill = DrillSpec;
+    type Event = Trigger;
 
-    fn draw(&self, seed: u64) -> Scenario {
-        Scenario { expects: self.kept.every(), ..(self.random)(seed) }
+    fn draw(&self, seed: u64) -> DrillSpec {
+        DrillSpec { expects: self.kept.every(), ..(self.random)(seed) }
     }
 
-    fn outline(&self, Scenario { seed, steps, hosts, time_limit, .. }: &Scenario) -> Outline<Pattern> {
+    fn outline(&self, DrillSpec { seed, steps, hosts, time_limit, .. }: &DrillSpec) -> Outline<Trigger> {
         // Variations move steps, so none may count from another.
         let mut steps = steps.clone();
         for (moment, step) in earliest_with_breakpoints(&steps).into_iter().zip(&mut steps) {
@@ -171,9 +171,9 @@ impl<S: Driver> Drills for RandomDrills<S> {
         Outline { seed: *seed, steps, hosts: hosts.len(), time_limit: *time_limit }
     }
 
-    fn rebuild(&self, drill: &Scenario, Outline { seed, steps, .. }: Outline<Pattern>) -> Option<Scenario> {
+    fn rebuild(&self, drill: &DrillSpec, Outline { seed, steps, .. }: Outline<Trigger>) -> Option<DrillSpec> {
         let words = &self.words;
-        let mut drill = Scenario {
+        let mut drill = DrillSpec {
             seed,
             steps,
             expects: self.kept.every(),
@@ -193,12 +193,12 @@ impl<S: Driver> Drills for RandomDrills<S> {
         self.can_be_a_file(&drill).then_some(drill)
     }
 
-    fn reach(&self, drill: &Scenario) -> Option<Reached> {
+    fn reach(&self, drill: &DrillSpec) -> Option<Reached> {
         self.test(drill.seed, drill, true, &Stop::default()).ok()?.reached
     }
 
-    fn write(&self, drill: &Scenario, name: &str, about: &str) -> String {
-        Scenario { name: name.to_owned(), about: about.to_owned(), ..drill.clone() }.to_toml("")
+    fn write(&self, drill: &DrillSpec, name: &str, about: &str) -> String {
+        DrillSpec { name: name.to_owned(), about: about.to_owned(), ..drill.clone() }.to_toml("")
     }
 }
 
@@ -217,12 +217,12 @@ impl<S: Driver> Draws for RandomDrills<S> {
         report
     }
 
-    fn test(&self, seed: u64, drill: &Scenario, for_corpus: bool, stop: &Stop) -> Result<Tested, Halt> {
+    fn test(&self, seed: u64, drill: &DrillSpec, for_corpus: bool, stop: &Stop) -> Result<Tested, Halt> {
         let (with_goals, options) = self.prepared(drill, for_corpus);
         Ok(self.tested(seed, drill, for_corpus, self.system.judge(&with_goals, options, stop)?))
     }
 
-    fn tester(&self) -> Tester<'_, Scenario> {
+    fn tester(&self) -> Tester<'_, DrillSpec> {
         let mut player = Player::new(&self.system);
         Box::new(move |seed, drill, for_corpus, stop| {
             let (with_goals, options) = self.prepared(drill, for_corpus);
@@ -238,7 +238,7 @@ impl<S: Driver> Draws for RandomDrills<S> {
         })
     }
 
-    fn open(&self, drill: Scenario) -> (Arc<dyn Drill>, &'static str) {
+    fn open(&self, drill: DrillSpec) -> (Arc<dyn Drill>, &'static str) {
         (Arc::new(Loaded::new(self.system.clone(), drill)), S::ENGINE)
     }
 
@@ -251,6 +251,6 @@ impl<S: Driver> Draws for RandomDrills<S> {
     }
 
     fn has_setup(&self) -> bool {
-        self.like.as_ref().is_some_and(Scenario::is_stack)
+        self.like.as_ref().is_some_and(DrillSpec::is_stack)
     }
 }

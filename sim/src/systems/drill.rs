@@ -19,7 +19,7 @@ use crate::inspect::{Evidence, Look};
 use crate::page::trace::Trace;
 use crate::page::{self, Drawing, Legend};
 use crate::say::seconds;
-use crate::scenario::{Scenario, StepIx};
+use crate::scenario::{DrillSpec, StepIx};
 use crate::shrink::{ShrinkLimits, search};
 use crate::stop::Stop;
 use crate::system::Apart;
@@ -29,11 +29,11 @@ use crate::why::{Event, EventKind, Needs, Replay, Run, Why};
 #[derive(Clone)]
 pub(super) struct Loaded<S> {
     pub(super) system: S,
-    pub(super) scenario: Arc<Scenario>,
+    pub(super) scenario: Arc<DrillSpec>,
 }
 
 impl<S: Driver> Loaded<S> {
-    pub(super) fn new(system: S, scenario: Scenario) -> Self {
+    pub(super) fn new(system: S, scenario: DrillSpec) -> Self {
         Self { system, scenario: Arc::new(scenario) }
     }
 }
@@ -107,7 +107,7 @@ impl<S: Driver> Drill for Loaded<S> {
     fn shrink(&self, shrink: Shrink<'_>) -> Result<Option<Shrunk>, Halt> {
         let options = Options { seed: shrink.seed, ..Options::default() };
         let limits = ShrinkLimits { keep_nodes: shrink.keep_nodes, ..ShrinkLimits::default() };
-        let mut progress = |runs, least: &Scenario| {
+        let mut progress = |runs, least: &DrillSpec| {
             (shrink.progress)(runs, Size { steps: least.steps.len(), hosts: least.hosts.len() })
         };
         let Some(shrunk) =
@@ -116,7 +116,7 @@ impl<S: Driver> Drill for Loaded<S> {
             return Ok(None);
         };
         let (name, about) = (shrink.name.to_owned(), format!("Shrunk from {}.", shrink.origin));
-        let small = Scenario { name, about, ..shrunk.scenario };
+        let small = DrillSpec { name, about, ..shrunk.scenario };
         let mut comment = shrunk.outcome.violation.map_or_else(String::new, |broken| {
             let but = if broken.contradiction == broken.invariant {
                 String::new()
@@ -199,7 +199,7 @@ impl<S: Driver> Traced for Seen<S> {
     }
 
     fn draw(&self, drawing: Drawing) -> String {
-        page::draw(drawing, &self.drill.scenario, &self.run)
+        page::export(drawing, &self.drill.scenario, &self.run)
     }
 
     fn futures(&self, stop: &Stop) -> (Box<dyn Replay + '_>, Run) {
@@ -218,7 +218,7 @@ impl<S: Driver> Traced for Seen<S> {
 /// A drill that fails, as the search for the deciding moment plays it.
 struct Futures<'a, S> {
     system: &'a S,
-    scenario: &'a Scenario,
+    scenario: &'a DrillSpec,
     seed: u64,
     stop: Stop,
     original: Option<Judged>,

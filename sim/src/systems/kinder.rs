@@ -4,21 +4,21 @@ use firedrill_world::HostIx;
 
 use crate::drill::{Driver, Judged, Options};
 use crate::file::Table;
-use crate::scenario::Scenario;
-use crate::scenario::stack::{Section, Stack};
+use crate::scenario::DrillSpec;
+use crate::scenario::stack::Section;
 use crate::shrink::Wanted;
 use crate::stop::Stop;
 
 /// Plays a failed run again with the [kinder setting](crate::Note::Strict), if it has met one. Says how that ends.
 pub(super) fn with_kinder_setting<S: Driver>(
     system: &S,
-    scenario: &Scenario,
+    scenario: &DrillSpec,
     judged: &Judged,
     stop: &Stop,
 ) -> Option<String> {
     let (setting, wanted) = (judged.kinder?, Wanted::of(scenario, judged).filter(|_| judged.void.is_none())?);
     let (mut kinder, line) = (scenario.clone(), Table::parse(setting).ok()?);
-    let stack = Stack::of(scenario);
+    let stack = &scenario.stack;
     let has_it = |host: HostIx| {
         let mut config = scenario.config.clone();
         stack.iter().for_each(|stack| stack.configure(host, &mut config));

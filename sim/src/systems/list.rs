@@ -4,13 +4,13 @@ use std::io::{self, Write};
 
 use crate::drill::Driver;
 use crate::file::{Form, Key};
-use crate::scenario::{BREAKPOINT, is_for_programs, top};
+use crate::scenario::{BREAKPOINT, top};
 
 /// A title, and rows of a word and what it means.
 type Section = (String, Vec<(&'static str, &'static str)>);
 
 pub(super) fn list<S: Driver>(out: &mut dyn Write) -> io::Result<()> {
-    let words = S::vocabulary();
+    let words = S::dialect();
     for (title, rows) in tables(top(&words)) {
         section(&title, &rows, out)?;
     }
@@ -22,7 +22,7 @@ pub(super) fn list<S: Driver>(out: &mut dyn Write) -> io::Result<()> {
     section("Targets, besides host names", &rows(&words.symbols, |row| (row.name, row.doc)), out)?;
     section("Kinds of message, for `only`", &rows(&words.messages, |row| (row.name, row.doc)), out)?;
     section("Events, to wait for or to expect", &rows(&words.events, |row| (row.name, row.doc)), out)?;
-    if is_for_programs(&words) {
+    if words.capabilities.breakpoints {
         section("A breakpoint, for `when`", &rows(BREAKPOINT, |key| (key.name, key.doc)), out)?;
     }
     section("Facts, to expect", &rows(&words.facts, |row| (row.name, row.doc)), out)?;

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::drill::{BOOTS, HAS_LEFT, IS_DOWN};
 use crate::outcome::{Entry, Violation};
 use crate::say::general;
-use crate::scenario::Scenario;
+use crate::scenario::DrillSpec;
 
 /// Lines of a node before it goes down, and before the failure.
 const LAST_LINES: usize = 3;
@@ -23,14 +23,14 @@ pub(super) fn shape(entry: &Entry, hosts: &[&str]) -> String {
     general(&entry.text, hosts).join(" ")
 }
 
-pub(super) fn shapes(scenario: &Scenario, story: &[Entry]) -> BTreeSet<String> {
+pub(super) fn shapes(scenario: &DrillSpec, story: &[Entry]) -> BTreeSet<String> {
     let hosts = scenario.host_names();
     story.iter().filter(|entry| entry.is_printed()).map(|entry| shape(entry, &hosts)).collect()
 }
 
 /// The first line of each shape that is not `usual`, with how often it comes.
 pub(super) fn unusual(
-    scenario: &Scenario,
+    scenario: &DrillSpec,
     story: &[Entry],
     usual: &BTreeSet<String>,
     probes: &[String],

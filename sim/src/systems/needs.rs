@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::drill::{BOOTS, Driver, Firing, HAS_LEFT, IS_DOWN, Judged, Options, Outcome, Player};
 use crate::outcome::EntryKind;
-use crate::scenario::{Scenario, without_steps};
+use crate::scenario::{DrillSpec, without_steps};
 use crate::shrink::Wanted;
 use crate::stop::Stop;
 use crate::why::Needs;
@@ -15,12 +15,12 @@ use crate::why::Needs;
 pub(super) struct Restarts(Vec<BTreeSet<usize>>);
 
 impl Restarts {
-    pub(super) fn of(scenario: &Scenario, outcome: &Outcome) -> Self {
+    pub(super) fn of(scenario: &DrillSpec, outcome: &Outcome) -> Self {
         Self((0..scenario.steps.len()).map(|step| brings_back(scenario, outcome, step)).collect())
     }
 
     /// The drill without some steps and their restarts: without its `kill`, a restart would cut the power all the same.
-    pub(super) fn without(&self, scenario: &Scenario, gone: &BTreeSet<usize>) -> Scenario {
+    pub(super) fn without(&self, scenario: &DrillSpec, gone: &BTreeSet<usize>) -> DrillSpec {
         let is_orphaned =
             |step: usize| self.0.get(step).is_some_and(|down| !down.is_empty() && down.is_subset(gone));
         without_steps(scenario, |step| !gone.contains(&step) && !is_orphaned(step))
@@ -30,7 +30,7 @@ impl Restarts {
 /// Leaves out one step after the other, for as long as the drill fails in the same way.
 pub(super) fn needs<S: Driver>(
     system: &S,
-    scenario: &Scenario,
+    scenario: &DrillSpec,
     judged: &Judged,
     stop: &Stop,
 ) -> Option<Needs> {
@@ -56,7 +56,7 @@ pub(super) fn needs<S: Driver>(
 }
 
 /// The steps whose nodes this one starts again, if it does nothing else.
-fn brings_back(scenario: &Scenario, outcome: &Outcome, step: usize) -> BTreeSet<usize> {
+fn brings_back(scenario: &DrillSpec, outcome: &Outcome, step: usize) -> BTreeSet<usize> {
     let action = &scenario.steps[step].action;
     let Some(place) = outcome.firings.iter().position(|firing| firing.step.0 == step) else {
         return BTreeSet::new();

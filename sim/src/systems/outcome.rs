@@ -7,13 +7,13 @@ use crate::backend::{Head, Outcome, Settings};
 use crate::drill::{self, BOOTS, HAS_LEFT, IS_DOWN, Judged, words};
 use crate::outcome::{Applied, Entry, EntryKind, Numbers};
 use crate::results::Fact;
-use crate::scenario::Scenario;
+use crate::scenario::DrillSpec;
 use crate::terminal::setting;
 
 /// How many of a node's last lines a verdict quotes.
 const LAST_LINES: usize = 8;
 
-pub(crate) fn head(scenario: &Scenario) -> Head {
+pub(crate) fn head(scenario: &DrillSpec) -> Head {
     Head {
         name: scenario.name.clone(),
         about: scenario.about.clone(),
@@ -26,7 +26,7 @@ pub(crate) fn head(scenario: &Scenario) -> Head {
 }
 
 pub(crate) fn outcome(
-    scenario: &Scenario,
+    scenario: &DrillSpec,
     engine: &str,
     Judged { outcome: run, basis, identity, culprit, void, labels, history, .. }: Judged,
 ) -> Outcome {
@@ -73,7 +73,7 @@ pub(crate) fn outcome(
     }
 }
 
-fn header(scenario: &Scenario, seed: u64) -> Vec<Fact> {
+fn header(scenario: &DrillSpec, seed: u64) -> Vec<Fact> {
     vec![
         ("seed", seed.to_string()),
         ("nodes", setting::nodes(&head(scenario).hosts)),
@@ -83,7 +83,7 @@ fn header(scenario: &Scenario, seed: u64) -> Vec<Fact> {
 }
 
 /// What a node reported last, in its last boot.
-fn last_lines(scenario: &Scenario, run: &drill::Outcome, host: HostIx) -> Vec<String> {
+fn last_lines(scenario: &DrillSpec, run: &drill::Outcome, host: HostIx) -> Vec<String> {
     let is_own = |entry: &&Entry| {
         entry.kind == EntryKind::Event && entry.node.as_deref() == Some(scenario.name_of(host))
     };

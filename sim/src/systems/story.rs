@@ -20,7 +20,7 @@ use crate::inspect::Process;
 use crate::outcome::{Entry, EntryKind};
 use crate::page::{Believed, Explanation};
 use crate::say::{counted, seconds};
-use crate::scenario::{Action, Host, Scenario, Start, Target, VERBS};
+use crate::scenario::{Action, DrillSpec, Host, Start, Target, VERBS};
 use crate::shrink::Wanted;
 use crate::stop::Stop;
 use crate::terminal::{self, processes, timeline, wrap};
@@ -97,7 +97,7 @@ struct Takes {
     other_seeds_that_fail: usize,
 }
 
-pub(super) fn story<S: Driver>(system: S, scenario: Arc<Scenario>, judged: &Judged, play: &Play) -> Story {
+pub(super) fn story<S: Driver>(system: S, scenario: Arc<DrillSpec>, judged: &Judged, play: &Play) -> Story {
     let outcome = &judged.outcome;
     let at_us = outcome.violation.as_ref().map_or(outcome.end.as_micros(), |broken| broken.at_us);
     let (beliefs, (key, calls)) = (beliefs(&scenario, outcome, at_us), calls(&scenario, outcome));
@@ -191,7 +191,7 @@ fn tell_waits(waits: &[Process]) -> String {
 }
 
 /// An answer of `why`, with the end of the story for its page.
-pub(super) fn explanation(scenario: &Scenario, outcome: &Outcome, why: Why) -> Explanation {
+pub(super) fn explanation(scenario: &DrillSpec, outcome: &Outcome, why: Why) -> Explanation {
     let at_us = why.failed_us;
     let (story, (_, calls)) = (happened(outcome, at_us), calls(scenario, outcome));
     let last = |kind| story.iter().rev().filter(move |entry| entry.kind == kind).take(LINKS_MAX).cloned();
@@ -238,7 +238,7 @@ fn matters(entries: &[Entry], nodes: &[String], until_us: u64) -> Vec<Entry> {
 }
 
 /// The key on which answers contradict each other, and what clients asked and were told of it.
-fn calls(scenario: &Scenario, outcome: &Outcome) -> (u64, Vec<Asked>) {
+fn calls(scenario: &DrillSpec, outcome: &Outcome) -> (u64, Vec<Asked>) {
     let Err(found) = clients::check(&outcome.history, &|_| String::new()) else { return (0, Vec::new()) };
     let about = |operation: &&Operation| operation.call.key() == found.key && !operation.was_refused();
     let calls = outcome.history.iter().filter(about).take_while(|operation| operation.asked <= found.at);
@@ -280,7 +280,7 @@ fn tell_calls(key: u64, calls: &[Asked], text: &mut String) {
 }
 
 /// What each node held for true at that moment.
-fn beliefs<'a>(scenario: &'a Scenario, outcome: &'a Outcome, at_us: u64) -> Vec<Held<'a>> {
+fn beliefs<'a>(scenario: &'a DrillSpec, outcome: &'a Outcome, at_us: u64) -> Vec<Held<'a>> {
     let of_host = |(host, beliefs): (&'a Host, &'a Beliefs)| {
         beliefs.iter().filter_map(move |(subject, changes)| {
             let (since_us, belief) = changes.iter().rev().find(|(since_us, _)| *since_us <= at_us)?;
@@ -323,7 +323,7 @@ fn tell_beliefs(beliefs: &[Held<'_>], at_us: u64, text: &mut String) {
 }
 
 /// The drill with a step that does nothing at its moment, if the next one waits from then on.
-fn in_vain(scenario: &Scenario, ix: usize) -> Option<Scenario> {
+fn in_vain(scenario: &DrillSpec, ix: usize) -> Option<DrillSpec> {
     scenario.steps.get(ix + 1).filter(|next| !matches!(next.start, Start::At(_)))?;
     let nobody_is_paused = !scenario.steps.iter().any(|step| step.action.is("pause"));
     let resume = VERBS.iter().find(|verb| verb.name == "resume").filter(|_| nobody_is_paused)?;
@@ -336,13 +336,13 @@ fn in_vain(scenario: &Scenario, ix: usize) -> Option<Scenario> {
 /// Plays the drill without each of its steps, and with other seeds.
 fn what_it_takes<S: Driver>(
     system: &S,
-    scenario: &Scenario,
+    scenario: &DrillSpec,
     restarts: &Restarts,
     (wanted, seed): (&Wanted, u64),
     stop: &Stop,
 ) -> Takes {
     let mut player = Player::new(system);
-    let mut fails = |scenario: &Scenario, seed, stop: &Stop| {
+    let mut fails = |scenario: &DrillSpec, seed, stop: &Stop| {
         let options = Options { seed: Some(seed), ..Options::default() };
         // What cannot be played does not fail.
         player

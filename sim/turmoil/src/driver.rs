@@ -9,7 +9,7 @@ use firedrill::basis::Basis;
 use firedrill::drill::{Branch, Conductor, Driver, Judged, Options, Outcome, Script, Unplayed};
 use firedrill::file::{Problem, Problems, Report, Resolver};
 use firedrill::in_test::Engine;
-use firedrill::scenario::{CHECKED, NO_PANIC, Scenario, Start, Vocabulary};
+use firedrill::scenario::{CHECKED, Dialect, DrillSpec, NO_PANIC, Start, Trigger};
 use firedrill::stop::Stop;
 use firedrill_world::{DiskHealth, HostIx, Instant, LinkSpec, micros};
 use turmoil::{Builder, Sim};
@@ -89,15 +89,14 @@ impl Turmoil {
     }
 
     /// Finds the test's own faults in a run without any of ours.
-    fn own_links(&self, scenario: &Scenario) -> &BTreeSet<Pair> {
+    fn own_links(&self, scenario: &DrillSpec) -> &BTreeSet<Pair> {
         self.own_links.get_or_init(|| {
-            let calm = Scenario {
-                steps: Vec::new(),
-                expects: Vec::new(),
-                net: LinkSpec::DEFAULT,
-                ..scenario.clone()
-            };
-            let calm = Scenario { seed: 1, time_limit: calm.time_limit.max(Duration::from_secs(10)), ..calm };
+            let mut calm = scenario.clone().with_seed(1);
+            calm.steps.clear();
+            calm.expects.clear();
+            calm.net = LinkSpec::DEFAULT;
+            calm.time_limit = calm.time_limit.max(Duration::from_secs(10));
+
             let played = self.play(&calm, Options::default(), &BTreeSet::new(), &Stop::default());
             played.map(|(_, stopped)| stopped).unwrap_or_default()
         })
@@ -106,7 +105,7 @@ impl Turmoil {
     /// The verdict of a run, and the links that dropped or held a packet in it.
     fn play(
         &self,
-        scenario: &Scenario,
+        scenario: &DrillSpec,
         options: Options,
         own_links: &BTreeSet<Pair>,
         stop: &Stop,
@@ -141,9 +140,12 @@ impl Turmoil {
             };
             let record = Record::new(options, self.setup.compares_contents);
             let cluster = Cluster::new(scenario, options, (sim, &hosts), (network, record), stop);
-            let mut conductor =
-                Conductor::new(Script::of(scenario, DiskHealth::GOOD), &seed.fork("drill"), cluster)
-                    .branching(options.branch);
+            let mut conductor = Conductor::with_triggers(
+                Script::of(scenario, DiskHealth::GOOD),
+                &seed.fork("drill"),
+                cluster,
+            )
+            .branching(options.branch);
             let drill_end = conduct(&mut conductor, scenario);
             if conductor.levers.is_stopped {
                 return Err(Unplayed::Stopped(conductor.levers.now));
@@ -155,7 +157,7 @@ impl Turmoil {
 }
 
 /// Plays the drill until every client has ended, or something breaks. Returns when faults were over, if the run got there.
-fn conduct<'s>(conductor: &mut Conductor<'s, Cluster<'s>>, scenario: &Scenario) -> Option<Instant> {
+fn conduct<'s>(conductor: &mut Conductor<'s, Cluster<'s>, Trigger>, scenario: &DrillSpec) -> Option<Instant> {
     conductor.begin();
     conductor.levers.boot_all();
     conductor.run_to(Instant::ZERO.after(scenario.time_limit)).continue_value()?;
@@ -219,7 +221,7 @@ fn verdict(
     (judged, stopped_links)
 }
 
-fn problem(scenario: &Scenario, what: &str, help: &str) -> Report {
+fn problem(scenario: &DrillSpec, what: &str, help: &str) -> Report {
     let mut problems = Problems::default();
     problems.push(Problem::without_place(what.to_owned())).help(help);
     problems.finish::<()>(&scenario.files, None).expect_err("there is a problem")
@@ -228,25 +230,25 @@ fn problem(scenario: &Scenario, what: &str, help: &str) -> Report {
 impl Driver for Turmoil {
     const ENGINE: &'static str = "turmoil";
 
-    fn vocabulary() -> Vocabulary {
-        words::vocabulary()
+    fn dialect() -> Dialect {
+        words::vocabulary().into()
     }
 
-    fn read(&self, text: &str, path: &Path, resolver: &Resolver<'_>) -> Result<Scenario, Report> {
-        let scenario = Scenario::parse(text, path, resolver, &words::for_reading())?;
+    fn read(&self, text: &str, path: &Path, resolver: &Resolver<'_>) -> Result<DrillSpec, Report> {
+        let scenario = DrillSpec::parse(text, path, resolver, &words::for_reading().into())?;
         let mut problems = Problems::default();
         words::refuse(&scenario, &self.hosts, &mut problems);
         problems.finish(&scenario.files.clone(), Some(scenario))
     }
 
-    fn judge(&self, scenario: &Scenario, options: Options, stop: &Stop) -> Result<Judged, Unplayed> {
+    fn judge(&self, scenario: &DrillSpec, options: Options, stop: &Stop) -> Result<Judged, Unplayed> {
         let none = BTreeSet::new();
         let has_faults = !scenario.steps.is_empty() || scenario.net.loss_ppm > 0;
         let own_links = if has_faults { self.own_links(scenario) } else { &none };
         self.play(scenario, options, own_links, stop).map(|(judged, _)| judged)
     }
 
-    fn spared(&self, _: &Scenario) -> Vec<HostIx> {
+    fn spared(&self, _: &DrillSpec) -> Vec<HostIx> {
         Vec::new()
     }
 }

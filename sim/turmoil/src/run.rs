@@ -10,7 +10,7 @@ use firedrill::drill::{
     Agenda, Events, Hosts, Levers, Options, Place, Pulse, Run, Task, Token, Trace, Witnesses,
 };
 use firedrill::outcome::{EntryKind, Violation};
-use firedrill::scenario::{Action, Fact, InvariantRow, NO_PANIC, Pattern, Scenario, StepIx, Target};
+use firedrill::scenario::{Action, DrillSpec, Fact, InvariantRow, NO_PANIC, Pattern, StepIx, Target};
 use firedrill::stop::Stop;
 use firedrill_world::{Fault, FaultId, HostIx, HostState, Instant, Rng, Seed};
 use turmoil::Sim;
@@ -36,7 +36,7 @@ enum Life {
 
 /// The simulation of one run.
 pub(crate) struct Cluster<'s> {
-    pub(crate) scenario: &'s Scenario,
+    pub(crate) scenario: &'s DrillSpec,
     pub(crate) sim: Sim<'static>,
     /// In the order of the scenario.
     pub(crate) hosts: &'s [Host],
@@ -57,7 +57,7 @@ pub(crate) struct Cluster<'s> {
 
 impl<'s> Cluster<'s> {
     pub(crate) fn new(
-        scenario: &'s Scenario,
+        scenario: &'s DrillSpec,
         options: Options,
         (sim, hosts): (Sim<'static>, &'s [Host]),
         (network, record): (Network, Record),

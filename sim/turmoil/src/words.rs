@@ -3,7 +3,9 @@
 use std::sync::LazyLock;
 
 use firedrill::file::{Key, Problem, Problems, Span};
-use firedrill::scenario::{BOOTS, CHECKED, EXITS, EventRow, InvariantRow, Scenario, VERBS, Verb, Vocabulary};
+use firedrill::scenario::{
+    BOOTS, CHECKED, DrillSpec, EXITS, EventRow, InvariantRow, VERBS, Verb, Vocabulary,
+};
 
 use crate::hosts::Host;
 
@@ -83,7 +85,7 @@ pub(crate) fn for_reading() -> Vocabulary {
 }
 
 /// Reports what a scenario asks for and turmoil cannot do.
-pub(crate) fn refuse(scenario: &Scenario, hosts: &[Host], problems: &mut Problems) {
+pub(crate) fn refuse(scenario: &DrillSpec, hosts: &[Host], problems: &mut Problems) {
     let mut unexpressed = |word: &str, span: Option<Span>| {
         let what = format!("turmoil cannot express `{word}`");
         let problem = span

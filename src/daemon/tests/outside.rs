@@ -11,8 +11,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use firedrill::clients::Operation;
-use firedrill::drill::{Options, Outcome, run};
-use firedrill::scenario::Scenario;
+use firedrill::drill::{Options, Outcome, run_drill};
+use firedrill::scenario::DrillSpec;
 use firedrill::{Answer, Words};
 use firedrill_host::Programs;
 use serde_json::Value;
@@ -147,7 +147,7 @@ fn upgrade(file: &Table, restart: &mut toml::Value) -> Result<(), String> {
 }
 
 /// The same drill for the program, or why there is none. `oldest` is the binary of the hosts that do not fold.
-fn translated(file: &Table, oldest: &str) -> Result<Scenario, String> {
+fn translated(file: &Table, oldest: &str) -> Result<DrillSpec, String> {
     let restarts_with = |key: &str| {
         tables(file, "step").any(|step| step.get("restart").is_some_and(|restart| restart.get(key).is_some()))
     };
@@ -254,10 +254,10 @@ fn translated(file: &Table, oldest: &str) -> Result<Scenario, String> {
     read(&drill.to_string())
 }
 
-fn read(text: &str) -> Result<Scenario, String> {
+fn read(text: &str) -> Result<DrillSpec, String> {
     let none = |_: &Path| Err(std::io::ErrorKind::NotFound.into());
     let words = Words::<Programs>::of_system();
-    Scenario::parse(text, Path::new("drill.toml"), &none, words.vocabulary())
+    DrillSpec::parse(text, Path::new("drill.toml"), &none, words.dialect())
         .map_err(|report| report.problems().first().map_or_else(|| report.to_string(), ToString::to_string))
 }
 
@@ -410,7 +410,7 @@ fn the_binary_that_ships_passes_the_drills_of_the_cluster() {
             continue;
         }
 
-        let outcome = run(&Programs, &scenario, Options::TOLD).expect("it is configured");
+        let outcome = run_drill(&Programs, &scenario, Options::TOLD).expect("it is configured");
         let never_agrees = table(&table(&file, "oracles"), "off").contains_key("views_agree");
         let cuts = |step: &Table| CUTS.iter().any(|verb| step.contains_key(*verb));
         let is_cut = tables(&file, "step").any(cuts) || table(&file, "nodes").contains_key("seeds");

@@ -6,8 +6,8 @@ use std::path::Path;
 
 use firedrill::Answer;
 use firedrill::Words;
-use firedrill::drill::{Options, run};
-use firedrill::scenario::Scenario;
+use firedrill::drill::{Options, run_drill};
+use firedrill::scenario::DrillSpec;
 use firedrill_host::Programs;
 
 use crate::support::{Daemon, cluster_env, eventually, firedrilld, scratch};
@@ -52,9 +52,9 @@ fn rolled_out(steps: &[(&str, &str)]) -> (u64, u64, Vec<Option<u64>>) {
     }
     let none = |_: &Path| Err(std::io::ErrorKind::NotFound.into());
     let words = Words::<Programs>::of_system();
-    let scenario = Scenario::parse(&text, Path::new("secrets.toml"), &none, words.vocabulary());
+    let scenario = DrillSpec::parse(&text, Path::new("secrets.toml"), &none, words.dialect());
     let scenario = scenario.unwrap_or_else(|problems| panic!("{problems:?}"));
-    let outcome = run(&Programs, &scenario, Options::TOLD).expect("it is configured");
+    let outcome = run_drill(&Programs, &scenario, Options::TOLD).expect("it is configured");
     assert_eq!(outcome.violation, None);
     let acknowledged = |answer: &Option<_>| matches!(answer, Some((_, Answer::Written)));
     let acknowledged = outcome.history.iter().filter(|call| acknowledged(&call.answer)).count();

@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use firedrill::Words;
-use firedrill::drill::{Options, run};
-use firedrill::scenario::Scenario;
+use firedrill::drill::{Options, run_drill};
+use firedrill::scenario::DrillSpec;
 use firedrill_host::Programs;
 
 fn main() {
@@ -16,9 +16,9 @@ fn main() {
     let none = |_: &Path| Err(std::io::ErrorKind::NotFound.into());
     let words = Words::<Programs>::of_system();
     let scenario =
-        Scenario::parse(&drill, Path::new("drill.toml"), &none, words.vocabulary()).expect("a drill");
+        DrillSpec::parse(&drill, Path::new("drill.toml"), &none, words.dialect()).expect("a drill");
     for seed in 0..args[1] {
-        let outcome = run(&Programs, &scenario, Options { seed: Some(seed), ..Options::default() });
+        let outcome = run_drill(&Programs, &scenario, Options { seed: Some(seed), ..Options::default() });
         assert_eq!(outcome.expect("it is configured").failure(), None);
     }
 }

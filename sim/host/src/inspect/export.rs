@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 
 use firedrill::inspect::Held;
 use firedrill::say::exact_seconds;
-use firedrill::scenario::Scenario;
+use firedrill::scenario::DrillSpec;
 use firedrill_world::{Fault, HostIx, Instant};
 
 use super::recording::Recording;
@@ -37,7 +37,7 @@ pub(super) struct Export {
 }
 
 impl Export {
-    pub(super) fn new(directory: &Path, scenario: &Scenario, nodes: &[HostIx]) -> Result<Self, String> {
+    pub(super) fn new(directory: &Path, scenario: &DrillSpec, nodes: &[HostIx]) -> Result<Self, String> {
         if fs::read_dir(directory).is_ok_and(|mut entries| entries.next().is_some()) {
             return Err(format!(
                 "{} is not empty; name a new directory, so that nothing is overwritten",

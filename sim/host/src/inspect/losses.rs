@@ -3,7 +3,7 @@
 use firedrill::inspect::{Loss, Sync};
 use firedrill::outcome::{Entry, EntryKind};
 use firedrill::say::{counted, seconds};
-use firedrill::scenario::Scenario;
+use firedrill::scenario::DrillSpec;
 
 use super::recording::{self, Recording, Stamp, Synced};
 use crate::fs::{Lost, LostKind};
@@ -32,7 +32,7 @@ pub(super) fn syncs(recording: &Recording) -> Vec<Sync> {
     recording.syncs.iter().map(told).collect()
 }
 
-pub(super) fn losses(recording: &Recording, scenario: &Scenario) -> Vec<Loss> {
+pub(super) fn losses(recording: &Recording, scenario: &DrillSpec) -> Vec<Loss> {
     recording
         .losses
         .iter()

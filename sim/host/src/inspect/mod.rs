@@ -11,7 +11,7 @@ pub(crate) mod recording;
 mod stacks;
 
 use firedrill::inspect::{Aim, Evidence, Held, Inspector, Look};
-use firedrill::scenario::Scenario;
+use firedrill::scenario::DrillSpec;
 use firedrill_world::{Fault, HostIx, Instant, Observer, Sim};
 
 use self::export::Export;
@@ -26,7 +26,7 @@ pub(crate) struct Inspection {
 }
 
 impl Inspection {
-    pub(crate) fn new(scenario: &Scenario, look: &Look) -> Result<Self, String> {
+    pub(crate) fn new(scenario: &DrillSpec, look: &Look) -> Result<Self, String> {
         let export = if let Aim::Export(directory) = &look.aim {
             Some(Export::new(directory, scenario, &look.nodes)?)
         } else {

@@ -8,7 +8,7 @@ use firedrill::drill::{Driver, Judged, Options, Unplayed, Unseen};
 use firedrill::file::{Problem, Problems, Report, Resolver, Table, Written};
 use firedrill::in_test::Engine;
 use firedrill::inspect::{Evidence, Look};
-use firedrill::scenario::{Scenario, Vocabulary};
+use firedrill::scenario::{Dialect, DrillSpec};
 use firedrill::stop::Stop;
 use firedrill::{Apart, HostIx, Words};
 
@@ -27,7 +27,7 @@ pub(super) struct Functions {
 
 impl Functions {
     /// The same drill with the program of each host.
-    fn complete(&self, scenario: &Scenario) -> Scenario {
+    fn complete(&self, scenario: &DrillSpec) -> DrillSpec {
         let mut complete = scenario.clone();
         for name in scenario.hosts.iter().map(|host| &host.name) {
             let variables = self.environment.iter().map(|(variable, value)| (*variable, value));
@@ -48,20 +48,20 @@ impl Functions {
 }
 
 impl Driver for Functions {
-    fn vocabulary() -> Vocabulary {
-        Words::<Programs>::of_system().vocabulary().clone()
+    fn dialect() -> Dialect {
+        Words::<Programs>::of_system().dialect().clone()
     }
 
     fn isolation() -> Option<Apart> {
         Programs::isolation()
     }
 
-    fn read(&self, text: &str, path: &Path, resolver: &Resolver<'_>) -> Result<Scenario, Report> {
-        let scenario = Scenario::parse(text, path, resolver, &Self::vocabulary())?;
-        firedrill::drill::check::<Programs>(&self.complete(&scenario)).map(|()| scenario)
+    fn read(&self, text: &str, path: &Path, resolver: &Resolver<'_>) -> Result<DrillSpec, Report> {
+        let scenario = DrillSpec::parse(text, path, resolver, &Self::dialect())?;
+        firedrill::drill::check_drill::<Programs>(&self.complete(&scenario)).map(|()| scenario)
     }
 
-    fn judge(&self, scenario: &Scenario, options: Options, stop: &Stop) -> Result<Judged, Unplayed> {
+    fn judge(&self, scenario: &DrillSpec, options: Options, stop: &Stop) -> Result<Judged, Unplayed> {
         proof::reset();
         let mut judged = Programs.judge(&self.complete(scenario), options, stop)?;
         // A test brings its own clients.
@@ -83,7 +83,7 @@ impl Driver for Functions {
 
     fn inspect(
         &self,
-        scenario: &Scenario,
+        scenario: &DrillSpec,
         run: (u64, &Stop),
         look: &Look,
         streams: (&mut dyn Write, &mut dyn Write),
@@ -92,7 +92,7 @@ impl Driver for Functions {
         Programs.inspect(&self.complete(scenario), run, look, streams)
     }
 
-    fn spared(&self, _: &Scenario) -> Vec<HostIx> {
+    fn spared(&self, _: &DrillSpec) -> Vec<HostIx> {
         Vec::new()
     }
 }

@@ -7,7 +7,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use firedrill::scenario::stack::Section;
+use firedrill::HostIx;
+use firedrill::file::{Problems, Table, configured};
+use firedrill::scenario::stack::{RoleProbe, Section, Service, Stack};
 use serde::Deserialize;
 
 use crate::fs::Promises;
@@ -81,7 +83,8 @@ pub struct Config {
     pub(crate) setup: Option<String>,
     #[serde(default)]
     pub(crate) restart: Restart,
-    /// The testbed adds this for the hosts of a stack.
+    /// Its place in the stack, if the file has one.
+    #[serde(skip)]
     pub(crate) member: Option<Member>,
     #[serde(default)]
     pub(crate) headers: BTreeMap<String, String>,
@@ -119,6 +122,12 @@ pub struct Config {
 }
 
 impl Config {
+    pub(super) fn read(table: &Table, host: HostIx, stack: &Stack, problems: &mut Problems) -> Option<Self> {
+        let mut config: Self = configured(table, problems)?;
+        config.member = stack.service_of(host).map(|service| Member::new(service, stack, problems));
+        Some(config)
+    }
+
     /// How its HTTP probes begin in an access log.
     pub(crate) fn probes_in_a_log(&self) -> impl Iterator<Item = String> {
         let probes = self.ready.iter().chain(self.member.iter().flat_map(|member| member.roles.values()));
@@ -137,7 +146,7 @@ impl Config {
 }
 
 /// A host's place in its stack.
-#[derive(Debug, Clone, Deserialize)]
+#[derive(Debug, Clone)]
 pub(crate) struct Member {
     pub(crate) service: String,
     pub(crate) section: Section,
@@ -145,6 +154,25 @@ pub(crate) struct Member {
     /// The hosts of every service.
     pub(crate) services: BTreeMap<String, Vec<usize>>,
     pub(crate) roles: BTreeMap<String, Probe>,
+}
+
+impl Member {
+    fn new(service: &Service, stack: &Stack, problems: &mut Problems) -> Self {
+        let replicas =
+            |service: &Service| (service.name.clone(), service.hosts.iter().map(|host| host.0).collect());
+        let roles = stack
+            .roles
+            .iter()
+            .filter_map(|role| Some((role.name.clone(), Probe::of_role(&role.probe, problems)?)));
+
+        Self {
+            service: service.name.clone(),
+            section: service.section,
+            has_driver: stack.driver.is_some(),
+            services: stack.services.iter().map(replicas).collect(),
+            roles: roles.collect(),
+        }
+    }
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
@@ -163,6 +191,21 @@ pub(crate) enum Probe {
     Request(Exchange),
     Run(String),
     Port(u16),
+}
+
+impl Probe {
+    fn of_role(probe: &RoleProbe, problems: &mut Problems) -> Option<Self> {
+        match probe {
+            RoleProbe::Run(command) => Some(Self::Run(command.clone())),
+            RoleProbe::Request(text, span) => {
+                let parsed = Self::try_from(WrittenProbe::Request(text.clone()));
+                if let Err(why) = &parsed {
+                    problems.add(*span, format!("the configuration cannot be read: {why}"), "here");
+                }
+                parsed.ok()
+            }
+        }
+    }
 }
 
 #[derive(Deserialize)]

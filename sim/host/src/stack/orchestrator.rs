@@ -9,7 +9,7 @@ use firedrill::clients::{parse_reply, request_line};
 use firedrill::orchestrator::{Finding, Orchestrator, Phase};
 use firedrill::outcome::Violation;
 use firedrill::scenario::stack::{ASSERTION, Role, SETUP, Section, Stack};
-use firedrill::scenario::{Expect, Fact, InvariantRow, Scenario};
+use firedrill::scenario::{DrillSpec, Expect, Fact, InvariantRow};
 use firedrill::{Op, Reply};
 use firedrill_world::{Duration, HostIx, HostState, Instant, RequestId};
 
@@ -67,8 +67,8 @@ fn instruct(sim: &mut Sim, host: HostIx, instruction: Instruction) -> bool {
 }
 
 impl Orchestration {
-    pub(super) fn new(scenario: &Scenario) -> Self {
-        let stack = Stack::of(scenario).unwrap_or_default();
+    pub(super) fn new(scenario: &DrillSpec) -> Self {
+        let stack = scenario.stack.clone().unwrap_or_default();
         let is_on_ready =
             |expect: &Expect| matches!(&expect.fact, Fact::Claim(claim) if claim.subject == "ready");
         Self {

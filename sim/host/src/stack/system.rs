@@ -6,13 +6,14 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::{Arc, Mutex};
 
 use firedrill::drill::CallWatch;
+use firedrill::file::{Problems, Table};
 use firedrill::inspect::{Inspector, Look};
 use firedrill::orchestrator::Orchestrator;
-use firedrill::scenario::stack::{ASSERTION, CHECK, SETUP};
-use firedrill::scenario::{Action, Scenario};
+use firedrill::scenario::stack::{ASSERTION, CHECK, SETUP, Stack};
+use firedrill::scenario::{Action, Capabilities, DrillSpec};
 use firedrill::system::InACopy;
 use firedrill::{About, Answer, Apart, Belief, Boot, Clients, Invariants, Note, Role, Sort, System, Words};
-use firedrill_world::{FaultId, Instant};
+use firedrill_world::{FaultId, HostIx, Instant};
 
 use super::commands::{ADD_TO_PATH, NOT_FOUND};
 use super::config::{Config, Place, folder};
@@ -156,6 +157,14 @@ impl System for Programs {
         invariants.only_for(|config| config.ready.is_some()).needs_every_node();
     }
 
+    fn capabilities() -> Capabilities {
+        Capabilities::LINUX
+    }
+
+    fn configure(table: &Table, host: HostIx, stack: &Stack, problems: &mut Problems) -> Option<Config> {
+        Config::read(table, host, stack, problems)
+    }
+
     fn config_keys() -> &'static [(&'static str, &'static str)] {
         super::config::KEYS
     }
@@ -242,11 +251,11 @@ impl System for Programs {
         Some(in_a_copy)
     }
 
-    fn orchestrator(scenario: &Scenario) -> Option<Box<dyn Orchestrator<Host>>> {
+    fn orchestrator(scenario: &DrillSpec) -> Option<Box<dyn Orchestrator<Host>>> {
         Some(Box::new(Orchestration::new(scenario)))
     }
 
-    fn inspector(scenario: &Scenario, look: &Look) -> Result<Box<dyn Inspector<Host>>, String> {
+    fn inspector(scenario: &DrillSpec, look: &Look) -> Result<Box<dyn Inspector<Host>>, String> {
         Ok(Box::new(Inspection::new(scenario, look)?))
     }
 

@@ -2,15 +2,15 @@
 
 use firedrill::drill::{Driver, Options};
 use firedrill::outcome::Failure;
-use firedrill::scenario::{Scenario, Start, Step, Target};
-use firedrill::shrink::{ShrinkLimits, shrink};
+use firedrill::scenario::{DrillSpec, Start, Step, Target, Trigger};
+use firedrill::shrink::{ShrinkLimits, shrink_drill};
 use firedrill_host::Programs;
 
 use super::server;
 use crate::calls::has_python;
 use crate::parse;
 
-fn drawn(like: &Scenario, seeds: u64) -> Vec<Scenario> {
+fn drawn(like: &DrillSpec, seeds: u64) -> Vec<DrillSpec> {
     (0..seeds).map(Programs.random(Some(like))).collect()
 }
 
@@ -33,7 +33,7 @@ fn drills_strike_in_the_first_boot_in_service_and_in_recovery_and_each_is_a_file
 
 #[test]
 fn drills_keep_to_the_kinds_targets_and_intensity_of_their_file() {
-    let is_fault = |step: &&Step| !step.action.is("restart");
+    let is_fault = |step: &&Step<Trigger>| !step.action.is("restart");
     for aim in [true, false].into_iter().filter(|_| has_python()) {
         let tuning =
             format!("[fuzz]\nfaults = ['crash', 'pause']\ntargets = ['b']\nintensity = 2\naim = {aim}");
@@ -57,11 +57,11 @@ fn shrinking_keeps_the_full_disk_of_a_server_that_also_syncs_too_little() {
     let shrunk = |fault: &str, seed| {
         let steps =
             format!("[[step]]\nat = '1s'\n{fault}\nfor = '900ms'\n[[step]]\nat = '2s'\nrestart = 'a'");
-        let drill = Scenario { seed, ..server(1, "careless", &steps) };
+        let drill = server(1, "careless", &steps).with_seed(seed);
         let lost = Failure::Invariant("linearizable".to_owned());
         let limits = ShrinkLimits { runs_max: 12, ..ShrinkLimits::default() };
         let small =
-            shrink(&Programs, &drill, &lost, Options::default(), limits).expect("it is configured")?;
+            shrink_drill(&Programs, &drill, &lost, Options::default(), limits).expect("it is configured")?;
         Some(small.scenario.steps.iter().map(|step| step.action.verb.name).collect::<Vec<_>>())
     };
     if has_python() {

@@ -5,14 +5,14 @@ mod random_drills;
 mod steps;
 
 use firedrill::drill::Driver;
-use firedrill::scenario::Scenario;
+use firedrill::scenario::DrillSpec;
 use firedrill_host::Programs;
 
 use crate::calls::PYTHON;
 use crate::parse;
 
 /// A drill of `server.py`, with more behind `[config]`.
-pub(crate) fn server(nodes: usize, defect: &str, more: &str) -> Scenario {
+pub(crate) fn server(nodes: usize, defect: &str, more: &str) -> DrillSpec {
     // These have windows of a few milliseconds.
     let (limit, every) =
         if ["no_checksum", "shares_answer"].contains(&defect) { ("10s", "20ms") } else { ("4s", "40ms") };

@@ -1,27 +1,32 @@
 //! Random drills find the defect that matches each fault, and blame no correct server. `.ci/nightly faults` runs these.
 
-use firedrill::drill::{Driver, Options, run};
+use firedrill::drill::{Driver, Options, run_drill};
 use firedrill::fuzz;
 use firedrill::outcome::Failure;
-use firedrill::scenario::{Scenario, Step};
+use firedrill::scenario::{DrillSpec, Step, Trigger};
 use firedrill::seeds::Seeds;
 use firedrill_host::Programs;
 
 use crate::calls::has_python;
 use crate::{parse, server};
 
-fn fails(drill: &Scenario) -> bool {
-    let failure = run(&Programs, drill, Options::default()).expect("it is configured").failure();
+fn fails(drill: &DrillSpec) -> bool {
+    let failure = run_drill(&Programs, drill, Options::default()).expect("it is configured").failure();
     matches!(failure, Some(Failure::Invariant(name)) if name != "checked")
 }
 
 /// One of twenty random drills fails by its steps of this verb: they are enough, or it passes without them.
-fn assert_found(verb: &str, like: &Scenario) {
-    let is_found = |drill: Scenario| {
+fn assert_found(verb: &str, like: &DrillSpec) {
+    let is_found = |drill: DrillSpec| {
         // A restart of a node that runs is a power loss too.
-        let is_meant = |step: &Step| step.action.is(verb) || verb == "restart" && step.action.is("kill");
+        let is_meant =
+            |step: &Step<Trigger>| step.action.is(verb) || verb == "restart" && step.action.is("kill");
         let (meant, others): (Vec<_>, Vec<_>) = drill.steps.iter().cloned().partition(is_meant);
-        let fails_with = |steps| fails(&Scenario { steps, ..drill.clone() });
+        let fails_with = |steps| {
+            let mut part = drill.clone();
+            part.steps = steps;
+            fails(&part)
+        };
         !meant.is_empty() && fails(&drill) && (fails_with(meant) || !fails_with(others))
     };
     let mut drills = (0..20).map(Programs.random(Some(like)));
@@ -65,14 +70,14 @@ fn nightly_seed() -> Option<u64> {
 }
 
 /// Plays a few seeds, or at night so many of the day's own.
-fn assert_passes(like: &Scenario, at_night: u64) {
+fn assert_passes(like: &DrillSpec, at_night: u64) {
     let (from, count) = nightly_seed().map_or((0, 8), |first| (first, at_night));
     let played = fuzz::aimed_campaign(&Programs, Seeds { from, to: from + count }, like);
     assert_eq!((played.seeds, played.refused, played.found), (count, None, Vec::new()), "{}", like.name);
 }
 
 /// A drill beside this file, where its servers are installed.
-fn real(text: &str) -> Option<Scenario> {
+fn real(text: &str) -> Option<DrillSpec> {
     let config = format!("[config]\nfiles.'sql.py' = '''{}'''", include_str!("sql.py"));
     (server("FIREDRILL_TEST_REDIS").is_some() && has_python())
         .then(|| parse(&text.replace("[config]", &config)).unwrap_or_else(|problems| panic!("{problems}")))

@@ -8,7 +8,7 @@ use serde::Deserialize;
 
 use super::model::{Model, WORKLOADS};
 use crate::drill::{Driver as _, Judged, Options};
-use crate::scenario::Scenario;
+use crate::scenario::DrillSpec;
 use crate::stop::Stop;
 use crate::{
     Boot, Clients, Duration, Effects, Input, Instant, Machine, Now, Op, Reply, RequestId, System, Words,
@@ -126,7 +126,7 @@ fn drill(workload: Workload, defect: Defect, clients: &str, seed: u64) -> Judged
         step = [{{ at = "1s", pause = "a", for = "400ms" }}, {{ at = "5s", kill = "a" }}, {{ at = "5500ms", restart = "a" }}]"#
     );
     let (words, none) = (Words::<Store>::of_system(), |_: &Path| Err(std::io::ErrorKind::NotFound.into()));
-    let scenario = Scenario::parse(&text, Path::new("store.toml"), &none, words.vocabulary()).unwrap();
+    let scenario = DrillSpec::parse(&text, Path::new("store.toml"), &none, words.dialect()).unwrap();
     Store.judge(&scenario, Options::default(), &Stop::default()).unwrap()
 }
 

@@ -10,8 +10,8 @@ use crate::drill::shared_boot::shared_boot;
 use crate::outcome::Violation;
 use crate::scenario::stack::Section;
 use crate::scenario::{
-    ANSWERS_CLIENTS, CHECKED, CONVERGES, Claim, ClientLoad, Fact, LINEARIZABLE, NO_PANIC, STAYS_UP, Scenario,
-    TIME_GOES_ON,
+    ANSWERS_CLIENTS, CHECKED, CONVERGES, Claim, ClientLoad, DrillSpec, Fact, LINEARIZABLE, NO_PANIC,
+    STAYS_UP, TIME_GOES_ON,
 };
 use crate::system::{Note, Role, System, When};
 
@@ -19,7 +19,7 @@ use crate::system::{Note, Role, System, When};
 pub(super) const READ_BACK: &str = "read_back";
 
 /// The claims of a scenario's expectations, before any node has run.
-pub(super) fn claims(scenario: &Scenario) -> Vec<(Claim, &'static str)> {
+pub(super) fn claims(scenario: &DrillSpec) -> Vec<(Claim, &'static str)> {
     let claim = |fact: &Fact| if let Fact::Claim(claim) = fact { Some((claim.clone(), "")) } else { None };
     scenario.expects.iter().filter_map(|expect| claim(&expect.fact)).collect()
 }

@@ -12,7 +12,7 @@ use crate::drill::levers::Levers;
 use crate::drill::traffic::Traffic;
 use crate::outcome::{EntryKind, Violation};
 use crate::say::time;
-use crate::scenario::{ANSWERS_CLIENTS, CONVERGES, Step};
+use crate::scenario::{ANSWERS_CLIENTS, CONVERGES, Step, Trigger};
 use crate::system::System;
 
 /// Why the final reads are not over although nodes serve them. A correct system may need longer than the drill gives it.
@@ -257,7 +257,7 @@ impl<S: System> Simulated<'_, S> {
     }
 
     fn has_right_clocks(&self) -> bool {
-        let sets_a_clock = |step: &Step| {
+        let sets_a_clock = |step: &Step<Trigger>| {
             step.action.verb.name.starts_with("clock_") || step.action.args.offset_us("wall").is_some()
         };
         self.scenario.hosts.iter().all(|host| host.wall_offset_us == 0)

@@ -1,5 +1,6 @@
 //! The outcome of a run that is over, with what its verdict rests on.
 
+use crate::scenario::Trigger;
 use firedrill_world::{Instant, micros};
 
 use super::Simulated;
@@ -11,7 +12,7 @@ use crate::system::System;
 
 /// What came of a run.
 pub(in crate::drill) fn judged<S: System>(
-    conductor: Conductor<'_, Simulated<'_, S>>,
+    conductor: Conductor<'_, Simulated<'_, S>, Trigger>,
     phases: &Phases,
 ) -> Judged {
     let scenario = conductor.levers.scenario;

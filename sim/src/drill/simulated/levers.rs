@@ -48,7 +48,7 @@ impl<S: System> Levers for Simulated<'_, S> {
     fn arm(&mut self, step: StepIx) {
         let waits = &self.scenario.steps[step.0];
         let Some(breakpoint) = Breakpoint::of_step(waits) else { return self.events.armed.push(step) };
-        self.calls.arm(step, breakpoint, waits.each_time);
+        self.calls.arm(step, breakpoint.clone(), waits.each_time);
         self.calls.advance(self.now());
     }
 

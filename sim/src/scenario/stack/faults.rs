@@ -39,6 +39,11 @@ impl Faults {
         Self(names.into_iter().map(|(name, _)| name.to_owned()).collect())
     }
 
+    /// The kinds and verbs as they were written.
+    pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
+        self.0.iter().map(String::as_str)
+    }
+
     /// Whether a verb is of one of the kinds.
     pub(crate) fn is_fault(verb: &str) -> bool {
         !Self::default().has(verb)

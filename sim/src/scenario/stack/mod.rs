@@ -1,8 +1,5 @@
 //! Stacks: services, clients, a driver and checks, in place of `[nodes]`.
 //!
-//! [`Scenario`] is released and cannot grow. So these sections stay in its `config` as they were written, under `SECTIONS`, and
-//! [`Stack::of`] reads them again.
-//!
 //! Absent: what a node runs. Those keys are the configuration of the system that plays programs.
 
 mod faults;
@@ -16,15 +13,12 @@ use firedrill_world::HostIx;
 
 pub use self::faults::Faults;
 pub(crate) use self::keys::{TOP_OF_PROGRAMS, WORKLOADS};
-pub(super) use self::read::{read, sections};
+pub(crate) use self::read::{read, sections};
 pub(super) use self::write::{source, write_sections};
-use super::model::Scenario;
 use super::words::InvariantRow;
 use crate::clients::Workload;
-use crate::file::{Entry, Node, Problems, Span, Table, Value};
+use crate::file::{Entry, Node, Span, Table, Value};
 
-/// The key of `config` that holds the sections.
-pub(crate) const SECTIONS: &str = "[stack]";
 /// Begins a target that means one replica of a service: `any web`.
 pub(crate) const ANY_OF: &str = "any ";
 
@@ -53,11 +47,12 @@ pub struct Stack {
     pub checks: Vec<Check>,
     /// `[[command]]`
     pub(crate) commands: Vec<Offered>,
+    /// The sections as they were written, to write them again.
+    pub(crate) sections: Table,
 }
 
 /// Which section describes a [`Service`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Deserialize)]
-#[serde(rename_all = "lowercase")]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[expect(missing_docs, reason = "the names of the sections")]
 pub enum Section {
     Service,
@@ -107,8 +102,17 @@ pub struct Role {
     /// What the answer or the output has in it.
     pub contains: String,
     faults: Option<Faults>,
-    /// A request, or a command under `run`.
-    probe: Node,
+    /// How a host is asked whether it has the role.
+    pub probe: RoleProbe,
+}
+
+/// How a host is asked for a [`Role`].
+#[derive(Debug, Clone)]
+pub enum RoleProbe {
+    /// A shell command.
+    Run(String),
+    /// A request, which the back end parses, and its position for error messages.
+    Request(String, Span),
 }
 
 impl Role {
@@ -142,22 +146,7 @@ pub(crate) struct Offered {
     pub(crate) on: super::Target,
 }
 
-impl Scenario {
-    #[doc(hidden)]
-    pub fn is_stack(&self) -> bool {
-        self.config.get(SECTIONS).is_some()
-    }
-}
-
 impl Stack {
-    /// The stack of a scenario, if it has one.
-    pub fn of(scenario: &Scenario) -> Option<Self> {
-        let Value::Table(sections) = &scenario.config.get(SECTIONS)?.node.value else { return None };
-        let mut stack = read(sections, &mut Problems::default());
-        stack.read_faults_of_hosts(&scenario.config_for, &mut Problems::default());
-        Some(stack)
-    }
-
     /// The service, client or driver that a host belongs to.
     pub fn service_of(&self, host: HostIx) -> Option<&Service> {
         self.services.iter().find(|service| service.hosts.contains(&host))
@@ -194,7 +183,6 @@ impl Stack {
 
     /// Lays the keys of a host's service over `[config]`.
     pub(crate) fn configure(&self, host: HostIx, config: &mut Table) {
-        config.entries.retain(|entry| entry.key != SECTIONS);
         let Some(service) = self.service_of(host) else { return };
         let span = service.table.span;
         if service.section == Section::Client {
@@ -208,10 +196,12 @@ impl Stack {
         config.merge(own);
     }
 
-    /// A host's configuration as the system reads it: with its place in the stack under `member`.
+    /// A host's configuration as the system reads it.
     pub(crate) fn complete(&self, host: HostIx, mut config: Table) -> Table {
-        let Some(service) = self.service_of(host) else { return config };
-        let span = config.span;
+        if self.service_of(host).is_none() {
+            return config;
+        }
+
         config.entries.retain(|entry| entry.key != keys::FAULTS.name);
         for entry in config.entries.iter_mut().filter(|entry| entry.key == "program") {
             // The node looks for it, as for any command: `setup` may make it, and `path` may lead to it.
@@ -219,26 +209,11 @@ impl Stack {
                 line.insert_str(0, "/usr/bin/env ");
             }
         }
-        let replicas = |service: &Service| {
-            let number = |host: &HostIx| Node { span, value: Value::Int(host.0.try_into().ok()) };
-            Value::List(service.hosts.iter().map(number).collect())
-        };
-        let services = table(span, self.services.iter().map(|service| (&*service.name, replicas(service))));
-        let probe = |role: &Role| Entry { key: role.name.clone(), key_span: span, node: role.probe.clone() };
-        let roles = Table { span, entries: self.roles.iter().map(probe).collect() };
-        let member = [
-            ("service", Value::Text(service.name.clone())),
-            ("section", Value::Text(keys::name(service.section).to_owned())),
-            ("has_driver", Value::Bool(self.driver.is_some())),
-            ("services", Value::Table(services)),
-            ("roles", Value::Table(roles)),
-        ];
-        config.merge(table(span, [("member", Value::Table(table(span, member)))]));
         config
     }
 }
 
-pub(super) fn table<'k>(span: Span, entries: impl IntoIterator<Item = (&'k str, Value)>) -> Table {
+pub(crate) fn table<'k>(span: Span, entries: impl IntoIterator<Item = (&'k str, Value)>) -> Table {
     let entry = |(key, value): (&str, Value)| Entry {
         key: key.to_owned(),
         key_span: span,

@@ -6,24 +6,22 @@ use std::time::Duration;
 use firedrill_world::HostIx;
 
 use super::keys::{self, CHECK, COMMAND, FAULTS, ROLE, STACK_TOP};
-use super::{ANY_OF, Check, Driver, Faults, Offered, Role, Section, Service, Stack, table};
-use crate::file::{
-    Entry, Fields, Kind, Node, Problems, Span, Table, Value, entry_table, id, suggestion, texts,
-};
+use super::{ANY_OF, Check, Driver, Faults, Offered, Role, RoleProbe, Section, Service, Stack};
+use crate::file::{Entry, Fields, Kind, Problems, Span, Table, entry_table, id, suggestion, texts};
 use crate::scenario::{HOSTS_MAX, SYMBOLS, Target};
 
 const START_WITHIN: Duration = Duration::from_secs(120);
 const CHECK_EVERY: Duration = Duration::from_secs(1);
 
 /// The sections of a stack in a file, if it has any.
-pub(in crate::scenario) fn sections(file: &Table) -> Option<Table> {
+pub(crate) fn sections(file: &Table) -> Option<Table> {
     let entries: Vec<Entry> = STACK_TOP.iter().filter_map(|key| file.get(key.name).cloned()).collect();
     Some(Table { span: entries.first()?.key_span, entries })
 }
 
-pub(in crate::scenario) fn read(sections: &Table, problems: &mut Problems) -> Stack {
+pub(crate) fn read(sections: &Table, problems: &mut Problems) -> Stack {
     let top = Fields::open(sections, STACK_TOP, "a stack", sections.span, problems);
-    let mut stack = Stack::default();
+    let mut stack = Stack { sections: sections.clone(), ..Stack::default() };
     let services = named(&top, "service", problems);
     if services.is_empty() {
         problems
@@ -187,7 +185,7 @@ impl Stack {
     }
 
     /// `faults` in `[config_for.HOST]`.
-    pub(in crate::scenario) fn read_faults_of_hosts(
+    pub(crate) fn read_faults_of_hosts(
         &mut self,
         config_for: &BTreeMap<String, Table>,
         problems: &mut Problems,
@@ -235,17 +233,14 @@ impl Stack {
     fn add_role(&mut self, (entry, keys): (&Entry, &Table), problems: &mut Problems) -> Option<()> {
         let fields = Fields::open(keys, ROLE, "a role", entry.key_span, problems);
         self.check_name(&entry.key, entry.key_span, problems);
-        let Entry { key, node, .. } = either(&fields, ["run", "request"], entry.key_span, problems)?.clone();
-        let Node { span, value } = node;
+        let Entry { key, node, .. } = either(&fields, ["run", "request"], entry.key_span, problems)?;
+        let text = fields.text(key, problems)?.to_owned();
         self.roles.push(Role {
             name: entry.key.clone(),
             hosts: self.servers(&fields, entry.key_span, problems),
             contains: fields.text("contains", problems).unwrap_or_default().to_owned(),
             faults: fields.entry(FAULTS.name).map(|faults| Faults::read(faults, problems)),
-            probe: Node {
-                span,
-                value: if key == "run" { Value::Table(table(span, [("run", value)])) } else { value },
-            },
+            probe: if key == "run" { RoleProbe::Run(text) } else { RoleProbe::Request(text, node.span) },
         });
         Some(())
     }

@@ -1,0 +1,52 @@
+//! The part of the scenario language that one back end understands.
+
+use std::ops::{Deref, DerefMut};
+
+use super::words::Vocabulary;
+
+/// The words of a back end, and the capabilities that it declares. [`Words::dialect`](crate::Words::dialect) returns that of a
+/// system.
+#[derive(Debug, Clone, Default)]
+#[non_exhaustive]
+pub struct Dialect {
+    /// Its verbs, events, facts and invariants.
+    pub vocabulary: Vocabulary,
+    #[doc(hidden)]
+    pub capabilities: Capabilities,
+}
+
+/// What a back end can do beyond firing steps at nodes.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Capabilities {
+    /// Its nodes are machines that run programs. Files can have services, checks and commands.
+    pub programs: bool,
+    /// Its nodes report their system calls. Steps can wait for one, and campaigns aim their faults at them.
+    pub breakpoints: bool,
+}
+
+impl Capabilities {
+    /// Those of the simulated Linux.
+    pub const LINUX: Self = Self { programs: true, breakpoints: true };
+}
+
+impl From<Vocabulary> for Dialect {
+    /// A dialect of these words, without services or breakpoints.
+    fn from(vocabulary: Vocabulary) -> Self {
+        Self { vocabulary, capabilities: Capabilities::default() }
+    }
+}
+
+impl Deref for Dialect {
+    type Target = Vocabulary;
+
+    fn deref(&self) -> &Vocabulary {
+        &self.vocabulary
+    }
+}
+
+impl DerefMut for Dialect {
+    fn deref_mut(&mut self) -> &mut Vocabulary {
+        &mut self.vocabulary
+    }
+}

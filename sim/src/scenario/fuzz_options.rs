@@ -1,0 +1,103 @@
+//! The keys of `[fuzz]` that say which drills a campaign draws, and which failures it passes over.
+
+use firedrill_world::HostIx;
+
+use super::demands::{FINDS, SEEDS, check_invariant};
+use super::stack::Faults;
+use super::values::Names;
+use crate::file::{Fields, Key, Kind, Page, Problems, Written, key, texts};
+use crate::identity;
+
+pub(super) const TUNED_FUZZ: Key =
+    key("fuzz", Kind::table(KEYS), "Random drills like this one, which `fuzz FILE` plays.");
+
+const KEYS: &[Key] = &[
+    Key { required: false, doc: "How many random drills to play; 1,000 when absent.", ..SEEDS },
+    FINDS,
+    key(
+        "faults",
+        Kind::TEXTS,
+        "The faults to draw: \"network\", \"power\", \"process\", \"disk\", \"clock\" or single verbs. [\"-clock\"] means all but that.",
+    ),
+    key("targets", Kind::HOSTS, "The hosts or services that faults strike; all when absent."),
+    key(
+        "intensity",
+        Kind::count(1, 50),
+        "The most faults of a drill, not counting the restarts that end them.",
+    ),
+    key(
+        "aim",
+        Kind::BOOL,
+        "`false` leaves out the faults that strike programs at their system calls and at rare lines of their logs.",
+    ),
+    key(
+        "known",
+        Kind::TEXTS,
+        "Failures to count and pass over, each named as in `fails`. A campaign fails only for others.",
+    ),
+];
+
+/// What `[fuzz]` says of the drills of a campaign.
+#[derive(Debug, Clone, Default)]
+pub struct FuzzOptions {
+    faults: Option<Faults>,
+    pub(crate) targets: Option<Vec<HostIx>>,
+    pub(crate) intensity: Option<u64>,
+    pub(crate) is_unaimed: bool,
+    pub(crate) known: Vec<String>,
+}
+
+impl FuzzOptions {
+    /// Whether the file has chosen its faults or their targets.
+    pub(crate) const fn is_confined(&self) -> bool {
+        self.faults.is_some() || self.targets.is_some()
+    }
+
+    /// Reads them from the keys of `[fuzz]`.
+    pub(super) fn read(
+        fields: &Fields<'_>,
+        names: &dyn Names,
+        invariants: &[&str],
+        problems: &mut Problems,
+    ) -> Self {
+        let known = fields.entry("known").and_then(|entry| texts(entry, Kind::TEXTS, false, problems));
+        for (failure, span) in known.iter().flatten() {
+            check_invariant(identity::parts(failure).0, *span, invariants, problems);
+        }
+
+        Self {
+            faults: fields.entry("faults").map(|entry| Faults::read(entry, problems)),
+            targets: fields.entry("targets").and_then(|entry| names.named(entry, problems)),
+            intensity: fields.count("intensity", problems),
+            is_unaimed: fields.bool("aim", problems) == Some(false),
+            known: known.into_iter().flatten().map(|(failure, _)| failure.to_owned()).collect(),
+        }
+    }
+
+    /// Writes the keys that differ from their defaults.
+    pub(super) fn write<'n>(&self, name_of: impl Fn(HostIx) -> &'n str, page: &mut Page) {
+        if let Some(faults) = &self.faults {
+            page.entry("faults", &Written::texts(faults.names()));
+        }
+        if let Some(targets) = &self.targets {
+            page.entry("targets", &Written::texts(targets.iter().copied().map(name_of)));
+        }
+        if let Some(intensity) = self.intensity {
+            page.entry("intensity", &Written::number(intensity));
+        }
+        if self.is_unaimed {
+            page.entry("aim", &Written::Atom("false".to_owned()));
+        }
+        if !self.known.is_empty() {
+            page.entry("known", &Written::texts(self.known.iter().map(String::as_str)));
+        }
+    }
+
+    pub(crate) fn draws(&self, verb: &str) -> bool {
+        self.faults.as_ref().is_none_or(|faults| faults.has(verb))
+    }
+
+    pub(crate) fn admits(&self, verb: &str, host: HostIx) -> bool {
+        self.draws(verb) && self.targets.as_ref().is_none_or(|targets| targets.contains(&host))
+    }
+}

@@ -1,0 +1,94 @@
+//! The model of a scenario. The reader builds it once, and generators, back ends and the shrinker work on it.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use firedrill_world::{HostIx, LinkSpec};
+
+use super::breakpoint::Trigger;
+use super::clients::ClientLoad;
+use super::fuzz_options::FuzzOptions;
+use super::model::{Campaign, Expect, Host, Step};
+use super::stack::Stack;
+use crate::file::{SourceFile, Table};
+
+/// Everything that a scenario file specifies, parsed and checked.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct DrillSpec {
+    /// Short name, unique in a folder.
+    pub name: String,
+    /// The story in a sentence or two.
+    pub about: String,
+    /// The seed to use unless the command names one.
+    pub seed: u64,
+    /// When faults are over and the cluster has to recover.
+    pub time_limit: Duration,
+    /// The hosts, in the order of the file.
+    pub hosts: Vec<Host>,
+    /// The services, clients, roles and checks, if the file has any.
+    #[doc(hidden)]
+    pub stack: Option<Stack>,
+    /// The network when no fault acts on it.
+    pub net: LinkSpec,
+    /// Who asks the cluster, where the system says how.
+    pub clients: ClientLoad,
+    /// `[config]`: what every node is configured with.
+    pub config: Table,
+    /// `[config_for.X]`: what single hosts have instead.
+    pub config_for: BTreeMap<String, Table>,
+    /// The drill, in the order of the file.
+    pub steps: Vec<Step<Trigger>>,
+    /// What must hold.
+    pub expects: Vec<Expect>,
+    /// Invariants turned off, each with the reason.
+    pub off: BTreeMap<String, String>,
+    /// How long the cluster may take to recover; as long as the system says when `None`.
+    pub settle_within: Option<Duration>,
+    /// The invariant that a defect breaks which is known and not fixed yet.
+    pub fails: Option<String>,
+    /// Random drills like this one that belong to its test.
+    pub campaign: Option<Campaign>,
+    /// Which faults those drills draw, and which failures they pass over.
+    #[doc(hidden)]
+    pub fuzz: FuzzOptions,
+    /// What was read.
+    pub files: Vec<SourceFile>,
+}
+
+impl DrillSpec {
+    /// The same drill with another seed.
+    #[must_use]
+    pub fn with_seed(self, seed: u64) -> Self {
+        Self { seed, ..self }
+    }
+
+    #[doc(hidden)]
+    pub const fn is_stack(&self) -> bool {
+        self.stack.is_some()
+    }
+
+    /// No step fires at a breakpoint from this moment on. Random drills restart whoever is down a millisecond before their end, and
+    /// a fault at the first call of that boot would leave it down.
+    pub(crate) const fn end_of_breakpoints(&self) -> Duration {
+        self.time_limit.saturating_sub(Duration::from_millis(1))
+    }
+
+    /// The name of a host.
+    pub fn name_of(&self, host: HostIx) -> &str {
+        self.hosts.get(host.0).map_or("?", |host| host.name.as_str())
+    }
+
+    /// The names of all hosts.
+    pub(crate) fn host_names(&self) -> Vec<&str> {
+        self.hosts.iter().map(|host| host.name.as_str()).collect()
+    }
+
+    /// The names of hosts, for people.
+    pub fn names_of(&self, hosts: &[HostIx]) -> String {
+        if hosts.is_empty() {
+            return "nobody".to_owned();
+        }
+        hosts.iter().map(|host| self.name_of(*host)).collect::<Vec<_>>().join(", ")
+    }
+}
