@@ -218,7 +218,7 @@ mod tests {
             facts: vec![FactRow { name: "term", doc: "The term.", sort: Sort::Number }],
             ..Vocabulary::default()
         };
-        let schema = schema_of(&words.into());
+        let schema = schema_of(&words.clone().into());
         let step = &schema["properties"]["step"]["items"]["properties"];
         for verb in &words.verbs {
             assert!(step[verb.name]["description"].is_string(), "{}", verb.name);

@@ -90,7 +90,7 @@ fn why(name: &str, drill: &str, jobs: usize) -> Value {
         let options = format!("--seed {seed} --moments 8 --jobs {jobs} --format json");
         let line = ["why", file.to_str()?].into_iter().chain(options.split(' ')).map(str::to_owned);
         let (mut out, mut err) = (Vec::new(), Vec::new());
-        let exit = firedrill::command::run_drill(&Numbers, Path::new("."), line, &mut out, &mut err);
+        let exit = firedrill::command::run(&Numbers, Path::new("."), line, &mut out, &mut err);
         let mut said: Value =
             serde_json::from_slice(&out).unwrap_or_else(|_| panic!("{}", String::from_utf8_lossy(&err)));
         assert_eq!(exit, if said["why"].is_null() { Exit::NothingRan } else { Exit::Violated });

@@ -61,7 +61,7 @@ fn the_command_says_that_it_cannot_run_the_drill_and_keeps_no_finding() {
     for args in [vec!["run", &file], vec!["fuzz", &file, "--seeds", "0..20", "--keep", &findings]] {
         let (mut out, mut err) = (Vec::new(), Vec::new());
         let args = args.into_iter().map(str::to_owned);
-        let exit = command::run_drill(&Programs, &folder, args, &mut out, &mut err);
+        let exit = command::run(&Programs, &folder, args, &mut out, &mut err);
         let err = String::from_utf8_lossy(&err);
         assert!(exit == Exit::Invalid && err.contains("calls unshare"), "{exit:?}: {err}");
     }

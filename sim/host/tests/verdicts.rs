@@ -67,7 +67,7 @@ fn call(verb: &str, drill: &Path, flags: &str) -> (u8, String, String) {
     let arguments =
         [verb, drill.to_str().unwrap()].into_iter().chain(flags.split_whitespace()).map(str::to_owned);
     let (mut out, mut err) = (Vec::new(), Vec::new());
-    let exit = firedrill::command::run_drill(&Programs, Path::new("."), arguments, &mut out, &mut err);
+    let exit = firedrill::command::run(&Programs, Path::new("."), arguments, &mut out, &mut err);
     (exit.code(), String::from_utf8(out).unwrap(), String::from_utf8(err).unwrap())
 }
 

@@ -27,7 +27,7 @@ fn lost_writes_are_traced_to_the_restart_and_the_page_has_what_clients_were_told
     fs::write(&file, DRILL.replace("SERVER", &example("mini-redis").to_string_lossy())).unwrap();
     let args = ["why", &file, "--moments=2", "--futures=20", "--report", &page].map(str::to_owned);
     let (mut out, mut err) = (Vec::new(), Vec::new());
-    let exit = command::run_drill(&Programs, folder, args, &mut out, &mut err);
+    let exit = command::run(&Programs, folder, args, &mut out, &mut err);
     assert_eq!(exit, Exit::Violated, "{}", String::from_utf8_lossy(&err));
 
     // Where lines break depends on the terminal.
