@@ -1,9 +1,12 @@
 //! Credits go on after a node is renamed or a currency is exhausted, or the node says why not, and its advice works.
 
 use firedrill_core::issuance::decimal::Decimal;
+use firedrill_core::netting::movement::MINOR_MAX;
+use serde_json::json;
 
-use super::{Node, block_on, fund, has_fault, serves, sql, stores};
+use super::{Node, balance, block_on, fund, has_fault, serves, sql, stores};
 use crate::failover::patiently;
+use crate::ledger::pay;
 use crate::support::{Daemon, eventually, postgres};
 
 /// Credits lag behind the tip by this many windows.
@@ -114,4 +117,52 @@ fn a_new_currency_takes_over_from_an_exhausted_one_and_no_window_is_credited_twi
         let credited = u128::from(treasury(&daemon, "ZEQ")) + u128::from(cents) * cent;
         assert!(credited <= supply && supply - credited < 2 * cent, "{credited} of {supply}");
     }
+}
+
+/// Starts a node whose treasury cannot hold another cent, and waits until it says so.
+fn with_full_treasury(test: &str) -> (Node, Daemon) {
+    let issuing = Node::issuing(test, None).with("ISSUANCE__SILENCE_Z", &SILENCE.to_string());
+    let daemon = issuing.start();
+    fund(&daemon, "wallet:treasury", 7);
+    patiently("rows", || (rows(&daemon) > SILENCE).then_some(()));
+    daemon.stop();
+
+    // Filling it through the API would take over 9,000 transfers.
+    let full = i64::MAX;
+    sql(&issuing.url, &format!("UPDATE postings SET legs = replace(legs, '7', '{full}')"));
+    sql(
+        &issuing.url,
+        &format!("UPDATE lines SET minor = sign(minor) * {full}, balance = sign(minor) * {full}"),
+    );
+    sql(&issuing.url, &format!("UPDATE accounts SET minor = sign(minor) * {full}"));
+    assert_eq!(issuing.run(&["--seal"]).0, 0);
+
+    let node = crediting(issuing).with("NETTING__CREDIT__CURRENCY", "EUR");
+    let daemon = node.start();
+    has_fault(&daemon, "credit_account_full");
+    (node, daemon)
+}
+
+#[test]
+#[ignore = "slow"]
+fn credits_to_a_full_account_go_on_without_a_restart_once_money_is_transferred_out() {
+    let (_, daemon) = with_full_treasury("credits-full-transfer");
+
+    let transfer = json!(pay("out", "wallet:treasury", "wallet:vault", MINOR_MAX));
+    assert_eq!(daemon.post_json("/netting/transfers", &transfer).status, 200);
+
+    serves(&daemon);
+    assert!(treasury(&daemon, "EUR") > (i64::MAX - MINOR_MAX).cast_unsigned());
+}
+
+#[test]
+#[ignore = "slow"]
+fn credits_to_a_full_account_go_on_in_another_account() {
+    let (node, daemon) = with_full_treasury("credits-full-other");
+    daemon.stop();
+
+    let daemon = node.with("NETTING__CREDIT__ACCOUNT", "wallet:second").start();
+    eventually("a credit", || balance(&daemon, "wallet:second").as_i64().filter(|minor| *minor > 0));
+    serves(&daemon);
+    assert_eq!(balance(&daemon, "wallet:treasury"), i64::MAX);
 }
