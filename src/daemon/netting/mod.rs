@@ -47,7 +47,7 @@ use self::meter::Operation;
 pub(crate) use self::meter::{Meter, Metered, Watch};
 use self::read::Asked;
 pub(crate) use self::read::{BODY_BYTES_MAX, BODY_HINT};
-use self::refusal::Refusal;
+use self::refusal::{Attempt, Refusal};
 pub(crate) use self::retention::retain;
 use crate::admin::{Admin, Json};
 use crate::routes::Routes;
@@ -108,21 +108,26 @@ fn on(admin: &Admin) -> Result<&Netting, Refusal> {
 /// Reads from the store, past the node: nobody's turn depends on it.
 async fn read_ledger(admin: &Admin, operation: Operation, request: Request) -> Result<Answered, Refusal> {
     let netting = on(admin)?;
+    let attempt = Attempt::begin(admin);
     let answer = match tokio::time::timeout(ANSWER_PATIENCE, netting.ledger.handle(request)).await {
         Ok(Ok(Answered::Altered(account))) => Err(Refusal::of(&NettingError::Altered(account))),
         Ok(Ok(answer)) => Ok(answer),
-        Ok(Err(_)) | Err(_) => Err(Refusal::of(&NettingError::Unavailable)),
+        Ok(Err(_)) | Err(_) => Err(attempt.explain(Refusal::of(&NettingError::Unavailable))),
     };
     netting.meter.called(operation, answer.as_ref().map_or_else(|why| why.code, |_| meter::ACCEPTED));
     answer
 }
 
 /// Waits for what the store is asked outside of its contract.
-async fn answered<T>(asking: impl Future<Output = Result<T, LedgerError>>) -> Result<T, Refusal> {
+async fn answered<T>(
+    admin: &Admin,
+    asking: impl Future<Output = Result<T, LedgerError>>,
+) -> Result<T, Refusal> {
+    let attempt = Attempt::begin(admin);
     let answer = tokio::time::timeout(ANSWER_PATIENCE, asking).await.ok();
     let answer = answer
         .and_then(|answer| answer.inspect_err(|why| warn!(%why, "the netting store does not answer")).ok());
-    answer.ok_or_else(|| Refusal::of(&NettingError::Unavailable))
+    answer.ok_or_else(|| attempt.explain(Refusal::of(&NettingError::Unavailable)))
 }
 
 /// The refusal of a movement. An altered one conflicts with its own retry, whose caller must not pay again under another key.
@@ -151,6 +156,7 @@ fn at_the_door<T>(
 /// Makes a call. If the scope belongs to another node, the refusal says where that is.
 async fn call(admin: &Admin, uri: &Uri, call: Call) -> Result<Reply, Refusal> {
     let recording = if let Call::Record(scope, _) = &call { Some(scope.clone()) } else { None };
+    let attempt = Attempt::begin(admin);
     let why = match admin.cluster.call(call).await {
         Ok(reply) => return Ok(reply),
         Err(why) => why,
@@ -159,7 +165,7 @@ async fn call(admin: &Admin, uri: &Uri, call: Call) -> Result<Reply, Refusal> {
         Some(scope) => not_recorded(admin, &scope, &why).await,
         None => Refusal::of(&why),
     };
-    let NettingError::Misrouted { owner, .. } = why else { return Err(refusal) };
+    let NettingError::Misrouted { owner, .. } = why else { return Err(attempt.explain(refusal)) };
     let address = address_of(admin, on(admin)?, &owner);
     Err(refusal.for_the_owner(owner, address, uri))
 }
@@ -268,6 +274,7 @@ async fn record_all(State(admin): State<Admin>, scope: Segment, asked: Asked) ->
     })?;
     let keys: Vec<Key> = movements.iter().map(|movement| movement.key().clone()).collect();
     let calls = Call::batch(NEXT_BATCH.fetch_add(1, Ordering::Relaxed), &scope, &movements);
+    let attempt = Attempt::begin(&admin);
     let replies = admin.cluster.call_all(calls).await;
     // Then the whole list belongs elsewhere.
     if replies.iter().all(|reply| matches!(reply, Err(NettingError::Misrouted { .. })))
@@ -285,7 +292,7 @@ async fn record_all(State(admin): State<Admin>, scope: Segment, asked: Asked) ->
                 continue;
             }
             Ok(_) => confused(),
-            Err(why) => not_recorded(&admin, &scope, &why).await,
+            Err(why) => attempt.explain(not_recorded(&admin, &scope, &why).await),
         };
         results.push(Entry { key, fate: None, refusal: Some(Why { code, error, hint }) });
     }
@@ -473,6 +480,7 @@ async fn transfer(State(admin): State<Admin>, asked: Asked) -> Answer<Transferre
     })?;
     let Netting { ledger, meter, .. } = on(&admin)?.clone();
     let key = movement.key().clone();
+    let attempt = Attempt::begin(&admin);
     // A task of its own, like the requests of the netting: a caller that hangs up does not interrupt a transaction.
     let done = tokio::spawn(async move {
         let asking = tokio::spawn(async move { ledger.handle(Request::Transfer(movement)).await });
@@ -492,6 +500,6 @@ async fn transfer(State(admin): State<Admin>, asked: Asked) -> Answer<Transferre
         meter.called(Operation::Transfer, done.as_ref().map_or_else(|why| why.code, |_| meter::ACCEPTED));
         done
     });
-    let outcome = done.await.unwrap_or_else(|_| Err(Refusal::of(&NettingError::Unavailable)))?;
-    Ok(Json(Transferred { outcome }))
+    let outcome = done.await.unwrap_or_else(|_| Err(Refusal::of(&NettingError::Unavailable)));
+    Ok(Json(Transferred { outcome: outcome.map_err(|refusal| attempt.explain(refusal))? }))
 }

@@ -14,7 +14,8 @@ use firedrill_core::netting::names::{Account, Currency, Key, Scope};
 use firedrill_core::netting::store::Line;
 use serde::Serialize;
 
-use crate::admin::Json;
+use crate::admin::{Admin, Json};
+use crate::store::Ledger;
 
 /// What is wrong with a request itself.
 pub(super) const MALFORMED: &str = "OP.MALFORMED";
@@ -206,6 +207,33 @@ impl Refusal {
         let path = uri.path_and_query().map_or_else(|| uri.path(), |path| path.as_str());
         let location = address.map(|address| format!("http://{address}{path}"));
         Self { elsewhere: Some(Box::new(Elsewhere { owner, address, location })), ..self }
+    }
+}
+
+/// One request's use of the store. It tells a store that the node refuses from one that has not answered.
+pub(super) struct Attempt<'a> {
+    store: Option<&'a Ledger>,
+    /// How many transactions had begun before the request.
+    admitted: u64,
+}
+
+impl<'a> Attempt<'a> {
+    pub(super) fn begin(admin: &'a Admin) -> Self {
+        let store = admin.netting.as_ref().map(|netting| &*netting.store);
+        Self { store, admitted: store.map_or(0, |store| store.gate.admitted()) }
+    }
+
+    /// Corrects a refusal that leaves the result open, if nothing of the request can have reached the store.
+    pub(super) fn explain(&self, refusal: Refusal) -> Refusal {
+        match self.store.and_then(|store| store.gate.denial_since(self.admitted)) {
+            Some(reason) if refusal.code == NettingError::Unavailable.code() => Refusal {
+                error: format!("this node refuses its store, so this request has changed nothing: {reason}"),
+                hint: "repeat the call when GET /health/netting answers 200; keep the key, since an earlier attempt may have \
+                       taken effect",
+                ..refusal
+            },
+            Some(_) | None => refusal,
+        }
     }
 }
 

@@ -89,7 +89,7 @@ pub(super) async fn settled(State(admin): State<Admin>, asked: Asked) -> Answer<
         let Answered::Settled(sessions) = answer else { return Err(confused()) };
         let next = sessions.last().map_or(after, |session| session.number);
         let marked = [from.mark.map_or(0, |_| after), if has_cursor { next } else { 0 }];
-        let history = answered(on(&admin)?.store.history(marked)).await?;
+        let history = answered(&admin, on(&admin)?.store.history(marked)).await?;
         at_the_door(&admin, Operation::Settled, || from.check(&history))?;
         // A node that stops does not wait for what may never come.
         if !sessions.is_empty() || Instant::now() >= until || *admin.stopping.borrow() {

@@ -53,7 +53,7 @@ pub(super) async fn statement(State(admin): State<Admin>, asked: Asked) -> Answe
     let is_full = lines.len() >= usize::try_from(limit).unwrap_or(usize::MAX);
     let mut next = lines.last().map(|line| line.number).filter(|number| is_full && *number > 1);
     if next.is_some() || (lines.is_empty() && before.is_none_or(|before| before > 1)) {
-        let first = answered(on(&admin)?.store.first_line(&account, &currency)).await?;
+        let first = answered(&admin, on(&admin)?.store.first_line(&account, &currency)).await?;
         match first.filter(|first| first.number > 1) {
             Some(first) if lines.is_empty() => return Err(Refusal::archived(&account, &currency, &first)),
             Some(first) => next = next.filter(|next| *next > first.number),

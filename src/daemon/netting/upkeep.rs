@@ -11,7 +11,7 @@ use tracing::{info, warn};
 
 use super::meter::{ACCEPTED, Operation};
 use super::read::Asked;
-use super::refusal::Refusal;
+use super::refusal::{Attempt, Refusal};
 use super::{Answer, Netting, answered, at_the_door, confused, on};
 use crate::admin::{Admin, Json};
 
@@ -31,6 +31,7 @@ pub(super) async fn reconcile(State(admin): State<Admin>, asked: Asked) -> Answe
     let netting = on(&admin)?.clone();
     let mut stopping = admin.stopping.clone();
     let running = RUNNING.lock().await;
+    let attempt = Attempt::begin(&admin);
 
     // In a task, so that it finishes even if the caller hangs up.
     let task = tokio::spawn(async move {
@@ -44,7 +45,8 @@ pub(super) async fn reconcile(State(admin): State<Admin>, asked: Asked) -> Answe
         netting.meter.called(Operation::Reconcile, result.as_ref().map_or_else(|why| why.code, |_| ACCEPTED));
         result
     });
-    task.await.unwrap_or_else(|_| Err(Refusal::of(&NettingError::Unavailable)))
+    let result = task.await.unwrap_or_else(|_| Err(Refusal::of(&NettingError::Unavailable)));
+    result.map_err(|refusal| attempt.explain(refusal))
 }
 
 async fn reconcile_ledger(netting: &Netting) -> Answer<Reconciled> {
@@ -74,7 +76,7 @@ pub(super) struct Confirmed {
 pub(super) async fn confirm_clock(State(admin): State<Admin>, asked: Asked) -> Answer<Confirmed> {
     let netting = on(&admin)?;
     asked.nothing_more()?;
-    let now_ms = answered(netting.store.confirm_clock()).await?;
+    let now_ms = answered(&admin, netting.store.confirm_clock()).await?;
     warn!(now_ms, "an operator has confirmed the store's clock: rows have aged by it");
     Ok(Json(Confirmed { now_ms }))
 }

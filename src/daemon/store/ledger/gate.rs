@@ -1,5 +1,6 @@
 //! Keeps transactions off a store until the node has verified it.
 
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use tokio::sync::{Notify, watch};
@@ -33,6 +34,7 @@ pub(crate) enum Access {
 pub(crate) struct Gate {
     access: watch::Sender<Access>,
     wanted: Notify,
+    admitted: AtomicU64,
 }
 
 impl Gate {
@@ -43,6 +45,17 @@ impl Gate {
     /// Completes when a transaction waits for a verification.
     pub(crate) async fn wanted(&self) {
         self.wanted.notified().await;
+    }
+
+    /// How many transactions have begun.
+    pub(crate) fn admitted(&self) -> u64 {
+        self.admitted.load(Ordering::SeqCst)
+    }
+
+    /// Why access is denied, provided that no transaction has begun since [`Gate::admitted`] returned `admitted`.
+    pub(crate) fn denial_since(&self, admitted: u64) -> Option<&'static str> {
+        let Access::Denied(reason) = *self.access.borrow() else { return None };
+        (self.admitted() == admitted).then_some(reason)
     }
 
     pub(super) fn is_denied(&self) -> bool {
@@ -74,7 +87,11 @@ impl Gate {
     }
 
     fn admits(&self, instance: Instance) -> bool {
-        [Access::Unchecked, Access::Granted(instance)].contains(&self.access.borrow())
+        // Counted under the lock, so that whoever sees a later denial also sees this transaction.
+        let access = self.access.borrow();
+        let is_admitted = [Access::Unchecked, Access::Granted(instance)].contains(&access);
+        self.admitted.fetch_add(is_admitted.into(), Ordering::SeqCst);
+        is_admitted
     }
 
     /// Asks for a verification, and waits until a transaction that first tried at `since` should try again.
@@ -90,5 +107,24 @@ impl Gate {
         self.wanted.notify_one();
         let _unchanged = timeout(RETRY_PAUSE, access.changed()).await;
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_denial_says_nothing_about_a_request_that_may_have_passed_before_it() {
+        let gate = Gate::default();
+        let before = gate.admitted();
+        assert!(gate.admits(Instance::default()));
+
+        let after = gate.admitted();
+        gate.set(Access::Denied("a copy"));
+        assert!(!gate.admits(Instance::default()));
+
+        assert_eq!(gate.denial_since(before), None);
+        assert_eq!(gate.denial_since(after), Some("a copy"));
     }
 }

@@ -122,6 +122,19 @@ fn another_sqlite_ledger_in_the_place_of_the_right_one_is_refused() {
     let daemon = own.start();
     assert_eq!(spend(&daemon, "wallet:bob"), 503);
     has_fault(&daemon, "ledger_missing");
+
+    let payment = json!(pay("rent", "wallet:ann", "wallet:bob", 1));
+    for refusal in [
+        daemon.post_json("/netting/transfers", &payment).json(),
+        daemon.post_json("/netting/scopes/s/movements", &payment).json(),
+        daemon.post_json("/netting/scopes/s/batch", &json!([payment])).json()["results"][0].clone(),
+        daemon.post("/netting/reconcile").json(),
+        daemon.post("/netting/confirm-clock").json(),
+        daemon.get("/netting/statement?account=wallet:ann&currency=EUR").json(),
+    ] {
+        assert_eq!(refusal["code"], "STORE.UNAVAILABLE");
+        says(refusal["error"].as_str().unwrap(), &["refuses its store", "has changed nothing"]);
+    }
 }
 
 #[test]
