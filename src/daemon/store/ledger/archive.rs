@@ -250,7 +250,22 @@ pub(super) async fn archived_until<S: Sql>(db: &mut Db<'_, S>) -> Done<Option<i6
 /// The name alone does not say so: the last line of a statement outlives its posting, whose key may then be used again.
 pub(super) fn is_own_line() -> String {
     format!(
-        "lines.posting = postings.id AND (lines.at_ms > COALESCE((SELECT until_ms FROM archived), -1) \
+        "lines.posting = postings.id AND (lines.at_ms > COALESCE((SELECT until_ms FROM archived), -1) + {SET_BACK_MS} \
          OR lines.at_ms + {SET_BACK_MS} >= postings.at_ms)"
+    )
+}
+
+/// The SQL condition under which a row of `lines` may have outlived its posting, although it is later than the archived time.
+///
+/// After the clock is set back, a new line inherits the time of the line before it, and 0.1.1 and 0.1.2 archived the posting by its
+/// own, earlier time. Lines of a busy account share their times too, so more is required: the line is as close to the archived time
+/// as a clock may be set back, or another line of the posting is from the archived time, so that the later ones do not balance.
+pub(super) fn is_left_behind() -> String {
+    format!(
+        "EXISTS (SELECT 1 FROM archived, lines AS previous \
+         WHERE previous.account = lines.account AND previous.currency = lines.currency \
+         AND previous.number = lines.number - 1 AND previous.at_ms = lines.at_ms \
+         AND (lines.at_ms <= until_ms + {SET_BACK_MS} OR 0 <> (SELECT SUM(leg.minor) FROM lines AS leg \
+         WHERE leg.posting = lines.posting AND leg.currency = lines.currency AND leg.at_ms > until_ms)))"
     )
 }

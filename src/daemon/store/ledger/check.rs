@@ -13,7 +13,7 @@ use firedrill_core::netting::store::memory::LedgerState;
 use firedrill_core::netting::store::{Line, Request, first_broken};
 
 use super::TABLES;
-use super::archive::{archived_until, is_own_line};
+use super::archive::{archived_until, is_left_behind, is_own_line};
 use super::clock::SET_BACK_MS;
 use super::load::{load_entries, load_postings, reserved_by_positions, take_accounts};
 use super::rows::{
@@ -164,7 +164,8 @@ async fn lines<S: Sql>(db: &mut Db<'_, S>, last: Option<&[Value]>, rows: &[Vec<V
         };
         let is_posted = line.posting == OPENING
             || is_archived
-            || memory.postings.get(&line.posting).is_some_and(|legs| legs.iter().any(is_leg));
+            || memory.postings.get(&line.posting).is_some_and(|legs| legs.iter().any(is_leg))
+            || has_outlived_its_posting(db, row).await?;
         // The first one was looked at with the page before.
         let is_new = place > 0 || last.is_none();
         if is_new && !(follows(&line, before.as_ref(), is_archived) && is_posted) {
@@ -182,6 +183,14 @@ async fn lines<S: Sql>(db: &mut Db<'_, S>, last: Option<&[Value]>, rows: &[Vec<V
         wrong.push(format!("the row of accounts with account {account}, currency {currency}"));
     }
     Ok(wrong)
+}
+
+async fn has_outlived_its_posting<S: Sql>(db: &mut Db<'_, S>, line: &[Value]) -> Done<bool> {
+    let statement = format!(
+        "SELECT number FROM lines WHERE account = $1 AND currency = $2 AND number = $3 AND {}",
+        is_left_behind()
+    );
+    Ok(!db.fetch(&statement, line[..LINES.keys].to_vec()).await?.is_empty())
 }
 
 /// Whether a line continues the one before it, or may be the first: then there may have been others that left the database.
@@ -215,9 +224,16 @@ async fn postings<S: Sql>(db: &mut Db<'_, S>, rows: &[Vec<Value>]) -> Done<Vec<S
     if let Some(until_ms) = archived_until(db).await? {
         // Their lines may have left the database. One without a time never had any.
         let old = "SELECT id FROM postings WHERE id = $1 AND at_ms > 0 AND at_ms < $2";
-        for name in lacking.keys().cloned().collect::<Vec<_>>() {
+        let left_behind = format!("SELECT number FROM lines WHERE posting = $1 AND {}", is_left_behind());
+
+        for (name, legs) in lacking.clone() {
             let values = vec![name.as_str().into(), until_ms.saturating_add(SET_BACK_MS).into()];
-            if !db.fetch(old, values).await?.is_empty() {
+            let is_old = !db.fetch(old, values).await?.is_empty();
+
+            // A surplus may come from an earlier use of the key.
+            let surplus = found.get(&name).and_then(|listed| listed.checked_sub(legs.len() as u64));
+            let earlier = db.fetch(&left_behind, vec![name.as_str().into()]).await?.len() as u64;
+            if is_old || surplus.is_some_and(|surplus| surplus <= earlier) {
                 lacking.remove(&name);
             }
         }

@@ -13,6 +13,7 @@ use firedrill_core::netting::store::{
     ACCOUNTS_MAX, Accounts, LINES_MAX, Phase, Request, chunk_id, comp_id, movement_id, transfer_id,
 };
 
+use super::archive::is_left_behind;
 use super::rows::{
     ACCOUNTS, LINES, MOVEMENTS, POSITIONS, POSTINGS, SESSIONS, line_of, place_of, take_account,
     take_movement, take_position, take_posting, take_session,
@@ -255,10 +256,16 @@ async fn check_new<S: Sql>(db: &mut Db<'_, S>, memory: &LedgerState, names: &[St
     // One statement sees one moment. A posting that was committed since the caller looked is no finding: this transaction then
     // violates its primary key, and starts again.
     const LINES: &str = "SELECT posting FROM lines WHERE posting = $1 AND at_ms > COALESCE((SELECT until_ms FROM archived), -1) \
-                         AND NOT EXISTS (SELECT 1 FROM postings WHERE id = $1) LIMIT 1";
+                         AND NOT EXISTS (SELECT 1 FROM postings WHERE id = $1)";
     for name in names {
         let is_known = memory.postings.contains_key(name) || memory.refused.contains_key(name);
-        if !is_known && !db.fetch(LINES, vec![name.as_str().into()]).await?.is_empty() {
+        if is_known || db.fetch(LINES, vec![name.as_str().into()]).await?.is_empty() {
+            continue;
+        }
+
+        // A statement of its own, so that ordinary postings do not pay for planning it.
+        let unexplained = format!("{LINES} AND NOT {}", is_left_behind());
+        if !db.fetch(&unexplained, vec![name.as_str().into()]).await?.is_empty() {
             return Err(Failure::Untrue(format!("posting {name} is missing, but not its lines")));
         }
     }

@@ -1,5 +1,8 @@
 //! The tables of the ledger, and what their rows mean.
 
+use std::hash::{BuildHasher as _, RandomState};
+use std::sync::LazyLock;
+
 use firedrill_core::id::NodeId;
 use firedrill_core::netting::movement::{Leg, Movement};
 use firedrill_core::netting::names::{Account, Currency, Key, Scope, SessionId};
@@ -141,12 +144,16 @@ pub(super) fn take_movement(memory: &mut LedgerState, (row, is_true): &(Vec<Valu
 
 /// What stands for a movement that is not what was written.
 fn altered(key: &Key) -> Movement {
+    // Callers may use any account that a `Movement` can hold, so this one is drawn at random. It never leaves the process.
+    static ACCOUNT: LazyLock<String> =
+        LazyLock::new(|| format!("external:altered-{:x}", RandomState::new().hash_one(())));
+
     let leg = |account: &str, minor| Leg {
         account: Account::new(account).expect("it is made by the rules"),
         currency: Currency::new("altered").expect("it is made by the rules"),
         minor,
     };
-    let legs = vec![leg("external:altered", -1), leg("external:row", 1)];
+    let legs = vec![leg(&ACCOUNT, -1), leg("external:row", 1)];
     Movement::new(key.clone(), legs).expect("it is made by the rules")
 }
 

@@ -35,6 +35,27 @@ async fn an_altered_movement_has_no_result_and_no_legs() {
 }
 
 #[tokio::test]
+async fn only_its_checksum_makes_a_movement_an_altered_one() {
+    for node in Node::on_each("placeholder").await {
+        // Up to 0.1.2, these legs stood for an altered row.
+        let movement = json!({"key": "k", "legs": [
+            {"account": "external:altered", "currency": "altered", "minor": -1},
+            {"account": "external:row", "currency": "altered", "minor": 1},
+        ]});
+        let daemon = node.start();
+        let record_and_read = || {
+            let recorded = daemon.post_json("/netting/scopes/s/movements", &movement);
+            [recorded.status, daemon.get("/netting/scopes/s/movements/k").status]
+        };
+        assert_eq!(record_and_read(), [200, 200]);
+
+        let altering = "UPDATE movements SET legs = replace(legs, 'row', 'eve')";
+        assert_eq!(node.backdoor().await.write(altering).await, 1);
+        assert_eq!(record_and_read(), [500, 500]);
+    }
+}
+
+#[tokio::test]
 async fn a_statement_for_a_time_that_has_left_says_so() {
     for node in Node::on_each("statement").await {
         let daemon = node.start();
