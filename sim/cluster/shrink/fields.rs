@@ -1,24 +1,16 @@
 //! The numbers of a scenario, each with its place: to read and to replace.
 //!
-//! Times along the run are not independent numbers. The stretch between two consecutive moments that the scenario
-//! names is shortened; everything later moves along, so the order of events stays.
-//!
-//! Absent: which values are tried.
-
-use std::time::Duration;
+//! Absent: which values are tried, and the moments of the run, which the testbed shortens.
 
 use firedrill::shrink::Part;
 use firedrill::shrink::numbers::{COUNTS, OFFSETS, SHARES, TIMES};
 use firedrill::shrink::values::{Unit, share, signed, time, visit};
 
-use super::remap::moments_mut;
 use crate::scenario::model::{LinkSpec, Scenario, Start, StepIx};
 
 /// A number of a scenario.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Field {
-    /// From the moment before this one, by its rank, to this one.
-    Stretch(usize),
     /// The delay of a step that counts from another or from an event.
     Delay(StepIx),
     /// How long the fault of such a step lasts.
@@ -40,10 +32,9 @@ pub(super) enum Field {
 }
 
 impl Field {
-    /// Every number of the scenario, later ones first: a moment that moves leaves the earlier ones alone.
+    /// Every number of the scenario.
     pub(super) fn all(scenario: &Scenario) -> Vec<Self> {
         let mut fields = Vec::new();
-        fields.extend((0..moments(scenario).len()).rev().map(Self::Stretch));
         for ix in (0..scenario.steps.len()).rev().map(StepIx) {
             fields.extend([Self::Delay(ix), Self::Lasts(ix)]);
             let keys = scenario.steps[ix.0].action.verb.keys.iter();
@@ -63,11 +54,6 @@ impl Field {
 
     /// Its value, where the scenario has it.
     pub(super) fn get(self, scenario: &Scenario) -> Option<u64> {
-        if let Self::Stretch(rank) = self {
-            let moments = moments(scenario);
-            let before = rank.checked_sub(1).and_then(|before| moments.get(before)).copied();
-            return Some(micros(*moments.get(rank)?).saturating_sub(micros(before.unwrap_or_default())));
-        }
         let mut value = None;
         self.visit(&mut scenario.clone(), &mut |number| value = Some(*number));
         value
@@ -75,15 +61,7 @@ impl Field {
 
     /// Replaces it.
     pub(super) fn set(self, scenario: &mut Scenario, value: u64) {
-        let Self::Stretch(rank) = self else {
-            return self.visit(scenario, &mut |number| *number = value);
-        };
-        let (Some(old), Some(&from)) = (self.get(scenario), moments(scenario).get(rank)) else { return };
-        moments_mut(scenario, &mut |moment| {
-            if *moment >= from {
-                *moment = moment.saturating_sub(Duration::from_micros(old)) + Duration::from_micros(value);
-            }
-        });
+        self.visit(scenario, &mut |number| *number = value);
     }
 
     /// Ready to be searched.
@@ -102,19 +80,14 @@ impl Field {
             Self::Value(_, _, unit) => unit.floor(),
             Self::Increment(_) | Self::Lasts(_) | Self::Given(_) | Self::Settle => 1,
             Self::NetLatency => 1_000,
-            Self::Stretch(_) | Self::Delay(_) | Self::NetShare(_) | Self::Wall(_) => 0,
+            Self::Delay(_) | Self::NetShare(_) | Self::Wall(_) => 0,
         }
     }
 
     /// The steps in which people count it.
     const fn grains(self) -> &'static [u64] {
         match self {
-            Self::Stretch(_)
-            | Self::Delay(_)
-            | Self::Lasts(_)
-            | Self::NetLatency
-            | Self::Given(_)
-            | Self::Settle => TIMES,
+            Self::Delay(_) | Self::Lasts(_) | Self::NetLatency | Self::Given(_) | Self::Settle => TIMES,
             Self::Value(_, _, unit) => unit.grains(),
             Self::Wall(_) => OFFSETS,
             Self::NetShare(_) => SHARES,
@@ -125,7 +98,6 @@ impl Field {
     /// Shows the number to `change`, where there is one.
     fn visit(self, scenario: &mut Scenario, change: &mut dyn FnMut(&mut u64)) {
         match self {
-            Self::Stretch(_) => {}
             Self::Delay(ix) => match &mut scenario.steps[ix.0].start {
                 Start::AfterStep(_, delay) | Start::AfterEvent(_, delay) => time(delay, change),
                 Start::At(_) => {}
@@ -173,18 +145,4 @@ impl Field {
             }
         }
     }
-}
-
-/// The moments that the scenario names, in order, each once, without the start of the run.
-fn moments(scenario: &Scenario) -> Vec<Duration> {
-    let mut moments = Vec::new();
-    moments_mut(&mut scenario.clone(), &mut |moment| moments.push(*moment));
-    moments.sort_unstable();
-    moments.dedup();
-    moments.retain(|moment| !moment.is_zero());
-    moments
-}
-
-fn micros(time: Duration) -> u64 {
-    u64::try_from(time.as_micros()).unwrap_or(u64::MAX)
 }

@@ -23,8 +23,9 @@ mod tree;
 mod valid;
 
 use std::collections::BTreeSet;
+use std::ops::ControlFlow;
 
-use firedrill::shrink::Search as _;
+use firedrill::shrink::minimize;
 
 pub use self::comment::{Origin, comment, file};
 use self::missed::Missed;
@@ -195,34 +196,18 @@ pub(crate) fn search(
         judge.keep_what_failed(&mut whole)?;
     }
     judge.stepless = judge.without_steps(&whole)?;
-    let mut tree = tree(whole.clone(), limits.keep_nodes);
-    let mut least = whole;
-    let mut goes_on = tree.simplify();
-    let mut ended = Ended::Minimal;
-    while goes_on {
-        if judge.runs >= limits.runs_max || judge.inputs >= limits.inputs_max {
-            ended = Ended::RunsMax;
-            break;
-        }
-        if (limits.stop)() {
-            ended = Ended::Stopped;
-            break;
-        }
-        let candidate = tree.current();
-        goes_on = match judge.still_fails(&candidate) {
-            Ok(true) => {
-                least = candidate;
-                tree.simplify()
-            }
-            Ok(false) => tree.complicate(),
-            Err(RunError::Cancelled { .. }) => {
-                ended = Ended::Stopped;
-                break;
-            }
-            Err(error @ (RunError::NeedsBytes { .. } | RunError::Oracle { .. })) => return Err(error.into()),
-        };
-        progress(&Progress { runs: judge.runs, before, now: Size::of(&least) });
-    }
+
+    let (least, cut_short) = minimize(tree(whole.clone(), limits.keep_nodes), whole, |candidate, least| {
+        let is_kept = judge.within(limits, candidate)?;
+        progress(&Progress {
+            runs: judge.runs,
+            before,
+            now: Size::of(if is_kept { candidate } else { least }),
+        });
+        ControlFlow::Continue(is_kept)
+    });
+    let ended = cut_short.unwrap_or(Ok(Ended::Minimal))?;
+
     if limits.allow_fast && ended == Ended::Minimal {
         judge.prefer_fast(&least)?;
     }
@@ -343,6 +328,28 @@ impl<'f> Judge<'f> {
             *whole = failed;
         }
         Ok(())
+    }
+
+    /// Whether a candidate still fails, unless a limit or an error ends the search.
+    fn within(
+        &mut self,
+        limits: &ShrinkLimits<'_>,
+        candidate: &Scenario,
+    ) -> ControlFlow<Result<Ended, RunError>, bool> {
+        if self.runs >= limits.runs_max || self.inputs >= limits.inputs_max {
+            return ControlFlow::Break(Ok(Ended::RunsMax));
+        }
+        if (limits.stop)() {
+            return ControlFlow::Break(Ok(Ended::Stopped));
+        }
+
+        match self.still_fails(candidate) {
+            Ok(fails) => ControlFlow::Continue(fails),
+            Err(RunError::Cancelled { .. }) => ControlFlow::Break(Ok(Ended::Stopped)),
+            Err(error @ (RunError::NeedsBytes { .. } | RunError::Oracle { .. })) => {
+                ControlFlow::Break(Err(error))
+            }
+        }
     }
 
     fn still_fails(&mut self, candidate: &Scenario) -> Result<bool, RunError> {

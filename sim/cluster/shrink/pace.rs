@@ -7,7 +7,8 @@
 
 use std::time::Duration;
 
-use super::remap::moments_mut;
+use firedrill::shrink::script::Scripted;
+
 use crate::scenario::model::{Scenario, Start, Value};
 
 /// The default push interval of a file, in milliseconds.
@@ -48,7 +49,7 @@ fn stretch(scenario: &mut Scenario, (by, per): (u64, u64)) {
         let size = i64::try_from(longer(us.unsigned_abs())).unwrap_or(i64::MAX);
         *us = if *us < 0 { -size } else { size };
     };
-    moments_mut(scenario, &mut |moment| time(moment));
+    scenario.moments_mut(&mut |moment| time(moment));
     latency(&mut scenario.net.latency_min);
     latency(&mut scenario.net.latency_max);
     for host in &mut scenario.hosts {

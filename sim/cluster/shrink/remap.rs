@@ -9,8 +9,8 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use firedrill::file::Form;
 use firedrill::scenario::earliest;
+use firedrill::shrink::script::{Scripted, visit_moments};
 use firedrill_core::id::NodeId;
 
 use super::issuance;
@@ -249,45 +249,23 @@ pub(super) fn seed(scenario: &mut Scenario, rule: Seeds) {
     }
 }
 
-/// Every time in the run that the scenario names, as values that `change` may move. One of them is the end of a
-/// lasting fault: it is reported as a time and stored as a length.
-pub(super) fn moments_mut(scenario: &mut Scenario, change: &mut dyn FnMut(&mut Duration)) {
-    for step in &mut scenario.steps {
-        if let Start::At(at) = &mut step.start {
-            let mut end = step.lasts.map(|lasts| at.saturating_add(lasts));
-            change(at);
-            if let Some(end) = &mut end {
-                change(end);
-            }
-            step.lasts = end.map(|end| end.saturating_sub(*at));
-        }
-        if let Some(until) = &mut step.until {
-            change(until);
-        }
-        for key in step.action.verb.keys.iter().filter(|key| matches!(key.kind.form, Form::Stretch)) {
-            if let Some(Value::Range(from, until)) = step.action.args.0.get_mut(key.name) {
-                change(from);
-                change(until);
-            }
-        }
+impl Scripted for Scenario {
+    fn step_count(&self) -> usize {
+        self.steps.len()
     }
-    for workload in &mut scenario.workloads {
-        change(&mut workload.from);
-        if let Some(until) = &mut workload.until {
-            change(until);
-        }
+
+    fn keep_steps(&mut self, kept: &[usize]) {
+        keep_steps(self, kept);
     }
-    for expect in &mut scenario.expects {
-        if let Window::By(by) = &mut expect.window {
-            change(by);
+
+    fn moments_mut(&mut self, change: &mut dyn FnMut(&mut Duration)) {
+        visit_moments(&mut self.steps, &mut self.expects, change);
+        for workload in &mut self.workloads {
+            change(&mut workload.from);
+            workload.until.iter_mut().for_each(&mut *change);
         }
-        for moment in [&mut expect.from, &mut expect.until].into_iter().flatten() {
-            if let Moment::At(at) = moment {
-                change(at);
-            }
-        }
+        change(&mut self.time_limit);
     }
-    change(&mut scenario.time_limit);
 }
 
 #[cfg(test)]

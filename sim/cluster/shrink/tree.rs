@@ -6,18 +6,16 @@
 //!
 //! Absent: running anything.
 
+use firedrill::shrink::script::{fewer_pairs, fewer_steps, shorter_gaps};
 use firedrill::shrink::{Part, Shape, Stage, Tree};
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::edits;
 use super::fields::Field;
-use super::remap::{keep_hosts, keep_steps};
+use super::remap::keep_hosts;
 use super::valid::settled;
 use crate::scenario::Scenario;
 use crate::scenario::model::{StepIx, Target, Value};
-
-/// With more steps than this, there are too many pairs to try.
-const PAIRS_STEPS_MAX: usize = 16;
 
 /// A scenario that fails, as a whole. With `keep_nodes`, every proposal has its hosts.
 pub fn tree(mut scenario: Scenario, keep_nodes: bool) -> Tree<Scenario> {
@@ -46,7 +44,7 @@ pub fn tree(mut scenario: Scenario, keep_nodes: bool) -> Tree<Scenario> {
 fn stage(scenario: &Scenario, stage: usize) -> Stage<Scenario> {
     let lists = |lists: &[List]| lists.iter().copied().map(List::part).collect();
     Stage::Parts(match stage {
-        0 => lists(&[List::Steps]),
+        0 => fewer_steps(),
         1 => lists(&[List::Workloads]),
         2 => lists(&[List::Hosts]),
         3 => lists(&[List::Expectations, List::OraclesOff]),
@@ -63,10 +61,12 @@ fn stage(scenario: &Scenario, stage: usize) -> Stage<Scenario> {
         }
         6 => vec![Part::Edits(edits::forms(scenario))],
         7 | 9 | 11 | 14 => return Stage::Again,
-        8 if scenario.steps.len() > PAIRS_STEPS_MAX => Vec::new(),
-        8 => vec![Part::Pairs(Box::new(|scenario: &Scenario| scenario.steps.len()), Box::new(keep_steps))],
+        8 => fewer_pairs(scenario),
         10 => vec![Part::Edits(edits::other_seeds(scenario))],
-        12 => Field::all(scenario).into_iter().map(Field::part).collect(),
+        12 => shorter_gaps(scenario)
+            .into_iter()
+            .chain(Field::all(scenario).into_iter().map(Field::part))
+            .collect(),
         13 => vec![Part::Edits(edits::names(scenario))],
         _ => return Stage::End,
     })
@@ -75,7 +75,6 @@ fn stage(scenario: &Scenario, stage: usize) -> Stage<Scenario> {
 /// A list that a scenario holds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum List {
-    Steps,
     Workloads,
     Hosts,
     Expectations,
@@ -98,7 +97,6 @@ impl List {
 
     fn length(self, scenario: &Scenario) -> usize {
         match self {
-            Self::Steps => scenario.steps.len(),
             Self::Workloads => scenario.workloads.len(),
             Self::Hosts => scenario.hosts.len(),
             Self::Expectations => scenario.expects.len(),
@@ -118,7 +116,6 @@ impl List {
     /// Leaves only these elements of the list.
     fn keep(self, scenario: &mut Scenario, kept: &[usize]) {
         match self {
-            Self::Steps => keep_steps(scenario, kept),
             Self::Workloads => retain(&mut scenario.workloads, kept),
             Self::Hosts => keep_hosts(scenario, kept),
             Self::Expectations => retain(&mut scenario.expects, kept),

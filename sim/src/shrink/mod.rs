@@ -7,14 +7,17 @@ mod cause;
 mod lists;
 pub mod numbers;
 mod plainer;
+#[doc(hidden)]
+pub mod script;
 mod search;
 mod tree;
 pub mod values;
 
-pub use self::search::Search;
+pub use self::search::{Search, minimize};
 pub use self::tree::{Edit, Part, Shape, Stage, Tree};
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::ControlFlow;
 use std::time::Duration;
 
 #[expect(deprecated, reason = "released items keep their paths")]
@@ -213,7 +216,7 @@ pub(crate) fn search<S: Driver>(
     let fails_at = is_slow.then(|| fails_at(&first.outcome));
     let patience = patience(&first.outcome).filter(|_| is_slow);
     let until_decided = stop.or_at((wanted.failure == Failure::Expectation).then_some(Decided::AllHeld));
-    let mut reduce = |mut least: DrillSpec| {
+    let mut reduce = |least: DrillSpec| {
         let (mut player, mut known) = (Player::new(system), BTreeMap::new());
         // Whether it fails. Drills without their steps come up again and again.
         let mut fails = |candidate: &DrillSpec, least: &DrillSpec| {
@@ -243,26 +246,23 @@ pub(crate) fn search<S: Driver>(
         };
         let calm = |scenario: &DrillSpec| without_steps(scenario, |_| false);
         let by_itself = fails(&calm(&least), &least);
-        let mut tree = plainer::tree(least.clone(), keep_nodes, fails_at, &S::dialect());
-        let mut goes_on = tree.simplify();
-        let mut left = limits.runs_max;
-        while goes_on && left > 0 {
-            left -= 1;
-            let candidate = tree.current();
-            let is_kept = fails(&candidate, &least) && (by_itself || !fails(&calm(&candidate), &candidate));
+        let tree = plainer::tree(least.clone(), keep_nodes, fails_at, &S::dialect());
+        let mut allowed_runs = 0..limits.runs_max;
+        let (least, cut_short) = minimize(tree, least, |candidate, least| {
+            if allowed_runs.next().is_none() {
+                return ControlFlow::Break(());
+            }
+
+            let is_kept = fails(candidate, least) && (by_itself || !fails(&calm(candidate), candidate));
             // A run that was stopped says nothing of its candidate.
             if stop.is_due() {
-                break;
+                return ControlFlow::Break(());
             }
-            goes_on = if is_kept {
-                least = candidate;
-                tree.simplify()
-            } else {
-                tree.complicate()
-            };
-            progress(runs.get(), &least);
-        }
-        (least, !goes_on)
+
+            progress(runs.get(), if is_kept { candidate } else { least });
+            ControlFlow::Continue(is_kept)
+        });
+        (least, cut_short.is_none())
     };
     // Turmoil pays for every tick in which a client hangs. So the search hardly waits, and only its result is given the whole time.
     let hangs = S::HAS_FIXED_HOSTS && first.outcome.violation.as_ref().is_some_and(|broken| broken.liveness);

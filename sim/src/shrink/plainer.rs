@@ -9,17 +9,15 @@ use firedrill_world::{HostIx, LinkSpec, micros};
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::numbers::TIMES;
+use super::script::{Scripted, fewer_pairs, fewer_steps, shorter_gaps, visit_moments};
 use super::tree::{Edit, Part, Shape, Stage, Tree};
 use super::values::{Unit, visit};
 use crate::drill::{SEEDS_A_SETUP, SHARED_BOOT};
-use crate::file::Form;
 use crate::scenario::{
     Action, Breakpoint, ClientLoad, Dialect, DrillSpec, Fact, Host, Moment, Pattern, Start, Step, Subject,
-    Target, Trigger, Value, Verb, Window, earliest_with_breakpoints, made_up, without_steps,
+    Target, Trigger, Verb, earliest_with_breakpoints, made_up, without_steps,
 };
 
-/// Beyond so many steps, pairs of them are too many to try.
-const PAIRS_STEPS_MAX: usize = 16;
 const HOSTS_STAGE: usize = 1;
 const LAST_STAGE: usize = 9;
 
@@ -63,7 +61,7 @@ pub(super) fn tree(
 /// A drill that ends with its last step, and then waits a small part of the time that it has to recover.
 pub(super) fn hurried(scenario: &DrillSpec, waits: Duration) -> DrillSpec {
     let is_timed = |step: &Step<Trigger>| matches!(step.start, Start::At(_)) && step.every.is_none();
-    let last = moments(scenario).into_iter().rfind(|moment| *moment < scenario.time_limit);
+    let last = scenario.moments().into_iter().rfind(|moment| *moment < scenario.time_limit);
     let end =
         last.filter(|_| scenario.steps.iter().all(is_timed)).map(|last| last + Duration::from_millis(1));
     DrillSpec {
@@ -122,7 +120,7 @@ fn with_other_luck(scenario: &DrillSpec) -> Vec<Edit<DrillSpec>> {
 fn end_by(scenario: &mut DrillSpec, end: Duration) {
     let moments = earliest_with_breakpoints(&scenario.steps);
     *scenario = without_steps(scenario, |ix| moments[ix] < end);
-    moments_mut(scenario, &mut |moment| *moment = end.min(*moment));
+    scenario.moments_mut(&mut |moment| *moment = end.min(*moment));
 }
 
 fn no_clients(scenario: &mut DrillSpec) {
@@ -133,14 +131,8 @@ fn no_clients(scenario: &mut DrillSpec) {
 
 /// What there is to try in a stage.
 fn stage(scenario: &DrillSpec, number: usize, verbs: &[&'static Verb]) -> Stage<DrillSpec> {
-    let steps = || Box::new(|scenario: &DrillSpec| scenario.steps.len());
-    let keep_steps = || {
-        Box::new(|scenario: &mut DrillSpec, kept: &[usize]| {
-            *scenario = without_steps(scenario, |ix| kept.contains(&ix));
-        })
-    };
     Stage::Parts(match number {
-        0 => vec![Part::List(steps(), keep_steps())],
+        0 => fewer_steps(),
         HOSTS_STAGE => vec![Part::List(Box::new(|scenario| scenario.hosts.len()), Box::new(keep_hosts))],
         2 => vec![Part::List(
             Box::new(|scenario| scenario.expects.len()),
@@ -150,8 +142,7 @@ fn stage(scenario: &DrillSpec, number: usize, verbs: &[&'static Verb]) -> Stage<
             }),
         )],
         3 => vec![Part::Edits(simpler(scenario, verbs))],
-        5 if scenario.steps.len() <= PAIRS_STEPS_MAX => vec![Part::Pairs(steps(), keep_steps())],
-        5 => Vec::new(),
+        5 => fewer_pairs(scenario),
         7 => numbers(scenario),
         8 => vec![Part::Edits(vec![Box::new(rename), Box::new(|scenario| scenario.seed = 1)])],
         4 | 6 | LAST_STAGE => return Stage::Again,
@@ -205,24 +196,8 @@ fn simpler(scenario: &DrillSpec, verbs: &[&'static Verb]) -> Vec<Edit<DrillSpec>
 }
 
 /// Times along the run, later ones first, and the numbers of steps.
-///
-/// What is shortened is the stretch between one moment that the scenario names and the next; whatever comes later moves along,
-/// so the order of things stays.
 fn numbers(scenario: &DrillSpec) -> Vec<Part<DrillSpec>> {
-    let stretch = |rank: usize| Part::Number {
-        value: Box::new(move |scenario| stretch(scenario, rank).map_or(0, |(_, long)| micros(long))),
-        floor: 0,
-        grains: TIMES,
-        set: Box::new(move |scenario, us| {
-            let Some((from, long)) = stretch(scenario, rank) else { return };
-            moments_mut(scenario, &mut |moment| {
-                if *moment >= from {
-                    *moment = moment.saturating_sub(long) + Duration::from_micros(us);
-                }
-            });
-        }),
-    };
-    let mut parts: Vec<Part<DrillSpec>> = (0..moments(scenario).len()).rev().map(stretch).collect();
+    let mut parts = shorter_gaps(scenario);
     parts.extend((0..scenario.expects.len()).map(|ix| Part::Number {
         value: Box::new(move |scenario: &DrillSpec| {
             let mut window = scenario.expects[ix].window;
@@ -263,54 +238,22 @@ fn numbers(scenario: &DrillSpec) -> Vec<Part<DrillSpec>> {
     parts
 }
 
-/// Shows every moment that the scenario names.
-fn moments_mut(scenario: &mut DrillSpec, change: &mut dyn FnMut(&mut Duration)) {
-    for step in &mut scenario.steps {
-        // A fault that begins at a known moment ends at one.
-        if let Start::At(at) = &mut step.start {
-            let mut end = step.lasts.map(|lasts| *at + lasts);
-            change(at);
-            end.iter_mut().for_each(&mut *change);
-            step.lasts = end.map(|end| end.saturating_sub(*at));
-        }
-        Breakpoint::edit(step, |breakpoint| breakpoint.from.iter_mut().for_each(&mut *change));
-        step.until.iter_mut().for_each(&mut *change);
-        for key in step.action.verb.keys.iter().filter(|key| matches!(key.kind.form, Form::Stretch)) {
-            if let Some(Value::Range(from, until)) = step.action.args.0.get_mut(key.name) {
-                change(from);
-                change(until);
-            }
-        }
+impl Scripted for DrillSpec {
+    fn step_count(&self) -> usize {
+        self.steps.len()
     }
-    for expect in &mut scenario.expects {
-        if let Window::By(by) = &mut expect.window {
-            change(by);
-        }
-        for moment in [&mut expect.from, &mut expect.until] {
-            if let Some(Moment::At(at)) = moment {
-                change(at);
-            }
-        }
+
+    fn keep_steps(&mut self, kept: &[usize]) {
+        *self = without_steps(self, |ix| kept.contains(&ix));
     }
-    change(&mut scenario.time_limit);
-}
 
-/// The moments that the scenario names, in order, each once, without the start of the run.
-fn moments(scenario: &DrillSpec) -> Vec<Duration> {
-    let mut moments = Vec::new();
-    moments_mut(&mut scenario.clone(), &mut |moment| moments.push(*moment));
-    moments.sort_unstable();
-    moments.dedup();
-    moments.retain(|moment| !moment.is_zero());
-    moments
-}
-
-/// A moment by its rank, and how long it is since the one before.
-fn stretch(scenario: &DrillSpec, rank: usize) -> Option<(Duration, Duration)> {
-    let moments = moments(scenario);
-    let before = rank.checked_sub(1).and_then(|before| moments.get(before)).copied().unwrap_or_default();
-    let moment = *moments.get(rank)?;
-    Some((moment, moment.saturating_sub(before)))
+    fn moments_mut(&mut self, change: &mut dyn FnMut(&mut Duration)) {
+        visit_moments(&mut self.steps, &mut self.expects, change);
+        for step in &mut self.steps {
+            Breakpoint::edit(step, |breakpoint| breakpoint.from.iter_mut().for_each(&mut *change));
+        }
+        change(&mut self.time_limit);
+    }
 }
 
 /// Hosts a, b, c …

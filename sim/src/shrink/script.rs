@@ -1,0 +1,111 @@
+//! The searches over steps and times, which are the same for the scenarios of every back end.
+
+use std::time::Duration;
+
+use firedrill_world::micros;
+
+use super::numbers::TIMES;
+use super::tree::Part;
+use crate::file::Form;
+use crate::scenario::{Expect, Moment, Start, Step, Value, Window};
+
+/// With more steps than this, there are too many pairs to try.
+const PAIRS_STEPS_MAX: usize = 16;
+
+/// A scenario, as far as these searches look at it.
+pub trait Scripted: Clone + 'static {
+    /// The number of its steps.
+    fn step_count(&self) -> usize;
+
+    /// Removes all steps but those at these indices.
+    fn keep_steps(&mut self, kept: &[usize]);
+
+    /// Visits every moment that the scenario names, including its time limit.
+    fn moments_mut(&mut self, change: &mut dyn FnMut(&mut Duration));
+
+    /// Those moments in order, each once, without the start of the run.
+    fn moments(&self) -> Vec<Duration> {
+        let mut moments = Vec::new();
+        self.clone().moments_mut(&mut |moment| moments.push(*moment));
+
+        moments.sort_unstable();
+        moments.dedup();
+        moments.retain(|moment| !moment.is_zero());
+        moments
+    }
+}
+
+/// Removes runs of steps.
+pub fn fewer_steps<T: Scripted>() -> Vec<Part<T>> {
+    vec![Part::List(Box::new(T::step_count), Box::new(T::keep_steps))]
+}
+
+/// Removes two steps at once, such as a fault and its end.
+pub fn fewer_pairs<T: Scripted>(scenario: &T) -> Vec<Part<T>> {
+    if scenario.step_count() > PAIRS_STEPS_MAX {
+        return Vec::new();
+    }
+    vec![Part::Pairs(Box::new(T::step_count), Box::new(T::keep_steps))]
+}
+
+/// Shortens the gap before each moment, the last one first. Later moments move along, so the order of events stays.
+pub fn shorter_gaps<T: Scripted>(scenario: &T) -> Vec<Part<T>> {
+    let part = |rank: usize| Part::Number {
+        value: Box::new(move |scenario: &T| gap(scenario, rank).map_or(0, |(_, length)| micros(length))),
+        floor: 0,
+        grains: TIMES,
+        set: Box::new(move |scenario: &mut T, us| {
+            let Some((end, length)) = gap(scenario, rank) else { return };
+            scenario.moments_mut(&mut |moment| {
+                if *moment >= end {
+                    *moment = moment.saturating_sub(length) + Duration::from_micros(us);
+                }
+            });
+        }),
+    };
+    (0..scenario.moments().len()).rev().map(part).collect()
+}
+
+/// A moment by its rank, and the time since the one before.
+fn gap(scenario: &impl Scripted, rank: usize) -> Option<(Duration, Duration)> {
+    let moments = scenario.moments();
+    let end = *moments.get(rank)?;
+    let start = moments[..rank].last().copied().unwrap_or_default();
+    Some((end, end.saturating_sub(start)))
+}
+
+/// Visits the moments of steps and expectations, for [`Scripted::moments_mut`].
+pub fn visit_moments<T, F, E>(
+    steps: &mut [Step<T>],
+    expects: &mut [Expect<F, E>],
+    change: &mut dyn FnMut(&mut Duration),
+) {
+    for step in steps {
+        // A fault that begins at a known moment ends at one.
+        if let Start::At(at) = &mut step.start {
+            let mut end = step.lasts.map(|lasts| at.saturating_add(lasts));
+            change(at);
+            end.iter_mut().for_each(&mut *change);
+            step.lasts = end.map(|end| end.saturating_sub(*at));
+        }
+
+        step.until.iter_mut().for_each(&mut *change);
+        for key in step.action.verb.keys.iter().filter(|key| matches!(key.kind.form, Form::Stretch)) {
+            if let Some(Value::Range(from, until)) = step.action.args.0.get_mut(key.name) {
+                change(from);
+                change(until);
+            }
+        }
+    }
+
+    for expect in expects {
+        if let Window::By(by) = &mut expect.window {
+            change(by);
+        }
+        for moment in [&mut expect.from, &mut expect.until] {
+            if let Some(Moment::At(at)) = moment {
+                change(at);
+            }
+        }
+    }
+}
