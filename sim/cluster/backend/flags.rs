@@ -9,6 +9,7 @@ use crate::drill::RunOptions;
 use crate::engine::{EngineKind, Wire};
 use crate::fuzz::{EngineMix, Mix, PROFILES, Profile, WireMix};
 use crate::sabotage::{self, SABOTAGE, Sabotage};
+use crate::scenario::NamedEngine;
 
 pub(super) const FLAGS: [&str; 4] = ["engine", "wire", "sabotage", "profile"];
 pub(super) const CORPUS_OF_A_SABOTAGE: &str =
@@ -28,6 +29,7 @@ const RUN: &str = "\
 const FUZZ: &str = "\
   firedrill fuzz                                      2,000 seeds on all cores: a few seconds
   firedrill fuzz --seeds 4711 --engine event          one seed again
+  firedrill fuzz --faults partition --engine turmoil  only partitions, of the production network code
   firedrill fuzz --sabotage refutation                until a drill notices that the guard is off
   firedrill fuzz --sabotage all                       the same for every guard, as a table
 
@@ -47,8 +49,9 @@ pub(super) fn extend(cli: Command) -> Command {
         let names = PossibleValuesParser::new(SABOTAGE.iter().map(|row| row.guard).chain(all));
         flag("sabotage", shown, help).value_parser(names).hide_possible_values(true)
     };
-    let engine = flag("engine", "ENGINE", "What runs the cluster [default: event, or the artifact's]")
-        .value_parser(choice(&ENGINES, None));
+    let engine =
+        flag("engine", "ENGINE", "What runs the cluster [default: the file's or the artifact's, else event]")
+            .value_parser(choice(&ENGINES, None));
     let wire = "What travels over the event engine's network [default: full where a verb needs bytes, else fast, or the artifact's]";
     let wire = flag("wire", "WIRE", wire).value_parser(choice(&WIRES, None));
     let or_all =
@@ -70,9 +73,9 @@ pub(super) fn extend(cli: Command) -> Command {
             let one = guard("NAME", "Turn off a guard of the protocol (`firedrill list sabotages`)", None);
             command.args([engine.clone(), wire.clone(), one])
         }
-        "validate" => {
-            command.arg(engine.clone().help("Check against what this engine can do [default: event]"))
-        }
+        "validate" => command.arg(
+            engine.clone().help("Check against what this engine can do [default: the file's, else event]"),
+        ),
         "fuzz" => with_examples(command, FUZZ).args([
             flag(
                 "profile",
@@ -82,7 +85,7 @@ pub(super) fn extend(cli: Command) -> Command {
             .value_parser(PossibleValuesParser::new(PROFILES.iter().map(|profile| profile.name())))
             .conflicts_with_all(["file", "like"]),
             guard("NAME|all", or_all, Some("all")),
-            flag("engine", "ENGINE", "Which engines take part [default: mix]")
+            flag("engine", "ENGINE", "Which engines take part [default: the file's, else mix]")
                 .value_parser(choice(&ENGINES, Some("Mostly the event engine, one seed in 500 on turmoil"))),
             flag("wire", "WIRE", "Which wires of the event engine take part [default: mix]")
                 .value_parser(choice(&WIRES, Some("Mostly fast, one seed in 16 full"))),
@@ -121,9 +124,15 @@ pub(super) fn options(settings: &Settings, mut options: RunOptions) -> RunOption
     }
 }
 
-pub(super) fn mix(settings: &Settings) -> Mix {
+/// Where the drills of a campaign run: as the flags say, else on the engine that their file names.
+pub(super) fn mix(settings: &Settings, named: Option<NamedEngine>) -> Mix {
+    let of_file = match named.map(|named| named.kind) {
+        Some(EngineKind::Event) => EngineMix::Event,
+        Some(EngineKind::Turmoil) => EngineMix::Turmoil,
+        None => EngineMix::Mix,
+    };
     Mix {
-        engine: value(settings, "engine").unwrap_or(EngineMix::Mix),
+        engine: value(settings, "engine").unwrap_or(of_file),
         wire: value(settings, "wire").unwrap_or(WireMix::Mix),
     }
 }

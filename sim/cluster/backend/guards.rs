@@ -25,7 +25,7 @@ use super::loaded::{halt, read};
 use crate::drill::{self, RunError, RunOptions};
 use crate::outcome::Outcome;
 use crate::sabotage::{SABOTAGE, Sabotage};
-use crate::scenario::Scenario;
+use crate::scenario::{Document, Scenario};
 use crate::shrink;
 
 /// A run without a guard that costs so many times what the drill costs never ends ...
@@ -81,11 +81,8 @@ pub(super) fn run(call: Call<'_>) -> Result<Exit, Halt> {
         )
         .into());
     }
-    let options = flags::options(
-        settings,
-        RunOptions { seed: matches.get_one("seed").copied(), cancel, ..RunOptions::default() },
-    );
-    let scenario = read(&Source::read(&file.path)?, &options)?;
+    let (Document { scenario, .. }, options) = read(&Source::read(&file.path)?, settings, None)?;
+    let options = RunOptions { seed: matches.get_one("seed").copied(), cancel, ..options };
     let whole = drill::run(&scenario, &options).map_err(halt)?;
     let explain = |sabotage| {
         let (path, flags) =

@@ -17,10 +17,13 @@ use super::loaded::{Loaded, read};
 use super::{flags, guards, list, sabotages};
 use crate::artifact::Artifact;
 use crate::drill::RunOptions;
+use crate::fuzz::EngineMix;
 use crate::fuzz::campaign::Plan;
+use crate::fuzz::chosen::{Choice, repertoire};
 use crate::fuzz::draws::{RandomDrills, terms};
 use crate::fuzz::steer::{self, Corpus, profile_of};
 use crate::oracles::RULES;
+use crate::scenario::Document;
 
 /// The cluster that comes with firedrill.
 #[derive(Debug, Clone, Copy)]
@@ -54,44 +57,24 @@ impl Backend for Cluster {
         let recorded =
             source.artifact.as_ref().map(|(path, json)| Artifact::from_json(json, path)).transpose()?;
         // Reading refuses an artifact whose guard does not exist.
-        let options = recorded.and_then(|recorded| recorded.options().ok()).unwrap_or_default();
-        let options =
-            flags::options(settings, RunOptions { keep_trail: false, keep_schedule: false, ..options });
-        Ok(Arc::new(Loaded::new(read(source, &options)?, options)))
+        let recorded = recorded.and_then(|recorded| recorded.options().ok());
+        let (document, options) = read(source, settings, recorded)?;
+        let options = RunOptions { keep_trail: false, keep_schedule: false, ..options };
+        Ok(Arc::new(Loaded::new(document.scenario, options)))
     }
 
     fn generator(&self, request: Request<'_>, err: &mut dyn Write) -> Result<Arc<dyn Generator>, Halt> {
-        let Request { settings, steering, .. } = request;
-        let (profile, mix, sabotage) =
-            (flags::profile(settings), flags::mix(settings), flags::sabotage(settings));
-        if sabotage.is_some() && steering.folder.is_some() {
-            return Err(flags::CORPUS_OF_A_SABOTAGE.to_owned().into());
-        }
-        let plan = Plan {
-            profile,
-            mix,
-            sabotage,
-            seeds: Seeds::ENDLESS,
-            shard: Shard::WHOLE,
-            jobs: 1,
-            fail_fast: false,
-        };
-        let options = flags::options(settings, RunOptions::default());
-        let like = request
-            .like
-            .map(|(like, demands)| read(like, &options).map(|like| (like, demands)))
-            .transpose()?;
-        let draws = RandomDrills::new(plan, like);
+        let draws = draws(&request, err)?;
         let own = draws.profile();
         let (mut drills, mut unfit, mut others) = (Vec::new(), Vec::new(), BTreeMap::new());
         for file in request.corpus {
-            let scenario = read(file, &RunOptions::default())?;
+            let (Document { scenario, engine, .. }, _) = read(file, &Settings::new(), None)?;
             // Such a drill would reach the goals of this profile for it, and push its files out of the corpus.
             if let Some(other) = profile_of(&scenario).filter(|other| *other != own) {
                 *others.entry(other.to_owned()).or_default() += 1;
                 continue;
             }
-            match steer::placed(scenario, mix) {
+            match steer::placed(scenario, engine, draws.mix()) {
                 Some(drill) => drills.push((file.path.clone(), drill)),
                 None => unfit.push(file.path.display()),
             }
@@ -111,7 +94,7 @@ impl Backend for Cluster {
                 plural(files, "file")
             )?;
         }
-        Ok(Arc::new(Steered(draws, Box::new(Corpus::new(steering, drills)))))
+        Ok(Arc::new(Steered(draws, Box::new(Corpus::new(request.steering, drills)))))
     }
 
     fn terms(&self, report: &Report) -> Terms {
@@ -180,4 +163,38 @@ impl Backend for Cluster {
         let is_all = call.settings.get("sabotage").is_some_and(|guard| guard == "all");
         is_all.then(|| if call.command == "run" { guards::run(call) } else { sabotages::fuzz(call) })
     }
+}
+
+/// The random drills that the flags and the file ask for.
+fn draws(request: &Request<'_>, err: &mut dyn Write) -> Result<RandomDrills, Halt> {
+    let settings = request.settings;
+    let sabotage = flags::sabotage(settings);
+    if sabotage.is_some() && request.steering.folder.is_some() {
+        return Err(flags::CORPUS_OF_A_SABOTAGE.to_owned().into());
+    }
+
+    let like = request.like.map(|(like, _)| read(like, settings, None)).transpose()?.map(|(like, _)| like);
+    let mix = flags::mix(settings, like.as_ref().and_then(|like| like.engine));
+    if request.steering.varies && mix.engine == EngineMix::Turmoil {
+        writeln!(err, "warning: --steer has no effect on turmoil, where drills are too slow to vary")?;
+    }
+
+    let profile = flags::profile(settings);
+    let plan = Plan {
+        profile,
+        mix,
+        sabotage,
+        seeds: Seeds::ENDLESS,
+        shard: Shard::WHOLE,
+        jobs: 1,
+        fail_fast: false,
+    };
+
+    let repertoire = repertoire(profile, mix, like.as_ref())?;
+    let options = like.as_ref().map(|like| like.fuzz.clone()).unwrap_or_default();
+    let options = request.fuzz_options(options, &repertoire, err)?;
+    let choice = Choice::new(&options, &repertoire.faults);
+
+    let like = like.zip(request.like.map(|(_, demands)| demands));
+    Ok(RandomDrills::new(plan, like).with_options(options, choice))
 }

@@ -3,7 +3,9 @@
 use std::fmt;
 use std::sync::Arc;
 
-use firedrill::backend::{self, Drill, Ended, Halt, Head, Play, Shrink, Shrunk, Size, Source, Story, Traced};
+use firedrill::backend::{
+    self, Drill, Ended, Halt, Head, Play, Settings, Shrink, Shrunk, Size, Source, Story, Traced,
+};
 use firedrill::basis::Basis;
 use firedrill::file::Span;
 use firedrill::page::{Drawing, Legend};
@@ -20,7 +22,7 @@ use crate::outcome::{Failure, Outcome};
 use crate::report::kinds::LEGEND;
 use crate::report::page::{self, About};
 use crate::report::trace::Trace;
-use crate::scenario::{LoadOptions, Scenario};
+use crate::scenario::{Document, LoadOptions, Scenario};
 use crate::shrink::{self, Origin, ShrinkError, ShrinkLimits};
 use crate::why::Failing;
 use crate::{explain, report};
@@ -44,16 +46,40 @@ const fn inputs_max(engine: EngineKind) -> u64 {
     }
 }
 
-/// Reads and checks a scenario for an engine and a wire.
-pub(super) fn read(source: &Source, options: &RunOptions) -> Result<Scenario, Halt> {
+/// Reads and checks a scenario, and returns how it runs: as the flags say, else as it was `recorded`, else as the file says.
+pub(super) fn read(
+    source: &Source,
+    settings: &Settings,
+    recorded: Option<RunOptions>,
+) -> Result<(Document, RunOptions), Halt> {
     let read = |engine, wire| {
         let options = LoadOptions { engine, wire, oracles: &ORACLES };
-        Scenario::parse(&source.text, &source.path, &|path| source.include(path), options)
+        Document::parse(&source.text, &source.path, &|path| source.include(path), options)
     };
+
     // The event engine with an unspecified wire can express everything.
-    read(options.engine, options.wire).map_err(|problems| {
-        if read(EngineKind::Event, None).is_ok() { Halt::Beyond(problems) } else { Halt::Invalid(problems) }
-    })
+    let general = read(EngineKind::Event, None);
+    let mut own = RunOptions::default();
+    if let Ok(Document { engine: Some(named), .. }) = &general {
+        own.engine = named.kind;
+        own.tick_ms = named.tick_ms.unwrap_or(own.tick_ms);
+    }
+
+    let is_by_file = recorded.is_none() && !settings.contains_key("engine");
+    let options = flags::options(settings, recorded.unwrap_or(own));
+    let document = match (options.engine, options.wire) {
+        (EngineKind::Event, None) => general.map_err(Halt::Invalid),
+        (EngineKind::Turmoil, Some(_)) if is_by_file => {
+            let message = "--wire is for the event engine, and this file names turmoil".to_owned();
+            Err(Halt::Beyond(source.problem(message, "leave out --wire, or add --engine event")))
+        }
+        // A file that asks too much of its own engine is invalid, and must not be skipped.
+        (EngineKind::Turmoil, None) if is_by_file => read(options.engine, None).map_err(Halt::Invalid),
+        (engine, wire) => {
+            read(engine, wire).map_err(if general.is_ok() { Halt::Beyond } else { Halt::Invalid })
+        }
+    };
+    Ok((document?, options))
 }
 
 pub(crate) fn halt(error: RunError) -> Halt {
@@ -95,6 +121,11 @@ impl Drill for Loaded {
 
     fn text(&self) -> String {
         self.scenario.to_toml()
+    }
+
+    fn finding(&self) -> String {
+        let is_turmoil = self.options.engine == EngineKind::Turmoil;
+        self.scenario.to_toml_for(is_turmoil.then_some(self.options.tick_ms), "")
     }
 
     fn play(&self, play: &Play) -> Result<backend::Outcome, Halt> {

@@ -3,7 +3,8 @@
 use std::fmt::{self, Display};
 use std::path::PathBuf;
 
-use clap::FromArgMatches;
+use clap::parser::ValueSource;
+use clap::{ArgMatches, FromArgMatches};
 use firedrill::backend::{Call, Halt};
 use firedrill::command::{CampaignArgs, Meter, put};
 use firedrill::exit::Exit;
@@ -29,10 +30,22 @@ pub(super) fn fuzz(call: Call<'_>) -> Result<Exit, Halt> {
         let why = "the table of all guards counts plain seeds: name one guard, or leave out FILE, --steer and --until-quiet";
         return Err(why.to_owned().into());
     }
+    if matches.contains_id("faults") {
+        let why = "the table of all guards needs every fault: name one guard, or leave out --faults";
+        return Err(why.to_owned().into());
+    }
+    for flag in unused_flags(matches) {
+        writeln!(
+            err,
+            "warning: --{flag} has no effect with --sabotage all, which chooses its own drills and prints a table"
+        )?;
+    }
+
     let mut meter = Meter::new("guards", SABOTAGE.len() as u64, args.quiet, true);
     let jobs = args.jobs().min(SABOTAGE.len());
-    let table =
-        table(flags::mix(settings), SABOTAGE, jobs, &|| stop.is_due(), &mut |done| meter.tell(done, 0, err));
+    let table = table(flags::mix(settings, None), SABOTAGE, jobs, &|| stop.is_due(), &mut |done| {
+        meter.tell(done, 0, err)
+    });
     meter.clear();
     let table = table.map_err(|error| Halt::Internal(format!("a random drill cannot be played: {error}")))?;
     if stop.is_due() {
@@ -46,6 +59,17 @@ pub(super) fn fuzz(call: Call<'_>) -> Result<Exit, Halt> {
     }
     matches.get_one::<PathBuf>("report").map_or(Ok(()), |to| put(to, &campaign::sabotages(&table)))?;
     Ok(if table.iter().all(Caught::is_accounted_for) { Exit::Pass } else { Exit::NothingRan })
+}
+
+/// The flags that were given, and that only an ordinary campaign has a use for.
+fn unused_flags(matches: &ArgMatches) -> Vec<String> {
+    let is_for_ci = !matches!(matches.get_one("format"), Some(Format::Text | Format::Json));
+    ["seeds", "budget", "seed_from_commit", "shard", "fail_fast", "keep", "profile"]
+        .into_iter()
+        .chain(is_for_ci.then_some("format"))
+        .filter(|id| matches.value_source(id) == Some(ValueSource::CommandLine))
+        .map(|id| id.replace('_', "-"))
+        .collect()
 }
 
 /// The table of sabotages: how many seeds pass without each guard.

@@ -4,11 +4,12 @@ use std::sync::Arc;
 
 use firedrill::backend::{self, Halt};
 use firedrill::campaign::{self as shared, Draws, Kept, Terms};
-use firedrill::scenario::{Demands, Vocabulary};
+use firedrill::scenario::{Demands, FuzzOptions, Vocabulary};
 use firedrill::steer::{Drills, Outline, Reached};
 use firedrill::stop::Stop;
 
 use super::campaign::Plan;
+use super::chosen::{Choice, LIKE_A_FILE};
 use super::coverage::Coverage;
 use super::steer::{self, Drill};
 use super::{EngineMix, Mix, PROFILES, Tested, Venue, WireMix, options, tested};
@@ -16,28 +17,52 @@ use crate::backend::{Loaded, basis, halt, identity};
 use crate::drill::reach::Reach;
 use crate::drill::{RunOptions, run, words};
 use crate::outcome::Failure;
-use crate::scenario::Scenario;
 use crate::scenario::catalog::verbs;
-use crate::scenario::model::{EventPattern, Fact};
+use crate::scenario::model::{EventPattern, Fact, Step};
+use crate::scenario::{Document, Scenario};
 use crate::shrink::settled;
 use crate::{convert, sabotage};
-
-/// The faults of drills that are like a file. They run on every engine, and the protocol has to survive them in any configuration.
-const LIKE_A_FILE: [&str; 8] = ["kill", "stop", "restart", "pause", "partition", "isolate", "cut", "hold"];
 
 pub(crate) struct RandomDrills {
     plan: Plan,
     like: Option<Scenario>,
     kept: Kept<Fact, EventPattern>,
+    options: FuzzOptions,
+    /// The faults to draw, unless they are the usual ones.
+    choice: Option<Choice>,
+    tick_ms: u64,
 }
 
 impl RandomDrills {
-    pub(crate) fn new(plan: Plan, like: Option<(Scenario, &Demands)>) -> Self {
+    pub(crate) fn new(plan: Plan, like: Option<(Document, &Demands)>) -> Self {
+        let tick_ms =
+            like.as_ref().and_then(|(like, _)| like.engine?.tick_ms).unwrap_or(Venue::Turmoil.tick_ms());
+        let like = like.map(|(like, demands)| (like.scenario, demands));
+
         let expects = like
             .iter()
             .flat_map(|(like, _)| like.expects.iter().map(|it| (it.clone(), words::expect(like, it))));
         let kept = Kept::new(expects, like.as_ref().map_or(&Demands::default(), |(_, demands)| demands));
-        Self { plan, like: like.map(|(like, _)| like), kept }
+        Self {
+            plan,
+            like: like.map(|(like, _)| like),
+            kept,
+            options: FuzzOptions::default(),
+            choice: None,
+            tick_ms,
+        }
+    }
+
+    pub(crate) fn with_options(self, options: FuzzOptions, choice: Option<Choice>) -> Self {
+        Self { options, choice, ..self }
+    }
+
+    pub(crate) const fn mix(&self) -> Mix {
+        self.plan.mix
+    }
+
+    fn run_options(&self, drill: &Scenario, venue: Venue) -> RunOptions {
+        RunOptions { tick_ms: self.tick_ms, ..options(drill, venue, self.plan.sabotage) }
     }
 
     /// Who draws them.
@@ -46,18 +71,33 @@ impl RandomDrills {
     }
 }
 
+fn usual_steps(like: &Scenario, seed: u64) -> Vec<Step> {
+    let mild = verbs().iter().copied().filter(|verb| LIKE_A_FILE.contains(&verb.name)).collect();
+    let words = Vocabulary { verbs: mild, ..Vocabulary::default() };
+    let from_start = like.hosts.iter().take_while(|host| host.from_start).count();
+
+    let mut steps = firedrill::fuzz::faults(seed, &words, from_start, like.time_limit);
+    // Addresses and clocks of the file's own choosing stay as they are.
+    steps.iter_mut().for_each(|step| step.action.args.0.retain(|key, _| !["addr", "wall"].contains(key)));
+    steps
+}
+
 impl Drills for RandomDrills {
     type Drill = Drill;
     type Event = EventPattern;
 
     fn draw(&self, seed: u64) -> Drill {
-        let Some(like) = &self.like else { return self.plan.draw(seed) };
-        let mild = verbs().iter().copied().filter(|verb| LIKE_A_FILE.contains(&verb.name)).collect();
-        let words = Vocabulary { verbs: mild, ..Vocabulary::default() };
-        let from_start = like.hosts.iter().take_while(|host| host.from_start).count();
-        let mut steps = firedrill::fuzz::faults(seed, &words, from_start, like.time_limit);
-        // Addresses and clocks of the file's own choosing stay as they are.
-        steps.iter_mut().for_each(|step| step.action.args.0.retain(|key, _| !["addr", "wall"].contains(key)));
+        let Some(like) = &self.like else {
+            return match &self.choice {
+                Some(choice) => choice.of_profile(self.plan.profile, seed, self.plan.mix.venue(seed)),
+                None => self.plan.draw(seed),
+            };
+        };
+
+        let steps = match &self.choice {
+            Some(choice) => choice.steps(like, seed, self.plan.mix.venue(seed)),
+            None => usual_steps(like, seed),
+        };
         let (name, about) = (format!("seed-{seed}"), format!("Drawn from seed {seed}."));
         let drawn = Scenario { name, about, seed, steps, expects: self.kept.every(), ..like.clone() };
         let drawn = settled(drawn.clone()).unwrap_or(drawn);
@@ -78,6 +118,7 @@ impl Drills for RandomDrills {
     fn rebuild(&self, drill: &Drill, outline: Outline<EventPattern>) -> Option<Drill> {
         self.plan
             .rebuild(drill, outline)
+            .filter(|(drill, _)| self.choice.as_ref().is_none_or(|choice| choice.allows(&drill.steps)))
             .map(|(drill, venue)| (Scenario { expects: self.kept.every(), ..drill }, venue))
     }
 
@@ -86,7 +127,7 @@ impl Drills for RandomDrills {
     }
 
     fn write(&self, drill: &Drill, name: &str, about: &str) -> String {
-        steer::write(drill, name, about, &self.profile())
+        steer::write(drill, self.tick_ms, name, about, &self.profile())
     }
 }
 
@@ -109,7 +150,7 @@ impl Draws for RandomDrills {
             .like
             .as_ref()
             .map(|_| Scenario { expects: self.kept.with_goals(&drill.expects), ..drill.clone() });
-        let options = RunOptions { cancel: Some(stop.flag()), ..options(drill, *venue, self.plan.sabotage) };
+        let options = RunOptions { cancel: Some(stop.flag()), ..self.run_options(drill, *venue) };
         let mut outcome = run(with_goals.as_ref().unwrap_or(drill), &options).map_err(halt)?;
         let goals = self.kept.take_goals(&mut outcome.expectations);
         let (basis, liveness) =
@@ -119,15 +160,23 @@ impl Draws for RandomDrills {
             .failure()
             .filter(|failure| *failure != Failure::StepNeverFired || !outcome.unfired_steps.is_empty());
         let identity = failure.as_ref().map(|failure| identity(drill, &outcome, failure)).unwrap_or_default();
+        let violation = outcome.violation.clone();
+        let expectations = outcome.expectations.clone();
         let own = Tested { failure, ..tested(seed, *venue, drill, outcome) };
         let mut tested = own.shared();
         (tested.identity, tested.liveness, tested.basis, tested.goals) = (identity, liveness, basis, goals);
         tested.reached = for_corpus.then(|| own.reached()).flatten();
+
+        if self.options.is_confined() && own.reach.effective.is_empty() && violation.is_none() {
+            tested.basis.miss("faults", "none of the chosen faults had an effect".to_owned());
+        }
+        let hosts: Vec<&str> = drill.hosts.iter().map(|host| host.name.as_str()).collect();
+        tested.pass_over_known(&self.options, violation.as_ref(), &expectations, &hosts);
         Ok(tested)
     }
 
     fn open(&self, (drill, venue): Drill) -> (Arc<dyn backend::Drill>, &'static str) {
-        let options = options(&drill, venue, self.plan.sabotage);
+        let options = self.run_options(&drill, venue);
         (Arc::new(Loaded::new(drill, options)), venue.key())
     }
 
@@ -167,11 +216,17 @@ pub(super) fn blank_report(plan: &Plan) -> shared::Report {
 /// The goals of a report's profile, and how its seeds are played again.
 pub(crate) fn terms(report: &shared::Report) -> Terms {
     let mix = serde_json::from_value(report.mix.clone()).unwrap_or(Mix::ALL);
-    let profile = PROFILES.iter().find(|profile| profile.name() == report.profile && report.like.is_none());
+    // The goals of a profile need all of its faults.
+    let has_goals = report.like.is_none() && report.faults.is_empty();
+    let profile = PROFILES.iter().find(|profile| profile.name() == report.profile && has_goals);
     let word = |word: serde_json::Value| word.as_str().map(str::to_owned);
     let flags = [
         ("profile", report.like.is_none().then(|| report.profile.clone())),
-        ("engine", word(convert(&mix.engine)).filter(|_| mix.engine != EngineMix::Mix)),
+        // A file may name another engine.
+        (
+            "engine",
+            word(convert(&mix.engine)).filter(|_| mix.engine != EngineMix::Mix || report.like.is_some()),
+        ),
         ("wire", word(convert(&mix.wire)).filter(|_| mix.wire != WireMix::Mix)),
         ("sabotage", report.sabotage.clone()),
     ];

@@ -11,6 +11,7 @@
 
 #[doc(hidden)]
 pub mod campaign;
+pub(crate) mod chosen;
 pub mod coverage;
 mod draw;
 pub(crate) mod draws;

@@ -36,11 +36,16 @@ impl Planned {
     }
 }
 
-/// The drill that a profile drew from a seed, as far as its steps go: its hosts, its net and its clients are the profile's.
-pub(super) fn drill(profile: &str, seed: u64, limit_ms: u64, mut planned: Vec<Planned>) -> Scenario {
+/// The steps of a drill of `limit_ms`, in order.
+pub(super) fn steps(limit_ms: u64, mut planned: Vec<Planned>) -> Vec<Step> {
     // What would fire at the end or after it is not part of the drill.
     planned.retain(|planned| planned.at_ms < limit_ms);
     planned.sort_by_key(|planned| planned.at_ms);
+    planned.into_iter().map(|planned| planned.step(limit_ms)).collect()
+}
+
+/// The drill that a profile drew from a seed, as far as its steps go: its hosts, its net and its clients are the profile's.
+pub(super) fn drill(profile: &str, seed: u64, limit_ms: u64, planned: Vec<Planned>) -> Scenario {
     Scenario {
         name: format!("{profile}-{seed}"),
         about: format!("Drawn by the {profile} profile from seed {seed}."),
@@ -50,7 +55,7 @@ pub(super) fn drill(profile: &str, seed: u64, limit_ms: u64, mut planned: Vec<Pl
         hosts: Vec::new(),
         net: LinkSpec::DEFAULT,
         workloads: Vec::new(),
-        steps: planned.into_iter().map(|planned| planned.step(limit_ms)).collect(),
+        steps: steps(limit_ms, planned),
         expects: Vec::new(),
         oracles_off: BTreeMap::new(),
         settle_within: None,

@@ -2,12 +2,14 @@
 
 use std::path::Path;
 
+use firedrill::backend::Source;
 use firedrill::steer::{self, Drills, Outline, Reached};
 
 use super::campaign::Plan;
 use super::{Mix, Tested, Venue, try_drill};
+use crate::engine::EngineKind;
 use crate::scenario::model::EventPattern;
-use crate::scenario::{LoadOptions, Report, Scenario};
+use crate::scenario::{Document, LoadOptions, NamedEngine, Report, Scenario};
 use crate::shrink::settled;
 
 /// An input costs about so many times more where it is bytes.
@@ -19,7 +21,7 @@ pub type Drill = (Scenario, Venue);
 /// The drills of a campaign that reached something new.
 pub type Corpus = steer::Corpus<Drill>;
 
-/// The last sentence of `about` says where a kept drill runs: a scenario has no key for that.
+/// The last sentence of `about` says where a kept drill runs. No key names a wire, and released versions had none for the engine.
 const fn remark(venue: Venue) -> &'static str {
     match venue {
         Venue::Fast => "",
@@ -41,21 +43,30 @@ pub fn profile_of(scenario: &Scenario) -> Option<&str> {
 /// # Errors
 /// A [`Report`] with everything that is wrong.
 pub fn load(path: &Path, mix: Mix, options: LoadOptions) -> Result<Option<Drill>, Report> {
-    Ok(placed(Scenario::load(path, options)?, mix))
+    let document = Document::parse(&Source::read(path)?.text, path, &firedrill::file::read, options)?;
+    Ok(placed(document.scenario, document.engine, mix))
 }
 
 /// A drill of a corpus, and where it runs; `None` if this campaign does not run there.
-pub(crate) fn placed(scenario: Scenario, mix: Mix) -> Option<Drill> {
+pub(crate) fn placed(scenario: Scenario, engine: Option<NamedEngine>, mix: Mix) -> Option<Drill> {
     let named =
         [Venue::Full, Venue::Turmoil].into_iter().find(|venue| scenario.about.ends_with(remark(*venue)));
-    let venue = named.unwrap_or(if scenario.needs_full() { Venue::Full } else { Venue::Fast });
+    let by_key = engine.is_some_and(|engine| engine.kind == EngineKind::Turmoil).then_some(Venue::Turmoil);
+    let venue = by_key.or(named).unwrap_or(if scenario.needs_full() { Venue::Full } else { Venue::Fast });
     mix.reaches(venue).then_some((scenario, venue))
 }
 
 /// The file of a drill that a campaign of this profile keeps.
-pub(super) fn write((scenario, venue): &Drill, name: &str, about: &str, profile: &str) -> String {
+pub(super) fn write(
+    (scenario, venue): &Drill,
+    tick_ms: u64,
+    name: &str,
+    about: &str,
+    profile: &str,
+) -> String {
     let about = format!("{about}{PROFILE_IS}{profile}.{}", remark(*venue));
-    Scenario { name: name.to_owned(), about, ..scenario.clone() }.to_toml()
+    Scenario { name: name.to_owned(), about, ..scenario.clone() }
+        .to_toml_for((*venue == Venue::Turmoil).then_some(tick_ms), "")
 }
 
 /// Whether two steps move hosts to one address. Only one of them can be reached there, so the cluster could never agree.
@@ -110,6 +121,6 @@ impl Drills for Plan {
     }
 
     fn write(&self, drill: &Drill, name: &str, about: &str) -> String {
-        write(drill, name, about, self.profile.name())
+        write(drill, drill.1.tick_ms(), name, about, self.profile.name())
     }
 }

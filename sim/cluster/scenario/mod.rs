@@ -35,7 +35,9 @@
 
 mod bounds;
 pub mod catalog;
+mod document;
 mod facts;
+pub(crate) mod faults;
 mod folding;
 pub mod hosts;
 mod issuance;
@@ -55,6 +57,7 @@ mod write;
 
 use std::path::Path;
 
+pub(crate) use document::{Document, NamedEngine};
 use firedrill::backend::Source;
 use firedrill::file::{Files, Problems};
 pub use firedrill::file::{Found, Problem, Report, Resolver, Unreadable, find};
@@ -75,11 +78,28 @@ impl Scenario {
     }
 
     /// Reads a scenario from text. `path` is what messages call it; included paths are relative to it and are
-    /// read by `resolver`.
+    /// read by `resolver`. The engine of `options` overrides one that the file names.
     ///
     /// # Errors
     /// A [`Report`] with everything that is wrong.
     pub fn parse(
+        text: &str,
+        path: &Path,
+        resolver: &Resolver<'_>,
+        options: LoadOptions,
+    ) -> Result<Self, Report> {
+        Document::parse(text, path, resolver, options).map(|document| document.scenario)
+    }
+
+    /// Whether only real bytes can run it: a byte-level verb, or hosts that differ in secret or cluster name.
+    pub const fn needs_full(&self) -> bool {
+        self.needs_full
+    }
+}
+
+impl Document {
+    /// As [`Scenario::parse`].
+    pub(crate) fn parse(
         text: &str,
         path: &Path,
         resolver: &Resolver<'_>,
@@ -92,10 +112,5 @@ impl Scenario {
         }
         let documents = files.documents();
         read::scenario(&files, &documents, options, problems)
-    }
-
-    /// Whether only real bytes can run it: a byte-level verb, or hosts that differ in secret or cluster name.
-    pub const fn needs_full(&self) -> bool {
-        self.needs_full
     }
 }

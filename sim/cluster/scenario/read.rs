@@ -1,17 +1,18 @@
 //! From the merged document to a checked [`Scenario`]: the order of reading, and what spans several parts.
 
-use firedrill::file::{self, Fields, Files, Problems, Report, Table, suggestion, values::words};
-use firedrill::scenario::{Demands, Names, expects, ids, net, steps, within_limit};
-use std::collections::BTreeMap;
+use firedrill::file::{self, Fields, Files, Key, Problems, Report, Table, Value, suggestion, values::words};
+use firedrill::scenario::{Header, HeaderScope, Names, expects, ids, net, steps, within_limit};
 use std::time::Duration;
 
 use firedrill_core::id::CounterName;
 use toml::de::DeTable;
 
 use super::catalog::{self, HOSTS_MAX_EVENT, HOSTS_MAX_TURMOIL};
+use super::document::{Document, NamedEngine};
+use super::faults;
 use super::hosts;
 use super::layers::Layers;
-use super::model::{Host, SEED_DEFAULT, Scenario, Span, Step, Work, Workload};
+use super::model::{Host, Scenario, Span, Step, Work, Workload};
 use super::netting;
 use super::nodes::Nodes;
 use super::options::LoadOptions;
@@ -27,7 +28,7 @@ pub(super) fn scenario(
     documents: &[DeTable<'_>],
     options: LoadOptions,
     mut problems: Problems,
-) -> Result<Scenario, Report> {
+) -> Result<Document, Report> {
     let merged = files.merge(documents);
     let scenario = read(&merged, files, documents, options, &mut problems);
     problems.finish(&files.files, scenario)
@@ -39,12 +40,8 @@ fn read(
     documents: &[DeTable<'_>],
     options: LoadOptions,
     problems: &mut Problems,
-) -> Option<Scenario> {
+) -> Option<Document> {
     let top = Fields::open(merged, catalog::TOP, "a scenario", merged.span, problems);
-    let name = top.id("name", problems);
-    let about = top.text("about", problems);
-    let seed = top.count("seed", problems).unwrap_or(SEED_DEFAULT);
-    let time_limit = top.period("time_limit", problems);
     let nodes = Nodes::read(&top, problems);
     size(&nodes, options, problems);
     let layers = Layers::new(files, documents);
@@ -60,10 +57,16 @@ fn read(
         // With a configuration that could not be read, nothing is said of what it may have held.
         netting: hosts.len() < nodes.names.len() || hosts.iter().any(|host| host.netting.is_some()),
         issuance: hosts.len() < nodes.names.len() || hosts.iter().any(|host| host.issuance.is_some()),
-        time_limit,
+        time_limit: None,
         options,
         steps: ids(&tables, problems),
     };
+
+    let header = header(&top, files, &scope, problems);
+    let engine = NamedEngine::read(&top, problems);
+    let time_limit = header.time_limit;
+    scope.time_limit = time_limit;
+
     let workloads = workloads(&top, &mut scope, problems);
     let steps = steps(&tables, &scope, problems);
     let expects = expects(&top, &scope, &steps.earliest, problems);
@@ -85,13 +88,8 @@ fn read(
             }
         }
     }
-    let oracles_off = oracles_off(&top, options, problems);
-    // The command judges by them.
-    Demands::read(&top, options.oracles, problems);
-    let settle_within = top
-        .table("liveness", problems)
-        .map(|(entry, table)| Fields::open(table, catalog::LIVENESS, "[liveness]", entry.key_span, problems))
-        .and_then(|liveness| extra_time(&liveness, problems));
+    require_reasons(&top, problems);
+    let settle_within = extra_time(&top, problems).or(header.settle_within);
     if !hosts::alike(&hosts) && options.engine == EngineKind::Event && options.wire == Some(Wire::Fast) {
         let place = top.entry("config_for").map_or(merged.span, |entry| entry.key_span);
         problems
@@ -103,9 +101,9 @@ fn read(
             .help("remove --wire; such a scenario runs full by itself");
     }
     let mut scenario = Scenario {
-        name: name?.to_owned(),
-        about: about?.to_owned(),
-        seed,
+        name: header.name,
+        about: header.about,
+        seed: header.seed,
         time_limit: time_limit?,
         needs_full: steps.steps.iter().any(|step| catalog::needs_bytes(step.action.verb))
             || !hosts::alike(&hosts),
@@ -114,14 +112,14 @@ fn read(
         workloads,
         steps: steps.steps,
         expects,
-        oracles_off,
+        oracles_off: header.off,
         settle_within,
         same_millisecond: nodes.same_millisecond,
         seeds_by_name: nodes.seeds_by_name,
         files: files.files.clone(),
     };
     put_in_order(&mut scenario);
-    Some(scenario)
+    Some(Document { scenario, engine, fuzz: header.fuzz })
 }
 
 /// Refuses node ids in the issuance that no host has.
@@ -286,34 +284,49 @@ fn work(fields: &Fields<'_>, span: Span, scope: &Scope<'_>, problems: &mut Probl
     }
 }
 
-/// Oracles that the scenario turns off, each with a reason.
-fn oracles_off(top: &Fields<'_>, options: LoadOptions, problems: &mut Problems) -> BTreeMap<String, String> {
-    let mut off = BTreeMap::new();
-    let Some((entry, table)) = top.table("oracles", problems) else { return off };
-    let fields = Fields::open(table, catalog::ORACLES, "[oracles]", entry.key_span, problems);
-    let Some((_, reasons)) = fields.table("off", problems) else { return off };
+fn header(top: &Fields<'_>, files: &Files, scope: &Scope<'_>, problems: &mut Problems) -> Header {
+    let scope = HeaderScope {
+        names: scope,
+        verbs: catalog::verbs(),
+        own_faults: &faults::all(),
+        admits: &|_, _| true,
+        invariants: scope.options.oracles,
+        fatal: &[],
+        liveness: catalog::LIVENESS_TABLE,
+    };
+    Header::read(top, files, &scope, problems)
+}
+
+/// Opens a table whose shape [`Header`] has checked.
+fn checked_table<'t>(top: &Fields<'t>, key: Key) -> Option<Fields<'t>> {
+    let reported = &mut Problems::default();
+    let (entry, table) = top.table(key.name, reported)?;
+    Some(Fields::open(table, key.kind.keys(), key.name, entry.key_span, reported))
+}
+
+/// Refuses to turn an oracle off without a reason.
+fn require_reasons(top: &Fields<'_>, problems: &mut Problems) {
+    let oracles = checked_table(top, Header::ORACLES);
+    let Some((_, reasons)) = oracles.and_then(|oracles| oracles.table("off", &mut Problems::default()))
+    else {
+        return;
+    };
+
     for entry in &reasons.entries {
-        if !options.oracles.is_empty() && !options.oracles.contains(&entry.key.as_str()) {
-            problems
-                .add(entry.key_span, format!("unknown oracle `{}`", entry.key), "no oracle of this name")
-                .help(suggestion(&entry.key, || options.oracles.iter().copied(), "the oracles"));
-        }
-        let Some(reason) = file::text(entry, catalog::kinds::REASONS, problems) else { continue };
-        if reason.trim().is_empty() {
+        if matches!(&entry.node.value, Value::Text(reason) if reason.trim().is_empty()) {
             problems
                 .add(entry.node.span, format!("`{}` is turned off without a reason", entry.key), "why?")
                 .help("explain in a few words why this scenario must break the invariant");
         }
-        off.insert(entry.key.clone(), reason.to_owned());
     }
-    off
 }
 
-fn extra_time(liveness: &Fields<'_>, problems: &mut Problems) -> Option<Duration> {
+fn extra_time(top: &Fields<'_>, problems: &mut Problems) -> Option<Duration> {
+    let liveness = checked_table(top, catalog::LIVENESS_TABLE)?;
     if let Some((former, _)) = liveness.entry("settle_within").zip(liveness.entry("extra_time")) {
         problems
             .add(former.key_span, "`settle_within` and `extra_time` are one setting", "the former spelling")
             .help("remove `settle_within`");
     }
-    liveness.period("extra_time", problems).or_else(|| liveness.period("settle_within", problems))
+    liveness.period("extra_time", problems)
 }

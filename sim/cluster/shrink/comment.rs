@@ -77,7 +77,7 @@ pub fn file(shrunk: &Shrunk, name: &str, origin: &Origin<'_>) -> String {
         about: format!("Shrunk from {}: {broken} fails{sabotage}.", origin.found_in),
         ..shrunk.scenario.clone()
     };
-    scenario.to_toml_with_comment(&comment(&shrunk.outcome, origin))
+    scenario.to_toml_for(shrunk.outcome.tick_ms, &comment(&shrunk.outcome, origin))
 }
 
 /// A moment of the run in seconds.

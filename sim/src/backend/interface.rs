@@ -109,6 +109,8 @@ pub struct Request<'a> {
     pub corpus: &'a [Source],
     /// In place of random drills: the file's own, once for each of its crash points.
     pub(crate) crash_points: bool,
+    /// The values of `--faults`.
+    pub(crate) faults: &'a [String],
 }
 
 /// A command line that was parsed.

@@ -7,12 +7,14 @@
 //! [`System`](crate::System).
 
 mod drill;
+mod faults;
 mod halt;
 mod interface;
 mod outcome;
 mod source;
 
 pub use self::drill::{Drill, Ended, Focus, Head, Inspected, Play, Shrink, Shrunk, Size, Story};
+pub use self::faults::Repertoire;
 pub use self::halt::Halt;
 pub use self::interface::{Backend, Call, Listing, Request, Starter, Template, Topic};
 pub use self::outcome::{Outcome, Traced};

@@ -19,11 +19,12 @@ pub struct Finding {
 
 /// Where a seed has its drill from: `seed 7 of kv.toml`.
 pub(crate) fn origin(generator: &dyn Generator, report: &Report, seed: u64) -> String {
-    let of = match &report.like {
+    let mut of = match &report.like {
         Some(like) => format!(" of {like}"),
         None if report.profile.is_empty() => String::new(),
         None => format!(" of profile {}", report.profile),
     };
+    of.extend(report.chosen_faults().map(|faults| format!(" with --faults={faults}")));
     match generator.file(place(report, seed)) {
         Some(file) => file.display().to_string(),
         None if report.corpora.iter().any(|corpus| corpus.steered) => format!("a steered campaign{of}"),

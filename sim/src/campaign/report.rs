@@ -52,6 +52,9 @@ pub struct Report {
     pub mix: Value,
     /// The guard that was off, if any.
     pub sabotage: Option<String>,
+    /// The values of `--faults`.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub faults: BTreeSet<String>,
     /// All seeds of the campaign.
     pub seeds: Seeds,
     /// Which shards this is the report of.
@@ -242,6 +245,7 @@ impl Report {
             like_digest: None,
             mix: Value::Null,
             sabotage: None,
+            faults: BTreeSet::new(),
             seeds: Seeds::ENDLESS,
             shards: vec![Shard::WHOLE],
             complete: false,
@@ -306,6 +310,12 @@ impl Report {
     /// Whether every seed stood for its own random drill, so that it can be played alone.
     pub fn follows_seeds(&self) -> bool {
         self.corpora.iter().all(Summary::follows_seeds)
+    }
+
+    /// The value of `--faults`, if it was given.
+    pub(crate) fn chosen_faults(&self) -> Option<String> {
+        let names: Vec<&str> = self.faults.iter().map(String::as_str).collect();
+        (!names.is_empty()).then(|| names.join(","))
     }
 
     /// How many crash points there are, if its seeds number those.
@@ -380,6 +390,7 @@ impl Report {
                 ("the scenario file's hash", report.like_digest.clone().unwrap_or_else(|| "none".to_owned())),
                 ("the mix of engines and wires", report.mix.to_string()),
                 ("the sabotage", report.sabotage.clone().unwrap_or_else(none)),
+                ("--faults", report.chosen_faults().unwrap_or_else(|| "not given".to_owned())),
                 ("the range of seeds", report.seeds.to_string()),
                 ("the number of shards", of(report)),
             ]

@@ -8,7 +8,9 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::basis::{Basis, count, merge};
-use crate::outcome::Failure;
+use crate::identity;
+use crate::outcome::{ExpectationResult, Failure, Violation};
+use crate::scenario::FuzzOptions;
 use crate::steer::Reached;
 
 /// The result of one seed.
@@ -87,5 +89,24 @@ impl Coverage {
 
     const fn all(&mut self) -> [&mut BTreeMap<String, u64>; 5] {
         [&mut self.events, &mut self.verbs, &mut self.effective, &mut self.traces, &mut self.pairs]
+    }
+}
+
+impl Tested {
+    /// Counts the failure of this drill as known, if `known` in `[fuzz]` names it.
+    pub fn pass_over_known(
+        &mut self,
+        options: &FuzzOptions,
+        violation: Option<&Violation>,
+        expectations: &[ExpectationResult],
+        hosts: &[&str],
+    ) {
+        if self.failure.is_none() || identity::is_missed_before(violation, expectations) {
+            return;
+        }
+
+        let is_it = |known: &&String| identity::is_named(&self.identity, known, hosts);
+        self.basis.known = options.known.iter().find(is_it).cloned();
+        self.failure.take_if(|_| self.basis.known.is_some());
     }
 }

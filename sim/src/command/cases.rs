@@ -210,6 +210,7 @@ impl<'a> Judged<'a> {
             ("pairs of verbs", report.coverage.pairs.len().to_string()),
         ];
         facts.extend(report.crash_points().map(|points| ("crash points", count(points))));
+        facts.extend(report.chosen_faults().map(|faults| ("faults", faults)));
         facts.extend(report.sabotage.clone().map(|guard| ("guard turned off", guard)));
         facts.extend(report.basis.facts(report.totals.seeds));
         facts
@@ -305,9 +306,13 @@ impl<'a> Judged<'a> {
     pub(super) fn command(&self, failed: &Failed) -> Option<String> {
         let seed = failed.found.as_ref().map(|found| found.seed).or(failed.seeds.first().copied())?;
         let like = self.report.like.as_ref().map_or_else(String::new, |like| format!(" {}", quoted(like)));
+        let faults = self
+            .report
+            .chosen_faults()
+            .map_or_else(String::new, |faults| format!(" --faults={}", quoted(&faults)));
         self.report
             .follows_seeds()
-            .then(|| format!("{} fuzz{like}{} --seeds {seed}", name(), self.terms.flags))
+            .then(|| format!("{} fuzz{like}{faults}{} --seeds {seed}", name(), self.terms.flags))
     }
 
     /// A case for each goal that the campaign can reach.

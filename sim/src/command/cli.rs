@@ -166,6 +166,7 @@ Examples:
   firedrill fuzz drill.toml                           random drills with the nodes of this file
   firedrill fuzz drill.toml --budget 10min            as many as that time allows
   firedrill fuzz drill.toml --seeds 4711              one of them again
+  firedrill fuzz drill.toml --faults partition,kill   only these faults
   firedrill fuzz --budget 5min --seed-from-commit     five minutes, with new seeds for every commit
   firedrill fuzz --seeds 0..100000 --shard 1/4        the first of four equal parts
   firedrill fuzz --corpus corpus --until-quiet        until nothing new comes; keeps what was new
@@ -195,6 +196,10 @@ pub(crate) struct FuzzArgs {
     /// for the cluster that comes with firedrill]
     #[arg(long, value_name = "RANGE", env = SEEDS_VAR, hide_env_values = true)]
     pub(crate) seeds: Option<Seeds>,
+    /// Draw only these faults, separated by commas: kinds (network, power, process, disk, clock) or verbs, such as partition.
+    /// --faults=-clock means all but that [default: `faults` in `[fuzz]`]
+    #[arg(long, value_name = "FAULTS", value_delimiter = ',', conflicts_with = "crash_points")]
+    pub(crate) faults: Vec<String>,
     /// Play the file's own drill of programs once for each call that changes a file or sends something, with a power loss right there.
     /// --seeds then counts these points from 0
     #[arg(long, requires = "file", conflicts_with_all = ["steer", "corpus", "until_quiet", "seed_from_commit"])]

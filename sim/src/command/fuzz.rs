@@ -50,6 +50,7 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
         steering: options.steering(),
         corpus: &corpus,
         crash_points: args.crash_points,
+        faults: &args.faults,
     };
     let generator = backend.generator(request, context.err)?;
     let usual = demands
@@ -171,6 +172,7 @@ fn play(
     let played = campaign::play(generator, plan, &mut |job| drop(std::thread::spawn(job)), &mut watch);
     meter.clear();
     let mut report = played?;
+    report.faults = args.faults.iter().cloned().collect();
     report.judge(&backend.terms(&report));
     if !quiet {
         writeln!(context.err, "{}", paint(FAINT, meter.summary(report.totals.seeds)))?;

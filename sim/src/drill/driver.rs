@@ -15,9 +15,10 @@ use super::outcome::{Judged, Options};
 use super::play::{Unplayed, Unseen, check_drill, inspect, judge, roles};
 use super::snapshot::{self, Snapshot};
 use crate::file::{Report, Resolver};
-use crate::fuzz::{Survey, drawn, spare};
+use crate::fuzz::{Survey, drawn, possible_faults, spare};
 use crate::inspect::{Evidence, Look};
-use crate::scenario::{Dialect, DrillSpec};
+use crate::scenario::stack::FaultVerb;
+use crate::scenario::{Dialect, DrillSpec, FuzzOptions};
 use crate::stop::Stop;
 use crate::system::{Apart, System, Words};
 
@@ -91,11 +92,22 @@ pub trait Driver: Clone + Send + Sync + 'static {
 
     /// Random drills, with the hosts and settings of `like`.
     fn random(&self, like: Option<&DrillSpec>) -> Random {
+        self.random_with(like, like.map(|like| like.fuzz.clone()).unwrap_or_default())
+    }
+
+    /// The faults that such drills can have.
+    fn possible_faults(&self, like: Option<&DrillSpec>) -> Vec<FaultVerb> {
+        possible_faults(&Self::dialect(), like)
+    }
+
+    /// As [`Self::random`], with these options in place of those of `like`.
+    fn random_with(&self, like: Option<&DrillSpec>, tuning: FuzzOptions) -> Random {
         let spared = like.map(|like| self.spared(like)).unwrap_or_default();
         let (words, like) = (Self::dialect(), like.cloned());
-        let tuning = like.as_ref().map(|like| like.fuzz.clone()).unwrap_or_default();
-        let survey =
-            like.as_ref().filter(|_| words.capabilities.breakpoints && !tuning.is_unaimed).map(|like| {
+        let survey = like
+            .as_ref()
+            .filter(|_| words.capabilities.breakpoints && tuning.aim != Some(false))
+            .map(|like| {
                 // If it cannot be played, the first drill says why.
                 observe(self, &Survey::drill(like, &spared, &words), |judged| Survey::of(like, &judged))
                     .unwrap_or_default()

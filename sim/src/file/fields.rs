@@ -393,7 +393,7 @@ fn unknown<I: Iterator<Item = &'static str>>(
 /// The advice for a key of the whole file that stands in a table, as it does when it is added at the end.
 #[doc(hidden)]
 pub fn misplaced(key: &str) -> Option<String> {
-    let is_top = ["fails", "seed", "time_limit", "include"].contains(&key);
+    let is_top = ["fails", "seed", "time_limit", "include", "engine"].contains(&key);
     is_top.then(|| format!("`{key}` belongs at the top of the file: move it above the first [table]"))
 }
 

@@ -121,7 +121,8 @@ pub fn run_campaign_with<S: System>(
 /// Plays the drills that the command `fuzz` would.
 #[doc(hidden)]
 pub fn aimed_campaign<S: System>(system: &S, seeds: Seeds, like: &DrillSpec) -> Played {
-    let draws = RandomDrills::new(system.clone(), "", Some(like.clone()), Demands::default());
+    let draws =
+        RandomDrills::new(system.clone(), "", Some(like.clone()), Demands::default(), like.fuzz.clone());
     play(draws, seeds, Limits::default(), &Corpus::default())
 }
 

@@ -23,7 +23,7 @@ const HIDDEN_BY_RESTARTS: [&str; 3] = ["reset", "half_open", "dns_failure"];
 /// Faults that only a program which serves its clients can feel.
 const NEED_LOAD: [&str; 3] = ["starve", "delay_connection", "disk"];
 
-fn survives(scenario: &DrillSpec, fault: &str) -> bool {
+pub(super) fn survives(scenario: &DrillSpec, fault: &str) -> bool {
     let Some(Value::List(faults)) = scenario.config.get("survives").map(|entry| &entry.node.value) else {
         return false;
     };

@@ -21,6 +21,8 @@ pub(crate) struct Timed {
     pub(crate) verbs: Vec<&'static Verb>,
     /// The hosts that may be killed, paused and the like. Links of the others are still cut.
     pub(crate) targets: Vec<HostIx>,
+    /// The most faults of a drill, if the test sets that.
+    pub(crate) intensity: Option<u64>,
     /// The packets of a run without faults.
     pub(crate) traffic: Vec<Passage>,
     /// When the last client of that run ended.
@@ -37,7 +39,8 @@ impl Timed {
     pub(crate) fn draw(&self, seed: u64) -> DrillSpec {
         let mut draw = Draw { rng: Seed::from_u64(seed).fork("fuzz").rng(), words: &self.words };
         let (mut planned, mut delay_ms): (Vec<Planned>, _) = (Vec::new(), 0);
-        let faults = if self.verbs.is_empty() { 0 } else { draw.between(FAULTS) };
+        let range = self.intensity.map_or(FAULTS, |most| (most.div_ceil(2), most));
+        let faults = if self.verbs.is_empty() { 0 } else { draw.between(range) };
         for _ in 0..faults {
             let kill = self.verbs.iter().copied().find(|verb| verb.name == "kill");
             let verb = kill.filter(|_| draw.one_in(4).is_some()).unwrap_or_else(|| draw.one_of(&self.verbs));

@@ -9,8 +9,9 @@ use firedrill_world::{HostIx, Instant};
 use super::test::Test;
 use crate::drill::{Driver, HAS_LEFT, Judged, Options, Outcome, Random, Unplayed};
 use crate::file::{Problem, Problems, Report, Resolver, Table, Written, list};
-use crate::fuzz::Timed;
-use crate::scenario::{Dialect, DrillSpec, Host};
+use crate::fuzz::{Timed, confine};
+use crate::scenario::stack::FaultVerb;
+use crate::scenario::{Dialect, DrillSpec, FuzzOptions, Host, Verb};
 use crate::stop::Stop;
 use crate::system::Apart;
 
@@ -22,6 +23,24 @@ pub(super) struct OfTest<D> {
 }
 
 impl<D: Driver> OfTest<D> {
+    /// The hosts that random drills may kill or pause.
+    fn targets(&self, like: &DrillSpec) -> Vec<HostIx> {
+        let spared = self.spared(like);
+        let mut targets =
+            like.fuzz.targets.clone().unwrap_or_else(|| (0..like.hosts.len()).map(HostIx).collect());
+        targets.retain(|host| !spared.contains(host));
+        targets
+    }
+
+    /// The verbs that the test allows, and that have something to act on.
+    fn verbs(&self, like: &DrillSpec) -> Vec<&'static Verb> {
+        let mut verbs = Timed::possible(&D::dialect(), like.hosts.len(), self.targets(like).len());
+        if let Some(faults) = &self.test.faults {
+            verbs.retain(|verb| faults.iter().any(|fault| fault == verb.name));
+        }
+        verbs
+    }
+
     /// When the last client ended; the time limit if there is none.
     fn end_of(&self, scenario: &DrillSpec, run: &Outcome) -> Duration {
         let is_client = |node: &String| self.test.clients.contains(node);
@@ -78,22 +97,34 @@ impl<D: Driver> Driver for OfTest<D> {
         (0..scenario.hosts.len()).filter(|host| is_spared(&scenario.hosts[*host].name)).map(HostIx).collect()
     }
 
-    fn random(&self, like: Option<&DrillSpec>) -> Random {
+    fn possible_faults(&self, like: Option<&DrillSpec>) -> Vec<FaultVerb> {
+        let verbs = like.into_iter().flat_map(|like| self.verbs(like));
+        verbs.filter_map(|verb| FaultVerb::common(verb.name)).collect()
+    }
+
+    fn random_with(&self, like: Option<&DrillSpec>, options: FuzzOptions) -> Random {
         let like = like.expect("the back end of a test has a usual file");
         let calm = DrillSpec { steps: Vec::new(), expects: Vec::new(), ..like.clone() };
         // If it cannot be played, neither can the first random drill, which reports that.
         let run =
             self.judge(&calm, Options::TOLD, &Stop::default()).map_or(Outcome::blank(0), |run| run.outcome);
-        let (end, spared, words) = (self.end_of(like, &run), self.spared(like), D::dialect());
-        let targets: Vec<HostIx> =
-            (0..like.hosts.len()).map(HostIx).filter(|host| !spared.contains(host)).collect();
-        let mut verbs = Timed::possible(&words, like.hosts.len(), targets.len());
-        if let Some(faults) = &self.test.faults {
-            verbs.retain(|verb| faults.iter().any(|fault| fault == verb.name));
-        }
+        let end = self.end_of(like, &run);
+        let mut verbs = self.verbs(like);
+        verbs.retain(|verb| options.draws(verb.name));
         let traffic =
             run.passages.into_iter().filter(|packet| packet.sent <= Instant::ZERO.after(end)).collect();
-        let timed = Timed { like: calm, words, verbs, targets, traffic, end };
-        Box::new(move |seed| timed.draw(seed))
+        let targets = self.targets(like);
+        let intensity = options.intensity;
+        let timed = Timed { like: calm, words: D::dialect(), verbs, targets, intensity, traffic, end };
+
+        // Faults of links follow the traffic, and have yet to be moved to the targets.
+        let only_targets = FuzzOptions { targets: options.targets, ..FuzzOptions::default() };
+        Box::new(move |seed| {
+            let mut drill = timed.draw(seed);
+            if only_targets.is_confined() {
+                confine(&mut drill, &only_targets, &timed.words);
+            }
+            drill
+        })
     }
 }

@@ -3,7 +3,7 @@
 use firedrill_world::HostIx;
 
 use super::demands::{FINDS, SEEDS, check_invariant};
-use super::stack::Faults;
+use super::stack::{FaultVerb, Faults};
 use super::values::Names;
 use crate::file::{Fields, Key, Kind, Page, Problems, Written, key, texts};
 use crate::identity;
@@ -40,16 +40,18 @@ const KEYS: &[Key] = &[
 /// What `[fuzz]` says of the drills of a campaign.
 #[derive(Debug, Clone, Default)]
 pub struct FuzzOptions {
-    faults: Option<Faults>,
-    pub(crate) targets: Option<Vec<HostIx>>,
-    pub(crate) intensity: Option<u64>,
-    pub(crate) is_unaimed: bool,
+    pub(crate) faults: Option<Faults>,
+    /// The hosts that faults strike, if not all.
+    pub targets: Option<Vec<HostIx>>,
+    /// The most faults of a drill.
+    pub intensity: Option<u64>,
+    pub(crate) aim: Option<bool>,
     pub(crate) known: Vec<String>,
 }
 
 impl FuzzOptions {
     /// Whether the file has chosen its faults or their targets.
-    pub(crate) const fn is_confined(&self) -> bool {
+    pub const fn is_confined(&self) -> bool {
         self.faults.is_some() || self.targets.is_some()
     }
 
@@ -57,6 +59,7 @@ impl FuzzOptions {
     pub(super) fn read(
         fields: &Fields<'_>,
         names: &dyn Names,
+        own_faults: &[FaultVerb],
         invariants: &[&str],
         problems: &mut Problems,
     ) -> Self {
@@ -66,10 +69,10 @@ impl FuzzOptions {
         }
 
         Self {
-            faults: fields.entry("faults").map(|entry| Faults::read(entry, problems)),
+            faults: fields.entry("faults").map(|entry| Faults::read_with(entry, own_faults, problems)),
             targets: fields.entry("targets").and_then(|entry| names.named(entry, problems)),
             intensity: fields.count("intensity", problems),
-            is_unaimed: fields.bool("aim", problems) == Some(false),
+            aim: fields.bool("aim", problems),
             known: known.into_iter().flatten().map(|(failure, _)| failure.to_owned()).collect(),
         }
     }
@@ -85,12 +88,22 @@ impl FuzzOptions {
         if let Some(intensity) = self.intensity {
             page.entry("intensity", &Written::number(intensity));
         }
-        if self.is_unaimed {
-            page.entry("aim", &Written::Atom("false".to_owned()));
+        if let Some(aim) = self.aim {
+            page.entry("aim", &Written::Atom(aim.to_string()));
         }
         if !self.known.is_empty() {
             page.entry("known", &Written::texts(self.known.iter().map(String::as_str)));
         }
+    }
+
+    /// Whether `faults` or `--faults` is given.
+    pub const fn names_faults(&self) -> bool {
+        self.faults.is_some()
+    }
+
+    /// Whether random drills may have this fault.
+    pub fn selects(&self, fault: FaultVerb) -> bool {
+        self.faults.as_ref().is_none_or(|faults| faults.selects(fault))
     }
 
     pub(crate) fn draws(&self, verb: &str) -> bool {

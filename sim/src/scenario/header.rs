@@ -11,7 +11,7 @@ use firedrill_world::HostIx;
 
 use super::demands::{Demands, check_invariant, section};
 use super::fuzz_options::{FuzzOptions, TUNED_FUZZ};
-use super::stack::Faults;
+use super::stack::{FaultVerb, Faults};
 use super::values::Names;
 use super::verb::Verb;
 use crate::file::{Fields, Files, Form, Key, Kind, Problems, id, key, text};
@@ -62,12 +62,16 @@ pub struct HeaderScope<'a> {
     pub names: &'a dyn Names,
     /// The verbs of the back end.
     pub verbs: &'a [&'static Verb],
+    /// The faults of a back end that has more than the testbed knows.
+    pub own_faults: &'a [FaultVerb],
     /// Whether the rest of the file lets random drills strike a host with a verb.
     pub admits: &'a dyn Fn(&str, HostIx) -> bool,
     /// The invariants of the back end. Names are not checked if this is empty.
     pub invariants: &'a [&'a str],
     /// Those that cannot be turned off, because a violation ends the run.
     pub fatal: &'a [&'a str],
+    /// The key `liveness`, whose table may have more than `settle_within`.
+    pub liveness: Key,
 }
 
 #[expect(missing_docs, reason = "each key carries its documentation")]
@@ -99,7 +103,7 @@ impl Header {
             None => Some(TIME_LIMIT_DEFAULT),
         };
         let fuzz = section(top, Self::FUZZ, problems);
-        let liveness = section(top, Self::LIVENESS, problems);
+        let liveness = section(top, scope.liveness, problems);
 
         Self {
             name: top.id("name", problems).map_or_else(|| default_name(files), str::to_owned),
@@ -125,13 +129,14 @@ fn default_name(files: &Files) -> String {
 }
 
 fn fuzz_options(fields: &Fields<'_>, scope: &HeaderScope<'_>, problems: &mut Problems) -> FuzzOptions {
-    let options = FuzzOptions::read(fields, scope.names, scope.invariants, problems);
+    let options = FuzzOptions::read(fields, scope.names, scope.own_faults, scope.invariants, problems);
 
     let hosts = scope.names.hosts().len();
     let is_possible = |verb: &str| {
         (0..hosts).map(HostIx).any(|host| options.admits(verb, host) && (scope.admits)(verb, host))
     };
-    let has_faults = scope.verbs.iter().any(|verb| Faults::is_fault(verb.name) && is_possible(verb.name));
+    let has_faults = scope.verbs.iter().any(|verb| Faults::is_fault(verb.name) && is_possible(verb.name))
+        || scope.own_faults.iter().any(|fault| options.selects(*fault));
 
     // After another problem, the hosts or faults may be incomplete.
     if let Some(entry) = fields.entry("targets").or(fields.entry("faults"))

@@ -49,7 +49,8 @@ pub(crate) fn top(words: &Dialect) -> &'static [Key] {
 
 /// Reads and checks everything.
 pub(super) fn scenario(files: &Files, words: &Dialect, problems: &mut Problems) -> Option<DrillSpec> {
-    let merged = files.merge(&files.documents());
+    let mut merged = files.merge(&files.documents());
+    refuse_engine(&mut merged, problems);
     let top = Fields::open(&merged, top(words), "a scenario", merged.span, problems);
 
     let sections = stack::sections(&merged).filter(|_| words.capabilities.programs);
@@ -112,6 +113,16 @@ pub(super) fn scenario(files: &Files, words: &Dialect, problems: &mut Problems) 
     })
 }
 
+/// Reports and removes the keys that choose an engine: these back ends have one each.
+fn refuse_engine(file: &mut Table, problems: &mut Problems) {
+    for entry in file.entries.extract_if(.., |entry| ["engine", "tick"].contains(&entry.key.as_str())) {
+        let message = format!("`{}` is for the cluster that comes with firedrill", entry.key);
+        problems
+            .add(entry.key_span, message, "not for this system")
+            .help("remove it; programs, state machines and turmoil tests each run on one engine");
+    }
+}
+
 fn header(top: &Fields<'_>, files: &Files, scope: &Scope<'_>, problems: &mut Problems) -> Header {
     let invariants: Vec<&str> = scope.words.all_invariants().map(|invariant| invariant.name).collect();
     let mut fatal = vec![NO_PANIC.name, TIME_GOES_ON.name];
@@ -123,6 +134,8 @@ fn header(top: &Fields<'_>, files: &Files, scope: &Scope<'_>, problems: &mut Pro
         admits: &|verb, host| scope.stack.hosts.is_empty() || scope.stack.admits(verb, host),
         invariants: &invariants,
         fatal: &fatal,
+        own_faults: &[],
+        liveness: Header::LIVENESS,
     };
     Header::read(top, files, &scope, problems)
 }

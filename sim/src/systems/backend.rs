@@ -7,7 +7,9 @@ use std::sync::Arc;
 use super::draws::RandomDrills;
 use super::drill::Loaded;
 use super::list::list;
-use crate::backend::{Backend, Drill, Halt, Listing, Request, Settings, Source, Topic, names_program};
+use crate::backend::{
+    Backend, Drill, Halt, Listing, Repertoire, Request, Settings, Source, Topic, names_program,
+};
 use crate::campaign::{Generator, Report, Steered, Terms};
 use crate::drill::{Driver, SHARED_BOOT};
 use crate::file::Table;
@@ -47,6 +49,16 @@ pub(crate) const fn of_test<S: Driver>(system: S, name: &'static str, usual: Pat
 }
 
 impl<S: Driver> Systems<S> {
+    fn repertoire(&self, like: Option<&DrillSpec>) -> Repertoire {
+        let is_programs = self.name == PROGRAMS;
+        let advice = "`survives` and the `faults` of a service decide which ones are possible";
+        Repertoire {
+            faults: self.system.possible_faults(like),
+            can_aim: is_programs,
+            advice: is_programs.then_some(advice),
+        }
+    }
+
     fn read(&self, source: &Source, settings: &Settings) -> Result<DrillSpec, Halt> {
         let scenario = self.system.read(&source.text, &source.path, &|path| source.include(path))?;
         match settings.iter().find(|(flag, value)| *flag != "engine" || *value != S::ENGINE) {
@@ -74,7 +86,7 @@ impl<S: Driver> Backend for Systems<S> {
         Ok(Arc::new(Loaded::new(self.system.clone(), self.read(source, settings)?)))
     }
 
-    fn generator(&self, request: Request<'_>, _err: &mut dyn Write) -> Result<Arc<dyn Generator>, Halt> {
+    fn generator(&self, request: Request<'_>, err: &mut dyn Write) -> Result<Arc<dyn Generator>, Halt> {
         let like = request.like.map(|(like, _)| self.read(like, request.settings)).transpose()?;
         let mut files = Vec::new();
         for file in request.corpus {
@@ -111,7 +123,11 @@ impl<S: Driver> Backend for Systems<S> {
             Some(like) if request.crash_points && self.name == PROGRAMS => {
                 RandomDrills::at_crash_points(self.system.clone(), self.name, like, demands)?
             }
-            like => RandomDrills::new(self.system.clone(), self.name, like, demands),
+            like => {
+                let options = like.as_ref().map(|like| like.fuzz.clone()).unwrap_or_default();
+                let options = request.fuzz_options(options, &self.repertoire(like.as_ref()), err)?;
+                RandomDrills::new(self.system.clone(), self.name, like, demands, options)
+            }
         };
         Ok(Arc::new(Steered(draws, Box::new(Corpus::new(request.steering, files)))))
     }

@@ -35,9 +35,15 @@ pub(crate) struct RandomDrills<S: Driver> {
 }
 
 impl<S: Driver> RandomDrills<S> {
-    pub(crate) fn new(system: S, backend: &'static str, like: Option<DrillSpec>, demands: Demands) -> Self {
-        let random = system.random(like.as_ref());
-        Self::of(system, backend, like, &demands, random)
+    pub(crate) fn new(
+        system: S,
+        backend: &'static str,
+        like: Option<DrillSpec>,
+        demands: Demands,
+        tuning: FuzzOptions,
+    ) -> Self {
+        let random = system.random_with(like.as_ref(), tuning.clone());
+        Self { tuning, ..Self::of(system, backend, like, &demands, random) }
     }
 
     /// Those of [`draw_drill`], which the seed and the file alone decide.

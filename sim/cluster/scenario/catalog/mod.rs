@@ -14,6 +14,7 @@ pub use firedrill::file::{Form, Key, Kind, key, need};
 pub use firedrill::scenario::{DOWN, EXPECT, NET, NEXT, STEP, THERE, Verb};
 pub use verbs::*;
 
+use firedrill::scenario::Header;
 use firedrill_core::limits::COUNTERS_MAX;
 
 /// Most hosts on the event engine.
@@ -25,10 +26,20 @@ pub const HOSTS_MAX_TURMOIL: usize = 32;
 
 /// The top of a scenario file.
 pub const TOP: &[Key] = &[
-    need("name", Kind::ID, "Short name of the scenario, unique in its folder."),
-    need("about", Kind::TEXT, "The story in a sentence or two: what happens, and what the result must be."),
-    key("seed", Kind::count(0, u64::MAX), "The seed, unless the command sets one [default: 1]."),
-    need("time_limit", Kind::DURATION, "When faults and workload end and the liveness phase begins."),
+    Header::NAME,
+    Header::ABOUT,
+    Header::SEED,
+    Header::TIME_LIMIT,
+    key(
+        "engine",
+        Kind::choice(&["event", "turmoil"]),
+        "What runs the cluster, unless --engine says otherwise [default: event; a mix in `fuzz`].",
+    ),
+    key(
+        "tick",
+        Kind::DURATION,
+        "The length of turmoil's tick, from 1ms to 10ms [default: 1ms; 10ms in `fuzz`].",
+    ),
     key(
         "include",
         Kind::TEXTS,
@@ -58,10 +69,12 @@ pub const TOP: &[Key] = &[
     key("step", Kind::tables(STEP), "The drill: one verb at one moment."),
     key("expect", Kind::tables(EXPECT), "What must hold, and when."),
     key("oracles", Kind::table(ORACLES), "Invariants this scenario has to break."),
-    key("liveness", Kind::table(LIVENESS), "How the run ends."),
+    LIVENESS_TABLE,
     firedrill::scenario::FAILS,
-    firedrill::scenario::FUZZ,
+    Header::FUZZ,
 ];
+
+pub(super) const LIVENESS_TABLE: Key = Key { kind: Kind::table(LIVENESS), ..Header::LIVENESS };
 
 /// `[nodes]`.
 pub const NODES: &[Key] = &[

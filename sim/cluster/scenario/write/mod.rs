@@ -17,6 +17,8 @@ mod drill;
 mod netting;
 mod targets;
 
+use std::time::Duration;
+
 use super::catalog::NODES;
 use super::folding::Folding;
 use super::model::{Host, SEED_DEFAULT, Scenario, Work, Workload};
@@ -40,9 +42,18 @@ impl Scenario {
 
     /// The scenario as a file that begins with this comment, `# ` before each of its lines.
     pub fn to_toml_with_comment(&self, comment: &str) -> String {
+        self.to_toml_for(None, comment)
+    }
+
+    /// The same for a drill that ran on turmoil with this tick, if one is given: with another, it would be another run.
+    pub(crate) fn to_toml_for(&self, turmoil_tick_ms: Option<u64>, comment: &str) -> String {
         let mut page = Page::default();
         page.comment(comment);
         self.write_head(&mut page);
+        if let Some(tick_ms) = turmoil_tick_ms {
+            page.entry("engine", &Written::text("turmoil"));
+            page.entry("tick", &Written::duration(Duration::from_millis(tick_ms)));
+        }
         let layers = Layers::of(&self.hosts);
         self.write_nodes(layers.seeds, &mut page);
         self.write_config(&layers, &mut page);

@@ -62,6 +62,9 @@ impl Display for Page<'_> {
             )?,
             None => line("seeds", &seeds(report))?,
         }
+        if let Some(faults) = report.chosen_faults() {
+            line("faults", &faults)?;
+        }
         if let Some(guard) = &report.sabotage {
             line("sabotage", &format!("the guard {guard} is off"))?;
         }

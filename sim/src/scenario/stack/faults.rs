@@ -14,6 +14,28 @@ const KINDS: [(&str, &str); 5] = [
     ("clock", "clock_step clock_rate clock_freeze"),
 ];
 
+/// A verb that injects a fault.
+#[derive(Debug, Clone, Copy)]
+pub struct FaultVerb {
+    /// The verb.
+    pub name: &'static str,
+    /// The kind that also selects it, such as `network`.
+    pub kind: Option<&'static str>,
+}
+
+impl FaultVerb {
+    /// The fault of this name, if it is one of the testbed's.
+    pub fn common(verb: &str) -> Option<Self> {
+        KINDS.iter().find_map(|(kind, verbs)| {
+            verbs.split(' ').find(|name| *name == verb).map(|name| Self { name, kind: Some(kind) })
+        })
+    }
+
+    pub(crate) fn is_called(self, name: &str) -> bool {
+        self.name == name || self.kind == Some(name)
+    }
+}
+
 /// Kinds of fault and single verbs. One with a minus in front is excepted.
 #[derive(Debug, Clone, Default)]
 pub struct Faults(Vec<String>);
@@ -23,11 +45,25 @@ impl Faults {
         Self(KINDS.iter().map(|(kind, _)| (*kind).to_owned()).collect())
     }
 
+    /// The kinds and verbs of `--faults`. They are checked against the back end later.
+    pub(crate) const fn named(names: Vec<String>) -> Self {
+        Self(names)
+    }
+
+    /// The names of all kinds, and of their verbs.
+    pub(crate) fn known() -> impl Iterator<Item = &'static str> {
+        KINDS.iter().map(|(kind, _)| *kind).chain(KINDS.iter().flat_map(|(_, verbs)| verbs.split(' ')))
+    }
+
     pub(crate) fn read(entry: &Entry, problems: &mut Problems) -> Self {
+        Self::read_with(entry, &[], problems)
+    }
+
+    /// The same for a back end that has faults of its own.
+    pub(crate) fn read_with(entry: &Entry, own: &[FaultVerb], problems: &mut Problems) -> Self {
         let names = texts(entry, Kind::TEXTS, false, problems).unwrap_or_default();
-        let known = || {
-            KINDS.iter().map(|(kind, _)| *kind).chain(KINDS.iter().flat_map(|(_, verbs)| verbs.split(' ')))
-        };
+        let known =
+            || Self::known().chain(own.iter().map(|fault| fault.name).filter(|name| !Self::is_fault(name)));
         for (name, span) in names
             .iter()
             .filter(|(name, _)| known().all(|known| known != name.strip_prefix('-').unwrap_or(name)))
@@ -51,9 +87,11 @@ impl Faults {
 
     /// Whether a verb is among them. One that only ends a fault always is.
     pub(crate) fn has(&self, verb: &str) -> bool {
-        let kind = KINDS.iter().find(|(_, verbs)| verbs.split(' ').any(|known| known == verb));
-        let Some((kind, _)) = kind else { return true };
-        let is_meant = |name: &str| name == *kind || name == verb;
+        FaultVerb::common(verb).is_none_or(|fault| self.selects(fault))
+    }
+
+    pub(crate) fn selects(&self, fault: FaultVerb) -> bool {
+        let is_meant = |name: &str| fault.is_called(name);
         let excepted: Vec<&str> = self.0.iter().filter_map(|name| name.strip_prefix('-')).collect();
         let is_all_but = !excepted.is_empty() && excepted.len() == self.0.len();
         (is_all_but || self.0.iter().any(|name| is_meant(name))) && !excepted.into_iter().any(is_meant)

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use firedrill_world::HostIx;
 
-pub use self::faults::Faults;
+pub use self::faults::{FaultVerb, Faults};
 pub(crate) use self::keys::{TOP_OF_PROGRAMS, WORKLOADS};
 pub(crate) use self::read::{read, sections};
 pub(super) use self::write::{source, write_sections};

@@ -1,0 +1,60 @@
+//! The clusters that a profile draws, without its faults.
+
+use std::time::Duration;
+
+use firedrill_core::id::NodeId;
+
+use super::faults::{Pace, millis};
+use crate::fuzz::draw::Draw;
+use crate::fuzz::{Profile, Venue};
+use crate::scenario::hosts::list_nodes;
+use crate::scenario::model::{Host, LinkSpec, Scenario};
+use crate::scenario::{address, made_up};
+use crate::shrink::stepless;
+
+/// The hosts, network and workload of a seed, with enough time for faults.
+pub(super) fn healthy(profile: &dyn Profile, seed: u64, venue: Venue) -> Scenario {
+    let mut draw = Draw::new(seed, "healthy cluster");
+    let mut next_seed = seed;
+    let mut cluster = loop {
+        match stepless(&profile.draw(next_seed, venue)) {
+            Some(cluster) if is_uniform(&cluster) => break cluster,
+            _ => next_seed = draw.between(0, u32::MAX.into()),
+        }
+    };
+
+    cluster.net = reliable(cluster.net);
+    cluster.hosts.iter_mut().for_each(|host| host.wall_offset_us = 0);
+
+    let pace = Pace::of(&cluster);
+    let shortest_ms = 2 * pace.ready_ms + 4 * pace.longest_timeout_ms();
+    cluster.time_limit = Duration::from_millis(millis(cluster.time_limit).max(shortest_ms));
+    cluster
+}
+
+/// Whether the hosts form one cluster with one configuration. Some stories misconfigure a host, which is a fault in itself.
+pub(super) fn is_uniform(cluster: &Scenario) -> bool {
+    let is_like_first = |host: &Host| host.issuance == cluster.hosts[0].issuance && host.restarted.is_none();
+    cluster.hosts.len() > 1 && cluster.oracles_off.is_empty() && cluster.hosts.iter().all(is_like_first)
+}
+
+/// A network with the same latency that delivers every frame once and in order.
+pub(super) const fn reliable(net: LinkSpec) -> LinkSpec {
+    LinkSpec { latency_min: net.latency_min, latency_max: net.latency_max, ..LinkSpec::DEFAULT }
+}
+
+/// Adds a host for `add_node` to start.
+pub(super) fn add_latecomer(cluster: &mut Scenario) {
+    let index = cluster.hosts.len();
+    let name = made_up(index, index + 1);
+    let id = NodeId::new(&name).expect("a generated name is a node id");
+
+    let mut host = Host { name, id, from_start: false, issued: 0, ..cluster.hosts[0].clone() };
+    host.config.node_id = Some(host.id.clone());
+    host.config.bind_addr = address(index);
+    host.config.advertise_addr = None;
+    host.config.seed_peers = cluster.hosts.iter().map(|peer| peer.config.advertised()).collect();
+
+    cluster.hosts.push(host);
+    list_nodes(&mut cluster.hosts);
+}
