@@ -150,9 +150,10 @@ fn down_for_good(host: HostIx, steps: &[Step]) -> Option<Duration> {
     };
     let gone = steps.iter().filter_map(goes).max()?;
     let may_start = |step: &Step| {
-        let boots = step.action.is("restart") || step.action.is("add_node");
+        let down_for = step.lasts.filter(|_| step.action.is("kill"));
+        let boots = down_for.is_some() || step.action.is("restart") || step.action.is("add_node");
         let last = match step.start {
-            Start::At(at) => step.until.unwrap_or(at),
+            Start::At(at) => step.until.unwrap_or(at).saturating_add(down_for.unwrap_or_default()),
             Start::AfterStep(..) | Start::AfterEvent(..) => Duration::MAX,
         };
         let drawn = step.action.args.targets().any(|target| target.symbol().is_some());

@@ -148,7 +148,7 @@ fn for_and_every_are_explained() {
     insta::assert_snapshot!(report(&with_head(
         r#"[[step]]
 at = "10s"
-kill = "b"
+stop = "b"
 for = "5s"
 [[step]]
 at = "20s"

@@ -86,6 +86,8 @@ pub struct Conductor<'s, L: Levers, T = <L as Levers>::Event> {
     seeds: Vec<Seed>,
     standing: Standing,
     lasting: BTreeMap<Token, Lasting>,
+    /// The hosts that are down by a `kill` with `for`, and start again when that fault ends.
+    killed: BTreeMap<HostIx, Token>,
     variation: Variation,
     progress: Vec<Progress>,
     firings: Vec<(StepIx, Instant, Vec<Trace>)>,
@@ -112,6 +114,7 @@ impl<'s, L: Levers, T> Conductor<'s, L, T> {
             seeds: seeds(&script, seed),
             standing: Standing::new(script.net, script.disk),
             lasting: BTreeMap::new(),
+            killed: BTreeMap::new(),
             progress: vec![Progress::default(); script.steps.len()],
             firings: Vec::new(),
             agenda: Agenda::new(),
@@ -473,7 +476,14 @@ impl<'s, L: Levers, T> Conductor<'s, L, T> {
                 let faults = self.standing.end_where(|setting| ends(&action.args, setting));
                 vec![Trace::Acted(!self.apply(faults).is_empty())]
             }
-            Act::Does(faults) => self.apply(faults(&action.args, cast)),
+            Act::Does(faults) => {
+                let traces = self.apply(faults(&action.args, cast));
+                if action.is("kill") && self.script.steps[ix.0].lasts.is_some() {
+                    let token = self.stand(ix, action, Vec::new(), now).0;
+                    self.killed.extend(action.args.named().map(|host| (host, token)));
+                }
+                traces
+            }
             Act::Own => {
                 let token = self.stand(ix, action, Vec::new(), now).0;
                 self.levers.own(action, token, &mut self.agenda)
@@ -494,7 +504,7 @@ impl<'s, L: Levers, T> Conductor<'s, L, T> {
         if let Some(end) = end {
             self.agenda.enter(end, Place::End(token), Due::End(token, ix));
         }
-        if action.verb.lasts() {
+        if action.verb.takes_for() {
             let until = end.unwrap_or(Instant::ZERO.after(self.script.time_limit));
             self.lasting.insert(token, Lasting { step: ix, action: action.clone(), until });
             self.shorten(token);
@@ -507,6 +517,8 @@ impl<'s, L: Levers, T> Conductor<'s, L, T> {
             // Whoever goes down is no longer held, also when it comes back.
             if let Fault::Kill(host) | Fault::Stop(host) | Fault::Start { host, .. } = fault {
                 self.standing.forget_pause(host);
+                // A later step has taken over, and the end of `for` must not cut the power again.
+                self.killed.remove(&host);
             }
             self.levers.apply(fault, &mut self.agenda)
         };
@@ -526,7 +538,10 @@ impl<'s, L: Levers, T> Conductor<'s, L, T> {
 
     /// Ends what stands by this token.
     fn end(&mut self, token: Token) {
-        let faults = self.standing.end(token);
+        let mut faults = self.standing.end(token);
+        let killed = self.killed.iter().filter(|(_, by)| **by == token);
+        faults.extend(killed.map(|(host, _)| Fault::start(*host)));
+
         self.apply(faults);
         self.levers.end_own(token);
     }

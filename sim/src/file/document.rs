@@ -84,7 +84,8 @@ impl Table {
     /// # Errors
     /// Why this is no TOML.
     pub fn parse(text: &str) -> Result<Self, String> {
-        let document = DeTable::parse(text).map_err(|error| error.message().to_owned())?;
+        let text = with_unix_line_ends(text);
+        let document = DeTable::parse(&text).map_err(|error| error.message().to_owned())?;
         Ok(table(document.get_ref(), at(usize::MAX, 0..0)))
     }
 
@@ -224,7 +225,7 @@ struct Gather<'r, 'p> {
 impl Gather<'_, '_> {
     fn add(&mut self, path: &Path, text: String) {
         let file = self.files.len();
-        let text: Arc<str> = text.into();
+        let text: Arc<str> = with_unix_line_ends(&text).into();
         self.files.push(SourceFile { path: path.display().to_string(), text: Arc::clone(&text) });
         self.seen.insert(normal(path), file);
         self.open.push(file);
@@ -314,6 +315,12 @@ impl Gather<'_, '_> {
             }
         }
     }
+}
+
+/// The TOML parser keeps a carriage return in a multi-line string, where a shell would take it for a part of the command. One that
+/// is written as the escape `\r` stays.
+fn with_unix_line_ends(text: &str) -> String {
+    text.replace("\r\n", "\n")
 }
 
 fn beside(file: &Path, name: &str) -> PathBuf {

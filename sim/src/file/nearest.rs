@@ -17,6 +17,21 @@ const MEANT: &[(&str, &str)] = &[
     ("split", "partition"),
     ("start", "restart"),
     ("suspend", "pause"),
+    // The methods of turmoil's `Sim` and `Builder`. Where a word has two rows, one is for a step and one for [net].
+    ("bounce", "restart"),
+    ("partition_oneway", "cut"),
+    ("repair", "heal"),
+    ("repair_oneway", "heal"),
+    ("set_fail_rate", "link"),
+    ("set_link_fail_rate", "link"),
+    ("set_link_latency", "link"),
+    ("set_link_max_message_latency", "link"),
+    ("set_max_message_latency", "link"),
+    ("set_message_latency_curve", "link"),
+    ("fail_rate", "link"),
+    ("fail_rate", "loss"),
+    ("rng_seed", "seed"),
+    ("simulation_duration", "time_limit"),
 ];
 
 /// The candidate nearest to `word`, or `None` when nothing is near enough to be what was meant.

@@ -192,7 +192,7 @@ fn spans(scenario: &DrillSpec, outcome: &Outcome) -> Vec<Span> {
             text,
             verb: step.action.verb.name.to_owned(),
             lanes,
-            momentary: !step.action.verb.lasts(),
+            momentary: !step.action.verb.lasts() && step.lasts.is_none(),
         }
     };
     outcome.firings.iter().take(SPANS_MAX).map(span).collect()

@@ -459,11 +459,14 @@ fn ends_by_itself(
     verbs: &[&'static Verb],
     problems: &mut Problems,
 ) {
-    let Some(given) = fields.entry("for").filter(|_| !verb.lasts()) else { return };
-    let help = if ["kill", "stop"].contains(&verb.name) {
+    let Some(given) = fields.entry("for").filter(|_| !verb.takes_for()) else { return };
+    let help = if verb.name == "stop" {
         "a node that went down stays down; add a step with `restart`".to_owned()
     } else {
-        format!("`for` goes with {}", list(verbs.iter().filter(|verb| verb.lasts()).map(|verb| verb.name)))
+        format!(
+            "`for` goes with {}",
+            list(verbs.iter().filter(|verb| verb.takes_for()).map(|verb| verb.name))
+        )
     };
     problems
         .add(given.key_span, format!("`{}` does not end by itself", verb.name), "cannot be undone")

@@ -68,7 +68,12 @@ impl Verb {
         act: Act::Own,
     };
 
-    /// Whether `for` can end it.
+    /// Whether a step with this verb may have `for`. Unlike a fault that [lasts](Self::lasts), a `kill` without it is never undone.
+    pub(crate) fn takes_for(&self) -> bool {
+        self.lasts() || self.name == "kill"
+    }
+
+    /// Whether it stands until `for` or the drill is over.
     pub const fn lasts(&self) -> bool {
         self.ends.is_some()
     }

@@ -27,7 +27,7 @@ pub const VERBS: &[Verb] = &[
         name: "kill",
         keys: &[WHO],
         example: "kill = \"b\"",
-        doc: "Power loss: the process is gone and peers see nothing. It stays down unless restarted.",
+        doc: "Power loss: the process is gone and peers see nothing. It stays down until `for` is over or a step restarts it.",
         need: Need::Running,
         act: Act::Does(|args, _| args.hosts("target").iter().copied().map(Fault::Kill).collect()),
         ..Verb::PLAIN

@@ -29,7 +29,7 @@ const EXPRESSED: [(&str, Option<&str>); 9] = [
     (
         "kill",
         Some(
-            "Crashes a host: its tasks are dropped, which closes its connections. It stays down unless restarted.",
+            "Crashes a host: its tasks are dropped, which closes its connections. It stays down until `for` is over or a step restarts it.",
         ),
     ),
     ("restart", Some("Bounces a host: its closure is called again. One that is still up is crashed first.")),
