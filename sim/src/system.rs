@@ -175,6 +175,9 @@ pub struct Role {
     pub ends: bool,
     /// Why clients cannot use it although its configuration asks for them, in words that follow its name.
     pub lacks: Option<String>,
+    /// Whether `stop` ends it within a bounded time, so that `restart = "down"` can wait for that.
+    #[doc(hidden)]
+    pub has_stop_grace: bool,
 }
 
 /// See [`System::note`].

@@ -12,7 +12,7 @@ use firedrill_world::{HostIx, LinkSpec};
 use serde::{Deserialize, Serialize};
 
 use crate::file::{Files, Problems, Report, Resolver, SourceFile, Table, Value};
-use crate::scenario::stack::{self, SETUP, Stack};
+use crate::scenario::stack::{self, SETUP, Stack, Surroundings};
 use crate::scenario::{
     Breakpoint, Campaign, Capabilities, ClientLoad, Dialect, DrillSpec, Expect, FuzzOptions, Host, LOG,
     Operation, Pattern, Start, Step, Subject, Trigger, Vocabulary, fuzz_options,
@@ -102,10 +102,16 @@ impl Scenario {
     fn stack(&self) -> Option<Stack> {
         let Value::Table(sections) = &self.config.get(STACK_KEY)?.node.value else { return None };
 
-        let ignored = &mut Problems::default();
-        let mut stack = stack::read(sections, ignored);
-        stack.read_faults_of_hosts(&self.config_for, ignored);
-        Some(stack)
+        let read = |nodes| {
+            let file = Surroundings { nodes, config: &self.config, config_for: &self.config_for };
+            stack::read(sections, file, &mut Problems::default())
+        };
+
+        // The hosts of [nodes] are those that the sections do not add.
+        let stack = read(&self.hosts);
+        let Some(nodes) = stack.shorthand() else { return Some(stack) };
+        let added = stack.hosts.len() - nodes.hosts.len();
+        Some(read(&self.hosts[..self.hosts.len().saturating_sub(added)]))
     }
 
     /// The files that it was read from, if it was.

@@ -34,7 +34,7 @@ impl<'a, S: Driver> Player<'a, S> {
         if !self.snapshot.as_ref().is_some_and(|snapshot| snapshot.fits(scenario, options)) {
             self.snapshot = None;
             // The set-up of a stack comes before its first moment.
-            if !keep.is_zero() || scenario.is_stack() {
+            if !keep.is_zero() || scenario.has_setup() {
                 self.snapshot = self.system.snapshot(scenario, options, keep.min(scenario.time_limit), stop);
             }
         }

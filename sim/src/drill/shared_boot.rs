@@ -16,12 +16,12 @@ pub(crate) const SEEDS_A_SETUP: u64 = 1000;
 pub(crate) fn shared_boot(scenario: &DrillSpec) -> Option<Duration> {
     let Value::Text(text) = &scenario.config.get(SHARED_BOOT)?.node.value else { return None };
     Some(values::duration(text).ok()?.min(scenario.time_limit))
-        .filter(|until| !until.is_zero() && !scenario.is_stack())
+        .filter(|until| !until.is_zero() && !scenario.has_setup())
 }
 
 /// Up to when a drill of programs runs as another seed, and which that is.
 pub(super) fn shared_luck(scenario: &DrillSpec, seed: u64) -> Option<(Duration, u64)> {
-    if scenario.is_stack() {
+    if scenario.has_setup() {
         return Some((Duration::ZERO, seed - seed % SEEDS_A_SETUP));
     }
     shared_boot(scenario).map(|until| (until, seed - seed % SEEDS_A_BOOT))

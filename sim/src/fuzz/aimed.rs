@@ -43,7 +43,7 @@ pub(super) struct Aim<'a> {
 
 /// Whether a drill's first fault comes while its programs start for the first time. The set-up of a stack has no faults.
 pub(super) fn strikes_boot(drill: &DrillSpec) -> bool {
-    !drill.is_stack() && drill.seed % SEEDS_A_BOOT >= SEEDS_A_BOOT - BOOT_SEEDS
+    !drill.has_setup() && drill.seed % SEEDS_A_BOOT >= SEEDS_A_BOOT - BOOT_SEEDS
 }
 
 /// Losing a machine or a while of its life is what most systems get wrong.

@@ -57,10 +57,14 @@ pub(crate) fn drawn(
     scenario.time_limit = Duration::from_millis(limit_ms);
     let mut calm_ms = calm_ms(limit_ms);
     let stack = scenario.stack.clone();
-    if stack.is_some() {
+    if scenario.has_setup() {
         // It is whole when the drill begins.
         calm_ms /= 5;
-    } else if words.capabilities.programs && !(survey.is_some() && aimed::strikes_boot(&scenario)) {
+    } else if words.capabilities.programs
+        && stack.is_none()
+        && !(survey.is_some() && aimed::strikes_boot(&scenario))
+    {
+        // Not for a stack: its findings take [config] from its file, and would lose this key.
         let calm = programs::share_boot(&mut scenario, Duration::from_millis(calm_ms));
         calm_ms = u64::try_from(calm.as_millis()).unwrap_or(u64::MAX).min(limit_ms - limit_ms / 10);
     }

@@ -88,7 +88,7 @@ impl Survey {
     /// Of the run of [`Survey::drill`], with its story and its calls.
     pub(crate) fn of(like: &DrillSpec, judged: &Judged) -> Self {
         let (limit_us, names) = (micros(like.time_limit.min(OBSERVED_MAX)), like.host_names());
-        let booted_us = if like.is_stack() { 1 } else { calm_ms(limit_us / 1_000) * 1_000 };
+        let booted_us = if like.has_setup() { 1 } else { calm_ms(limit_us / 1_000) * 1_000 };
         let lines = judged
             .outcome
             .story

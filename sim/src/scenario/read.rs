@@ -13,10 +13,12 @@ use super::model::Host;
 use super::net::{NET, net};
 use super::scope::Scope;
 use super::spec::DrillSpec;
-use super::stack;
+use super::stack::{self, Surroundings};
 use super::steps::{STEP, Steps, ids, steps_with};
 use super::words::{NO_PANIC, TIME_GOES_ON};
-use crate::file::{Fields, Files, Form, Key, Kind, Problems, Table, entry_table, key, need, suggestion};
+use crate::file::{
+    Entry, Fields, Files, Form, Key, Kind, Problems, Table, entry_table, key, need, suggestion,
+};
 
 /// The top of a scenario file.
 pub const TOP: &[Key] = &[
@@ -53,10 +55,16 @@ pub(super) fn scenario(files: &Files, words: &Dialect, problems: &mut Problems) 
     refuse_engine(&mut merged, problems);
     let top = Fields::open(&merged, top(words), "a scenario", merged.span, problems);
 
-    let sections = stack::sections(&merged).filter(|_| words.capabilities.programs);
-    let mut stack = sections.as_ref().map(|sections| stack::read(sections, problems)).unwrap_or_default();
     let (mut hosts, later) = hosts(&top, words, problems);
-    if let Some(nodes) = top.entry("nodes").filter(|_| !stack.hosts.is_empty()) {
+    let mut config = top.table("config", problems).map(|(_, table)| table.clone()).unwrap_or_default();
+    let overrides = top.table("config_for", problems).map_or(&[][..], |(_, tables)| &tables.entries);
+    let config_for = config_for(overrides, problems);
+
+    let sections = stack::sections(&merged, &config).filter(|_| words.capabilities.programs);
+    let file = Surroundings { nodes: &hosts, config: &config, config_for: &config_for };
+    let stack = sections.as_ref().map(|sections| stack::read(sections, file, problems)).unwrap_or_default();
+    if let Some(nodes) = top.entry("nodes").filter(|_| !stack.hosts.is_empty() && stack.shorthand().is_none())
+    {
         problems
             .add(nodes.key_span, "[nodes] and the services both say which hosts there are", "one too many")
             .help("leave out [nodes]; a service has `replicas`");
@@ -65,12 +73,15 @@ pub(super) fn scenario(files: &Files, words: &Dialect, problems: &mut Problems) 
             .add(merged.span, "a scenario needs `nodes`", "`nodes` is missing")
             .help("write [nodes] with count = 3, or a [service.NAME] for each part of a stack");
     }
-    hosts.splice(
-        ..0,
-        stack.hosts.iter().map(|(name, _)| Host { name: name.clone(), from_start: true, wall_offset_us: 0 }),
-    );
-    let config_for = config_for(&top, &hosts, problems);
-    stack.read_faults_of_hosts(&config_for, problems);
+
+    let listed = stack.shorthand().map_or(0, |nodes| nodes.hosts.len());
+    let others = stack.hosts[listed..].iter().map(|(name, _)| Host {
+        name: name.clone(),
+        from_start: true,
+        wall_offset_us: 0,
+    });
+    hosts.splice(listed..listed, others);
+    check_overridden_hosts(overrides, &hosts, problems);
 
     let tables = top.tables("step", problems);
     let names = hosts.iter().map(|host| host.name.clone()).collect();
@@ -82,13 +93,18 @@ pub(super) fn scenario(files: &Files, words: &Dialect, problems: &mut Problems) 
     let Steps { steps, earliest, .. } = steps_with(&tables, &scope, &Scope::TRIGGERS, problems);
     let expects = expects(&top, &scope, &earliest, problems);
 
-    let mut config = top.table("config", problems).map(|(_, table)| table.clone()).unwrap_or_default();
+    if words.capabilities.programs {
+        let of_steps = steps.iter().filter_map(|step| step.action.args.config("config"));
+        stack::refuse_misplaced_setup(config_for.values().chain(of_steps), problems);
+    }
     if let Some(sections) = &sections {
         if let Some(faults) = config.get("faults") {
             problems.add(faults.key_span, "`faults` is no key of [config]", "write it for each service");
         }
         // Messages about the configuration as a whole point here, and a stack may have no [config].
-        config.span = sections.span;
+        if scope.stack.shorthand().is_none() {
+            config.span = sections.span;
+        }
     }
 
     Some(DrillSpec {
@@ -157,19 +173,16 @@ pub(crate) fn fuzz_options(files: &Files, drill: &DrillSpec) -> FuzzOptions {
     header(&top, files, &scope, ignored).fuzz
 }
 
-fn config_for(top: &Fields<'_>, hosts: &[Host], problems: &mut Problems) -> BTreeMap<String, Table> {
-    let Some((_, tables)) = top.table("config_for", problems) else { return BTreeMap::new() };
-    let mut found = BTreeMap::new();
-    for entry in &tables.entries {
-        if !hosts.iter().any(|host| host.name == entry.key) {
-            let known = || hosts.iter().map(|host| host.name.as_str());
-            problems
-                .add(entry.key_span, format!("unknown host `{}`", entry.key), "no host of this name")
-                .help(suggestion(&entry.key, known, "the hosts"));
-        }
-        found.extend(
-            entry_table(entry, Kind::CONFIG, problems).map(|table| (entry.key.clone(), table.clone())),
-        );
+fn config_for(overrides: &[Entry], problems: &mut Problems) -> BTreeMap<String, Table> {
+    let read = |entry: &Entry| Some((entry.key.clone(), entry_table(entry, Kind::CONFIG, problems)?.clone()));
+    overrides.iter().filter_map(read).collect()
+}
+
+fn check_overridden_hosts(overrides: &[Entry], hosts: &[Host], problems: &mut Problems) {
+    let known = || hosts.iter().map(|host| host.name.as_str());
+    for entry in overrides.iter().filter(|entry| known().all(|name| name != entry.key)) {
+        problems
+            .add(entry.key_span, format!("unknown host `{}`", entry.key), "no host of this name")
+            .help(suggestion(&entry.key, known, "the hosts"));
     }
-    found
 }

@@ -68,6 +68,12 @@ impl DrillSpec {
         self.stack.is_some()
     }
 
+    /// Whether a set-up phase comes before the first moment of the drill.
+    #[doc(hidden)]
+    pub fn has_setup(&self) -> bool {
+        self.stack.as_ref().is_some_and(|stack| stack.has_setup)
+    }
+
     /// No step fires at a breakpoint from this moment on. Random drills restart whoever is down a millisecond before their end, and
     /// a fault at the first call of that boot would leave it down.
     pub(crate) const fn end_of_breakpoints(&self) -> Duration {

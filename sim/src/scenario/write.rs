@@ -7,7 +7,7 @@ use firedrill_world::HostIx;
 use super::breakpoint::Trigger;
 use super::clients::write_clients;
 use super::header::SEED_DEFAULT;
-use super::model::{Campaign, Expect, Fact, Moment, Pattern, Start, Step, StepIx, Subject, Window};
+use super::model::{Campaign, Expect, Fact, Host, Moment, Pattern, Start, Step, StepIx, Subject, Window};
 use super::net::write_net;
 use super::spec::DrillSpec;
 use super::stack;
@@ -52,9 +52,12 @@ impl DrillSpec {
 
     fn write_setting(&self, page: &mut Page) {
         if let Some(stack) = &self.stack {
+            if let Some(nodes) = stack.shorthand() {
+                write_nodes(self.hosts.get(..nodes.hosts.len()).unwrap_or(&self.hosts), page);
+            }
             stack::write_sections(&stack.sections, page);
         } else {
-            self.write_nodes(page);
+            write_nodes(&self.hosts, page);
         }
         write_table("config", &self.config, page);
         for (host, table) in &self.config_for {
@@ -69,22 +72,6 @@ impl DrillSpec {
         if let Some(within) = self.settle_within {
             page.section("[liveness]");
             page.entry("settle_within", &Text::duration(within));
-        }
-    }
-
-    fn write_nodes(&self, page: &mut Page) {
-        page.section("[nodes]");
-        for (key, from_start) in [("names", true), ("later", false)] {
-            let names = self.hosts.iter().filter(|host| host.from_start == from_start);
-            let names: Vec<&str> = names.map(|host| host.name.as_str()).collect();
-            if !names.is_empty() {
-                page.entry(key, &Text::texts(names));
-            }
-        }
-        let off = self.hosts.iter().filter(|host| host.wall_offset_us != 0);
-        let walls: Vec<_> = off.map(|host| (bare(&host.name), Text::offset(host.wall_offset_us))).collect();
-        if !walls.is_empty() {
-            page.entry("wall", &Text::Table(walls));
         }
     }
 
@@ -185,6 +172,22 @@ impl DrillSpec {
 
     fn host(&self, host: HostIx) -> Text {
         Text::text(self.name_of(host))
+    }
+}
+
+fn write_nodes(hosts: &[Host], page: &mut Page) {
+    page.section("[nodes]");
+    for (key, from_start) in [("names", true), ("later", false)] {
+        let names = hosts.iter().filter(|host| host.from_start == from_start);
+        let names: Vec<&str> = names.map(|host| host.name.as_str()).collect();
+        if !names.is_empty() {
+            page.entry(key, &Text::texts(names));
+        }
+    }
+    let off = hosts.iter().filter(|host| host.wall_offset_us != 0);
+    let walls: Vec<_> = off.map(|host| (bare(&host.name), Text::offset(host.wall_offset_us))).collect();
+    if !walls.is_empty() {
+        page.entry("wall", &Text::Table(walls));
     }
 }
 

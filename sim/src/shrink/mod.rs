@@ -237,7 +237,7 @@ pub(crate) fn search<S: Driver>(
                             &hurried,
                             (options, &until_decided),
                             alike_until(candidate, least)
-                                .filter(|_| !candidate.is_stack())
+                                .filter(|_| !candidate.has_setup())
                                 .unwrap_or_default(),
                             tell,
                         )

@@ -187,13 +187,13 @@ impl<S: Driver> Drills for RandomDrills<S> {
             campaign: None,
             ..drill.clone()
         };
-        if self.has_setup() {
+        if drill.is_stack() {
             fit_to_stack(&mut drill, words);
         }
         confine(&mut drill, &self.tuning, words);
         if !self.spared.is_empty() {
             spare(&mut drill, &self.spared, words);
-        } else if !self.has_setup() && may_end_below_quorum(&drill, words) {
+        } else if !drill.is_stack() && may_end_below_quorum(&drill, words) {
             return None;
         }
         self.can_be_a_file(&drill).then_some(drill)
@@ -257,6 +257,6 @@ impl<S: Driver> Draws for RandomDrills<S> {
     }
 
     fn has_setup(&self) -> bool {
-        self.like.as_ref().is_some_and(DrillSpec::is_stack)
+        self.like.as_ref().is_some_and(DrillSpec::has_setup)
     }
 }

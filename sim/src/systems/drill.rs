@@ -57,7 +57,7 @@ impl<S: Driver> Drill for Loaded<S> {
     }
 
     fn skip_passing(&self, mut seeds: std::ops::Range<u64>, stop: &Stop) -> u64 {
-        if !self.scenario.is_stack() || self.scenario.fails.is_some() {
+        if !self.scenario.has_setup() || self.scenario.fails.is_some() {
             return seeds.start;
         }
         let mut player = Player::new(&self.system);

@@ -48,7 +48,7 @@ impl Export {
             nodes.iter().map(|host| (host.0, scenario.name_of(*host).to_owned())).collect();
         fs::create_dir_all(directory)
             .map_err(|error| format!("{} cannot be made: {error}", directory.display()))?;
-        let prefix = if scenario.is_stack() { "setup-" } else { "" };
+        let prefix = if scenario.has_setup() { "setup-" } else { "" };
         Ok(Self {
             directory: directory.to_owned(),
             nodes,

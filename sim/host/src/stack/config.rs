@@ -5,10 +5,11 @@ use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use firedrill::HostIx;
-use firedrill::file::{Problems, Table, configured};
+use firedrill::file::{Problems, Table, Value, configured};
 use firedrill::scenario::stack::{RoleProbe, Section, Service, Stack};
 use serde::Deserialize;
 
@@ -16,10 +17,24 @@ use crate::fs::Promises;
 use crate::loader::{Program, elf};
 use crate::net::packet::Hosts;
 
+/// How long a service gets to end on `SIGTERM`, as under Kubernetes. PostgreSQL would wait for its last client.
+const STOP_GRACE: Duration = Duration::from_secs(30);
+
 /// The keys of [`Config`], for people.
 pub(crate) const KEYS: &[(&str, &str)] = &[
-    ("program", "The command line, in which {node}, {index}, {ip}, {nodes} and {peers:PORT} are filled in."),
+    (
+        "program",
+        "The command line, in which {node}, {index}, {ip}, {nodes} and {peers:PORT} are filled in. {literal:node} gives {node}.",
+    ),
+    (
+        "program_lookup",
+        "Whose PATH finds the program: that of the \"host\", or of the \"caller\" of firedrill [default: host; with [nodes], caller].",
+    ),
     ("env", "Environment variables. The program inherits none."),
+    (
+        "default_env",
+        "Whether PATH, HOME, USER and PYTHONUNBUFFERED are set [default: true; with [nodes], false].",
+    ),
     (
         "path",
         "Directories to put in front of its PATH, such as \".venv/bin\" or \"/usr/lib/postgresql/*/bin\".",
@@ -28,6 +43,18 @@ pub(crate) const KEYS: &[(&str, &str)] = &[
     (
         "restart",
         "When a supervisor starts it again, a second after its end: \"no\", \"on-failure\" or \"always\" [default: no].",
+    ),
+    (
+        "stop_grace",
+        "How long `stop` waits after SIGTERM before it kills the program [default: 30s; with [nodes], \"unlimited\"].",
+    ),
+    (
+        "keep_host_up",
+        "Whether the host stays up when a program that `ends` has finished [default: true; with [nodes], only if a check runs there].",
+    ),
+    (
+        "wait_for_setup",
+        "Only in [config]: whether the drill begins once all programs are ready [default: true if there is a service, client or driver].",
     ),
     ("files", "Files to create in its working directory, by name."),
     ("root", "Whether it starts as root. Otherwise it is an ordinary user, who owns all files."),
@@ -83,6 +110,10 @@ pub struct Config {
     pub(crate) setup: Option<String>,
     #[serde(default)]
     pub(crate) restart: Restart,
+    /// The defaults of these three depend on the form of the file, so each has a method.
+    default_env: Option<bool>,
+    stop_grace: Option<Grace>,
+    keep_host_up: Option<bool>,
     /// Its place in the stack, if the file has one.
     #[serde(skip)]
     pub(crate) member: Option<Member>,
@@ -100,7 +131,11 @@ pub struct Config {
     #[serde(default)]
     pub(crate) file_system: Promises,
     pub(crate) preempt: Option<bool>,
-    /// The testbed reads these two from the file. Here they are checked.
+    /// These four are needed before the configuration is read. Here they are checked.
+    #[serde(rename = "program_lookup")]
+    _program_lookup: Option<Lookup>,
+    #[serde(rename = "wait_for_setup")]
+    _wait_for_setup: Option<bool>,
     #[serde(default, rename = "survives")]
     _survives: Vec<Survived>,
     #[serde(rename = "shared_boot")]
@@ -123,9 +158,59 @@ pub struct Config {
 
 impl Config {
     pub(super) fn read(table: &Table, host: HostIx, stack: &Stack, problems: &mut Problems) -> Option<Self> {
-        let mut config: Self = configured(table, problems)?;
-        config.member = stack.service_of(host).map(|service| Member::new(service, stack, problems));
+        let service = stack.service_of(host);
+        let looks_on_host = match table.get("program_lookup") {
+            Some(entry) => entry.node.value != Value::Text("caller".to_owned()),
+            None => service.is_some_and(|service| !service.is_shorthand),
+        };
+
+        let mut table = table.clone();
+        for entry in table.entries.iter_mut().filter(|entry| looks_on_host && entry.key == "program") {
+            // The host looks for it, as for any command: `setup` may make it, and `path` may lead to it.
+            if let Value::Text(line) = &mut entry.node.value {
+                line.insert_str(0, "/usr/bin/env ");
+            }
+        }
+
+        let mut config: Self = configured(&table, problems)?;
+        if looks_on_host
+            && let Some(name) = config.program.args.get(1).and_then(|path| Path::new(path).file_name())
+        {
+            config.program.name = name.display().to_string();
+        }
+        config.member = service.map(|service| Member::new(host, service, stack, problems));
         Some(config)
+    }
+
+    /// Whether the host is one of `[nodes]`, and so has the defaults of that form.
+    pub(crate) fn is_shorthand(&self) -> bool {
+        self.member.as_ref().is_none_or(|member| member.is_shorthand)
+    }
+
+    pub(crate) fn has_default_env(&self) -> bool {
+        self.default_env.unwrap_or(!self.is_shorthand())
+    }
+
+    /// How long after `SIGTERM` the program is killed, if it ever is.
+    pub(crate) fn stop_grace(&self) -> Option<Duration> {
+        match self.stop_grace {
+            Some(Grace(grace)) => grace,
+            None => (!self.is_shorthand()).then_some(STOP_GRACE),
+        }
+    }
+
+    /// Whether the host stays up once its program has finished.
+    pub(crate) fn keeps_host_up(&self) -> bool {
+        let runs_checks = self.member.as_ref().is_some_and(|member| member.runs_checks);
+        self.keep_host_up.unwrap_or(runs_checks || !self.is_shorthand())
+    }
+
+    /// Whether the program starts without waiting for the orchestrator. A driver has to learn how many processes it needs.
+    pub(crate) const fn starts_at_boot(&self) -> bool {
+        match &self.member {
+            Some(member) => !member.has_setup && !matches!(member.section, Section::Driver),
+            None => true,
+        }
     }
 
     /// How its HTTP probes begin in an access log.
@@ -151,13 +236,16 @@ pub(crate) struct Member {
     pub(crate) service: String,
     pub(crate) section: Section,
     pub(crate) has_driver: bool,
+    has_setup: bool,
+    is_shorthand: bool,
+    runs_checks: bool,
     /// The hosts of every service.
     pub(crate) services: BTreeMap<String, Vec<usize>>,
     pub(crate) roles: BTreeMap<String, Probe>,
 }
 
 impl Member {
-    fn new(service: &Service, stack: &Stack, problems: &mut Problems) -> Self {
+    fn new(host: HostIx, service: &Service, stack: &Stack, problems: &mut Problems) -> Self {
         let replicas =
             |service: &Service| (service.name.clone(), service.hosts.iter().map(|host| host.0).collect());
         let roles = stack
@@ -169,6 +257,9 @@ impl Member {
             service: service.name.clone(),
             section: service.section,
             has_driver: stack.driver.is_some(),
+            has_setup: stack.has_setup,
+            is_shorthand: service.is_shorthand,
+            runs_checks: stack.checks.iter().any(|check| check.host == host),
             services: stack.services.iter().map(replicas).collect(),
             roles: roles.collect(),
         }
@@ -252,6 +343,32 @@ impl TryFrom<String> for Moment {
 
     fn try_from(text: String) -> Result<Self, String> {
         firedrill::file::values::duration(&text).map(|_| Self)
+    }
+}
+
+#[derive(Debug, Clone, Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum Lookup {
+    Host,
+    Caller,
+}
+
+/// A grace period; `None` if it is unlimited.
+#[derive(Debug, Clone, Copy, Deserialize)]
+#[serde(try_from = "String")]
+struct Grace(Option<Duration>);
+
+impl TryFrom<String> for Grace {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        match firedrill::file::values::duration(&text) {
+            Ok(grace) => Ok(Self(Some(grace))),
+            Err(_) if text == "unlimited" => Ok(Self(None)),
+            Err(why) => {
+                Err(format!("`stop_grace` must be a duration such as \"30s\", or \"unlimited\": {why}"))
+            }
+        }
     }
 }
 

@@ -11,7 +11,7 @@ const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 
 pub(super) fn environment(config: &Config, place: &Place<'_>) -> Vec<(String, String)> {
     let mut all = BTreeMap::from(assertion::variables());
-    if config.member.is_some() {
+    if config.has_default_env() {
         let user = if config.root { "root" } else { "drill" };
         // Python holds lines back unless it prints to a terminal, and the story would get them late or never.
         let usual =

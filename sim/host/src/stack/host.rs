@@ -16,7 +16,7 @@ use firedrill_world::{
 pub(crate) use self::guest::Awaits;
 use self::guest::Guest;
 pub(super) use self::supervisor::Instruction;
-use self::supervisor::{Life, STOP_GRACE, Supervisor, report};
+use self::supervisor::{Life, Supervisor, report};
 use super::commands::{Command, Commands, title};
 use super::config::{Config, Exchange, Probe, Restart, Speaks};
 use super::faults::Order;
@@ -127,7 +127,7 @@ impl Host {
         let (kernel, lost) = Kernel::boot(&launch, node, rng, now);
         let mut supervisor = Supervisor::default();
         // The hosts of a stack wait for each other.
-        let is_free = config.member.is_none() && record(|recording| recording.holds_programs) != Some(true);
+        let is_free = config.starts_at_boot() && record(|recording| recording.holds_programs) != Some(true);
         record(|recording| recording.probes.extend(config.probes_in_a_log()));
         (supervisor.may_prepare, supervisor.may_start, supervisor.keeps_probing) =
             (is_free, is_free, is_free);
@@ -230,7 +230,7 @@ impl Host {
 
     /// Whether the program says that it can serve.
     pub const fn is_ready(&self) -> bool {
-        let is_booting = self.lost.is_some() && self.config.member.is_none();
+        let is_booting = self.lost.is_some() && self.config.starts_at_boot();
         self.is_ready
             && self.supervisor.kills_at.is_none()
             && (is_booting || matches!(self.supervisor.life, Life::Running | Life::Ended))
@@ -375,7 +375,7 @@ impl Host {
             let was_meant = (self.is_asked_to_stop || gives_up) && !has_panicked || has_finished;
             effects.event(Seen::End(end, was_meant));
             // Checks read its files.
-            if has_finished && self.config.member.is_some() && !self.is_asked_to_stop {
+            if has_finished && self.config.keeps_host_up() && !self.is_asked_to_stop {
                 (self.is_ready, self.next_probe) = (true, None);
                 return self.kernel.stay_up();
             }
@@ -557,8 +557,8 @@ impl Machine for Host {
 
     fn stop(&mut self, now: Now, effects: &mut Effects<Self>) {
         self.is_asked_to_stop = true;
-        if self.config.member.is_some() {
-            self.supervisor.kills_at.get_or_insert(now.instant.after(STOP_GRACE));
+        if let Some(grace) = self.config.stop_grace() {
+            self.supervisor.kills_at.get_or_insert(now.instant.after(grace));
         }
         self.catch_up(now, effects);
         self.kernel.stop();

@@ -38,7 +38,7 @@ struct Question {
 }
 
 pub(super) struct Orchestration {
-    /// Empty if the file has `[nodes]`.
+    /// Empty if the file has only `[nodes]`.
     stack: Stack,
     names: Vec<String>,
     clients: usize,
@@ -76,7 +76,7 @@ impl Orchestration {
             clients: scenario.clients.count,
             keeps_probing: scenario.expects.iter().any(is_on_ready),
             timeout: scenario.settle_within.unwrap_or_default().max(TIMEOUT),
-            phase: if stack.services.is_empty() { Phase::Drill } else { Phase::Setup },
+            phase: if stack.has_setup { Phase::Setup } else { Phase::Drill },
             setup: setup::Progress::new(&stack),
             checks: checks::Progress::default(),
             questions: BTreeMap::new(),

@@ -175,7 +175,10 @@ impl System for Programs {
         let of_test =
             config.env.get(HOST_VAR).map(|host| host.trim_end_matches(|char: char| !char.is_alphabetic()));
         (role.kind, role.ends) = (of_test.unwrap_or(&config.program.name).to_owned(), config.ends);
-        config.member.iter().for_each(|member| role.kind.clone_from(&member.service));
+        if let Some(member) = config.member.as_ref().filter(|_| !config.is_shorthand()) {
+            role.kind.clone_from(&member.service);
+        }
+        role.has_stop_grace = config.stop_grace().is_some();
         let has_driver = config.member.as_ref().is_some_and(|member| member.has_driver);
         role.lacks = match (&config.write, &config.read) {
             (Some(_), _) if has_driver => {

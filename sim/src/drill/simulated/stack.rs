@@ -44,7 +44,7 @@ impl<S: System> Simulated<'_, S> {
 
     /// Plays the set-up, if there is one.
     pub(in crate::drill) fn set_up(&mut self) -> Run {
-        if !self.scenario.is_stack() {
+        if !self.scenario.has_setup() {
             return Run::Continue(());
         }
         if self.play_setup().is_break() {
@@ -131,11 +131,10 @@ impl<S: System> Simulated<'_, S> {
 
     pub(super) fn await_stopping(&mut self, step: StepIx) {
         let action = &self.scenario.steps[step.0].action;
-        if self.is_stack()
-            && action.is("restart")
-            && action.args.targets().any(|target| *target == Target::DOWN)
-        {
-            self.awaited.extend(&self.stopping);
+        if action.is("restart") && action.args.targets().any(|target| *target == Target::DOWN) {
+            let leaving: Vec<HostIx> =
+                self.stopping.iter().copied().filter(|host| self.role(*host).has_stop_grace).collect();
+            self.awaited.extend(leaving);
         }
     }
 

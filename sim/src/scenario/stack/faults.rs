@@ -55,6 +55,11 @@ impl Faults {
         KINDS.iter().map(|(kind, _)| *kind).chain(KINDS.iter().flat_map(|(_, verbs)| verbs.split(' ')))
     }
 
+    /// Those that neither end a program nor give it a reason to give up.
+    pub(super) fn survivable() -> Self {
+        Self(["network", "clock", "pause", "starve"].map(str::to_owned).into())
+    }
+
     pub(crate) fn read(entry: &Entry, problems: &mut Problems) -> Self {
         Self::read_with(entry, &[], problems)
     }

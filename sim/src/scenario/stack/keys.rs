@@ -1,6 +1,7 @@
 //! The keys of a stack's sections. Services, clients and the driver also take every key of `[config]`.
 
 use std::sync::LazyLock;
+use std::time::Duration;
 
 use super::Section;
 use crate::file::{Form, Key, Kind, key, need};
@@ -8,6 +9,10 @@ use crate::scenario::TOP;
 
 pub(crate) const WORKLOADS: [&str; 8] =
     ["register", "cas-register", "set", "log", "queue", "bank", "lock", "list-append"];
+
+/// The key of `[config]` that turns the set-up phase on or off.
+pub(super) const WAIT_FOR_SETUP: &str = "wait_for_setup";
+pub(super) const START_WITHIN: Duration = Duration::from_secs(120);
 
 const REPLICAS: Key = key(
     "replicas",
@@ -87,7 +92,7 @@ pub(crate) const STACK_TOP: &[Key] = &[
     key(
         "service",
         named(&Kind::table(SERVICE)),
-        "The services of a stack, in place of [nodes]. Each also takes the keys of [config].",
+        "The services of a stack. Each also takes the keys of [config]. [nodes] is shorthand for one.",
     ),
     key(
         "client",

@@ -1,9 +1,10 @@
-//! Stacks: services, clients, a driver and checks, in place of `[nodes]`.
+//! Stacks: services, clients, a driver and checks. `[nodes]` is shorthand for one service, whose keys are those of `[config]`.
 //!
 //! Absent: what a node runs. Those keys are the configuration of the system that plays programs.
 
 mod faults;
 mod keys;
+mod nodes;
 mod read;
 mod write;
 
@@ -13,6 +14,7 @@ use firedrill_world::HostIx;
 
 pub use self::faults::{FaultVerb, Faults};
 pub(crate) use self::keys::{TOP_OF_PROGRAMS, WORKLOADS};
+pub(crate) use self::nodes::{Surroundings, refuse_misplaced_setup};
 pub(crate) use self::read::{read, sections};
 pub(super) use self::write::{source, write_sections};
 use super::words::InvariantRow;
@@ -31,7 +33,7 @@ pub const CHECK: InvariantRow = InvariantRow { name: "check", demands: "every [[
 pub const ASSERTION: InvariantRow =
     InvariantRow { name: "assertion", demands: "no assertion of a program fails" };
 
-/// What a file says in place of `[nodes]`.
+/// The services of a file, and what uses and checks them.
 #[derive(Debug, Clone, Default)]
 #[non_exhaustive]
 pub struct Stack {
@@ -47,6 +49,8 @@ pub struct Stack {
     pub checks: Vec<Check>,
     /// `[[command]]`
     pub(crate) commands: Vec<Offered>,
+    /// Whether the drill waits until all services are ready. Otherwise it begins while they boot.
+    pub has_setup: bool,
     /// The sections as they were written, to write them again.
     pub(crate) sections: Table,
 }
@@ -76,6 +80,8 @@ pub struct Service {
     pub bootstrap: Option<String>,
     /// How long its set-up may take.
     pub start_within: Duration,
+    /// Whether it is written as `[nodes]`, which has defaults of its own.
+    pub is_shorthand: bool,
     table: Table,
 }
 
@@ -156,6 +162,11 @@ impl Stack {
         self.services.iter().find(|service| service.name == name)
     }
 
+    /// The service that `[nodes]` stands for, if the file has that.
+    pub(crate) fn shorthand(&self) -> Option<&Service> {
+        self.services.first().filter(|service| service.is_shorthand)
+    }
+
     /// The role of this name.
     pub fn role(&self, name: &str) -> Option<&Role> {
         self.roles.iter().find(|role| role.name == name)
@@ -184,6 +195,14 @@ impl Stack {
     /// Lays the keys of a host's service over `[config]`.
     pub(crate) fn configure(&self, host: HostIx, config: &mut Table) {
         let Some(service) = self.service_of(host) else { return };
+        if service.is_shorthand {
+            return;
+        }
+        if self.shorthand().is_some() {
+            // [config] describes the nodes. A client must not inherit their `program`, `setup` or `ready`.
+            config.entries.clear();
+        }
+
         let span = service.table.span;
         if service.section == Section::Client {
             config.merge(table(
@@ -198,16 +217,8 @@ impl Stack {
 
     /// A host's configuration as the system reads it.
     pub(crate) fn complete(&self, host: HostIx, mut config: Table) -> Table {
-        if self.service_of(host).is_none() {
-            return config;
-        }
-
-        config.entries.retain(|entry| entry.key != keys::FAULTS.name);
-        for entry in config.entries.iter_mut().filter(|entry| entry.key == "program") {
-            // The node looks for it, as for any command: `setup` may make it, and `path` may lead to it.
-            if let Value::Text(line) = &mut entry.node.value {
-                line.insert_str(0, "/usr/bin/env ");
-            }
+        if self.service_of(host).is_some() {
+            config.entries.retain(|entry| entry.key != keys::FAULTS.name);
         }
         config
     }

@@ -5,32 +5,47 @@ use std::time::Duration;
 
 use firedrill_world::HostIx;
 
-use super::keys::{self, CHECK, COMMAND, FAULTS, ROLE, STACK_TOP};
+use super::keys::{self, CHECK, COMMAND, FAULTS, ROLE, STACK_TOP, START_WITHIN, WAIT_FOR_SETUP};
+use super::nodes::{SERVICE_NAME, Surroundings, refuse_misplaced_setup};
 use super::{ANY_OF, Check, Driver, Faults, Offered, Role, RoleProbe, Section, Service, Stack};
-use crate::file::{Entry, Fields, Kind, Problems, Span, Table, entry_table, id, suggestion, texts};
+use crate::file::{Entry, Fields, Kind, Problems, Span, Table, Value, entry_table, id, suggestion, texts};
 use crate::scenario::{HOSTS_MAX, SYMBOLS, Target};
 
-const START_WITHIN: Duration = Duration::from_secs(120);
 const CHECK_EVERY: Duration = Duration::from_secs(1);
 
-/// The sections of a stack in a file, if it has any.
-pub(crate) fn sections(file: &Table) -> Option<Table> {
+/// The sections of a stack in a file. `None` if its nodes need no orchestration: there is no section, and no set-up phase.
+pub(crate) fn sections(file: &Table, config: &Table) -> Option<Table> {
     let entries: Vec<Entry> = STACK_TOP.iter().filter_map(|key| file.get(key.name).cloned()).collect();
-    Some(Table { span: entries.first()?.key_span, entries })
+    let setup = config.get(WAIT_FOR_SETUP).filter(|entry| entry.node.value == Value::Bool(true));
+    Some(Table { span: entries.first().or(setup)?.key_span, entries })
 }
 
-pub(crate) fn read(sections: &Table, problems: &mut Problems) -> Stack {
+pub(crate) fn read(sections: &Table, file: Surroundings<'_>, problems: &mut Problems) -> Stack {
     let top = Fields::open(sections, STACK_TOP, "a stack", sections.span, problems);
     let mut stack = Stack { sections: sections.clone(), ..Stack::default() };
+
     let services = named(&top, "service", problems);
-    if services.is_empty() {
+    if !services.is_empty() {
+        services.iter().for_each(|service| stack.add_service(Section::Service, *service, problems));
+        stack.read_dependencies(problems);
+    } else if !file.nodes.is_empty() {
+        stack.add_nodes(file);
+        if file.nodes.iter().any(|node| node.name == SERVICE_NAME) {
+            problems
+                .add(
+                    sections.span,
+                    "a host is called `nodes`",
+                    "with this, that name means all hosts of [nodes]",
+                )
+                .help("rename the host");
+        }
+    } else {
         problems
             .add(sections.span, "a stack needs a service", "there is no [service.NAME]")
-            .help("write for example [service.db] with a `program`, in place of [nodes]");
+            .help("write for example [service.db] with a `program`");
         return stack;
     }
-    services.iter().for_each(|service| stack.add_service(Section::Service, *service, problems));
-    stack.read_dependencies(problems);
+
     for client in named(&top, "client", problems) {
         stack.add_service(Section::Client, client, problems);
     }
@@ -53,6 +68,10 @@ pub(crate) fn read(sections: &Table, problems: &mut Problems) -> Stack {
     for (span, table) in top.tables("command", problems) {
         stack.add_command(&Fields::open(table, COMMAND, "a command", span, problems), problems);
     }
+
+    stack.read_faults_of_hosts(file.config_for, problems);
+    stack.read_setup(file, problems);
+    refuse_misplaced_setup(stack.services.iter().map(|service| &service.table), problems);
     stack
 }
 
@@ -86,7 +105,7 @@ fn either<'t>(
 
 impl Stack {
     fn names(&self) -> impl Iterator<Item = &str> {
-        let services = self.services.iter().filter(|service| service.hosts.len() > 1);
+        let services = self.services.iter().filter(|service| service.hosts.len() > 1 || service.is_shorthand);
         services.map(|service| &*service.name).chain(self.hosts.iter().map(|(name, _)| &**name))
     }
 
@@ -150,6 +169,7 @@ impl Stack {
                 .then(|| fields.period("start_within", problems))
                 .flatten()
                 .unwrap_or(START_WITHIN),
+            is_shorthand: false,
             table: Table { span, ..table.clone() },
         });
     }
@@ -185,11 +205,7 @@ impl Stack {
     }
 
     /// `faults` in `[config_for.HOST]`.
-    pub(crate) fn read_faults_of_hosts(
-        &mut self,
-        config_for: &BTreeMap<String, Table>,
-        problems: &mut Problems,
-    ) {
+    fn read_faults_of_hosts(&mut self, config_for: &BTreeMap<String, Table>, problems: &mut Problems) {
         for (name, faults) in &mut self.hosts {
             if let Some(own) = config_for.get(name).and_then(|config| config.get(FAULTS.name)) {
                 *faults = Faults::read(own, problems);

@@ -16,8 +16,6 @@ use crate::stack::visit::Purpose;
 /// Tells clients that faults are over.
 const DRILL_OVER: &str = "/run/drill-over";
 const RESTART_AFTER: Duration = Duration::from_secs(1);
-/// How long a service gets to end on `SIGTERM`, as under Kubernetes. PostgreSQL would wait for its last client.
-pub(super) const STOP_GRACE: Duration = Duration::from_secs(30);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The orchestrator watches the first set-up, and the time for recovery limits a later one.
 const SETUP_TIMEOUT: Duration = Duration::from_secs(86_400);
