@@ -21,6 +21,8 @@ pub(super) const ADD_TO_PATH: &str = "; if it is installed, add its directory to
 pub(super) struct Command {
     pub(super) task: Task,
     pub(super) text: String,
+    /// What was replaced in the text, for the message of a failure.
+    pub(super) substitutions: String,
     pub(super) delay: Duration,
     pub(super) timeout: Duration,
     /// The step that has an effect if it succeeds, or fails the drill.
@@ -29,7 +31,14 @@ pub(super) struct Command {
 
 impl Command {
     pub(super) fn new(task: Task, text: &str, timeout: Duration) -> Self {
-        Self { task, text: text.to_owned(), delay: Duration::ZERO, timeout, step: None }
+        Self {
+            task,
+            text: text.to_owned(),
+            substitutions: String::new(),
+            delay: Duration::ZERO,
+            timeout,
+            step: None,
+        }
     }
 }
 
@@ -200,13 +209,16 @@ impl Commands {
         };
         let (is_late, is_killed) =
             (deadline.is_none(), deadline.is_some() && *end == End::Signal(libc::SIGKILL));
-        let ending = Ending {
+        let mut ending = Ending {
             is_late,
             is_killed,
             command: title(&command.text),
             output,
             ..printed.ending(&how, code, now)
         };
+        if !ending.is_success() {
+            ending.how.push_str(&command.substitutions);
+        }
         Some((
             Report::Ended(command.task, ending),
             command

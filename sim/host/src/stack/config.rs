@@ -13,6 +13,7 @@ use firedrill::file::{Problems, Table, Value, configured};
 use firedrill::scenario::stack::{RoleProbe, Section, Service, Stack};
 use serde::Deserialize;
 
+use super::placeholders::{self, Syntax};
 use crate::fs::Promises;
 use crate::loader::{Program, elf};
 use crate::net::packet::Hosts;
@@ -428,7 +429,9 @@ impl TryFrom<String> for CommandLine {
     fn try_from(line: String) -> Result<Self, String> {
         let mut args = shlex::split(&line).ok_or("it has an unclosed quote")?;
         let name = args.first().ok_or("it names no program")?;
-        args.iter().try_for_each(|arg| check_words(arg, &["node", "ip", "index", "nodes", "peers"]))?;
+        args.iter().try_for_each(|arg| {
+            placeholders::check(arg, Syntax::Shell, &["node", "ip", "index", "nodes", "peers"])
+        })?;
         // The lines of a stack begin so. Any other file may mean such a word literally.
         if let Some(word) = args
             .iter()
@@ -478,22 +481,6 @@ fn interpreter(path: &Path) -> Result<Option<Vec<String>>, String> {
         }
         _ => [name].into_iter().chain(argument).map(str::to_owned).collect(),
     }))
-}
-
-/// A word in braces that stands for nothing would reach the program as it is.
-fn check_words(text: &str, known: &[&str]) -> Result<(), String> {
-    for part in text.split('{').skip(1) {
-        let Some((word, _)) = part.split_once('}') else { continue };
-        let name = word.split(':').next().unwrap_or(word);
-        let is_word = !name.is_empty() && name.chars().all(|char| char.is_ascii_lowercase() || char == '_');
-        if is_word && !known.contains(&name) {
-            return Err(format!(
-                "{{{word}}} is not a placeholder here; the placeholders are {{{}}}",
-                known.join("}, {")
-            ));
-        }
-    }
-    Ok(())
 }
 
 /// Where a program lies: at its path, or in a folder of `PATH`.
@@ -565,7 +552,7 @@ impl TryFrom<String> for Exchange {
             }
             _ => return Err(EXAMPLES.to_owned()),
         };
-        check_words(rest, &["key", "value", "length"])?;
+        placeholders::check(rest, Syntax::Request, &["key", "value", "length"])?;
         Ok(Self { text: whole, port, speaks })
     }
 }
@@ -586,23 +573,12 @@ impl<'a> Place<'a> {
     /// Puts names and addresses into a text: `{node}`, `{ip}`, `{index}`, `{nodes}`, `{peers}`, and `{peers:PORT}` with a port
     /// behind each name.
     pub(crate) fn fill(&self, text: &str) -> String {
-        let mut filled = String::with_capacity(text.len());
-        let mut rest = text;
-        while let Some((before, after)) = rest.split_once('{') {
-            filled.push_str(before);
-            let known = after.split_once('}').and_then(|(word, after)| Some((self.word(word)?, after)));
-            match known {
-                Some((value, after)) => {
-                    filled.push_str(&value);
-                    rest = after;
-                }
-                None => {
-                    filled.push('{');
-                    rest = after;
-                }
-            }
-        }
-        filled + rest
+        placeholders::expand(text, Syntax::Shell, |word| self.word(word))
+    }
+
+    /// What [`Self::fill`] replaces in a command, as a clause for the message of its failure.
+    pub(crate) fn substitutions(&self, command: &str) -> String {
+        placeholders::substitutions(command, |word| self.word(word))
     }
 
     fn word(&self, word: &str) -> Option<String> {

@@ -20,6 +20,7 @@ use self::supervisor::{Life, Supervisor, report};
 use super::commands::{Command, Commands, title};
 use super::config::{Config, Exchange, Probe, Restart, Speaks};
 use super::faults::Order;
+use super::placeholders::{self, Syntax};
 use super::report::{Ending, MARK, Report, Task};
 use super::visit::{Purpose, Told, Visit};
 use crate::fs::{Disk, Loss};
@@ -497,11 +498,14 @@ fn with(exchange: &Exchange, key: u64, value: u64) -> Exchange {
     let (key, value) = (key.to_string(), value.to_string());
     let length = value.len().to_string();
     let fill = |text: &String| {
-        text.replace("{key:base64}", &BASE64_STANDARD.encode(&key))
-            .replace("{value:base64}", &BASE64_STANDARD.encode(&value))
-            .replace("{key}", &key)
-            .replace("{value}", &value)
-            .replace("{length}", &length)
+        placeholders::expand(text, Syntax::Request, |word| match word {
+            "key" => Some(key.clone()),
+            "key:base64" => Some(BASE64_STANDARD.encode(&key)),
+            "value" => Some(value.clone()),
+            "value:base64" => Some(BASE64_STANDARD.encode(&value)),
+            "length" => Some(length.clone()),
+            _ => None,
+        })
     };
     let speaks = match &exchange.speaks {
         Speaks::Http { method, path, body } => {

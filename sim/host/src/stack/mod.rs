@@ -8,6 +8,7 @@ mod faults;
 pub(crate) mod host;
 mod last_words;
 mod orchestrator;
+mod placeholders;
 mod report;
 pub(crate) mod system;
 pub(crate) mod visit;

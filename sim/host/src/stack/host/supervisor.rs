@@ -116,8 +116,10 @@ impl Host {
     }
 
     pub(super) fn add_command(&mut self, command: Command) {
-        let text = Place::of(&self.launch.hosts, &self.config).fill(&command.text);
-        self.commands.add(Command { text, ..command }, self.kernel.clock.now());
+        let place = Place::of(&self.launch.hosts, &self.config);
+        let text = place.fill(&command.text);
+        let substitutions = place.substitutions(&command.text);
+        self.commands.add(Command { text, substitutions, ..command }, self.kernel.clock.now());
     }
 
     pub(super) fn follow(&mut self, instruction: Instruction, now: Now, effects: &mut Effects<Self>) {
