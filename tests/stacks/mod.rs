@@ -9,8 +9,10 @@ mod causes;
 mod checks;
 mod diagnostics;
 mod drivers;
+mod language;
 mod look;
 mod services;
+mod shorthand;
 
 use std::fs;
 use std::path::{Path, PathBuf};

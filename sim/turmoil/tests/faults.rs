@@ -131,3 +131,18 @@ fn a_partition_that_the_test_makes_itself_is_not_healed() {
     })
     .fuzz(0..30);
 }
+
+#[test]
+fn a_killed_host_is_bounced_when_for_is_over() {
+    let late_client = drill(|sim| {
+        sim.host("server", echo);
+        sim.client("client", async {
+            sleep(3_000).await?;
+            TcpStream::connect("server:9000").await?;
+            Ok(())
+        });
+    });
+
+    let outcome = late_client.scenario(&step("kill = 'server'")).run();
+    assert_eq!(ms_of(&outcome, "end of kill server"), 2_050);
+}
