@@ -60,7 +60,7 @@ impl Backend for Cluster {
         let recorded = recorded.and_then(|recorded| recorded.options().ok());
         let (document, options) = read(source, settings, recorded)?;
         let options = RunOptions { keep_trail: false, keep_schedule: false, ..options };
-        Ok(Arc::new(Loaded::new(document.scenario, options)))
+        Ok(Arc::new(Loaded::new(document.scenario, options).with_demands(document.demands)))
     }
 
     fn generator(&self, request: Request<'_>, err: &mut dyn Write) -> Result<Arc<dyn Generator>, Halt> {
@@ -173,7 +173,7 @@ fn draws(request: &Request<'_>, err: &mut dyn Write) -> Result<RandomDrills, Hal
         return Err(flags::CORPUS_OF_A_SABOTAGE.to_owned().into());
     }
 
-    let like = request.like.map(|(like, _)| read(like, settings, None)).transpose()?.map(|(like, _)| like);
+    let like = request.like.map(|like| read(like, settings, None)).transpose()?.map(|(like, _)| like);
     let mix = flags::mix(settings, like.as_ref().and_then(|like| like.engine));
     if request.steering.varies && mix.engine == EngineMix::Turmoil {
         writeln!(err, "warning: --steer has no effect on turmoil, where drills are too slow to vary")?;
@@ -195,6 +195,5 @@ fn draws(request: &Request<'_>, err: &mut dyn Write) -> Result<RandomDrills, Hal
     let options = request.fuzz_options(options, &repertoire, err)?;
     let choice = Choice::new(&options, &repertoire.faults);
 
-    let like = like.zip(request.like.map(|(_, demands)| demands));
     Ok(RandomDrills::new(plan, like).with_options(options, choice))
 }

@@ -9,6 +9,7 @@ use firedrill::backend::{
 use firedrill::basis::Basis;
 use firedrill::file::Span;
 use firedrill::page::{Drawing, Legend};
+use firedrill::scenario::Demands;
 use firedrill::stop::Stop;
 use firedrill::terminal;
 use firedrill::why::{Replay, Run, Why};
@@ -94,11 +95,16 @@ pub(crate) fn halt(error: RunError) -> Halt {
 pub(crate) struct Loaded {
     scenario: Arc<Scenario>,
     options: RunOptions,
+    demands: Demands,
 }
 
 impl Loaded {
     pub(crate) fn new(scenario: Scenario, options: RunOptions) -> Self {
-        Self { scenario: Arc::new(scenario), options }
+        Self { scenario: Arc::new(scenario), options, demands: Demands::default() }
+    }
+
+    pub(super) fn with_demands(self, demands: Demands) -> Self {
+        Self { demands, ..self }
     }
 
     fn options(&self, play: &Play) -> RunOptions {
@@ -117,6 +123,10 @@ impl Loaded {
 impl Drill for Loaded {
     fn head(&self) -> Head {
         head(&self.scenario, &self.options)
+    }
+
+    fn demands(&self) -> Demands {
+        self.demands.clone()
     }
 
     fn text(&self) -> String {

@@ -34,10 +34,9 @@ pub(crate) struct RandomDrills {
 }
 
 impl RandomDrills {
-    pub(crate) fn new(plan: Plan, like: Option<(Document, &Demands)>) -> Self {
-        let tick_ms =
-            like.as_ref().and_then(|(like, _)| like.engine?.tick_ms).unwrap_or(Venue::Turmoil.tick_ms());
-        let like = like.map(|(like, demands)| (like.scenario, demands));
+    pub(crate) fn new(plan: Plan, like: Option<Document>) -> Self {
+        let tick_ms = like.as_ref().and_then(|like| like.engine?.tick_ms).unwrap_or(Venue::Turmoil.tick_ms());
+        let like = like.map(|like| (like.scenario, like.demands));
 
         let expects = like
             .iter()
@@ -173,6 +172,10 @@ impl Draws for RandomDrills {
         let hosts: Vec<&str> = drill.hosts.iter().map(|host| host.name.as_str()).collect();
         tested.pass_over_known(&self.options, violation.as_ref(), &expectations, &hosts);
         Ok(tested)
+    }
+
+    fn seeds_of_file(&self) -> Option<u64> {
+        self.kept.seeds
     }
 
     fn open(&self, (drill, venue): Drill) -> (Arc<dyn backend::Drill>, &'static str) {

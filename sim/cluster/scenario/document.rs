@@ -1,7 +1,7 @@
 //! Everything that a scenario file says: the drill, and how the command plays and fuzzes it.
 
 use firedrill::file::{Fields, Problems};
-use firedrill::scenario::FuzzOptions;
+use firedrill::scenario::{Demands, FuzzOptions};
 
 use super::model::Scenario;
 use crate::engine::EngineKind;
@@ -15,6 +15,7 @@ pub(crate) struct Document {
     pub(crate) scenario: Scenario,
     pub(crate) engine: Option<NamedEngine>,
     pub(crate) fuzz: FuzzOptions,
+    pub(crate) demands: Demands,
 }
 
 /// The keys `engine` and `tick`.

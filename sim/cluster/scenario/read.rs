@@ -119,7 +119,7 @@ fn read(
         files: files.files.clone(),
     };
     put_in_order(&mut scenario);
-    Some(Document { scenario, engine, fuzz: header.fuzz })
+    Some(Document { scenario, engine, fuzz: header.fuzz, demands: header.demands })
 }
 
 /// Refuses node ids in the issuance that no host has.

@@ -12,13 +12,16 @@ use super::outcome::Outcome;
 use crate::file::SourceFile;
 use crate::inspect::{Evidence, Look};
 use crate::say::counted;
-use crate::scenario::StepIx;
+use crate::scenario::{Demands, StepIx};
 use crate::stop::Stop;
 
 /// A valid scenario, with the flags that it is played with.
 pub trait Drill: Send + Sync {
     /// What every scenario has.
     fn head(&self) -> Head;
+
+    /// What its file demands of the command.
+    fn demands(&self) -> Demands;
 
     /// The scenario as one file that includes nothing.
     fn text(&self) -> String;

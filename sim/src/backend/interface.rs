@@ -14,7 +14,6 @@ use crate::campaign::{Generator, Report, Terms};
 use crate::exit::Exit;
 use crate::file::Table;
 use crate::results::Rule;
-use crate::scenario::Demands;
 use crate::steer::Steering;
 use crate::stop::Stop;
 
@@ -100,7 +99,7 @@ pub trait Backend: Sync {
 #[non_exhaustive]
 pub struct Request<'a> {
     /// The scenario that they are like, and what it demands.
-    pub like: Option<(&'a Source, &'a Demands)>,
+    pub like: Option<&'a Source>,
     /// The back end's flags.
     pub settings: &'a Settings,
     /// What becomes of drills that reach something new.

@@ -40,6 +40,9 @@ pub trait Draws: Drills + Send + Sync {
     /// Where the drill of a seed runs, without drawing it: that may be what hangs.
     fn venue(&self, seed: u64) -> &'static str;
 
+    /// How many seeds the file asks for, if it has `[fuzz]`.
+    fn seeds_of_file(&self) -> Option<u64>;
+
     /// As [`System::apart`](crate::System::apart).
     fn apart(&self) -> Option<Apart> {
         None
@@ -69,6 +72,9 @@ pub struct Stops {
 pub trait Generator: Send + Sync {
     /// The report of a campaign that has not begun.
     fn report(&self) -> Report;
+
+    /// As [`Draws::seeds_of_file`].
+    fn seeds_of_file(&self) -> Option<u64>;
 
     /// How many seeds a thread takes at a time.
     fn batch(&self) -> u64;
@@ -123,6 +129,10 @@ where
 {
     fn report(&self) -> Report {
         self.0.report()
+    }
+
+    fn seeds_of_file(&self) -> Option<u64> {
+        self.0.seeds_of_file()
     }
 
     fn batch(&self) -> u64 {

@@ -10,6 +10,8 @@ use crate::scenario::{Demands, Expect, InFuzz};
 pub struct Kept<F, E> {
     expects: Vec<(Expect<F, E>, String, InFuzz)>,
     finds: Option<String>,
+    /// How many seeds the file asks for.
+    pub seeds: Option<u64>,
 }
 
 impl<F: Clone, E: Clone> Kept<F, E> {
@@ -17,7 +19,11 @@ impl<F: Clone, E: Clone> Kept<F, E> {
     pub fn new(expects: impl Iterator<Item = (Expect<F, E>, String)>, demands: &Demands) -> Self {
         let expects =
             expects.zip(&demands.in_fuzz).map(|((expect, text), in_fuzz)| (expect, text, *in_fuzz)).collect();
-        Self { expects, finds: demands.campaign.as_ref().and_then(|campaign| campaign.finds.clone()) }
+        Self {
+            expects,
+            finds: demands.campaign.as_ref().and_then(|campaign| campaign.finds.clone()),
+            seeds: demands.campaign.as_ref().map(|campaign| campaign.seeds),
+        }
     }
 
     fn of(&self, wanted: InFuzz) -> impl Iterator<Item = (&Expect<F, E>, &String)> {

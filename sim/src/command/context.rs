@@ -50,19 +50,25 @@ impl<'a> Context<'a> {
         self.backends[self.backends.len() - 1]
     }
 
-    /// The back end that a scenario is meant for, and what the scenario demands of the command.
-    pub(super) fn choose(&self, source: &Source) -> (&'a dyn Backend, Demands) {
+    /// The back end that a scenario is meant for.
+    pub(super) fn choose(&self, source: &Source) -> &'a dyn Backend {
         let table = source.table();
         let claims = self.backends.iter().copied().find(|backend| backend.claims(&table));
-        (claims.unwrap_or(self.default_backend()), Demands::of(&table))
+        claims.unwrap_or(self.default_backend())
     }
 
     /// Reads a scenario file.
     pub(super) fn scenario(&self, path: &Path) -> Result<Case<'a>, Halt> {
         let source = Source::read(path)?;
-        let (backend, demands) = self.choose(&source);
+        let backend = self.choose(&source);
         let drill = backend.load(&source, &self.settings)?;
-        Ok(Case { file: quoted(&path.to_string_lossy()), backend, drill, demands, recorded: None })
+        Ok(Case {
+            file: quoted(&path.to_string_lossy()),
+            backend,
+            demands: drill.demands(),
+            drill,
+            recorded: None,
+        })
     }
 
     /// Reads an artifact.
@@ -77,14 +83,14 @@ impl<'a> Context<'a> {
         })?;
         let (path, text) = (recorded.path.clone().into(), recorded.scenario.clone());
         let source = Source { path, text, artifact: Some((shown.clone(), json)) };
-        let (backend, demands) = self.choose(&source);
+        let backend = self.choose(&source);
         let drill = backend.load(&source, &self.settings).map_err(|halt| {
             let Halt::Invalid(report) = halt else { return halt };
             ArtifactError::Scenario { path: shown.clone(), version: recorded.firedrill.clone(), report }
                 .into()
         })?;
         ArtifactError::check_hosts(&shown, &recorded.trail, drill.head().hosts.len())?;
-        Ok(Case { file: quoted(&shown), backend, drill, demands, recorded: Some(recorded) })
+        Ok(Case { file: quoted(&shown), backend, demands: drill.demands(), drill, recorded: Some(recorded) })
     }
 
     /// Reads either, by the name of the file.

@@ -39,13 +39,11 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
     args.report.iter().try_for_each(|to| files::writable(to))?;
     let like = args.like.as_deref().or(args.file.as_deref()).or(context.default_backend().usual_file());
     let like = like.map(|path| files::exists(path).and_then(|()| Ok(Source::read(path)?))).transpose()?;
-    let (backend, demands) =
-        like.as_ref().map_or((context.default_backend(), Default::default()), |like| context.choose(like));
+    let backend = like.as_ref().map_or(context.default_backend(), |like| context.choose(like));
     let corpus: Vec<Source> =
         options.corpus_files()?.iter().map(|file| Source::read(file)).collect::<Result<_, _>>()?;
-    let like = like.as_ref().map(|like| (like, &demands));
     let request = Request {
-        like,
+        like: like.as_ref(),
         settings: &context.settings,
         steering: options.steering(),
         corpus: &corpus,
@@ -53,10 +51,7 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
         faults: &args.faults,
     };
     let generator = backend.generator(request, context.err)?;
-    let usual = demands
-        .campaign
-        .as_ref()
-        .map_or(if backend.is_foreign() { USUAL_SEEDS } else { 2_000 }, |asked| asked.seeds);
+    let usual = generator.seeds_of_file().unwrap_or(if backend.is_foreign() { USUAL_SEEDS } else { 2_000 });
     let seeds = match args.crash_points {
         true => crash_points(generator.report().crash_points(), args.seeds)?,
         false => options.seeds(args.seeds, Seeds { from: 0, to: usual })?,

@@ -136,6 +136,7 @@ impl From<&Scenario> for DrillSpec {
             stack: scenario.stack(),
             steps: scenario.steps.iter().map(|step| convert_step(step, decode_trigger)).collect(),
             fuzz: FuzzOptions::default(),
+            in_fuzz: Vec::new(),
             name: scenario.name.clone(),
             about: scenario.about.clone(),
             seed: scenario.seed,

@@ -159,6 +159,7 @@ fn blank(hosts: Vec<Host>) -> DrillSpec {
         fails: None,
         campaign: None,
         fuzz: FuzzOptions::default(),
+        in_fuzz: Vec::new(),
         files: Vec::new(),
     }
 }

@@ -4,7 +4,7 @@
 
 use super::expects::{EXPECT, IN_FUZZ};
 use super::model::Campaign;
-use crate::file::{Fields, Key, Kind, Problems, Span, Table, key, need, suggestion};
+use crate::file::{Fields, Key, Kind, Problems, Span, key, need, suggestion};
 use crate::identity;
 
 /// The key `fails`.
@@ -79,13 +79,6 @@ impl Demands {
             choice.map_or(InFuzz::LeftOut, |choice| [InFuzz::Every, InFuzz::Some][choice])
         });
         Self { in_fuzz: in_fuzz.collect(), fails: invariant(top, FAILS.name, problems), campaign }
-    }
-
-    /// Those of a file that its back end has accepted.
-    pub(crate) fn of(file: &Table) -> Self {
-        const KEYS: &[Key] = &[FAILS, FUZZ, key("expect", Kind::tables(EXPECT), "")];
-        let told = &mut Problems::default();
-        Self::read(&Fields::open(file, KEYS, "", file.span, told), &[], told)
     }
 }
 

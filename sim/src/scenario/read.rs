@@ -125,6 +125,7 @@ pub(super) fn scenario(files: &Files, words: &Dialect, problems: &mut Problems) 
         fails: header.demands.fails,
         campaign: header.demands.campaign,
         fuzz: header.fuzz,
+        in_fuzz: header.demands.in_fuzz,
         files: files.files.clone(),
     })
 }

@@ -7,6 +7,7 @@ use firedrill_world::{HostIx, LinkSpec};
 
 use super::breakpoint::Trigger;
 use super::clients::ClientLoad;
+use super::demands::{Demands, InFuzz};
 use super::fuzz_options::FuzzOptions;
 use super::model::{Campaign, Expect, Host, Step};
 use super::stack::Stack;
@@ -52,6 +53,8 @@ pub struct DrillSpec {
     /// Which faults those drills draw, and which failures they pass over.
     #[doc(hidden)]
     pub fuzz: FuzzOptions,
+    /// What they do with each expectation of the file.
+    pub(crate) in_fuzz: Vec<InFuzz>,
     /// What was read.
     pub files: Vec<SourceFile>,
 }
@@ -72,6 +75,10 @@ impl DrillSpec {
     #[doc(hidden)]
     pub fn has_setup(&self) -> bool {
         self.stack.as_ref().is_some_and(|stack| stack.has_setup)
+    }
+
+    pub(crate) fn demands(&self) -> Demands {
+        Demands { fails: self.fails.clone(), campaign: self.campaign.clone(), in_fuzz: self.in_fuzz.clone() }
     }
 
     /// No step fires at a breakpoint from this moment on. Random drills restart whoever is down a millisecond before their end, and

@@ -87,7 +87,7 @@ impl<S: Driver> Backend for Systems<S> {
     }
 
     fn generator(&self, request: Request<'_>, err: &mut dyn Write) -> Result<Arc<dyn Generator>, Halt> {
-        let like = request.like.map(|(like, _)| self.read(like, request.settings)).transpose()?;
+        let like = request.like.map(|like| self.read(like, request.settings)).transpose()?;
         let mut files = Vec::new();
         for file in request.corpus {
             let mut drill = self.read(file, request.settings)?;
@@ -118,7 +118,7 @@ impl<S: Driver> Backend for Systems<S> {
             }
             files.push((file.path.clone(), drill));
         }
-        let demands = request.like.map(|(_, demands)| demands.clone()).unwrap_or_default();
+        let demands = like.as_ref().map(DrillSpec::demands).unwrap_or_default();
         let draws = match like {
             Some(like) if request.crash_points && self.name == PROGRAMS => {
                 RandomDrills::at_crash_points(self.system.clone(), self.name, like, demands)?

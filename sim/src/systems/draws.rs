@@ -244,6 +244,10 @@ impl<S: Driver> Draws for RandomDrills<S> {
         })
     }
 
+    fn seeds_of_file(&self) -> Option<u64> {
+        self.kept.seeds
+    }
+
     fn open(&self, drill: DrillSpec) -> (Arc<dyn Drill>, &'static str) {
         (Arc::new(Loaded::new(self.system.clone(), drill)), S::ENGINE)
     }

@@ -19,7 +19,7 @@ use crate::inspect::{Evidence, Look};
 use crate::page::trace::Trace;
 use crate::page::{self, Drawing, Legend};
 use crate::say::seconds;
-use crate::scenario::{DrillSpec, StepIx};
+use crate::scenario::{Demands, DrillSpec, StepIx};
 use crate::shrink::{ShrinkLimits, search};
 use crate::stop::Stop;
 use crate::system::Apart;
@@ -50,6 +50,10 @@ impl From<Unplayed> for Halt {
 impl<S: Driver> Drill for Loaded<S> {
     fn head(&self) -> Head {
         head(&self.scenario)
+    }
+
+    fn demands(&self) -> Demands {
+        self.scenario.demands()
     }
 
     fn text(&self) -> String {
