@@ -9,7 +9,10 @@ use crate::property::Properties;
 use crate::results::Fact;
 use crate::scenario::stack::{ASSERTION, CHECK};
 use crate::terminal::style::count as grouped;
+use crate::verdict::{Cause, Evidence, Ruling, Waivers, judge};
 
+/// The label of a warning.
+pub(crate) const WARNING: &str = "warning";
 /// More checks are counted.
 const NAMED_MAX: usize = 12;
 
@@ -45,31 +48,123 @@ pub struct Skipped {
     pub why: String,
     /// Whether the file asks for it. The run does not pass then.
     pub required: bool,
+    /// Whether it is shown as a warning: something looked wrong, and did not fail the run.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) warning: bool,
+    /// What the drill did to bring it about. In a warning, the rule of this cause excuses it.
+    #[serde(default, rename = "rule", skip_serializing_if = "Option::is_none")]
+    pub(crate) cause: Option<Cause>,
+    /// How often it happened.
+    #[serde(default = "once")]
+    pub(crate) times: u64,
+}
+
+const fn once() -> u64 {
+    1
+}
+
+impl Skipped {
+    fn new(check: &str, why: String) -> Self {
+        Self { check: check.to_owned(), why, required: false, warning: false, cause: None, times: 1 }
+    }
+
+    /// For people, without its count.
+    pub(crate) fn text(&self) -> String {
+        let Self { check, why, .. } = self;
+        match self.cause.filter(|_| self.warning) {
+            Some(cause) => format!("{check}: {why}; the rule `{}` excuses that", cause.rule().name),
+            None => format!("{check}: {why}"),
+        }
+    }
+
+    pub(crate) fn evidence(&self, is_random: bool) -> Evidence<'_> {
+        Evidence::MissingCheck { check: &self.check, cause: self.cause, is_random }
+    }
 }
 
 impl Basis {
-    /// Notes a check that the verdict does without.
+    /// Notes a check that the file does not ask for, or turns off.
     pub fn skip(&mut self, check: &str, why: impl Into<String>) {
-        self.skipped.push(Skipped { check: check.to_owned(), why: why.into(), required: false });
+        self.add(Skipped::new(check, why.into()));
     }
 
-    pub(crate) fn skip_once(&mut self, check: &str, why: String) {
-        if self.skipped.iter().all(|skipped| skipped.why != why) {
-            self.skip(check, why);
-        }
+    /// Notes something that looks wrong, and is no evidence against the system.
+    pub fn warn(&mut self, check: &str, why: String) {
+        self.add(Skipped { warning: true, ..Skipped::new(check, why) });
+    }
+
+    /// Notes evidence that the rule of this cause has excused.
+    pub(crate) fn excused(&mut self, check: &str, why: String, cause: Cause) {
+        self.add(Skipped { warning: true, cause: Some(cause), ..Skipped::new(check, why) });
     }
 
     /// Notes a check that the file asks for, and that did not run.
     pub fn miss(&mut self, check: &str, why: String) {
-        self.checked.retain(|checked| checked != check);
-        self.skipped.push(Skipped { check: check.to_owned(), why, required: true });
+        self.miss_by(check, why, None);
+    }
+
+    /// The same, with what the drill did to prevent it.
+    pub(crate) fn miss_by(&mut self, check: &str, why: String, cause: Option<Cause>) {
+        self.add(Skipped { required: true, cause, ..Skipped::new(check, why) });
+    }
+
+    /// Notes that a random drill has tested no fault.
+    pub fn miss_faults(&mut self) {
+        self.miss_by("faults", "none that the file allows had an effect".to_owned(), Some(Cause::IdleFaults));
+    }
+
+    /// Adds the warnings of another seed of the same drill.
+    pub(crate) fn take_warnings(&mut self, other: Self) {
+        other.skipped.into_iter().filter(|skipped| skipped.warning).for_each(|warning| self.add(warning));
+    }
+
+    fn add(&mut self, new: Skipped) {
+        let is_same = |old: &&mut Skipped| {
+            old.why == new.why
+                && old.check == new.check
+                && old.cause == new.cause
+                && old.required == new.required
+        };
+        match self.skipped.iter_mut().find(is_same) {
+            Some(old) => old.times += new.times,
+            None => self.skipped.push(new),
+        }
+    }
+
+    /// Has each missed check judged. Those that are neither waived nor excused stay required.
+    pub(crate) fn judge_missed(&mut self, waivers: &Waivers<'_>) {
+        for skipped in self.skipped.iter_mut().filter(|skipped| skipped.required) {
+            let ruling = judge(skipped.evidence(false), waivers);
+            skipped.required = matches!(ruling, Ruling::Counts(_));
+            skipped.warning = matches!(ruling, Ruling::Excused(_));
+
+            if !skipped.warning {
+                self.checked.retain(|checked| *checked != skipped.check);
+            }
+        }
+    }
+
+    /// The run is one of a campaign, in which more is excused. It is still no complete drill then.
+    pub(crate) fn judge_as_random(&mut self) {
+        for skipped in self.skipped.iter_mut().filter(|skipped| skipped.required) {
+            skipped.warning =
+                matches!(judge(skipped.evidence(true), &Waivers::default()), Ruling::Excused(_));
+        }
+    }
+
+    /// Each warning, with its count.
+    pub(crate) fn warnings(&self) -> impl Iterator<Item = String> {
+        self.skipped.iter().filter(|skipped| skipped.warning).map(|skipped| match skipped.times {
+            1 if skipped.cause.is_none() => skipped.text(),
+            number => format!("{} ({})", skipped.text(), times(number)),
+        })
     }
 
     /// All of it for people, each line with its label.
     pub(crate) fn facts(&self) -> Vec<Fact> {
         let checked = checked(self.acknowledged, self.checked.iter().map(|check| &**check).collect());
-        let skipped =
-            self.skipped.iter().map(|Skipped { check, why, .. }| ("skipped", format!("{check}: {why}")));
+        let skipped = self.skipped.iter().filter(|it| !it.warning).map(|it| ("skipped", it.text()));
+        let skipped = skipped.chain(self.warnings().map(|warning| (WARNING, warning)));
         let refused = self.refused_calls.iter().map(|call| ("refused", call.clone()));
         let with = self.with_setting.clone().map(|with| ("with", with));
         checked
@@ -96,6 +191,12 @@ pub(crate) struct Tally {
     pub(crate) refused_calls: BTreeMap<String, u64>,
     /// Runs that missed a check that their file asks for.
     pub(crate) incomplete: u64,
+    /// Those of them for which a rule excuses that.
+    #[serde(default)]
+    pub(crate) excused: u64,
+    /// The keys of `skipped` that are warnings, each with its count in all runs.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    warnings: BTreeMap<String, u64>,
     #[serde(default, skip_serializing_if = "Properties::is_empty")]
     pub(crate) properties: Properties,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -109,8 +210,13 @@ impl Tally {
         self.incomplete += u64::from(basis.missed().is_some() || basis.known.is_some());
         basis.known.iter().for_each(|failure| count(&mut self.known, failure, 1));
         basis.checked.iter().for_each(|check| count(&mut self.checked, check, 1));
-        for Skipped { check, why, .. } in &basis.skipped {
-            count(&mut self.skipped, &format!("{check}: {why}"), 1);
+        let is_excused = basis.skipped.iter().all(|skipped| skipped.warning || !skipped.required);
+        self.excused += u64::from(basis.missed().is_some() && basis.known.is_none() && is_excused);
+        for skipped in &basis.skipped {
+            count(&mut self.skipped, &skipped.text(), 1);
+            if skipped.warning {
+                count(&mut self.warnings, &skipped.text(), skipped.times);
+            }
         }
         basis.refused_calls.iter().for_each(|call| count(&mut self.refused_calls, call, 1));
     }
@@ -124,10 +230,27 @@ impl Tally {
             }
         };
         let checked = checked(self.acknowledged, self.checked.keys().map(String::as_str).collect());
-        let rest =
-            self.skipped.iter().map(line("skipped")).chain(self.refused_calls.iter().map(line("refused")));
+        let skipped = self.skipped.iter().filter(|(text, _)| !self.warnings.contains_key(*text));
+        let warnings = self.warnings(runs).map(|warning| (WARNING, warning));
+        let rest = skipped
+            .map(line("skipped"))
+            .chain(warnings)
+            .chain(self.refused_calls.iter().map(line("refused")));
         let known = self.known.iter().map(line("known"));
         checked.into_iter().chain(self.properties.facts(runs)).chain(known).chain(rest).collect()
+    }
+
+    /// Each warning of so many runs, with its counts.
+    pub(crate) fn warnings(&self, runs: u64) -> impl Iterator<Item = String> {
+        self.warnings.iter().map(move |(text, number)| {
+            let drills = self.skipped.get(text).copied().unwrap_or_default();
+            format!("{text} ({}, in {} of {} drills)", times(*number), grouped(drills), grouped(runs))
+        })
+    }
+
+    /// How many runs missed a check without an excuse or a known failure.
+    pub(crate) fn unchecked(&self) -> u64 {
+        self.incomplete.saturating_sub(self.excused).saturating_sub(self.known.values().sum())
     }
 
     /// What a campaign without findings has shown.
@@ -141,12 +264,18 @@ impl Tally {
     pub(crate) fn merge(&mut self, other: &Self) {
         self.acknowledged += other.acknowledged;
         self.incomplete += other.incomplete;
+        self.excused += other.excused;
+        merge(&mut self.warnings, &other.warnings);
         self.properties.merge(&other.properties);
         merge(&mut self.known, &other.known);
         merge(&mut self.checked, &other.checked);
         merge(&mut self.skipped, &other.skipped);
         merge(&mut self.refused_calls, &other.refused_calls);
     }
+}
+
+fn times(number: u64) -> String {
+    if number == 1 { "once".to_owned() } else { format!("{} times", grouped(number)) }
 }
 
 /// The checks by name if they are few, and the operations that they were made on.

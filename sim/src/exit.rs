@@ -6,6 +6,7 @@
 use std::process::ExitCode;
 
 use crate::outcome::Verdict;
+use crate::verdict;
 
 /// How the command ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -57,6 +58,20 @@ impl From<Verdict> for Exit {
             Verdict::Pass => Self::Pass,
             Verdict::Liveness => Self::Liveness,
             Verdict::Expectation | Verdict::Safety => Self::Violated,
+        }
+    }
+}
+
+impl From<verdict::Verdict> for Exit {
+    fn from(verdict: verdict::Verdict) -> Self {
+        match verdict {
+            verdict::Verdict::Pass | verdict::Verdict::Known => Self::Pass,
+            verdict::Verdict::Incomplete => Self::NothingRan,
+            verdict::Verdict::Interrupted => Self::Interrupted,
+            verdict::Verdict::Void => Self::Invalid,
+            verdict::Verdict::Liveness => Self::Liveness,
+            verdict::Verdict::Violated => Self::Violated,
+            verdict::Verdict::NotDeterministic => Self::NotDeterministic,
         }
     }
 }

@@ -102,13 +102,10 @@ fn play<S: System>(system: &S, path: &Path, seed: Option<u64>) -> Result<(), Fai
 /// hung.
 fn call<S: System>(system: &S, arguments: &[&str]) -> Result<(), Failed> {
     let (mut out, mut err) = (AutoStream::never(Vec::new()), AutoStream::auto(std::io::stderr()));
-    match command::run(
-        system,
-        Path::new("."),
-        arguments.iter().map(|it| (*it).to_owned()),
-        &mut out,
-        &mut err,
-    ) {
+    let arguments = arguments.iter().map(|it| (*it).to_owned());
+    match command::warnings::with_hidden_output(|| {
+        command::run(system, Path::new("."), arguments, &mut out, &mut err)
+    }) {
         Exit::Pass => Ok(()),
         exit @ (Exit::NothingRan
         | Exit::Invalid

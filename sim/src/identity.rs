@@ -3,13 +3,12 @@
 //! It is one line, `stays_up on redis-server: exits with code _ Bad file format`, so that reports, artifacts and `fails` can hold it.
 
 use crate::outcome::{ExpectationResult, Failure, Violation};
-use crate::say::general;
 use crate::scenario::stack::{ASSERTION, CHECK};
+pub(crate) use crate::verdict::parts;
+use crate::verdict::{self, Breach, Evidence, WILDCARD, varies};
 
 /// The end of a long message is detail.
 const WORDS_MAX: usize = 24;
-/// Stands for what differs from run to run.
-const VARIES: &str = "_";
 
 /// The identity of a run's failure. `kind` is empty where all nodes are alike, and `hosts` are their names.
 pub fn of(
@@ -20,14 +19,17 @@ pub fn of(
     hosts: &[&str],
 ) -> String {
     let message = match failure {
-        Failure::Invariant(_) => {
-            violation.map(|broken| if is_named_by_user(broken) { broken.invariant } else { &broken.fact })
+        Failure::Invariant(_) => violation.map(|broken| match is_named_by_user(broken) {
+            true => name(broken.invariant, hosts),
+            false => words(&broken.fact, hosts),
+        }),
+        Failure::Expectation => {
+            expectations.iter().find(|result| !result.held).map(|result| words(&result.text, hosts))
         }
-        Failure::Expectation => expectations.iter().find(|result| !result.held).map(|result| &*result.text),
         Failure::StepNeverFired => None,
     };
     let on = if kind.is_empty() { String::new() } else { format!(" on {kind}") };
-    match message.map(|message| words(message, hosts)).filter(|words| !words.is_empty()) {
+    match message.filter(|words| !words.is_empty()) {
         Some(words) => format!("{}{on}: {words}", rule(failure)),
         None => format!("{}{on}", rule(failure)),
     }
@@ -53,42 +55,32 @@ pub(crate) fn rule(failure: &Failure) -> &str {
     }
 }
 
-/// The first clause of a message: what follows a semicolon is circumstance.
-fn words(message: &str, hosts: &[&str]) -> String {
+/// The first clause of a message, without what differs from run to run. What follows a semicolon is circumstance.
+pub fn words(message: &str, hosts: &[&str]) -> String {
+    generalized(message, |word| varies(word, hosts))
+}
+
+/// The name of a check or an assertion keeps what tells it from its neighbours, as in `I1` or `rule B`.
+fn name(name: &str, hosts: &[&str]) -> String {
+    let is_label = |word: &str| word.contains(|char: char| char.is_numeric() || char.is_uppercase());
+    generalized(name, |word| varies(word, hosts) && !is_label(word))
+}
+
+fn generalized(message: &str, varies: impl Fn(&str) -> bool) -> String {
     let clause = message.split("; ").next().unwrap_or(message);
-    let words = clause.split(|char: char| !char.is_alphanumeric() && !['_', '-'].contains(&char));
-    // A single letter is an article or, once a drill is shrunk, the name of a host.
-    let is_stable = |word: &str| {
-        word.chars().count() > 1 && !["ms", "µs"].contains(&word) && !general(word, hosts).is_empty()
-    };
-    let words = words.filter(|word| !word.is_empty()).map(|word| if is_stable(word) { word } else { VARIES });
-    let mut words: Vec<&str> = words.skip_while(|word| *word == VARIES).collect();
+    let words = verdict::words(clause).map(|word| if varies(word) { WILDCARD } else { word });
+
+    let mut words: Vec<&str> = words.skip_while(|word| *word == WILDCARD).collect();
     words.dedup();
     words.truncate(WORDS_MAX);
     words.join(" ")
 }
 
-/// The rule, the kind of node and the message of an identity, or of what `fails` says.
-pub(crate) fn parts(identity: &str) -> (&str, &str, &str) {
-    let (head, message) = identity.split_once(':').unwrap_or((identity, ""));
-    let (rule, kind) = head.split_once(" on ").unwrap_or((head, ""));
-    (rule.trim(), kind.trim(), message.trim())
-}
-
-/// Whether `fails` names a failure: by its rule, and by its kind of node and a part of its message if it has those.
-pub(crate) fn is_named(identity: &str, fails: &str, hosts: &[&str]) -> bool {
-    let ((rule, kind, message), named) = (parts(identity), parts(fails));
-    let plain =
-        |message: &str| message.split(' ').filter(|word| *word != VARIES).collect::<Vec<_>>().join(" ");
-    rule == named.0
-        && (named.1.is_empty() || kind == named.1)
-        && plain(message).contains(&plain(&words(named.2, hosts)))
-}
-
-/// Whether an expectation was missed before an invariant broke: a known defect does not account for that.
-pub(crate) fn is_missed_before(violation: Option<&Violation>, expectations: &[ExpectationResult]) -> bool {
-    violation
-        .is_some_and(|broken| expectations.iter().any(|result| !result.held && result.at_us < broken.at_us))
+/// A violation as evidence. `kind` is that of its node.
+pub(crate) fn evidence<'a>(broken: &'a Violation, kind: &'a str) -> Evidence<'a> {
+    let is_name = is_named_by_user(broken);
+    let message = if is_name { broken.invariant } else { &broken.fact };
+    Evidence::Violation(Breach { rule: broken.oracle, kind, message, is_name, liveness: broken.liveness })
 }
 
 #[cfg(test)]
@@ -118,19 +110,15 @@ mod tests {
         assert_ne!(identity("b exits with code 1: address in use", "kv", &["a", "b"]), one);
     }
 
-    #[test]
-    fn fails_names_a_rule_and_may_name_a_kind_and_a_part_of_the_message() {
-        let identity = identity("b exits with code 1: a torn record at 17", "kv", &["b"]);
-        for (fails, is) in [
-            ("stays_up", true),
-            ("stays_up on kv", true),
-            ("stays_up: a torn record at 99", true),
-            (&identity, true),
-            ("stays_up on redis-server", false),
-            ("stays_up: address in use", false),
-            ("no_panic: torn record", false),
-        ] {
-            assert_eq!(is_named(&identity, fails, &["b"]), is, "{fails}");
+    proptest::proptest! {
+        #[test]
+        fn an_identity_is_a_pattern_of_its_failure(message in "(ab|abc|x|B|7|db|ms|_|[ :;,] ?){0,12}", is_name: bool) {
+            let part = if is_name { name(&message, &["db"]) } else { words(&message, &["db"]) };
+            let pattern = format!("rule: {part}");
+            let waivers = verdict::Waivers { off: None, known: vec![&pattern], hosts: vec!["db"] };
+
+            let breach = Breach { rule: "rule", message: &message, is_name, ..Breach::default() };
+            assert_eq!(verdict::judge(Evidence::Violation(breach), &waivers), verdict::Ruling::Known(0), "{part}");
         }
     }
 }

@@ -55,6 +55,8 @@ pub mod system;
 pub mod systems;
 #[doc(hidden)]
 pub mod terminal;
+#[doc(hidden)]
+pub mod verdict;
 pub mod why;
 
 pub use firedrill_world::{

@@ -42,15 +42,8 @@ pub fn without_numbers(text: &str) -> String {
 
 /// The words of a text, without numbers, dates and the names of these hosts.
 pub(crate) fn general<'t>(text: &'t str, hosts: &[&str]) -> Vec<&'t str> {
-    const DATES: &str = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec Mon Tue Wed Thu Fri Sat Sun";
-    let is_general = |word: &&str| {
-        !word.is_empty()
-            && !word.contains(char::is_numeric)
-            && !DATES.split(' ').any(|date| date == *word)
-            && !hosts.contains(word)
-    };
-    let words = text.split(|char: char| !char.is_alphanumeric() && !['_', '-'].contains(&char));
-    let mut words: Vec<&str> = words.filter(is_general).collect();
+    let mut words: Vec<&str> =
+        crate::verdict::words(text).filter(|word| !crate::verdict::is_specific(word, hosts)).collect();
     words.dedup();
     words
 }

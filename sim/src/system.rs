@@ -13,7 +13,7 @@ use crate::clients::Clients;
 use crate::drill::CallWatch;
 use crate::file::{Problems, Table};
 use crate::inspect::{Inspector, Look};
-use crate::orchestrator::Orchestrator;
+use crate::orchestrator::{Orchestrator, Report};
 use crate::scenario::stack::Stack;
 use crate::scenario::{
     ANSWERS, ANSWERS_CLIENTS, Action, Args, BOOTS, Belief, CHECKED, CONVERGES, Capabilities, Dialect,
@@ -145,6 +145,12 @@ pub trait System: Clone + Send + Sync + 'static {
         None
     }
 
+    /// What a node has reported to the orchestrator during its last input, each with the number of events before it.
+    #[doc(hidden)]
+    fn reports(_node: &Self::Node) -> &[(usize, Report)] {
+        &[]
+    }
+
     /// What follows a run that is looked into.
     ///
     /// # Errors
@@ -274,10 +280,13 @@ impl<S: System> Words<S> {
         }
         let own = Invariants::<S>::of_system();
         words.dialect.invariants.extend(own.iter().map(|invariant| invariant.row));
-        words.dialect.invariants.extend((!judges(&own, STAYS_UP)).then_some(STAYS_UP));
+        if words.dialect.invariants.iter().all(|row| row.name != STAYS_UP.name) {
+            words.dialect.invariants.push(STAYS_UP);
+        }
         words.dialect.invariants.push(CHECKED);
         words.dialect.survives = S::survives();
-        words.dialect.quorum = S::quorum;
+        // Random drills must not end with a node down that an invariant needs.
+        words.dialect.quorum = if own.iter().any(|rule| rule.needs_all) { |nodes| nodes } else { S::quorum };
         words
     }
 
@@ -358,6 +367,12 @@ impl<S: System> Words<S> {
     #[doc(hidden)]
     pub fn fault(&mut self, verb: &'static Verb) {
         self.dialect.verbs.push(verb);
+    }
+
+    /// An event that comes from [reports](System::reports).
+    #[doc(hidden)]
+    pub fn reported(&mut self, row: EventRow) {
+        self.line(row.name, row.doc, |_| None);
     }
 
     /// An invariant that the [orchestrator](System::orchestrator) checks.

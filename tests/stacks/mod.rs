@@ -11,8 +11,10 @@ mod diagnostics;
 mod drivers;
 mod language;
 mod look;
+mod matrix;
 mod services;
 mod shorthand;
+mod verdicts;
 
 use std::fs;
 use std::path::{Path, PathBuf};

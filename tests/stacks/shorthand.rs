@@ -27,7 +27,12 @@ fn the_environment_is_a_key() {
 fn the_grace_period_is_a_key() {
     let program = r#"program = """sh -c 'trap "" TERM; exec sleep 1000'""""#;
     let steps = "step = [{ at = '1s', stop = 'a' }, { at = '2s', run = { on = 'a', command = 'sleep 40', may_fail = true } }]";
-    assert_key_selects(program, steps, ["stop_grace = '2s'", "stop_grace = 'unlimited'"], "ended by signal 9");
+    assert_key_selects(
+        program,
+        steps,
+        ["stop_grace = '2s'", "stop_grace = 'unlimited'"],
+        "ended by signal 9",
+    );
 }
 
 #[test]

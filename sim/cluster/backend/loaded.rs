@@ -7,6 +7,7 @@ use firedrill::backend::{
     self, Drill, Ended, Halt, Head, Play, Settings, Shrink, Shrunk, Size, Source, Story, Traced,
 };
 use firedrill::basis::Basis;
+use firedrill::drill::warn_of_early_expectations;
 use firedrill::file::Span;
 use firedrill::page::{Drawing, Legend};
 use firedrill::scenario::Demands;
@@ -253,6 +254,13 @@ pub(crate) fn outcome(scenario: &Scenario, options: &RunOptions, run: Outcome) -
     outcome.flags = flags::line(run.engine, run.wire, options.sabotage);
     outcome.identity = run.failure().map(|failure| identity(scenario, &run, &failure));
     outcome.basis = basis(scenario, &run);
+    warn_of_early_expectations(
+        &scenario.expects,
+        &run.expectations,
+        &scenario.steps,
+        &run.firings,
+        &mut outcome.basis,
+    );
     outcome.header = header::lines(scenario, options.sabotage, &run);
     // A change of the issuer determines what follows.
     outcome.landmarks = &["promotes itself", "stands down"];

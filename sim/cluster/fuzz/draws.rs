@@ -7,6 +7,7 @@ use firedrill::campaign::{self as shared, Draws, Kept, Terms};
 use firedrill::scenario::{Demands, FuzzOptions, Vocabulary};
 use firedrill::steer::{Drills, Outline, Reached};
 use firedrill::stop::Stop;
+use firedrill::verdict::Waivers;
 
 use super::campaign::Plan;
 use super::chosen::{Choice, LIKE_A_FILE};
@@ -167,10 +168,11 @@ impl Draws for RandomDrills {
         tested.reached = for_corpus.then(|| own.reached()).flatten();
 
         if self.options.is_confined() && own.reach.effective.is_empty() && violation.is_none() {
-            tested.basis.miss("faults", "none of the chosen faults had an effect".to_owned());
+            tested.basis.miss_faults();
         }
         let hosts: Vec<&str> = drill.hosts.iter().map(|host| host.name.as_str()).collect();
-        tested.pass_over_known(&self.options, violation.as_ref(), &expectations, &hosts);
+        let waivers = Waivers { off: Some(&drill.oracles_off), known: Vec::new(), hosts };
+        tested.judge(&self.options, violation.as_ref(), &expectations, waivers);
         Ok(tested)
     }
 

@@ -9,6 +9,7 @@ use serde_json::{Map, Value};
 
 use super::halt::Halt;
 use super::outcome::Outcome;
+use crate::basis::Basis;
 use crate::file::SourceFile;
 use crate::inspect::{Evidence, Look};
 use crate::say::counted;
@@ -27,8 +28,13 @@ pub trait Drill: Send + Sync {
     fn text(&self) -> String;
 
     /// Passes over seeds that are known to pass, where there is a quicker way than to play each from its start. Returns the next.
-    fn skip_passing(&self, seeds: std::ops::Range<u64>, _stop: &Stop) -> u64 {
+    fn skip_passing(&self, seeds: std::ops::Range<u64>, _stop: &Stop, _passed: &mut dyn FnMut(Basis)) -> u64 {
         seeds.start
+    }
+
+    /// The same drill without the steps that wait in vain, if it has any. `run` would fail for those, and a campaign does not.
+    fn without_unfired_steps(&self) -> Option<Arc<dyn Drill>> {
+        None
     }
 
     /// The text of a random drill that is kept. It may refer to the file that it was drawn from.

@@ -4,6 +4,7 @@ use super::source::Settings;
 use crate::artifact::Mark;
 use crate::basis::Basis;
 use crate::clients::History;
+use crate::drill::Conclusion;
 use crate::file::{Report, Span};
 use crate::outcome::{Applied, Entry, ExpectationResult, Failure, Happening, Numbers, Verdict, Violation};
 use crate::page::trace::Trace;
@@ -97,6 +98,17 @@ impl Outcome {
             trail: Vec::new(),
             happening: Box::new(|_| None),
             traced: None,
+        }
+    }
+
+    pub(crate) fn conclusion(&self) -> Conclusion<'_> {
+        Conclusion {
+            violation: self.violation.as_ref(),
+            identity: self.identity.as_deref(),
+            expectations: &self.expectations,
+            has_unfired_steps: !self.unfired.is_empty(),
+            is_void: self.void.is_some(),
+            basis: &self.basis,
         }
     }
 

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::tested::{Coverage, Tested};
+use super::unchecked::Unchecked;
 use crate::basis::{self, Tally};
 use crate::outcome::Failure;
 use crate::seeds::{Seeds, Shard};
@@ -81,6 +82,9 @@ pub struct Report {
     /// What the verdict rests on.
     #[serde(default)]
     pub(crate) basis: Tally,
+    /// Why drills missed a check.
+    #[serde(default, skip_serializing_if = "Unchecked::is_empty")]
+    pub(crate) unchecked: Unchecked,
     /// The goals of the scenario, each with the drills that reached it.
     #[serde(default)]
     pub(crate) goals: BTreeMap<String, u64>,
@@ -258,6 +262,7 @@ impl Report {
             pace: BTreeMap::new(),
             busiest: Vec::new(),
             basis: Tally::default(),
+            unchecked: Unchecked::default(),
             goals: BTreeMap::new(),
             left_out: Vec::new(),
             void: Vec::new(),
@@ -274,6 +279,9 @@ impl Report {
         basis::count(&mut self.venues, &tested.venue, 1);
         self.coverage.add(&tested.reach);
         self.basis.add(&tested.basis);
+        if tested.failure.is_none() {
+            self.unchecked.add(seed, &tested.basis);
+        }
         tested.goals.iter().for_each(|goal| basis::count(&mut self.goals, goal, 1));
         if let Some(why) = &tested.void {
             self.refused.get_or_insert_with(|| why.clone());
@@ -355,6 +363,7 @@ impl Report {
         basis::merge(&mut self.venues, &other.venues);
         basis::merge(&mut self.goals, &other.goals);
         self.basis.merge(&other.basis);
+        self.unchecked.merge(other.unchecked);
         if self.void.is_empty() || other.void.first().is_some_and(|seed| *seed < self.void[0]) {
             self.refused = other.refused;
         }

@@ -8,10 +8,11 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::basis::{Basis, count, merge};
-use crate::identity;
+use crate::drill::Conclusion;
 use crate::outcome::{ExpectationResult, Failure, Violation};
 use crate::scenario::FuzzOptions;
 use crate::steer::Reached;
+use crate::verdict::Waivers;
 
 /// The result of one seed.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -93,20 +94,30 @@ impl Coverage {
 }
 
 impl Tested {
-    /// Counts the failure of this drill as known, if `known` in `[fuzz]` names it.
-    pub fn pass_over_known(
+    /// Judges it as one drill of a campaign: `known` in `[fuzz]` may name its failure, and rules may excuse the checks that it missed.
+    pub fn judge<'a>(
         &mut self,
-        options: &FuzzOptions,
+        options: &'a FuzzOptions,
         violation: Option<&Violation>,
         expectations: &[ExpectationResult],
-        hosts: &[&str],
+        mut waivers: Waivers<'a>,
     ) {
-        if self.failure.is_none() || identity::is_missed_before(violation, expectations) {
-            return;
+        waivers.known = options.known.iter().map(String::as_str).collect();
+
+        if self.failure.is_some() && self.void.is_none() {
+            let conclusion = Conclusion {
+                violation,
+                identity: Some(&self.identity),
+                expectations,
+                has_unfired_steps: false,
+                is_void: false,
+                basis: &self.basis,
+            };
+            self.basis.known = conclusion.known(&waivers).map(str::to_owned);
+            self.failure.take_if(|_| self.basis.known.is_some());
         }
 
-        let is_it = |known: &&String| identity::is_named(&self.identity, known, hosts);
-        self.basis.known = options.known.iter().find(is_it).cloned();
-        self.failure.take_if(|_| self.basis.known.is_some());
+        self.basis.judge_missed(&waivers);
+        self.basis.judge_as_random();
     }
 }

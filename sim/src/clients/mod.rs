@@ -23,6 +23,7 @@ mod workload;
 
 use firedrill_world::Machine;
 
+pub(crate) use self::queue::unproven_losses;
 pub use bank::{BANK_ACCOUNTS, BANK_OPENING_BALANCE};
 pub(crate) use compat::operations;
 pub use compat::{Answer, Call, Operation, check, converged, elle, porcupine};

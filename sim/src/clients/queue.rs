@@ -71,6 +71,12 @@ pub(super) fn at_least_once(history: &[Entry], name: Names<'_>) -> Checked {
     left.map_or(Ok(()), |stay| Err(lost(&stay, stay.enqueue, "the queue has been drained", history, name)))
 }
 
+/// How many acknowledged elements were never delivered, and may have gone to unknown dequeues.
+pub(crate) fn unproven_losses(history: &[Entry]) -> usize {
+    let stays = stays(history, &|_| String::new()).unwrap_or_default();
+    stays.iter().filter(|stay| stay.dequeue.is_none() && stay.until != Instant::FAR_FUTURE).count()
+}
+
 fn deliveries(history: &[Entry]) -> impl Iterator<Item = (u64, &Entry)> {
     history.iter().filter_map(|entry| {
         if let Reply::Value(value) = entry.served()? { Some(((*value)?, entry)) } else { None }

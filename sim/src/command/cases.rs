@@ -10,12 +10,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::called::name;
 use super::shell::quoted;
 use crate::backend::Backend;
-use crate::campaign::{CRASH_POINT, Failed, Found, GOALS_FROM_SEEDS, Report, Terms};
+use crate::campaign::{Failed, Found, GOALS_FROM_SEEDS, Gap, Report, Terms, untested};
 use crate::exit::Exit;
 use crate::identity;
-use crate::results::{Case, Fact, Finding, Place, RULES, Results, Rule, Verdict, from_root};
+use crate::results::{Case, Fact, Finding, Place, RULES, Results, Rule, Verdict, WARNING, from_root};
 use crate::seeds::Shard;
 use crate::terminal::style::{count, moment, plural};
+use crate::verdict::{Evidence, Waivers, decide};
 
 /// Most seeds, and most shards, that a finding names.
 const NAMED_MAX: usize = 10;
@@ -74,13 +75,15 @@ impl<'a> Judged<'a> {
         let mut cases = self.invariants();
         cases.extend(self.goals());
         cases.extend(self.report.sabotage.as_deref().map(|guard| self.noticed(guard)));
-        cases.push(self.seeds());
+        let mut seeds = self.seeds();
+        seeds.findings.extend(self.report.basis.warnings(self.report.totals.seeds).map(Finding::warning));
+        cases.push(seeds);
         Results {
             series: self.series(),
             exit: self.exit(),
             headline: self.headline(),
             facts: self.facts(),
-            rules: self.invariants.iter().copied().chain(RULES).chain(OWN_RULES).collect(),
+            rules: self.invariants.iter().copied().chain(RULES).chain(OWN_RULES).chain([WARNING]).collect(),
             cases,
         }
     }
@@ -92,33 +95,34 @@ impl<'a> Judged<'a> {
     /// How the command ends: by the most severe failure; else with 2 if the simulation lacked something, with the code of Ctrl-C, or
     /// with 4 if something was not tested that should have been.
     pub(super) fn exit(&self) -> Exit {
-        let report = self.report;
-        let is_liveness = |failed: &Failed| {
-            let name = identity::rule(&failed.failure);
-            failed.liveness || self.invariants.iter().any(|rule| rule.name == name && rule.kind == "liveness")
-        };
-        let of = |failed| if is_liveness(failed) { Exit::Liveness } else { Exit::Violated };
-        let untested = !report.missed.is_empty()
-            || self.is_unchecked()
-            || self.unnoticed().is_some()
-            || self.missing().is_some();
-        report.failures.iter().map(of).max().unwrap_or(match self.demand {
-            _ if !report.void.is_empty() => Exit::Invalid,
-            Demand::Interrupted => Exit::Interrupted,
-            Demand::ItsShards | Demand::EveryShard if untested => Exit::NothingRan,
-            Demand::ItsShards | Demand::EveryShard => Exit::Pass,
-        })
+        let is_liveness =
+            |name: &str| self.invariants.iter().any(|rule| rule.name == name && rule.kind == "liveness");
+
+        let mut evidence = self.report.evidence(is_liveness);
+        evidence.extend(self.unnoticed().map(untested));
+        evidence.extend(self.missing().map(|_| untested("shards")));
+        evidence.extend((self.demand == Demand::Interrupted).then_some(Evidence::Interruption));
+        decide(evidence, &Waivers::default()).into()
     }
 
-    /// Whether no drill ran all its checks, or a crash point was left out.
+    /// Whether a check or a crash point was left out.
     fn is_unchecked(&self) -> bool {
         let report = self.report;
-        report.basis.incomplete == report.totals.seeds || self.lacks_crash_points()
+        !report.has_complete_drill()
+            || report.basis.unchecked() > 0
+            || report.gaps().next().is_some()
+            || report.lacks_crash_points()
     }
 
-    pub(super) fn lacks_crash_points(&self) -> bool {
-        let is_missed = self.report.basis.skipped.keys().any(|why| why.starts_with(CRASH_POINT));
-        self.report.crash_points().is_some() && (!self.report.complete || is_missed)
+    /// The command that shows why a check did not run.
+    pub(super) fn command_of_gap(&self, gap: &Gap) -> Option<String> {
+        match gap.kept.as_ref().filter(|kept| self.lost.is_some_and(|lost| !lost.contains(&kept.name))) {
+            Some(kept) => {
+                let file = format!("{}/{}.toml", self.folder.trim_end_matches('/'), kept.name);
+                Some(format!("{} run {}", name(), quoted(&file)))
+            }
+            None => self.command_of_seed(gap.first_seed),
+        }
     }
 
     /// The disabled guard, if no drill of the whole campaign noticed and some should have.
@@ -305,6 +309,10 @@ impl<'a> Judged<'a> {
     /// The command that plays a failure's seed as the campaign did. There is none where a corpus had a say in its drill.
     pub(super) fn command(&self, failed: &Failed) -> Option<String> {
         let seed = failed.found.as_ref().map(|found| found.seed).or(failed.seeds.first().copied())?;
+        self.command_of_seed(seed)
+    }
+
+    fn command_of_seed(&self, seed: u64) -> Option<String> {
         let like = self.report.like.as_ref().map_or_else(String::new, |like| format!(" {}", quoted(like)));
         let faults = self
             .report
@@ -376,8 +384,11 @@ impl<'a> Judged<'a> {
         let broke = match &report.refused {
             Some(why) => Finding::error("invalid_scenario", why),
             None if self.demand == Demand::Interrupted => Finding::error("interrupted", stopped()),
-            None if report.basis.incomplete == report.totals.seeds => {
+            None if !report.has_complete_drill() => {
                 Finding::error("nothing_ran", "no drill ran every check that its file asks for")
+            }
+            None if report.failures.is_empty() && self.is_unchecked() => {
+                Finding::error("nothing_ran", "not every drill ran every check that its file asks for")
             }
             None => {
                 return self.case(
@@ -387,7 +398,21 @@ impl<'a> Judged<'a> {
                 );
             }
         };
-        Case { findings: vec![broke], ..self.case("seeds", name, Verdict::Broke) }
+
+        let gaps = report.gaps().map(|(_, gap)| {
+            let message = format!(
+                "`{}` did not run in {} {}: {}",
+                gap.check,
+                count(gap.drills),
+                noun(gap.drills, "drill"),
+                gap.why
+            );
+            Finding { reproduce: self.command_of_gap(gap), ..Finding::error("nothing_ran", message) }
+        });
+        Case {
+            findings: std::iter::once(broke).chain(gaps).collect(),
+            ..self.case("seeds", name, Verdict::Broke)
+        }
     }
 }
 

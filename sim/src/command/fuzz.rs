@@ -16,7 +16,7 @@ use super::context::Context;
 use super::pace::{Hangs, Meter};
 use super::{files, text};
 use crate::backend::{Backend, Halt, Outcome, Play, Request, Source};
-use crate::campaign::{self, Failed, Generator, Plan, Progress, Report, Wish};
+use crate::campaign::{self, Failed, Generator, KeptDrill, Plan, Progress, Report, Wish};
 use crate::exit::Exit;
 use crate::file::refusal;
 use crate::replay::{self, Finding};
@@ -75,7 +75,8 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
         let mut report = play(context, backend, &generator, &plan, args)?;
         let demand =
             if context.stop.is_due() && !report.complete { Demand::Interrupted } else { Demand::ItsShards };
-        let lost = keep(context, backend, &*generator, &mut report, args)?;
+        let mut lost = keep(context, backend, &*generator, &mut report, args)?;
+        keep_unchecked(&*generator, &mut report, &options.keep, &mut lost);
         Ok((report, demand, lost))
     });
     if let Err(Halt::NotDeterministic(why)) = &played {
@@ -242,6 +243,41 @@ fn keep(
     }
     all.into_iter().for_each(|(place, found)| report.failures[place].found = Some(found));
     Ok(lost)
+}
+
+/// Keeps the first drill of each reason for a missed check. It is not shrunk: leaving out a restart would only give another reason.
+fn keep_unchecked(
+    generator: &dyn Generator,
+    report: &mut Report,
+    folder: &Path,
+    lost: &mut BTreeSet<String>,
+) {
+    let gaps: Vec<_> = report.gaps().map(|(reason, gap)| (reason.clone(), gap.clone())).collect();
+
+    for (reason, mut gap) in gaps {
+        let seed = gap.first_seed;
+        let origin = campaign::origin(generator, report, seed);
+        let name = free_name(folder, &format!("incomplete-{seed}"), &origin);
+
+        let (drawn, _) = generator.drill(report.shards[0].place(report.seeds, seed), seed);
+        let drill = drawn.without_unfired_steps().unwrap_or(drawn);
+        let scenario = format!(
+            "# Drawn from {origin}.\n# Not checked: {}: {}\n{}",
+            gap.check,
+            gap.why.replace('\n', " "),
+            drill.finding()
+        );
+
+        // The report then gives the command that draws it again.
+        if fs::create_dir_all(folder)
+            .and_then(|()| fs::write(folder.join(format!("{name}.toml")), &scenario))
+            .is_err()
+        {
+            lost.insert(name.clone());
+        }
+        gap.kept = Some(KeptDrill { name, scenario });
+        report.unchecked.0.insert(reason, gap);
+    }
 }
 
 /// A finding replaces what an earlier campaign found in the same way, and nothing else: the folder may have findings of other programs.

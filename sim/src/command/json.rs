@@ -34,6 +34,7 @@ pub(super) fn run(played: &Played) -> Value {
         "unfired_steps": steps(&outcome.unfired),
         "ineffective_steps": steps(&outcome.ineffective),
         "basis": outcome.basis,
+        "warnings": Value::from_iter(outcome.basis.warnings()),
         "deterministic": played.twice.as_ref().map(|_| played.parted().is_none()),
         "first_different_event": event.map(|event| event.index),
         "first_different_nodes": event.map(|event| [&event.one, &event.other]),

@@ -43,6 +43,7 @@ mod shrink;
 mod text;
 mod topics;
 mod usage;
+pub(crate) mod warnings;
 mod why;
 
 pub(crate) use self::called::{COMMAND, as_test};

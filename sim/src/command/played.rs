@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use crate::backend::{Head, Outcome};
 use crate::exit::Exit;
-use crate::identity;
 use crate::outcome::Verdict;
 use crate::replay::{Difference, Finding};
 use crate::results::{self, Case, Drill, Fact};
+use crate::scenario::CHECKED;
+use crate::verdict::{Evidence, Waivers, decide};
 
 /// One drill that ran.
 pub(super) struct Played {
@@ -32,10 +33,13 @@ impl Played {
 
     /// Whether it failed by the defect that its file names.
     pub(super) fn is_known(&self) -> bool {
-        let hosts: Vec<&str> = self.head.hosts.iter().map(String::as_str).collect();
-        let both = self.outcome.identity.as_ref().zip(self.fails.as_ref());
-        both.is_some_and(|(identity, fails)| identity::is_named(identity, fails, &hosts))
-            && !identity::is_missed_before(self.outcome.violation.as_ref(), &self.outcome.expectations)
+        self.outcome.conclusion().known(&self.waivers()).is_some()
+    }
+
+    /// The back end has applied `[oracles.off]` as it recorded its evidence.
+    fn waivers(&self) -> Waivers<'_> {
+        let hosts = self.head.hosts.iter().map(String::as_str).collect();
+        Waivers { off: None, known: Vec::from_iter(self.fails.as_deref()), hosts }
     }
 
     /// What is wrong if it passed although its file names a defect.
@@ -48,16 +52,10 @@ impl Played {
 
     /// How the command ends if this is the only result.
     pub(super) fn exit(&self) -> Exit {
-        match self.outcome.verdict {
-            _ if self.parted().is_some() => Exit::NotDeterministic,
-            _ if self.is_known() => Exit::Pass,
-            _ if self.outcome.void.is_some() => Exit::Invalid,
-            _ if self.outcome.is_incomplete() => Exit::NothingRan,
-            _ if self.fixed().is_some() => Exit::Violated,
-            verdict @ (Verdict::Pass | Verdict::Liveness | Verdict::Expectation | Verdict::Safety) => {
-                verdict.into()
-            }
-        }
+        let waivers = self.waivers();
+        let mut evidence = self.outcome.conclusion().evidence(&waivers);
+        evidence.extend(self.parted().map(|_| Evidence::Divergence));
+        decide(evidence, &waivers).into()
     }
 
     /// The verdict in a word or two.
@@ -100,6 +98,12 @@ impl Played {
         facts.extend(outcome.basis.facts());
         let mut case = drill.case(facts);
         case.findings.extend(self.fixed().map(|message| drill.finding("expectation", message)));
+        if let Some(missed) = outcome.basis.missed().filter(|_| !is_news && !drill.passed) {
+            case.findings.push(drill.finding(CHECKED.name, missed.text()));
+        }
+        let place = || Some(results::Place::top(head.path()));
+        let warnings = outcome.basis.warnings().map(results::Finding::warning);
+        case.findings.extend(warnings.map(|warning| results::Finding { place: place(), ..warning }));
         if let Some(Difference { event, digests: (one, other), .. }) = self.parted() {
             let message = match event {
                 Some(event) => format!("two runs of one seed differ, first in event {}", event.index),

@@ -14,6 +14,7 @@ use super::played::Played;
 use super::text::{self, Detail, Line, Page, Summary};
 use super::{files, json};
 use crate::backend::{Backend, Halt, Play};
+use crate::basis::Basis;
 use crate::clients;
 use crate::exit::Exit;
 use crate::file::{Found, has_extension};
@@ -92,9 +93,13 @@ impl<'b> Teller<'_, 'b> {
         let is_first = self.played.insert(case.backend.name(), case.backend).is_none();
         let twice = args.twice || is_first && case.backend.is_foreign();
         let trace = args.report.is_some() || args.watch || args.format.drawn().is_some();
-        let seed = self.seed(context, &case)?;
+        let mut warnings = Basis::default();
+        let seed = self.seed(context, &case, &mut |passed| warnings.take_warnings(passed))?;
         let how = Play { trace, ..context.how(&case, seed) };
         let mut played = context.play(&case, "run", &how, twice)?;
+        if played.exit() == Exit::Pass {
+            played.outcome.basis.take_warnings(warnings);
+        }
         if args.twice {
             played.reproduce.push_str(" --twice");
         }
@@ -119,13 +124,20 @@ impl<'b> Teller<'_, 'b> {
     }
 
     /// Of several seeds the first that fails is told, or the last one if none does.
-    fn seed(&self, context: &mut Context<'_>, case: &Case<'_>) -> Result<Option<u64>, Halt> {
+    fn seed(
+        &self,
+        context: &mut Context<'_>,
+        case: &Case<'_>,
+        passed: &mut dyn FnMut(Basis),
+    ) -> Result<Option<u64>, Halt> {
         let Some(seeds) = self.args.seeds else { return Ok(self.args.seed) };
-        for seed in case.drill.skip_passing(seeds.from..seeds.to - 1, &context.stop)..seeds.to - 1 {
+        for seed in case.drill.skip_passing(seeds.from..seeds.to - 1, &context.stop, passed)..seeds.to - 1 {
             let how = Play { story: false, ..context.how(case, Some(seed)) };
-            if context.play(case, "run", &how, false)?.exit() != Exit::Pass {
+            let played = context.play(case, "run", &how, false)?;
+            if played.exit() != Exit::Pass {
                 return Ok(Some(seed));
             }
+            passed(played.outcome.basis);
         }
         Ok(Some(seeds.to - 1))
     }
@@ -239,7 +251,9 @@ impl<'b> Teller<'_, 'b> {
         if self.played.is_empty() {
             self.played.insert("", context.default_backend());
         }
-        let rules = results::distinct(self.played.values().flat_map(|backend| backend.rules()).chain(RULES));
+        let rules = results::distinct(
+            self.played.values().flat_map(|backend| backend.rules()).chain(RULES).chain([results::WARNING]),
+        );
         text::publish(self.format, &results::of_run(exit, rules, self.cases), context.out, context.err)?;
         Ok(exit)
     }

@@ -10,6 +10,7 @@
 mod agenda;
 mod branch;
 mod calls;
+mod conclusion;
 mod conductor;
 mod driver;
 mod events;
@@ -31,6 +32,7 @@ mod targets;
 mod tests;
 mod traffic;
 mod trail;
+mod vacuous;
 mod watch;
 mod watchdog;
 #[cfg(test)]
@@ -74,3 +76,6 @@ pub(crate) use watchdog::is_stuck;
 
 #[expect(deprecated, reason = "released items keep their paths")]
 pub use crate::compat::functions::{check, run, run_twice};
+pub(crate) use conclusion::Conclusion;
+#[doc(hidden)]
+pub use vacuous::warn_of_early_expectations;

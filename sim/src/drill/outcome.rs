@@ -7,6 +7,7 @@ use firedrill_world::{HostIx, Instant, Passage, Stats};
 
 use super::branch::{Branch, Change};
 use super::calls::Call;
+use super::conclusion::Conclusion;
 use super::trail::Mark;
 use crate::basis::Basis;
 use crate::clients::{History, Operation};
@@ -14,6 +15,7 @@ use crate::file::Report;
 use crate::identity;
 use crate::outcome::{Entry, EntryKind, ExpectationResult, Failure, Happening, Verdict, Violation};
 use crate::scenario::{CHECKED, DrillSpec, InvariantRow, StepIx};
+use crate::verdict::Waivers;
 
 /// What a story says of a process that begins, ends, or ends by itself.
 pub(crate) const BOOTS: &str = "boots";
@@ -154,7 +156,8 @@ impl Judged {
     }
 
     /// The verdict of a run. It is incomplete if nothing failed and a check was missed. `kind` is that of the node that failed.
-    pub fn new(scenario: &DrillSpec, mut outcome: Outcome, basis: Basis, kind: &str) -> Self {
+    pub fn new(scenario: &DrillSpec, mut outcome: Outcome, mut basis: Basis, kind: &str) -> Self {
+        basis.judge_missed(&scenario.waivers());
         if let Some(missed) = basis.missed().filter(|_| outcome.failure().is_none()) {
             let fact = format!("`{}` did not run: {}", missed.check, missed.why);
             outcome.violation = Some(Violation { liveness: true, ..CHECKED.broken(outcome.end, fact) });
@@ -172,6 +175,13 @@ impl Judged {
             kinder: None,
             down: 0,
             calls: Vec::new(),
+        }
+    }
+
+    pub(crate) fn conclusion(&self) -> Conclusion<'_> {
+        Conclusion {
+            is_void: self.void.is_some(),
+            ..self.outcome.conclusion(self.identity.as_deref(), &self.basis)
         }
     }
 
@@ -262,14 +272,23 @@ impl Outcome {
     pub fn is_as_specified(&self, scenario: &DrillSpec) -> bool {
         match &scenario.fails {
             Some(known) => {
-                // An outcome does not know the kinds of its nodes.
-                let (rule, _, message) = identity::parts(known);
-                let known = format!("{rule}: {message}");
-                self.identity(scenario, "")
-                    .is_some_and(|it| identity::is_named(&it, &known, &scenario.host_names()))
-                    && !identity::is_missed_before(self.violation.as_ref(), &self.expectations)
+                // An outcome does not know the kinds of its nodes, so the pattern supplies that.
+                let basis = Basis::default();
+                let waivers = Waivers { off: None, ..scenario.waivers() };
+                self.conclusion(Some(known), &basis).known(&waivers).is_some()
             }
             None => self.verdict() == Verdict::Pass,
+        }
+    }
+
+    fn conclusion<'a>(&'a self, identity: Option<&'a str>, basis: &'a Basis) -> Conclusion<'a> {
+        Conclusion {
+            violation: self.violation.as_ref(),
+            identity,
+            expectations: &self.expectations,
+            has_unfired_steps: !self.unfired.is_empty(),
+            is_void: false,
+            basis,
         }
     }
 

@@ -22,7 +22,7 @@ use super::watchdog::Pulse;
 use crate::basis::Basis;
 use crate::clients::{Clients, Reply};
 use crate::inert;
-use crate::orchestrator::{Orchestrator, Phase};
+use crate::orchestrator::{Orchestrator, Phase, Report};
 use crate::outcome::{EntryKind, Violation};
 use crate::scenario::{
     ANSWERS, Claim, ClientLoad, DrillSpec, Fact, InvariantRow, LOG, STAYS_UP, Start, StepIx, TIME_GOES_ON,
@@ -30,10 +30,12 @@ use crate::scenario::{
 };
 use crate::stop::Stop;
 use crate::system::{About, Boot, Cluster, Invariant, Invariants, System, When, Words, judges};
+use crate::verdict::Cause;
 
 mod at_boot;
 mod basis;
 mod clients;
+mod evidence;
 mod held;
 mod inside;
 mod judged;
@@ -69,8 +71,10 @@ pub(super) struct Simulated<'s, S: System> {
     watch: Watch<S::Node>,
     /// Who was asked to stop, and has not booted since.
     stopping: BTreeSet<HostIx>,
-    /// Those of a stack that `restart = "down"` has found still stopping. They start when they have left.
+    /// Those that `restart = "down"` has found on their way out. They start when they have left.
     awaited: BTreeSet<HostIx>,
+    /// Who has ended after a fault that excuses it, and has not booted since.
+    gave_up: BTreeMap<HostIx, Cause>,
     /// Who ever ran.
     booted: Vec<bool>,
     events: Events<'s>,
@@ -180,6 +184,7 @@ impl<'s, S: System> Simulated<'s, S> {
             sim,
             watch: Watch::new(
                 clients.as_ref().map(|clients| clients.replies),
+                S::reports,
                 options.marks,
                 // Who simulates in processes of their own watches those, and a lock that is held while they begin is never free there.
                 S::apart()
@@ -188,6 +193,7 @@ impl<'s, S: System> Simulated<'s, S> {
             ),
             stopping: BTreeSet::new(),
             awaited: BTreeSet::new(),
+            gave_up: BTreeMap::new(),
             booted: scenario.hosts.iter().map(|host| host.from_start).collect(),
             clients,
             traffic,
@@ -250,15 +256,13 @@ impl<'s, S: System> Simulated<'s, S> {
         self.note_basis();
         self.tell_events();
         self.note_calls();
-        if !self.watch.events.is_empty() {
+        if !self.watch.events.is_empty() || !self.watch.reports.is_empty() {
             self.hear_orchestrator();
         }
         for (host, _) in left {
             self.events.ended(now, host, true);
-            let is_excused = self.stopping.contains(&host) || self.watch.refused.contains(&host);
-            if self.judges_exits && !is_excused {
-                let fact = format!("{} exited without being asked to", self.scenario.name_of(host));
-                self.break_off(STAYS_UP.broken(self.now(), fact));
+            if self.judges_exits && self.orchestrator.is_none() {
+                self.judge_departure(host);
             }
         }
         if self.unsupported.is_none() {
@@ -298,7 +302,17 @@ impl<'s, S: System> Simulated<'s, S> {
     /// Takes note of what nodes reported, where it has a name.
     fn tell_events(&mut self) {
         let now = self.now();
-        for (on, event) in &self.watch.events {
+        let mut reports = self.watch.reports.iter().peekable();
+        let tell = |events: &mut Events<'_>, (_, on, report): &(usize, HostIx, Report)| {
+            if let Some((name, text)) = report.event() {
+                events.reported(now, name, *on, &About::Line(text));
+            }
+        };
+
+        for (position, (on, event)) in self.watch.events.iter().enumerate() {
+            while let Some(report) = reports.next_if(|(before, ..)| *before <= position) {
+                tell(&mut self.events, report);
+            }
             for (row, about) in self.words.vocabulary().events.iter().zip(&self.words.events) {
                 if let Some(about) = about(event) {
                     self.events.reported(now, row.name, *on, &about);
@@ -308,6 +322,7 @@ impl<'s, S: System> Simulated<'s, S> {
                 }
             }
         }
+        reports.for_each(|report| tell(&mut self.events, report));
     }
 
     /// Keeps the calls of programs, and triggers the steps whose breakpoints were hit.
@@ -344,11 +359,6 @@ impl<'s, S: System> Simulated<'s, S> {
         }
         *checking = None;
         Ok(())
-    }
-
-    /// Something broke: the run is over.
-    pub(super) fn break_off(&mut self, violation: Violation) {
-        self.events.violated(self.now(), violation);
     }
 
     /// A node has panicked, or an invariant that looked at one.
@@ -401,7 +411,14 @@ impl<'s, S: System> Simulated<'s, S> {
         let up = self.up();
         self.calls.disarm(StepIx(0));
         self.enter(Phase::Recovery);
-        self.traffic.iter_mut().for_each(|traffic| traffic.end_faults(now, &up));
+        self.await_late_exits();
+        if let Some(traffic) = &mut self.traffic {
+            traffic.end_faults(now, &up);
+            // A state machine may drop the requests that it cannot serve, but a server has to open its port.
+            if self.orchestrator.is_some() {
+                traffic.ask_the_unheard(&up);
+            }
+        }
         let Self { events: Events { expectations, .. }, scenario, words, sim, .. } = self;
         expectations.end_drill(now, &Nodes { scenario, words, sim });
         self.events.tell_decisions(self.now());

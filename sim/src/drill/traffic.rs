@@ -46,6 +46,8 @@ pub(super) struct Traffic {
     silent: BTreeSet<usize>,
     /// When that was.
     calm_since: Instant,
+    /// Nodes that have served or refused a client.
+    heard: BTreeSet<usize>,
 }
 
 #[derive(Debug)]
@@ -92,6 +94,7 @@ impl Traffic {
             serving: BTreeSet::new(),
             silent: BTreeSet::new(),
             calm_since: Instant::ZERO,
+            heard: BTreeSet::new(),
         }
     }
 
@@ -192,8 +195,11 @@ impl Traffic {
     pub(super) fn answered(&mut self, id: RequestId, at: Instant, answer: Reply, taken: bool) {
         let Some((index, place)) = self.asked.remove(&id) else { return };
         let Entry { host: HostIx(host), asked, .. } = self.history[place];
-        if asked >= self.calm_since && taken && answer != Reply::Unknown {
-            self.silent.remove(&host);
+        if taken && answer != Reply::Unknown {
+            self.heard.insert(host);
+            if asked >= self.calm_since {
+                self.silent.remove(&host);
+            }
         }
         if !matches!(answer, Reply::Refused | Reply::Unknown) {
             self.serving.insert(host);
@@ -256,9 +262,24 @@ impl Traffic {
         self.calm_since = now;
     }
 
+    /// Demands the same of the nodes that are `up` and have never done either.
+    pub(super) fn ask_the_unheard(&mut self, up: &[usize]) {
+        self.silent
+            .extend(self.servers.iter().filter(|host| up.contains(host) && !self.heard.contains(host)));
+    }
+
+    pub(super) fn has_served(&self, host: HostIx) -> bool {
+        self.serving.contains(&host.0)
+    }
+
+    /// Whether a node has served or refused a client.
+    pub(super) fn has_answered(&self, host: HostIx) -> bool {
+        self.heard.contains(&host.0)
+    }
+
     /// A node that has neither served nor refused a client since faults were over, while others have; and when that was.
     pub(super) fn silent(&self) -> Option<(HostIx, Instant)> {
-        let others_answer = self.silent.len() < self.serving.len();
+        let others_answer = !self.serving.is_subset(&self.silent);
         self.silent.first().filter(|_| others_answer).map(|host| (HostIx(*host), self.calm_since))
     }
 

@@ -9,10 +9,17 @@ use xxhash_rust::xxh3::Xxh3;
 use super::trail::{Mark, Trail};
 use super::watchdog::Pulse;
 use crate::clients::{Replies, Reply};
+use crate::orchestrator::Report;
+
+/// See [`System::reports`](crate::System::reports).
+type Reports<M> = fn(&M) -> &[(usize, Report)];
 
 /// What happened since the conductor looked last, and the fingerprint of everything so far.
 pub(super) struct Watch<M: Machine> {
     pub(super) events: Vec<(HostIx, M::Event)>,
+    /// Each with the number of `events` before it.
+    pub(super) reports: Vec<(usize, HostIx, Report)>,
+    reports_of: Reports<M>,
     /// Who handled an input last; it may hold other things for true now.
     pub(super) last: Option<HostIx>,
     /// Who began.
@@ -24,7 +31,7 @@ pub(super) struct Watch<M: Machine> {
     /// What clients were told, and by whom.
     pub(super) answers: Vec<(HostIx, RequestId, Reply)>,
     replies: Option<Replies<M>>,
-    /// Whose disk has refused a write.
+    /// Whose disk has refused a write in its present boot.
     pub(super) refused: BTreeSet<HostIx>,
     /// Who was woken and wants to be woken at that very moment again.
     pub(super) stuck: Option<HostIx>,
@@ -37,10 +44,17 @@ pub(super) struct Watch<M: Machine> {
 }
 
 impl<M: Machine> Watch<M> {
-    pub(super) fn new(replies: Option<Replies<M>>, marks: bool, pulse: Option<Pulse>) -> Self {
+    pub(super) fn new(
+        replies: Option<Replies<M>>,
+        reports_of: Reports<M>,
+        marks: bool,
+        pulse: Option<Pulse>,
+    ) -> Self {
         let (events, down, text) = (Vec::new(), Vec::new(), String::new());
         Self {
             events,
+            reports: Vec::new(),
+            reports_of,
             last: None,
             booted: Vec::new(),
             boots: BTreeMap::new(),
@@ -55,6 +69,13 @@ impl<M: Machine> Watch<M> {
             pulse,
             text,
         }
+    }
+
+    fn note_report(&mut self, host: HostIx, report: &Report) {
+        if let Some(fingerprint) = report.fingerprint() {
+            self.digest.update(fingerprint.as_bytes());
+        }
+        self.reports.push((self.events.len(), host, report.clone()));
     }
 
     pub(super) fn digest(&self) -> u64 {
@@ -73,6 +94,7 @@ impl<M: Machine<Event: Clone + std::fmt::Debug>> Observer<M> for Watch<M> {
         // A client may come at the very moment of the boot, and be the first whom the node hears.
         if self.boots.insert(handled.host, handled.boot) != Some(handled.boot) {
             self.booted.push(handled.host);
+            self.refused.remove(&handled.host);
         }
         let (kind, number) = match handled.trigger {
             Trigger::Boot => (0_u64, 0),
@@ -112,13 +134,18 @@ impl<M: Machine<Event: Clone + std::fmt::Debug>> Observer<M> for Watch<M> {
                 self.answers.push((handled.host, *id, answer));
             }
         }
-        for event in effects.events() {
+        let mut reports = (self.reports_of)(handled.machine).iter().peekable();
+        for (position, event) in effects.events().iter().enumerate() {
+            while let Some((_, report)) = reports.next_if(|(before, _)| *before <= position) {
+                self.note_report(handled.host, report);
+            }
             self.text.clear();
             // Writing to a string never fails.
             let _ = write!(self.text, "{event:?}");
             self.digest.update(self.text.as_bytes());
             self.events.push((handled.host, event.clone()));
         }
+        reports.for_each(|(_, report)| self.note_report(handled.host, report));
         let Self { trail, digest, .. } = self;
         trail.add(|| Mark {
             at: handled.at,

@@ -104,6 +104,15 @@ pub(super) fn at<E>(moment: Duration, action: Action) -> Step<E> {
 
 /// Whether so many nodes may be down in the end that the cluster owes nobody anything. Such a drill shows little.
 pub(crate) fn may_end_below_quorum(scenario: &DrillSpec, words: &Dialect) -> bool {
+    may_lose_quorum(scenario, words, |_| false)
+}
+
+/// The same, if the targets of these actions may give up too, at any later moment.
+pub(super) fn may_lose_quorum(
+    scenario: &DrillSpec,
+    words: &Dialect,
+    gives_up: impl Fn(&Action) -> bool,
+) -> bool {
     let hosts = scenario.hosts.len();
     let is_all =
         |step: &Step<Trigger>| step.action.is("restart") && step.action.args.hosts("target").is_empty();
@@ -113,7 +122,7 @@ pub(crate) fn may_end_below_quorum(scenario: &DrillSpec, words: &Dialect) -> boo
         let goes_down = GOES_DOWN.contains(&step.action.verb.name);
         // Nobody knows when an event comes.
         let is_last = Some(place) > back || !matches!(step.start, Start::At(_));
-        if goes_down && is_last {
+        if goes_down && is_last || gives_up(&step.action) {
             match step.action.args.hosts("target") {
                 [] if step.action.args.targets().any(|target| *target == Target::ALL) => return true,
                 // Most roles are those of one node, whichever it is.

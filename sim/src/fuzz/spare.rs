@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use firedrill_world::{HostIx, Seed};
 
-use super::draw::{at, fells, may_give_up};
+use super::draw::{at, fells, may_give_up, may_lose_quorum};
 use crate::scenario::{Action, Dialect, DrillSpec, Start, Target};
 
 /// Aims the faults that end a program away from the `spared` hosts. Targets become names, so that the drill is still a file.
@@ -20,10 +20,11 @@ pub(crate) fn spare(drill: &mut DrillSpec, spared: &[HostIx], words: &Dialect) {
     };
     if spared.is_empty() {
         let is_back = drill.steps.last().is_some_and(|step| step.start == last(Target::DOWN).start);
-        if (words.quorum)(hosts) == hosts
-            && !is_back
-            && drill.steps.iter().any(|step| may_give_up(step.action.verb.name))
-        {
+        let needs_all = (words.quorum)(hosts) == hosts;
+        let gives_up = |action: &Action| {
+            may_give_up(action.verb.name) && (needs_all || action.args.text("state") == Some("full"))
+        };
+        if !is_back && may_lose_quorum(drill, words, gives_up) {
             drill.steps.push(last(Target::DOWN));
         }
         return;

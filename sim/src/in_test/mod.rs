@@ -7,6 +7,8 @@ mod hosts;
 mod place;
 mod test;
 
+use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::io::Write;
 use std::ops::Range;
@@ -19,7 +21,8 @@ use anstream::AutoStream;
 use self::hosts::OfTest;
 pub use self::place::Place;
 pub use self::test::Test;
-use crate::command::{self, quoted};
+use crate::basis::Basis;
+use crate::command::{self, quoted, warnings};
 use crate::drill::{Driver, Options, Outcome, parting};
 use crate::exit::Exit;
 use crate::file::{self, Written, list};
@@ -29,6 +32,7 @@ use crate::scenario::DrillSpec;
 use crate::seeds::{SEEDS_VAR, Seeds};
 use crate::stop::Stop;
 use crate::systems;
+use crate::verdict::{Verdict, decide};
 
 /// A file to play in place of what the test says.
 const FILE_VAR: &str = "FIREDRILL_FILE";
@@ -50,6 +54,7 @@ pub struct Player<D> {
     /// The test's own scenario, and the file that has it.
     scenario: DrillSpec,
     file: PathBuf,
+    warned: RefCell<BTreeSet<String>>,
 }
 
 impl<D: Engine> Player<D> {
@@ -68,7 +73,7 @@ impl<D: Engine> Player<D> {
             Ok(scenario) => scenario,
             Err(report) => panic!("{}", command::render(&report)),
         };
-        let player = Self { driver, place, scenario, file };
+        let player = Self { driver, place, scenario, file, warned: RefCell::default() };
         if let Some(arguments) = player.place.arguments() {
             std::process::exit(player.be_the_command(arguments).code().into());
         }
@@ -138,7 +143,7 @@ impl<D: Engine> Player<D> {
     fn play(&self, scenario: &DrillSpec, seed: u64) -> Outcome {
         let options = Options { seed: Some(seed), marks: true, ..Options::TOLD };
         let [one, other] = [(); 2].map(|()| self.driver.judge(scenario, options, &Stop::default()));
-        if let (Ok(one), Ok(other)) = (one, other) {
+        if let (Ok(mut one), Ok(other)) = (one, other) {
             if let Some(parting) = parting(scenario, &one, &other) {
                 let [one, other] = parting.happened;
                 panic!(
@@ -146,7 +151,10 @@ impl<D: Engine> Player<D> {
                     D::UNSEEDED
                 );
             }
-            if one.void.is_none() && one.outcome.is_as_specified(scenario) {
+            let waivers = scenario.waivers();
+            if decide(one.conclusion().evidence(&waivers), &waivers) <= Verdict::Known {
+                one.review_expectations(scenario);
+                self.warn(seed, &one.basis);
                 return one.outcome;
             }
         }
@@ -154,12 +162,21 @@ impl<D: Engine> Player<D> {
         panic!("not deterministic: seed {seed} failed, and passed when it was played again. {}", D::UNSEEDED);
     }
 
+    /// Shows each warning for the first seed that has it.
+    fn warn(&self, seed: u64, basis: &Basis) {
+        let test = self.place.test.as_deref().unwrap_or("main");
+        for warning in basis.warnings().filter(|warning| self.warned.borrow_mut().insert(warning.clone())) {
+            warnings::show(&format!("{test}, seed {seed}"), &format!("warning: {warning}"));
+        }
+    }
+
     /// Calls the command, and panics with what it printed unless it passes.
     #[track_caller]
     #[expect(clippy::print_stdout, reason = "the test harness shows it with --nocapture")]
     fn demand(&self, arguments: &[&str]) {
         let (mut out, mut err) = (AutoStream::never(Vec::new()), AutoStream::never(Vec::new()));
-        let exit = self.call(arguments.iter().map(|word| (*word).to_owned()).collect(), &mut out, &mut err);
+        let arguments = arguments.iter().map(|word| (*word).to_owned()).collect();
+        let exit = warnings::with_hidden_output(|| self.call(arguments, &mut out, &mut err));
         let printed = String::from_utf8_lossy(&[out.into_inner(), err.into_inner()].concat()).into_owned();
         assert!(exit == Exit::Pass, "\n{printed}{}", self.how_to_keep(&printed));
         print!("{printed}");

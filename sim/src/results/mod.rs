@@ -158,6 +158,11 @@ pub const RULES: [Rule; 8] = [
     Rule::of_drills("internal", "the testbed itself does not fail"),
     Rule::of_drills("nothing_ran", "something runs"),
 ];
+
+/// The rule of every [warning](Finding::warning).
+pub(crate) const WARNING: Rule =
+    Rule::of_drills("warning", "nothing has to be excused, and every check can fail");
+
 impl Results {
     /// Findings that decide a verdict, each with its case.
     fn errors(&self) -> impl Iterator<Item = (&Case, &Finding)> {
@@ -165,7 +170,7 @@ impl Results {
     }
 
     /// All findings, each with its case.
-    fn findings(&self) -> impl Iterator<Item = (&Case, &Finding)> {
+    pub(crate) fn findings(&self) -> impl Iterator<Item = (&Case, &Finding)> {
         self.cases.iter().flat_map(|case| case.findings.iter().map(move |finding| (case, finding)))
     }
 
@@ -203,6 +208,11 @@ impl Finding {
             reproduce: None,
             text: None,
         }
+    }
+
+    /// Something that looks wrong, and does not decide the verdict.
+    pub(crate) fn warning(message: String) -> Self {
+        Self { level: Level::Note, ..Self::error(WARNING.name, format!("warning: {message}")) }
     }
 
     /// Message, details and the command to paste, one per line, for tools that show plain text.

@@ -12,6 +12,7 @@ use super::fuzz_options::FuzzOptions;
 use super::model::{Campaign, Expect, Host, Step};
 use super::stack::Stack;
 use crate::file::{SourceFile, Table};
+use crate::verdict::Waivers;
 
 /// Everything that a scenario file specifies, parsed and checked.
 #[derive(Debug, Clone)]
@@ -85,6 +86,15 @@ impl DrillSpec {
     /// a fault at the first call of that boot would leave it down.
     pub(crate) const fn end_of_breakpoints(&self) -> Duration {
         self.time_limit.saturating_sub(Duration::from_millis(1))
+    }
+
+    /// The invariants that it turns off, and the defect that `fails` names.
+    pub(crate) fn waivers(&self) -> Waivers<'_> {
+        Waivers {
+            off: Some(&self.off),
+            known: Vec::from_iter(self.fails.as_deref()),
+            hosts: self.host_names(),
+        }
     }
 
     /// The name of a host.

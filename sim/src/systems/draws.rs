@@ -10,7 +10,6 @@ use crate::backend::{Drill, Halt};
 use crate::campaign::{CRASH_POINT, Coverage, Draws, Kept, Reach, Report, Tested, Tester};
 use crate::drill::{Driver, Judged, Options, Player, Random, first_influence, observe, shared_boot, words};
 use crate::fuzz::{CrashPoints, confine, draw_drill, fit_to_stack, may_end_below_quorum, spare};
-use crate::identity;
 use crate::outcome::Failure;
 use crate::scenario::{
     CHECKED, Demands, Dialect, DrillSpec, Fact, FuzzOptions, Pattern, Start, Trigger,
@@ -99,20 +98,12 @@ impl<S: Driver> RandomDrills<S> {
 
     fn tested(&self, seed: u64, drill: &DrillSpec, for_corpus: bool, mut judged: Judged) -> Tested {
         let goals = self.kept.take_goals(&mut judged.outcome.expectations);
-        let Judged { outcome, mut basis, identity, void, events, calls, .. } = judged;
-        // A step that waits for an event in vain, and a check that could not run, are nobody's fault.
+        // A random step may wait for its event in vain, and missed checks are counted apart.
         let is_a_finding =
             |failure: &Failure| *failure != Failure::StepNeverFired && failure.to_string() != CHECKED.name;
-        let mut failure = outcome.failure().filter(is_a_finding);
+        let failure = judged.outcome.failure().filter(is_a_finding);
+        let Judged { outcome, mut basis, identity, void, events, calls, .. } = judged;
         let identity = identity.unwrap_or_default();
-        if failure.is_some()
-            && void.is_none()
-            && !identity::is_missed_before(outcome.violation.as_ref(), &outcome.expectations)
-        {
-            let is_it = |known: &&String| identity::is_named(&identity, known, &drill.host_names());
-            basis.known = self.tuning.known.iter().find(is_it).cloned();
-            failure.take_if(|_| basis.known.is_some());
-        }
         if self.crash_points.is_some()
             && outcome.violation.is_none()
             && outcome.unfired.contains(&(drill.steps.len() - 2))
@@ -123,11 +114,11 @@ impl<S: Driver> RandomDrills<S> {
         let names =
             |names: std::collections::BTreeSet<&'static str>| names.into_iter().map(Into::into).collect();
         let acted: Vec<_> = outcome.firings.iter().filter(|firing| firing.acted).copied().collect();
-        if acted.is_empty() && self.tuning.is_confined() && outcome.violation.is_none() {
-            basis.miss("faults", "none that `faults` and `targets` of [fuzz] allow had an effect".to_owned());
+        if acted.is_empty() && outcome.violation.is_none() {
+            basis.miss_faults();
         }
         let pairs = steer::pairs(&drill.steps, &acted, steer::NEAR);
-        Tested {
+        let mut tested = Tested {
             seed,
             venue: S::ENGINE.into(),
             identity,
@@ -148,7 +139,9 @@ impl<S: Driver> RandomDrills<S> {
                 .then(|| reached(drill, &outcome, &calls, &basis)),
             basis,
             failure,
-        }
+        };
+        tested.judge(&self.tuning, outcome.violation.as_ref(), &outcome.expectations, drill.waivers());
+        tested
     }
 
     /// Whether the reader accepts it. A variation may not get past it.

@@ -13,13 +13,14 @@ use super::{needs, story};
 use crate::backend::{
     Drill, Ended, Halt, Head, Inspected, Outcome, Play, Shrink, Shrunk, Size, Story, Traced,
 };
+use crate::basis::Basis;
 use crate::clients::{self, Call, Operation};
 use crate::drill::{self, Branch, Driver, Judged, Options, Player, Unplayed, Unseen, words};
 use crate::inspect::{Evidence, Look};
 use crate::page::trace::Trace;
 use crate::page::{self, Drawing, Legend};
 use crate::say::seconds;
-use crate::scenario::{Demands, DrillSpec, StepIx};
+use crate::scenario::{Demands, DrillSpec, StepIx, without_steps};
 use crate::shrink::{ShrinkLimits, search};
 use crate::stop::Stop;
 use crate::system::Apart;
@@ -60,7 +61,12 @@ impl<S: Driver> Drill for Loaded<S> {
         self.scenario.to_toml("")
     }
 
-    fn skip_passing(&self, mut seeds: std::ops::Range<u64>, stop: &Stop) -> u64 {
+    fn skip_passing(
+        &self,
+        mut seeds: std::ops::Range<u64>,
+        stop: &Stop,
+        passed: &mut dyn FnMut(Basis),
+    ) -> u64 {
         if !self.scenario.has_setup() || self.scenario.fails.is_some() {
             return seeds.start;
         }
@@ -69,11 +75,17 @@ impl<S: Driver> Drill for Loaded<S> {
             let options = Options { seed: Some(seed), ..Options::default() };
             player
                 .play(&self.scenario, (options, stop), Duration::ZERO, |judged| {
-                    judged.outcome.failure().is_none()
+                    judged.outcome.failure().is_none().then_some(judged.basis)
                 })
-                .unwrap_or(false)
+                .is_ok_and(|basis| basis.map(&mut *passed).is_some())
         };
         seeds.find(|seed| !passes(*seed)).unwrap_or(seeds.end)
+    }
+
+    fn without_unfired_steps(&self) -> Option<Arc<dyn Drill>> {
+        let unfired = drill::observe(&self.system, &self.scenario, |judged| judged.outcome.unfired)?;
+        let fewer = without_steps(&self.scenario, |step| !unfired.contains(&step));
+        Some(Arc::new(Self::new(self.system.clone(), fewer)))
     }
 
     fn finding(&self) -> String {

@@ -4,8 +4,8 @@ use firedrill_world::HostIx;
 
 use crate::drill::{Driver, Judged, Options};
 use crate::file::Table;
-use crate::scenario::DrillSpec;
 use crate::scenario::stack::Section;
+use crate::scenario::{CHECKED, DrillSpec};
 use crate::shrink::Wanted;
 use crate::stop::Stop;
 
@@ -16,6 +16,9 @@ pub(super) fn with_kinder_setting<S: Driver>(
     judged: &Judged,
     stop: &Stop,
 ) -> Option<String> {
+    if judged.outcome.violation.as_ref().is_some_and(|broken| broken.oracle == CHECKED.name) {
+        return None;
+    }
     let (setting, wanted) = (judged.kinder?, Wanted::of(scenario, judged).filter(|_| judged.void.is_none())?);
     let (mut kinder, line) = (scenario.clone(), Table::parse(setting).ok()?);
     let stack = &scenario.stack;

@@ -25,11 +25,9 @@ pub(crate) fn head(scenario: &DrillSpec) -> Head {
     }
 }
 
-pub(crate) fn outcome(
-    scenario: &DrillSpec,
-    engine: &str,
-    Judged { outcome: run, basis, identity, culprit, void, labels, history, .. }: Judged,
-) -> Outcome {
+pub(crate) fn outcome(scenario: &DrillSpec, engine: &str, mut judged: Judged) -> Outcome {
+    judged.review_expectations(scenario);
+    let Judged { outcome: run, basis, identity, culprit, void, labels, history, .. } = judged;
     let steps = |steps: &[usize]| {
         let steps = steps.iter().map(|ix| &scenario.steps[*ix]);
         steps.map(|step| (words::step(scenario, step), step.span)).collect()

@@ -9,7 +9,7 @@ use firedrill::basis::Basis;
 use firedrill::drill::{Branch, Conductor, Driver, Judged, Options, Outcome, Script, Unplayed};
 use firedrill::file::{Problem, Problems, Report, Resolver};
 use firedrill::in_test::Engine;
-use firedrill::scenario::{CHECKED, Dialect, DrillSpec, NO_PANIC, Start, Trigger};
+use firedrill::scenario::{Dialect, DrillSpec, NO_PANIC, Start, Trigger};
 use firedrill::stop::Stop;
 use firedrill_world::{DiskHealth, HostIx, Instant, LinkSpec, micros};
 use turmoil::{Builder, Sim};
@@ -179,13 +179,10 @@ fn verdict(
         let name = |ip| cluster.hosts.iter().find(|host| host.ip == ip).map_or("?", |host| &host.name);
         let links: Vec<String> =
             own_links.iter().map(|(low, high)| format!("{} and {}", name(*low), name(*high))).collect();
-        basis.skip(
+        basis.warn(
             "faults of some links",
             format!("the test itself cuts or holds those between {}", links.join(", ")),
         );
-    }
-    if scenario.off.contains_key(CHECKED.name) {
-        basis.skipped.iter_mut().for_each(|skipped| skipped.required = false);
     }
     // Once a defect is fixed, clients may end before the last steps of its drill. If none has fired, the drill tested nothing.
     if !steps.firings.is_empty() && steps.drill_end.is_none() {

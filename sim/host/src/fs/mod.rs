@@ -91,8 +91,9 @@ pub(crate) struct FileSystem {
     /// The last process ID of the machine, so that no boot finds its own in a stale pid file.
     pub(crate) last_pid: i32,
     has_started: bool,
-    /// Whether a drill has damaged a file.
-    pub(crate) is_damaged: bool,
+    /// The files that a drill has damaged, and whether the program has read or mapped one since.
+    pub(crate) damaged: Vec<Ino>,
+    pub(crate) is_damage_seen: bool,
     /// Whether `setup` has succeeded on this disk.
     pub(crate) is_set_up: bool,
     /// `Some` while somebody watches.

@@ -28,7 +28,8 @@ pub(crate) struct Breakpoints {
 }
 
 impl Kernel {
-    pub(crate) const fn did(&mut self, operation: Operation, ino: Ino) {
+    pub(crate) fn did(&mut self, operation: Operation, ino: Ino) {
+        self.note_success(operation, ino);
         self.breakpoints.effect = Some(Effect::File(operation, ino));
     }
 

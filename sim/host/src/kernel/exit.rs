@@ -5,6 +5,7 @@
 
 use std::rc::Rc;
 
+use super::crashes::{Circumstances, Crash};
 use super::process::{Death, INIT, Life};
 use super::{Captured, Channel, End, Kernel, Node};
 use crate::abi::{ANY, Pid, SigInfo, Tid};
@@ -18,15 +19,30 @@ pub(super) struct Init {
     failure: Option<End>,
     /// How the node ends, once that is decided.
     pub(super) end: Option<End>,
+    /// Of the main process whose death has decided that.
+    circumstances: Circumstances,
+    pub(super) is_killed_by_fault: bool,
 }
 
 impl Init {
-    pub(super) const fn new(node: Node) -> Self {
-        Self { main: 0, node, is_stopping: false, failure: None, end: None }
+    pub(super) fn new(node: Node) -> Self {
+        Self {
+            main: 0,
+            node,
+            is_stopping: false,
+            failure: None,
+            end: None,
+            circumstances: Circumstances::default(),
+            is_killed_by_fault: false,
+        }
     }
 }
 
 impl End {
+    pub(crate) const fn code(&self) -> Option<i32> {
+        if let Self::Exit(code) = self { Some(*code) } else { None }
+    }
+
     /// By `SIGTERM`, also as a shell or a JVM reports it.
     pub(crate) fn is_terminated(&self) -> bool {
         [Self::Signal(libc::SIGTERM), Self::Exit(128 + libc::SIGTERM)].contains(self)
@@ -37,6 +53,15 @@ impl Kernel {
     /// 0 while the program does not run.
     pub(crate) const fn main_process(&self) -> Pid {
         self.init.main
+    }
+
+    /// Of the end of the program.
+    pub(crate) const fn circumstances(&self) -> Circumstances {
+        self.init.circumstances
+    }
+
+    pub(crate) const fn is_killed_by_fault(&self) -> bool {
+        self.init.is_killed_by_fault
     }
 
     /// An operator stops the node: its main process gets `SIGTERM`, and when that has ended, the orphans do.
@@ -59,6 +84,7 @@ impl Kernel {
     /// The machine stays up after the end of its program, for commands or another start.
     pub(crate) fn stay_up(&mut self) {
         self.init = Init::new(self.init.node);
+        self.strikes.forget_program();
         self.fs.stay_up();
     }
 
@@ -116,6 +142,7 @@ impl Kernel {
     pub(crate) fn exit_process(&mut self, death: Death) {
         crate::inspect::examine_the_dying(self, &death);
         let pid = self.current.pid;
+        let circumstances = self.examine_death(&death);
         let (groups, was_orphaned) = self.groups_held_by(pid);
         self.leave_program();
         self.withdraw(pid);
@@ -142,6 +169,7 @@ impl Kernel {
         if let (End::Crash(_), true) = (&end, pid != self.init.main) {
             self.log(&format!("{}[{pid}] {end}", String::from_utf8_lossy(&self.process().name)));
         }
+        self.record_death(&end, circumstances);
         if self.process().job == Some(pid) {
             self.outbox.captured.push(Captured::End(pid, end.clone()));
         }
@@ -155,6 +183,22 @@ impl Kernel {
             self.lose_main(end);
         }
         self.shut_down_if_over();
+    }
+
+    fn record_death(&mut self, end: &End, circumstances: Circumstances) {
+        let decides =
+            self.current.pid == self.init.main && self.init.end.is_none() && self.init.failure.is_none();
+        if decides {
+            self.init.circumstances = circumstances;
+        }
+
+        // Orphans can keep a node up after its main process, for ever if they ignore `SIGTERM`.
+        let ends_node = decides && !self.init.is_stopping && *end != End::Exit(0);
+        if let Some(status) = circumstances.crash.filter(|_| !ends_node) {
+            let name = String::from_utf8_lossy(&self.process().name).into_owned();
+            let crash = Crash { name, end: end.clone(), status, strike: circumstances.strike };
+            self.outbox.captured.push(Captured::Crash(crash));
+        }
     }
 
     /// Tells the parent of a zombie, and reaps it for one that never waits.

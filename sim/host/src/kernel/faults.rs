@@ -6,10 +6,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::path::Path;
 
-use firedrill_world::{DiskHealth, Duration, FaultId, Instant};
+use firedrill::scenario::Operation;
+use firedrill::verdict::Cause;
+use firedrill_world::{DiskHealth, Duration, FaultId};
 use rustix::io::Errno;
 
 use super::process::Death;
+use super::strikes::FailedCall;
 use super::{End, Kernel, Wait};
 use crate::abi::{PAGE, Pid, Tid};
 use crate::fs::{Ino, Promises};
@@ -18,8 +21,6 @@ use crate::net::packet::{Body, Packet};
 
 /// Begins the lines that the kernel adds to the story.
 pub(crate) const KERNEL_SAYS: &str = "kernel: ";
-/// A program that ends later than this after a fault has struck it has another reason.
-const GIVES_UP_WITHIN: Duration = Duration::from_secs(10);
 /// A thread starves for so many milliseconds, doubled up to so many times. Most starve briefly, so that many get their turn.
 const STARVES: (u64, u64) = (16, 7);
 /// After so many system calls of kinds that have had their turn, all kinds get another.
@@ -67,8 +68,6 @@ pub(crate) struct Faults {
     standing: BTreeMap<FaultId, Ailment>,
     /// Those that have had an effect in this boot.
     felt: Vec<FaultId>,
-    /// When a fault last gave the programs a reason to end.
-    struck: Option<Instant>,
     starved: Option<Tid>,
     /// The kinds of system call after which a thread has starved in this round, and how many calls have passed since. A race may
     /// hide behind a rare call.
@@ -82,6 +81,10 @@ pub(crate) struct Faults {
 impl Faults {
     pub(super) fn find(&self, wanted: impl Fn(Ailment) -> bool) -> Option<(FaultId, Ailment)> {
         self.standing.iter().map(|(id, ailment)| (*id, *ailment)).rfind(|(_, ailment)| wanted(*ailment))
+    }
+
+    pub(super) fn stands(&self, id: FaultId) -> bool {
+        self.standing.contains_key(&id)
     }
 
     pub(super) fn of(&self, ailment: Ailment) -> Option<FaultId> {
@@ -103,20 +106,14 @@ impl Kernel {
         }
     }
 
-    /// Whether programs may end so after what was done to them. Many give up when their disk fails, some by `abort`.
-    pub(crate) fn is_excused(&self, end: &End) -> bool {
-        let is_recent = |struck| self.clock.now().since(struck) <= GIVES_UP_WITHIN;
-        (self.faults.struck.is_some_and(is_recent) || self.fs.is_damaged)
-            && matches!(end, End::Exit(_) | End::Signal(libc::SIGABRT | libc::SIGKILL))
-    }
-
     pub(crate) fn begin_ailment(&mut self, id: FaultId, ailment: Ailment, is_booting: bool) {
         self.faults.standing.insert(id, ailment);
         if ailment == Ailment::NoNames {
             self.install_names();
             self.feel(id, |_| "the names of the other hosts do not resolve".to_owned());
-            // Many servers resolve the names in their configuration once, and do not start without them.
-            self.faults.struck = self.faults.struck.max(is_booting.then_some(self.clock.now()));
+            if is_booting {
+                self.strikes.started_without_names = Some(self.clock.now());
+            }
         }
     }
 
@@ -203,11 +200,13 @@ impl Kernel {
         };
         let meant: Vec<Pid> = self.processes.keys().copied().filter(is_meant).collect();
         let pid = *meant.get(self.rng.between(0, meant.len().saturating_sub(1) as u64) as usize)?;
-        self.faults.struck = Some(self.clock.now());
+        self.init.is_killed_by_fault |=
+            self.init.end.is_none() && (*victim == Victim::All || pid == self.init.main);
         if *victim == Victim::All {
             self.end_node(End::Signal(libc::SIGKILL));
             return Some("every process gets SIGKILL".to_owned());
         }
+        self.note_strike(pid, Cause::KilledProcess, None);
         self.kill(pid, Death::Signal(libc::SIGKILL, None));
         Some(format!("{}[{pid}] gets SIGKILL", String::from_utf8_lossy(&self.processes[&pid].name)))
     }
@@ -216,7 +215,8 @@ impl Kernel {
         self.write_back_all_views();
         let ino = self.fs.draw_file(part, &mut self.rng)?;
         self.evict_views(ino);
-        self.fs.is_damaged = true;
+        self.fs.damaged.push(ino);
+        self.fs.is_damage_seen |= self.fs[ino].is_mapped;
         Some(change(self, ino))
     }
 
@@ -236,10 +236,16 @@ impl Kernel {
         let text = self.net.hosts.names(self.faults.of(Ailment::NoNames).is_none());
         let ino = self.fs.install_file(Path::new("/etc/hosts"), &text);
         self.fs[ino].mtime = self.fs.now;
+        self.strikes.names = ino;
+    }
+
+    fn note_failed_access(&mut self, fault: FaultId, ino: Ino) {
+        let call = FailedCall { fault, operation: Operation::Write, ino };
+        self.note_strike(self.current.pid, Cause::DiskError, Some(call));
     }
 
     fn refuse_access(&mut self, id: FaultId, (what, ino): (&str, Ino), error: Errno) -> Errno {
-        self.faults.struck = Some(self.clock.now());
+        self.note_failed_access(id, ino);
         let why = if error == Errno::NOSPC { "ENOSPC" } else { "EIO" };
         self.feel(id, |k| format!("{what} {} fails with {why}", k.fs.shown_path(ino)));
         error
@@ -247,6 +253,7 @@ impl Kernel {
 
     /// Before a file is read. The files of the real machine lie on another disk.
     pub(crate) fn check_read(&mut self, ino: Ino) -> Result<(), Errno> {
+        self.note_read(ino);
         match self.faults.find(|ailment| matches!(ailment, Ailment::Errors { reads: true, .. })) {
             Some((id, _)) if self.fs.is_written(ino) => {
                 Err(self.refuse_access(id, ("reading", ino), Errno::IO))
@@ -274,7 +281,7 @@ impl Kernel {
         match self.fs.allocated_from(ino, at) {
             0 => Err(self.refuse_access(id, ("writing to", ino), Errno::NOSPC)),
             room if room < wanted => {
-                self.faults.struck = Some(self.clock.now());
+                self.note_failed_access(id, ino);
                 self.feel(id, |k| format!("only {room} of {wanted} bytes fit into {}", k.fs.shown_path(ino)));
                 Ok(room)
             }
@@ -295,9 +302,9 @@ impl Kernel {
     }
 
     /// Whether the sync of a file fails that the disk has just answered.
-    pub(super) fn fails_sync(&mut self) -> Option<FaultId> {
+    pub(super) fn fails_sync(&self) -> Option<FaultId> {
         let fails = |ailment| matches!(ailment, Ailment::FailsSyncs | Ailment::Errors { writes: true, .. });
-        self.faults.find(fails).map(|(id, _)| id).inspect(|_| self.faults.struck = Some(self.clock.now()))
+        self.faults.find(fails).map(|(id, _)| id)
     }
 
     /// The current thread is about to return from a system call. Returns whether it gets no processor for a while.
@@ -325,6 +332,7 @@ impl Kernel {
             "{name}[{tid}] gets no processor for {millis} ms after {}",
             crate::syscall::name(call)
         ));
+        self.strikes.postpone(self.current.pid, Duration::from_millis(millis));
         self.block(Wait {
             until: Some(self.clock.now().after(Duration::from_millis(millis))),
             ..Wait::uninterruptible()

@@ -28,6 +28,7 @@ pub(crate) enum Outlet {
 pub(crate) enum Captured {
     Line(Outlet, String),
     End(JobId, End),
+    Crash(super::Crash),
 }
 
 impl Kernel {

@@ -7,6 +7,7 @@
 mod breakpoints;
 mod clock;
 mod clone;
+mod crashes;
 pub(crate) mod credentials;
 mod exec;
 mod exit;
@@ -20,6 +21,7 @@ pub(crate) mod process;
 mod procfs;
 mod scheduler;
 pub(crate) mod signal;
+mod strikes;
 mod sync;
 mod timers;
 mod user;
@@ -36,6 +38,7 @@ use rustix::io::Errno;
 
 pub(crate) use self::breakpoints::Effect;
 pub(crate) use self::clock::{Clock, ClockId, earliest};
+pub(crate) use self::crashes::Crash;
 pub(crate) use self::faults::{Ailment, Blow, KERNEL_SAYS, Victim};
 pub(crate) use self::jobs::{Captured, JobId, Outlet};
 pub(crate) use self::limits::{MEMORY, PROCESSORS, REFUSED};
@@ -180,6 +183,7 @@ pub(crate) struct Kernel {
     disk: Arc<Mutex<Disk>>,
     syncs: BTreeMap<u64, sync::Syncing>,
     faults: faults::Faults,
+    strikes: strikes::Strikes,
     promises: Promises,
     pub(crate) locks: Locks,
     pub(crate) net: Network,
@@ -232,6 +236,7 @@ impl Kernel {
             disk: Arc::clone(&launch.disk),
             syncs: BTreeMap::new(),
             faults: faults::Faults::default(),
+            strikes: strikes::Strikes::default(),
             promises: node.promises,
             locks: Locks::default(),
             files: Files::default(),
@@ -254,6 +259,7 @@ impl Kernel {
 
     /// Starts the main process of the node.
     pub(crate) fn start_program(&mut self, launch: &Launch) {
+        self.strikes.started_without_names = self.faults.of(Ailment::NoNames).map(|_| self.clock.now());
         if let Err(error) = self.start_first_process(launch) {
             self.give_up(
                 &format!("does not start: {} cannot be loaded: {error}", launch.program.path().display()),

@@ -7,6 +7,7 @@ use std::rc::Rc;
 use firedrill_world::Instant;
 use rustix::io::Errno;
 
+use super::crashes::{CrashSignals, Handler};
 use super::credentials::Credentials;
 use super::scheduler::Slice;
 use super::signal::{Actions, Pending};
@@ -105,6 +106,7 @@ pub(crate) struct Process {
     pub(crate) refused: Option<(Instant, String)>,
     /// Whose record lock it waits for.
     pub(crate) blocked_by: Option<Pid>,
+    pub(super) crash_signals: CrashSignals,
 }
 
 impl std::ops::Deref for Process {
@@ -152,6 +154,7 @@ impl Process {
             children_cpu_time: 0,
             refused: None,
             blocked_by: None,
+            crash_signals: CrashSignals::default(),
         }
     }
 
@@ -194,6 +197,7 @@ pub(crate) struct Thread {
     pub(crate) signal_stack: SigStack,
     /// The vector registers of what handlers have interrupted, by the addresses of their frames.
     pub(super) interrupted: Vec<(Addr, Box<Vectors>)>,
+    pub(super) crash_handler: Option<Handler>,
     pub(crate) clear_child_tid: Addr,
     pub(crate) robust_list: Addr,
 }
@@ -220,6 +224,7 @@ impl Thread {
             saved_mask: None,
             signal_stack: SigStack::default(),
             interrupted: Vec::new(),
+            crash_handler: None,
             clear_child_tid: 0,
             robust_list: 0,
         }

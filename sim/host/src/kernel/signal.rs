@@ -3,6 +3,7 @@
 use rustix::io::Errno;
 use zerocopy::{FromBytes, Immutable, IntoBytes};
 
+use super::crashes::Handler;
 use super::process::{Death, Life, State};
 use super::{Channel, Kernel};
 use crate::abi::{ANY, Addr, IN, Pid, SigAction, SigInfo, SigStack, Tid, UContext, when};
@@ -189,6 +190,7 @@ impl Kernel {
         if self.processes.get(&pid).is_none_or(|process| process.is_zombie() || process.killed.is_some()) {
             return;
         }
+        self.note_sender(pid, &info);
         if signal == libc::SIGCONT {
             self.discard_signals(pid, STOPPING);
             self.resume(pid);
@@ -409,6 +411,7 @@ impl Kernel {
         thread.interrupted.retain(|(frame, _)| *frame != at);
         thread.interrupted.drain(..thread.interrupted.len().saturating_sub(INTERRUPTED_MAX));
         thread.interrupted.push((at, vectors));
+        thread.crash_handler = Handler::of(info.signal, at).or(thread.crash_handler);
         thread.mask |= (action.mask | when(!action.has(libc::SA_NODEFER), bit(info.signal))) & !UNBLOCKABLE;
         if alternate.flags & SS_AUTODISARM != 0 {
             thread.signal_stack = SigStack::default();
@@ -430,6 +433,7 @@ impl Kernel {
             );
         };
         let thread = self.thread_mut();
+        thread.crash_handler.take_if(|handler| handler.frame == at.wrapping_sub(8));
         let known = thread.interrupted.iter().rposition(|(frame, _)| *frame == at.wrapping_sub(8));
         thread.context.leave_handler(context.registers, known.map(|ix| thread.interrupted.remove(ix).1));
         thread.mask = context.mask & !UNBLOCKABLE;

@@ -1,9 +1,11 @@
 //! Syncs between a thread's call and the answer of the disk.
 
 use firedrill::scenario::Operation;
+use firedrill::verdict::Cause;
 use rustix::io::Errno;
 
 use super::faults::Ailment;
+use super::strikes::FailedCall;
 use super::{Kernel, SysResult, Wait};
 use crate::abi::Tid;
 use crate::fs::{FileSystem, Ino, Sync};
@@ -102,6 +104,10 @@ impl Kernel {
         if let Some((_, file)) = self.threads.get(&tid).and_then(|thread| thread.call.as_ref()?.held.as_ref())
         {
             file.as_kind::<crate::file::regular::Regular>().map(|file| file.take_failure(&self.fs));
+        }
+        if let Some(pid) = self.threads.get(&tid).map(|thread| thread.pid).filter(|_| has_failed) {
+            let call = |(fault, ino)| FailedCall { fault, operation: Operation::Sync, ino };
+            self.note_strike(pid, Cause::DiskError, self.fails_sync().zip(ino).map(call));
         }
         self.complete(tid, if has_failed { Err(Errno::IO) } else { Ok(value) });
     }

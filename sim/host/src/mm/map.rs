@@ -122,6 +122,7 @@ impl Memory {
         let ino = file.pin.ino();
         self.write_back(&file.pin, file.offset..file.offset.saturating_add(length), fs);
         fs[ino].is_mapped |= is_shared;
+        fs.is_damage_seen |= fs.damaged.contains(&ino);
         if is_shared && file.may_write {
             self.invalidate(&file.pin, 0..0, fs);
         }

@@ -217,6 +217,11 @@ impl Network {
         }
     }
 
+    /// Whether a client could reach anything here.
+    pub(crate) fn has_open_port(&self) -> bool {
+        self.bound.keys().any(|(kind, port)| *kind == libc::SOCK_DGRAM || self.listens_on(*port))
+    }
+
     pub(crate) fn listens_on(&self, port: u16) -> bool {
         self.bound.get(&(libc::SOCK_STREAM, port)).into_iter().flatten().any(|id| self.is_listening(*id))
     }

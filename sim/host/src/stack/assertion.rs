@@ -2,7 +2,8 @@
 //!
 //! Absent: guidance, and the SDKs' native library, which brings coverage.
 
-use serde::{Deserialize, Serialize};
+use firedrill::orchestrator::Assertion;
+use serde::Deserialize;
 use serde_json::Value;
 
 use crate::fs::ASSERTIONS;
@@ -36,17 +37,6 @@ enum Type {
     Always,
     Sometimes,
     Reachability,
-}
-
-#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Assertion {
-    pub(super) name: String,
-    /// `None` if it is only declared, or is a `sometimes` whose time has not come.
-    pub(super) holds: Option<bool>,
-    /// Whether a campaign has to reach it.
-    pub(super) required: bool,
-    /// Its place and its details, in words that follow "fails".
-    pub(super) circumstances: String,
 }
 
 pub(super) fn quoted(text: &str) -> String {

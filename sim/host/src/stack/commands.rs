@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use firedrill::orchestrator::{Ending, Report, Task};
 use firedrill_world::{Duration, FaultId, HostIx, Instant};
 
 use super::assertion::quoted;
 use super::last_words::LastWords;
-use super::report::{Ending, Report, Task};
 use crate::file::OpenFile;
 use crate::kernel::{End, JobId, Kernel, Launch};
 
@@ -178,13 +178,14 @@ impl Commands {
         }
     }
 
+    /// The request that a line on the standard output of a job answers, if it is a driver's reply. Libraries print too.
+    pub(super) fn answered_request(&mut self, job: JobId, line: &str) -> Option<u64> {
+        self.drivers.get_mut(&job)?.request.take_if(|_| line.starts_with('{'))
+    }
+
     /// A job has printed a line. Returns what the node says for it: probes stay out of the story.
     pub(super) fn hear(&mut self, job: JobId, line: String, is_stdout: bool, now: Instant) -> Option<String> {
         if let Some(driver) = self.drivers.get_mut(&job) {
-            // Libraries print too.
-            if let Some(id) = driver.request.take_if(|_| is_stdout && line.starts_with('{')) {
-                return Some(Report::Reply(id, line).line());
-            }
             driver.printed.note(&line, now);
         } else if let Some(Running { command, printed, output, .. }) = self.running.get_mut(&job) {
             printed.note(&line, now);
@@ -198,7 +199,7 @@ impl Commands {
 
     /// The first process of a job has ended. Returns also the step that has had its effect by that.
     pub(super) fn end(&mut self, job: JobId, end: &End, now: Instant) -> Option<(Report, Option<FaultId>)> {
-        let code = if let End::Exit(code) = end { Some(*code) } else { None };
+        let code = end.code();
         if let Some(Driver { request, printed, .. }) = self.drivers.remove(&job) {
             return Some((Report::DriverEnded(request, printed.ending(&end.to_string(), code, now)), None));
         }

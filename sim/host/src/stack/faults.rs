@@ -1,10 +1,10 @@
 //! The verbs that only programs have, and what each is to the [kernel](crate::kernel).
 
 use firedrill::file::{Key, Kind, key, need};
+use firedrill::orchestrator::Task;
 use firedrill::scenario::{Action, Need, Objection, Verb, WHO};
 
 use super::commands::{Command, TIMEOUT};
-use super::report::Task;
 use crate::kernel::{Ailment, Blow, Victim};
 
 const PORT: Key =

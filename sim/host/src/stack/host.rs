@@ -1,5 +1,6 @@
 //! A simulated program as a machine of the simulator, with its clients.
 
+mod ending;
 mod guest;
 mod supervisor;
 
@@ -8,6 +9,7 @@ use std::sync::{Arc, Mutex};
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use firedrill::drill::CallWatch;
+use firedrill::orchestrator::{Ending, Report, Task};
 use firedrill::scenario::Action;
 use firedrill_world::{
     DiskHealth, Duration, Effects, FaultId, Input, Instant, Machine, Now, RequestId, Rng, WriteId,
@@ -16,12 +18,11 @@ use firedrill_world::{
 pub(crate) use self::guest::Awaits;
 use self::guest::Guest;
 pub(super) use self::supervisor::Instruction;
-use self::supervisor::{Life, Supervisor, report};
+use self::supervisor::{Life, Supervisor};
 use super::commands::{Command, Commands, title};
 use super::config::{Config, Exchange, Probe, Restart, Speaks};
 use super::faults::Order;
 use super::placeholders::{self, Syntax};
-use super::report::{Ending, MARK, Report, Task};
 use super::visit::{Purpose, Told, Visit};
 use crate::fs::{Disk, Loss};
 use crate::inspect::recording::{capture, record};
@@ -35,14 +36,8 @@ const CLIENTS: Ipv4Addr = Ipv4Addr::new(10, 255, 0, 1);
 const PROBE_EVERY: Duration = Duration::from_millis(200);
 const PROBE_READY_EVERY: Duration = Duration::from_secs(1);
 
-/// How long a machine goes on sending what its programs wrote before they ended. For one that has finished its work that is
-/// Linux's time; any other is about to be restarted.
-const LINGER_FINISHED: Duration = Duration::from_secs(100);
-const LINGER: Duration = Duration::from_secs(1);
-
 /// Begins what the kernel says of the data that a power loss took.
 pub(super) const UNSYNCED_LOST: &str = "after the power loss, ";
-const GIVES_UP: &str = "it gives up, as it may after that fault";
 const NO_PORT: &str = "it listens on no port";
 /// What `refused` says of a program that closes its port on purpose, as some standbys do.
 const NOT_LISTENING: &str = "not listening";
@@ -67,21 +62,6 @@ pub enum Seen {
     End(End, bool),
     /// It needed something that cannot be simulated. From the second line on, what to do.
     Unsupported(String),
-}
-
-impl Seen {
-    /// The line, unless it carries a report.
-    pub(super) fn printed(&self) -> Option<&str> {
-        if let Self::Line(line) = self { Some(&**line).filter(|line| !line.starts_with(MARK)) } else { None }
-    }
-
-    pub(super) fn report(&self) -> Option<Report> {
-        if let Self::Line(line) = self { Report::of(line) } else { None }
-    }
-
-    pub(super) fn gives_up(&self) -> bool {
-        self.printed().and_then(|line| line.strip_prefix(KERNEL_SAYS)) == Some(GIVES_UP)
-    }
 }
 
 /// A disk, which outlives the processes of its host.
@@ -118,6 +98,8 @@ pub struct Host {
     state: Vec<String>,
     next_probe: Option<Instant>,
     is_asked_to_stop: bool,
+    /// Those of the last input, each with the number of events before it.
+    pub(super) reports: Vec<(usize, Report)>,
 }
 
 impl Host {
@@ -155,6 +137,7 @@ impl Host {
             visits: Vec::new(),
             next_client: 1024,
             is_asked_to_stop: false,
+            reports: Vec::new(),
         };
         host.plan_setup();
         host
@@ -175,6 +158,7 @@ impl Host {
 
     /// Comes before every input.
     fn catch_up(&mut self, now: Now, effects: &mut Effects<Self>) {
+        self.reports.clear();
         self.kernel.set_time(now);
         if self.lost.is_none() && self.orders.is_empty() && self.supervisor.instructions.is_empty() {
             return;
@@ -190,7 +174,7 @@ impl Host {
                 .for_each(|files| self.kernel.log(&format!("{UNSYNCED_LOST}{files}")));
         }
         if lost.is_some() && self.config.member.is_some() {
-            report(&Report::Booted, effects);
+            self.report(Report::Booted, effects);
         }
         let is_command = |(_, order): &(FaultId, Order)| matches!(order, Order::Run(_));
         // Before the faults that wait for this boot, which may be meant for its processes.
@@ -273,7 +257,16 @@ impl Host {
     pub(crate) fn took_request(&self) -> bool {
         self.unserved.as_ref().is_none_or(|(_, is_heard)| *is_heard)
             || self.config.write.is_none()
-            || self.config.refused.iter().any(|refusal| refusal == NOT_LISTENING)
+            || self.may_close_its_port()
+    }
+
+    /// Whether a refusal that the driver reports can have come from the program, or need not have.
+    pub(super) fn can_refuse(&self) -> bool {
+        self.kernel.net.has_open_port() || self.may_close_its_port()
+    }
+
+    fn may_close_its_port(&self) -> bool {
+        self.config.refused.iter().any(|refusal| refusal == NOT_LISTENING)
     }
 
     /// Lets the program run until it waits, and its clients with it.
@@ -345,45 +338,12 @@ impl Host {
             self.hear(captured, now.instant, effects);
         }
         if let Some(end) = self.kernel.outbox.end.take() {
-            let gives_up = self.kernel.is_excused(&end);
-            if self.restarts(&end, now.instant) {
-                self.kernel.stay_up();
-                effects.event(Seen::End(end, true));
-                if !gives_up {
-                    report(&Report::Restarts, effects);
-                }
-                return;
-            }
-            if gives_up
-                && !self.is_asked_to_stop
-                && end != End::Signal(libc::SIGKILL)
-                && !(self.config.ends && end == End::Exit(0))
-            {
-                effects.event(Seen::Line(format!("{KERNEL_SAYS}{GIVES_UP}")));
-            }
-            let is_cut_short =
-                end == End::Exit(0) && self.proof.as_ref().is_some_and(|proof| !proof.has_returned());
-            if is_cut_short && !self.is_asked_to_stop {
-                effects.event(Seen::Line(
-                    "error: the process exits before its function has returned".to_owned(),
-                ));
-            }
-            let is_stopped = self.supervisor.is_stopping_program && end.is_terminated();
-            let has_finished =
-                (self.config.ends || self.is_client()) && end == End::Exit(0) && !is_cut_short || is_stopped;
-            // The host of a test may give up by an error, but it may never panic.
-            let has_panicked = self.proof.as_ref().is_some_and(Proof::has_panicked);
-            let was_meant = (self.is_asked_to_stop || gives_up) && !has_panicked || has_finished;
-            effects.event(Seen::End(end, was_meant));
-            // Checks read its files.
-            if has_finished && self.config.keeps_host_up() && !self.is_asked_to_stop {
-                (self.is_ready, self.next_probe) = (true, None);
-                return self.kernel.stay_up();
-            }
-            self.commands = Commands::default();
-            self.departs_by = Some(now.instant.after(if has_finished { LINGER_FINISHED } else { LINGER }));
-            self.next_probe = None;
+            self.end_program(end, now.instant, effects);
         }
+    }
+
+    fn report(&mut self, report: Report, effects: &Effects<Self>) {
+        self.reports.push((effects.events().len(), report));
     }
 
     /// A client comes, if there is somebody to come to.
@@ -425,8 +385,8 @@ impl Host {
             (Purpose::Role(number), Some(told)) => {
                 let (code, output) =
                     if let Told::Says(said) = told { (Some(0), said) } else { Default::default() };
-                report(
-                    &Report::Ended(Task::Role(number), Ending { code, output, ..Ending::default() }),
+                self.report(
+                    Report::Ended(Task::Role(number), Ending { code, output, ..Ending::default() }),
                     effects,
                 );
             }

@@ -9,6 +9,5 @@ pub(crate) mod host;
 mod last_words;
 mod orchestrator;
 mod placeholders;
-mod report;
 pub(crate) mod system;
 pub(crate) mod visit;

@@ -1,22 +1,25 @@
 //! Acts across the nodes of a run: by [instructions](Instruction) to them, on their [reports](Report).
 
 mod checks;
+mod exits;
 mod setup;
 
 use std::collections::BTreeMap;
 
 use firedrill::clients::{parse_reply, request_line};
-use firedrill::orchestrator::{Finding, Orchestrator, Phase};
+use firedrill::orchestrator::{Assertion, Ending, Finding, Orchestrator, Phase, Report, Task};
 use firedrill::outcome::Violation;
 use firedrill::scenario::stack::{ASSERTION, Role, SETUP, Section, Stack};
-use firedrill::scenario::{DrillSpec, Expect, Fact, InvariantRow};
+use firedrill::scenario::{DrillSpec, Expect, Fact, InvariantRow, Window};
+use firedrill::verdict::{Cause, Process};
 use firedrill::{Op, Reply};
 use firedrill_world::{Duration, HostIx, HostState, Instant, RequestId};
 
-use super::assertion::{Assertion, quoted};
+pub(super) use self::exits::{NO_CRASH, STAYS_UP};
+use super::assertion::quoted;
 use super::commands::TIMEOUT;
 use super::host::{Host, Instruction, Seen};
-use super::report::{Ending, Report, Task};
+use super::last_words::LastWords;
 
 type Sim = firedrill_world::Sim<Host>;
 
@@ -53,8 +56,11 @@ pub(super) struct Orchestration {
     requests: BTreeMap<u64, (HostIx, Op)>,
     /// Of questions and requests.
     last_number: u64,
-    /// Who has ended after a fault that allows it.
+    /// Who has ended after a fault had struck it.
     gave_up: Vec<HostIx>,
+    last_words: LastWords,
+    has_printed: Vec<bool>,
+    hosts_with_forbidden_lines: Vec<HostIx>,
     has_met_malformed: bool,
     has_dequeued: bool,
     /// What the driver last said of a dequeue with an unknown outcome. Each excuses a lost element.
@@ -64,6 +70,20 @@ pub(super) struct Orchestration {
 
 fn instruct(sim: &mut Sim, host: HostIx, instruction: Instruction) -> bool {
     sim.change_machine(host, |node| node.instruct(instruction))
+}
+
+/// The servers in whose output an expectation forbids a line.
+fn hosts_with_forbidden_lines(scenario: &DrillSpec, stack: &Stack) -> Vec<HostIx> {
+    let forbids = |expect: &Expect, host| {
+        let Fact::Event(pattern) = &expect.fact else { return false };
+        let is_server = stack.service_of(host).is_none_or(|service| service.section == Section::Service);
+        expect.window == Window::Never
+            && pattern.event == "log"
+            && pattern.on.map_or(is_server, |on| on == host)
+    };
+
+    let hosts = (0..scenario.hosts.len()).map(HostIx);
+    hosts.filter(|host| scenario.expects.iter().any(|expect| forbids(expect, *host))).collect()
 }
 
 impl Orchestration {
@@ -83,10 +103,13 @@ impl Orchestration {
             requests: BTreeMap::new(),
             last_number: 0,
             gave_up: Vec::new(),
+            last_words: LastWords::default(),
+            has_printed: vec![false; scenario.hosts.len()],
+            hosts_with_forbidden_lines: hosts_with_forbidden_lines(scenario, &stack),
             has_met_malformed: false,
             has_dequeued: false,
             unknown_dequeue: None,
-            findings: Vec::new(),
+            findings: vec![Finding::Checked(NO_CRASH.name)],
             stack,
         }
     }
@@ -109,10 +132,21 @@ impl Orchestration {
     }
 
     /// A check or an assertion fails under its own name.
-    fn fail_property(&mut self, row: InvariantRow, name: &str, host: HostIx, fact: &str) {
-        // A violation wants a name that lasts, and it ends the run.
+    fn violation_of(&self, row: InvariantRow, name: &str, host: HostIx, fact: &str) -> Violation {
+        // A violation wants a name that lasts, and it usually ends the run.
         let demands = name.replace(char::is_control, " ").leak();
-        self.fail(InvariantRow { demands, ..row }, host, fact);
+        self.violation(InvariantRow { demands, ..row }, host, fact)
+    }
+
+    /// A program that buffers its output, or logs to a file, never prints what an expectation forbids.
+    fn warn_of_silence(&mut self) {
+        for host in self.hosts_with_forbidden_lines.iter().filter(|host| !self.has_printed[host.0]) {
+            let why = format!(
+                "{} printed nothing, so `never` cannot have seen a line of it; let it log to its standard output, unbuffered",
+                self.names[host.0]
+            );
+            self.findings.push(Finding::Warning("expectation", why));
+        }
     }
 
     fn hear(&mut self, host: HostIx, report: Report, sim: &mut Sim) {
@@ -126,13 +160,11 @@ impl Orchestration {
                 }
                 self.begin_checks_on(host, sim);
             }
-            Report::Restarts => {
-                let why = format!("{name} ended by itself, and its supervisor started it again");
-                self.findings.push(Finding::Skipped("stays_up", why));
-            }
+            Report::Restarts => {}
+            Report::Terminated(terminated) => self.hear_termination(host, terminated, sim),
             Report::Unstopped => self
                 .findings
-                .push(Finding::Skipped("stop", format!("{name} did not end on SIGTERM, and was killed"))),
+                .push(Finding::Warning("stop", format!("{name} did not end on SIGTERM, and was killed"))),
             Report::Assertion(assertion) => self.hear_assertion(host, assertion),
             Report::Malformed(_) if self.has_met_malformed => {}
             Report::Malformed(why) => {
@@ -152,8 +184,10 @@ impl Orchestration {
                 );
             }
             Report::DriverEnded(id, Ending { how, .. }) => {
-                let why = "a process of it ended, so its operation counts as unknown".to_owned();
-                self.findings.push(Finding::Skipped(DRIVER.name, why));
+                let how_in_general = firedrill::identity::words(&how, &[]);
+                let why =
+                    format!("a process of it ended, so its operation counts as unknown: {how_in_general}");
+                self.findings.push(Finding::Warning(DRIVER.name, why));
                 id.into_iter().for_each(|id| self.reply(id, Reply::Unknown, &how, sim));
             }
         }
@@ -165,7 +199,8 @@ impl Orchestration {
         Assertion { name, holds, required, circumstances }: Assertion,
     ) {
         if holds == Some(false) {
-            self.fail_property(ASSERTION, &name, host, &format!("fails this assertion{circumstances}"));
+            let fact = format!("fails this assertion{circumstances}");
+            self.findings.push(Finding::Broken(self.violation_of(ASSERTION, &name, host, &fact)));
         }
         self.findings.extend(holds.map(|_| Finding::Checked(ASSERTION.name)));
         self.findings.push(Finding::Property { name, holds, required });
@@ -222,7 +257,8 @@ impl Orchestration {
         }
         let is_served = !matches!(reply, Reply::Refused | Reply::Unknown);
         note_unserved(sim, server, &op, (!is_served).then_some(how));
-        self.findings.push(Finding::Reply(server, RequestId(id), reply));
+        let is_taken = is_served || sim.machine(server).is_none_or(Host::can_refuse);
+        self.findings.push(Finding::Reply { server, id: RequestId(id), reply, is_taken });
     }
 }
 
@@ -240,6 +276,7 @@ impl Orchestrator<Host> for Orchestration {
         self.checks.since = Some(sim.now());
         if phase == Phase::Recovery {
             self.checks.faults_end = Some(sim.now());
+            self.warn_of_silence();
         }
         if let Some(how) =
             self.unknown_dequeue.as_ref().filter(|_| phase == Phase::Checks && !self.has_dequeued)
@@ -259,7 +296,7 @@ impl Orchestrator<Host> for Orchestration {
                             "{} listens only on loopback, so no other host reaches it",
                             self.names[host.0]
                         );
-                        self.findings.push(Finding::Skipped("network", why));
+                        self.findings.push(Finding::Warning("network", why));
                     }
                     instruct(sim, host, Instruction::BeginDrill);
                     instruct(sim, host, self.start());
@@ -282,10 +319,24 @@ impl Orchestrator<Host> for Orchestration {
         }
     }
 
-    fn look(&mut self, events: &[(HostIx, Seen)], sim: &mut Sim) -> Vec<Finding> {
+    fn look(
+        &mut self,
+        events: &[(HostIx, Seen)],
+        mut reports: Vec<(HostIx, Report)>,
+        sim: &mut Sim,
+    ) -> Vec<Finding> {
         for (host, seen) in events {
-            self.gave_up.extend(seen.gives_up().then_some(*host));
-            seen.report().into_iter().for_each(|report| self.hear(*host, report, sim));
+            if let Seen::Line(line) = seen {
+                self.hear_line(*host, line, sim);
+            }
+        }
+
+        // If a crash also ends the program or fails a check, that names the failure.
+        reports.sort_by_key(|(_, report)| {
+            matches!(report, Report::Terminated(ended) if ended.termination.process == Process::Other)
+        });
+        for (host, report) in reports {
+            self.hear(host, report, sim);
         }
         std::mem::take(&mut self.findings)
     }
@@ -313,8 +364,8 @@ impl Orchestrator<Host> for Orchestration {
         let (name, holds) = (format!("some host is `{}`", role.name), question.found.first().map(|_| true));
         self.findings.push(Finding::Property { name, holds, required: true });
         if question.found.is_empty() {
-            self.findings
-                .push(Finding::Missed("role", format!("no host was `{}` when a step asked", role.name)));
+            let why = format!("no host was `{}` when a step asked", role.name);
+            self.findings.push(Finding::Prevented("role", why, Cause::VacantRole));
         }
         self.questions.remove(&role.name).map(|question| question.found)
     }

@@ -8,20 +8,17 @@ use std::sync::{Arc, Mutex};
 use firedrill::drill::CallWatch;
 use firedrill::file::{Problems, Table};
 use firedrill::inspect::{Inspector, Look};
-use firedrill::orchestrator::Orchestrator;
+use firedrill::orchestrator::{ASSERTS, Orchestrator, RAN, Report};
 use firedrill::scenario::stack::{ASSERTION, CHECK, SETUP, Stack};
 use firedrill::scenario::{Action, Capabilities, DrillSpec};
 use firedrill::system::InACopy;
 use firedrill::{About, Answer, Apart, Belief, Boot, Clients, Invariants, Note, Role, Sort, System, Words};
-use firedrill_world::{FaultId, HostIx, Instant};
+use firedrill_world::{FaultId, HostIx};
 
-use super::commands::{ADD_TO_PATH, NOT_FOUND};
 use super::config::{Config, Place, folder};
 use super::environment::environment;
 use super::host::{Ask, Host, Seen, SharedDisk, UNSYNCED_LOST};
-use super::last_words::LastWords;
-use super::orchestrator::{COMMAND, DRIVER, Orchestration};
-use super::report::{Report, Task};
+use super::orchestrator::{COMMAND, DRIVER, NO_CRASH, Orchestration, STAYS_UP};
 use super::visit::Told;
 use crate::fs::Disk;
 use crate::inspect::Inspection;
@@ -69,7 +66,7 @@ impl System for Programs {
     fn words(words: &mut Words<Self>) {
         super::faults::VERBS.iter().for_each(|verb| words.fault(verb));
         words.line("log", "A program printed a line with this in it.", |seen| {
-            Some(About::Line(seen.printed()?.to_owned()))
+            if let Seen::Line(line) = seen { Some(About::Line(line.clone())) } else { None }
         });
         words.line("ends", "A program ended. The text says how: `exits with code 1`.", |seen| match seen {
             Seen::End(end, _) => Some(About::Line(end.to_string())),
@@ -81,15 +78,10 @@ impl System for Programs {
             Seen::Forgets(names) => Some(About::Line(names.clone())),
             Seen::Line(_) | Seen::End(..) | Seen::Unsupported(_) => None,
         });
-        words.line("asserts", "A program reached an assertion with this in its name, and it held.", |seen| {
-            let Report::Assertion(assertion) = seen.report()? else { return None };
-            (assertion.holds == Some(true)).then(|| About::Line(format!("✓ {}", assertion.name)))
-        });
-        words.line("ran", "A step's command with this in its first line has succeeded.", |seen| {
-            let Report::Ended(Task::Step { .. }, ending) = seen.report()? else { return None };
-            ending.is_success().then(|| About::Line(format!("✓ {}", ending.command)))
-        });
-        [SETUP, CHECK, ASSERTION, COMMAND, DRIVER].into_iter().for_each(|row| words.invariant(row));
+        [ASSERTS, RAN].into_iter().for_each(|row| words.reported(row));
+        [SETUP, CHECK, ASSERTION, COMMAND, DRIVER, STAYS_UP, NO_CRASH]
+            .into_iter()
+            .for_each(|row| words.invariant(row));
         words.fact("ready", "Whether the program answers `ready` with success.", Sort::Truth, |host| {
             Belief::Truth(host.is_ready())
         });
@@ -107,31 +99,6 @@ impl System for Programs {
             }
             Ok(())
         });
-        let mut last_words = LastWords::default();
-        invariants.always(
-            "stays_up",
-            "a program ends only when it is asked to, or with success where it `ends`",
-            move |cluster| {
-                for (host, seen) in cluster.events() {
-                    if let Some(line) = seen.printed() {
-                        if !line.starts_with(KERNEL_SAYS) || line.contains("crashes") {
-                            last_words.note(*host, cluster.now(), line);
-                        }
-                    } else if let Seen::End(end, false) = seen {
-                        let uptime = cluster.clock(*host).instant.since(Instant::ZERO);
-                        let cause = last_words.cause(*host, cluster.now(), uptime);
-                        let cause = cause.map_or_else(String::new, |cause| format!(": {cause}"));
-                        let hint = if *end == End::Exit(NOT_FOUND) && cause.contains("/usr/bin/env") {
-                            ADD_TO_PATH
-                        } else {
-                            ""
-                        };
-                        return Err(format!("{} {end}{cause}{hint}", cluster.name(*host)));
-                    }
-                }
-                Ok(())
-            },
-        );
         invariants.settled("ends", "every program that `ends` has done so", |cluster| {
             match cluster.running().find(|(_, program)| program.has_work()) {
                 Some((host, program)) if program.is_client() => Err(format!(
@@ -201,7 +168,6 @@ impl System for Programs {
     fn note(seen: &Seen) -> Option<Note> {
         match seen {
             Seen::End(End::Exit(0), _) => Some(Note::Finished),
-            Seen::Line(_) if seen.gives_up() => Some(Note::Excused("stays_up")),
             Seen::Forgets(_) => Some(BY_POSIX),
             Seen::Line(line) if line.strip_prefix(KERNEL_SAYS).is_some_and(is_about_storage) => {
                 Some(BY_POSIX)
@@ -256,6 +222,10 @@ impl System for Programs {
 
     fn orchestrator(scenario: &DrillSpec) -> Option<Box<dyn Orchestrator<Host>>> {
         Some(Box::new(Orchestration::new(scenario)))
+    }
+
+    fn reports(host: &Host) -> &[(usize, Report)] {
+        &host.reports
     }
 
     fn inspector(scenario: &DrillSpec, look: &Look) -> Result<Box<dyn Inspector<Host>>, String> {

@@ -324,7 +324,10 @@ pub(super) fn fsync(k: &mut Kernel, fd: Fd) -> SysResult {
         .ino()
         .filter(|ino| matches!(k.fs[*ino].kind(), libc::S_IFREG | libc::S_IFDIR))
         .ok_or(Errno::INVAL)?;
-    require(!file.as_kind::<Regular>().is_some_and(|file| file.take_failure(&k.fs)), Errno::IO)?;
+    if file.as_kind::<Regular>().is_some_and(|file| file.take_failure(&k.fs)) {
+        k.note_strike(k.current.pid, firedrill::verdict::Cause::DiskError, None);
+        return Err(Errno::IO.into());
+    }
     k.call.held = Some((fd, file));
     k.write_back_views(ino, 0..u64::MAX);
     k.fs.begin_sync(ino).map_or(Ok(0), |sync| k.wait_for_disk(sync, 0))

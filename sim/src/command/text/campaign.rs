@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use std::time::Duration;
 
 use super::page::publish;
-use crate::campaign::{Failed, Found, Report};
+use crate::campaign::{Failed, Found, Gap, Report};
 use crate::command::called::name;
 use crate::command::cases::{Judged, first_and_more, noun, reached};
 use crate::command::json;
@@ -89,6 +89,7 @@ impl Display for Page<'_> {
         for failed in &report.failures {
             self.failed(f, failed)?;
         }
+        report.gaps().try_for_each(|(_, gap)| self.gap(f, gap))?;
         if !report.missed.is_empty() {
             writeln!(f)?;
             for goal in &report.missed {
@@ -149,6 +150,13 @@ impl Page<'_> {
         writeln!(f, "    {name} replay {}", quoted(&artifact))
     }
 
+    fn gap(&self, f: &mut fmt::Formatter<'_>, gap: &Gap) -> fmt::Result {
+        let title = paint(BAD, format!("? not checked: {}", gap.check));
+        writeln!(f, "\n  {title}  {}", paint(FAINT, plural_count(gap.drills, "drill")))?;
+        writeln!(f, "    {}", hanging(&format!("seed {}: {}", gap.first_seed, gap.why), 4, self.cells))?;
+        self.judged.command_of_gap(gap).iter().try_for_each(|command| writeln!(f, "    {command}"))
+    }
+
     /// The command that plays a seed again, when there is no file for it.
     fn again(&self, f: &mut fmt::Formatter<'_>, failed: &Failed) -> fmt::Result {
         match self.judged.command(failed) {
@@ -185,14 +193,23 @@ impl Page<'_> {
                     )
                 } else if report.totals.seeds == 0 {
                     "no drill was played to its end".to_owned()
-                } else if judged.lacks_crash_points() {
+                } else if report.lacks_crash_points() {
                     format!("nothing failed in {drills}, but not every crash point was tried")
+                } else if report.missed.is_empty() && report.has_complete_drill() {
+                    let some =
+                        report.gaps().map(|(_, gap)| gap.drills).fold(report.basis.unchecked(), u64::max);
+                    format!(
+                        "nothing failed, but {} of {drills} missed a check that the file asks for",
+                        count(some)
+                    )
                 } else if report.missed.is_empty() && !report.basis.known.is_empty() {
                     format!(
                         "nothing new failed in {drills}, but known failures kept all from running every check"
                     )
                 } else if report.missed.is_empty() {
-                    format!("nothing failed in {drills}, but none ran every check that the file asks for")
+                    format!(
+                        "nothing failed in {drills}, but none had a fault and ran every check that the file asks for"
+                    )
                 } else {
                     format!("{drills} passed, but never reached {}", plural(report.missed.len(), "goal"))
                 };

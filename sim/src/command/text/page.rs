@@ -20,6 +20,7 @@ pub(in crate::command) fn publish(
     out: &mut dyn Write,
     err: &mut dyn Write,
 ) -> io::Result<()> {
+    crate::command::warnings::show_if_hidden(results);
     results::write(format, results, out)?;
     results::append_summary(results).or_else(|why| writeln!(err, "{}: {why}", paint(BAD, "warning")))
 }

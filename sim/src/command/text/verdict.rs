@@ -136,7 +136,11 @@ pub(super) fn verdict(f: &mut fmt::Formatter<'_>, played: &Played, cells: usize)
             number => format!("{} and every invariant{off} held", plural(number, "expectation")),
         };
         let twice = if played.twice.is_some() { ", twice, with identical events" } else { "" };
-        return writeln!(f, "  {}  {held}{twice}", paint(GOOD.bold(), mark));
+        let warnings = match outcome.basis.warnings().count() {
+            0 => String::new(),
+            number => format!("; {}", plural(number, "warning")),
+        };
+        return writeln!(f, "  {}  {held}{twice}{warnings}", paint(GOOD.bold(), mark));
     }
     let why = match played.exit() {
         Exit::Pass => "it fails as its file says".to_owned(),

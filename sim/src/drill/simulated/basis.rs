@@ -10,10 +10,11 @@ use crate::drill::shared_boot::shared_boot;
 use crate::outcome::Violation;
 use crate::scenario::stack::Section;
 use crate::scenario::{
-    ANSWERS_CLIENTS, CHECKED, CONVERGES, Claim, ClientLoad, DrillSpec, Fact, LINEARIZABLE, NO_PANIC,
-    STAYS_UP, TIME_GOES_ON,
+    ANSWERS_CLIENTS, CONVERGES, Claim, ClientLoad, DrillSpec, Fact, LINEARIZABLE, NO_PANIC, STAYS_UP,
+    TIME_GOES_ON,
 };
 use crate::system::{Note, Role, System, When};
+use crate::verdict::Cause;
 
 /// The name of the check that clients read every key once more.
 pub(super) const READ_BACK: &str = "read_back";
@@ -42,7 +43,10 @@ impl<S: System> Simulated<'_, S> {
         for (host, event) in &self.watch.events {
             match S::note(event) {
                 // Many programs exit with 0 when they are asked to stop.
-                Some(Note::Finished) if !self.stopping.contains(host) => drop(self.finished.insert(*host)),
+                Some(Note::Finished) if !self.stopping.contains(host) => {
+                    self.finished.insert(*host);
+                    self.awaited.remove(host);
+                }
                 Some(Note::Refused(call)) => {
                     let call = crate::inert::line(&call);
                     if !self.basis.refused_calls.contains(&call) {
@@ -53,7 +57,7 @@ impl<S: System> Simulated<'_, S> {
                 Some(Note::Excused(check)) => {
                     let why =
                         format!("{} gave up after a fault, which is allowed", self.scenario.name_of(*host));
-                    self.basis.skip_once(check, why);
+                    self.basis.warn(check, why);
                 }
                 Some(Note::Finished) | None => {}
             }
@@ -64,7 +68,7 @@ impl<S: System> Simulated<'_, S> {
     pub(super) fn note_unstopped(&mut self, host: HostIx) {
         if self.stopping.contains(&host) && self.sim.state(host) != HostState::Down {
             let why = format!("{} was asked to stop, and did not end", self.scenario.name_of(host));
-            self.basis.skip_once("stop", why);
+            self.basis.warn("stop", why);
         }
     }
 
@@ -91,7 +95,7 @@ impl<S: System> Simulated<'_, S> {
         let place = self.invariants.iter().position(|rule| rule.needs_all && rule.row.name == broken.oracle);
         let Some(place) = place.filter(|_| !self.missing().is_empty()) else { return false };
         self.invariants.remove(place);
-        self.basis.miss(broken.oracle, format!("it does not hold, but {}", self.who_is_down()));
+        self.miss_for_outage(broken.oracle, format!("it does not hold, but {}", self.who_is_down()));
         true
     }
 
@@ -116,7 +120,10 @@ impl<S: System> Simulated<'_, S> {
         }
         (0..self.booted.len()).for_each(|host| self.note_unstopped(HostIx(host)));
         if S::in_a_copy().and(shared_boot(self.scenario)) == Some(self.scenario.time_limit) {
-            self.basis.skip("seeds", "`shared_boot` lasts as long as the drill, so eight seeds give one run");
+            self.basis.warn(
+                "seeds",
+                "`shared_boot` lasts as long as the drill, so eight seeds give one run".to_owned(),
+            );
         }
         self.miss_unfinished();
         self.miss_unasked();
@@ -124,9 +131,7 @@ impl<S: System> Simulated<'_, S> {
         for (claim, why) in self.unobserved.iter().filter(|(_, why)| !why.is_empty()) {
             self.basis.miss(&format!("expectation on {}", claim.subject), (*why).to_owned());
         }
-        if !self.is_on(CHECKED) {
-            self.basis.skipped.iter_mut().for_each(|skipped| skipped.required = false);
-        }
+        self.miss_services_that_gave_up();
     }
 
     /// A program that checks something says so by its exit code.
@@ -151,7 +156,11 @@ impl<S: System> Simulated<'_, S> {
         }
         for (name, is_all) in unasked {
             let why = self.who_is_down();
-            if is_all { self.basis.miss(name, why) } else { self.basis.skip(name, why) }
+            if is_all {
+                self.miss_for_outage(name, why)
+            } else {
+                self.basis.miss_by(name, why, Some(Cause::NodeDown))
+            }
         }
     }
 
@@ -194,11 +203,12 @@ impl<S: System> Simulated<'_, S> {
             self.basis.miss(history.name, "no operation was acknowledged".to_owned());
         } else if !traffic.history().iter().any(Entry::has_written) {
             self.basis.checked.retain(|check| check != READ_BACK);
-            self.basis.skip(READ_BACK, "no write was acknowledged, so none could be lost");
+            self.basis.warn(READ_BACK, "no write was acknowledged, so none could be lost".to_owned());
         }
         if !self.has_quorum() && self.is_on(ANSWERS_CLIENTS) {
-            self.basis.skip(ANSWERS_CLIENTS.name, self.who_is_down());
+            self.basis.miss_by(ANSWERS_CLIENTS.name, self.who_is_down(), Some(Cause::NodeDown));
         }
+        self.miss_servers();
     }
 
     /// The node that a violation is about, and its kind.

@@ -6,14 +6,15 @@ use firedrill_world::{HostIx, HostState, Instant};
 
 use super::basis::READ_BACK;
 use super::{Simulated, Turn};
-use crate::clients::{self, Entry, Finding, Reply, Workload};
+use crate::clients::{self, Contradiction, Entry, Finding, Reply, Workload};
 use crate::drill::agenda::Agenda;
 use crate::drill::levers::Levers;
 use crate::drill::traffic::Traffic;
 use crate::outcome::{EntryKind, Violation};
 use crate::say::time;
-use crate::scenario::{ANSWERS_CLIENTS, CONVERGES, Step, Trigger};
+use crate::scenario::{ANSWERS_CLIENTS, Action, CONVERGES};
 use crate::system::System;
+use crate::verdict::Cause;
 
 /// Why the final reads are not over although nodes serve them. A correct system may need longer than the drill gives it.
 fn unfinished(traffic: &Traffic) -> Option<&'static str> {
@@ -59,6 +60,7 @@ impl<S: System> Simulated<'_, S> {
 
     /// Everything that has to hold again does. That says little of a cluster that nobody brought back.
     pub(in crate::drill) fn tell_recovery(&mut self) {
+        self.awaited.retain(|host| self.stopping.contains(host));
         let (recovered, (up, booted)) = (self.has_quorum(), self.how_many());
         self.tell(None, EntryKind::Phase, || match up {
             0 if booted > 0 => "no node is up: nothing was left that could recover".to_owned(),
@@ -87,9 +89,13 @@ impl<S: System> Simulated<'_, S> {
                 };
                 format!("; it {last}; if that is a refusal, {to_do}")
             });
-            format!(
-                "{name} has served clients before, and has neither served nor refused one since {since}{last}"
-            )
+            if traffic.has_served(host) {
+                format!(
+                    "{name} has served clients before, and has neither served nor refused one since {since}{last}"
+                )
+            } else {
+                format!("{name} has never served or refused a client{last}")
+            }
         } else if let Some((client, host)) = traffic.unanswered(self.last_fault) {
             format!(
                 "client {client} has had no answer to anything that it asked since {since}; its next request goes to {}{}",
@@ -183,7 +189,7 @@ impl<S: System> Simulated<'_, S> {
     fn miss_read_back(&mut self) {
         let why = if self.has_quorum() { "no node answers".to_owned() } else { self.who_is_down() };
         if self.is_on(ANSWERS_CLIENTS) {
-            self.basis.miss(READ_BACK, why)
+            self.miss_for_outage(READ_BACK, why)
         } else {
             self.basis.skip(READ_BACK, why)
         }
@@ -246,7 +252,8 @@ impl<S: System> Simulated<'_, S> {
             }
         }
         if !has_right_clocks && workload.is_register_or_set() {
-            self.basis.skip("rollback", "a clock is wrong, so an older write may win");
+            let why = "a clock is wrong, so an older write may win".to_owned();
+            self.basis.miss_by("rollback", why, Some(Cause::WrongClock));
         }
         Ok(())
     }
@@ -256,12 +263,16 @@ impl<S: System> Simulated<'_, S> {
         self.traffic.as_ref().filter(|traffic| self.is_on(traffic.invariant()) && self.lacks().is_none())
     }
 
+    /// Whether the clocks of all hosts that may stamp a write are right. Those that only run checks or tests do not matter.
     fn has_right_clocks(&self) -> bool {
-        let sets_a_clock = |step: &Step<Trigger>| {
-            step.action.verb.name.starts_with("clock_") || step.action.args.offset_us("wall").is_some()
+        let matters = |host: HostIx| !self.role(host).ends;
+        let sets_a_clock = |action: &Action| {
+            let named = action.args.hosts("target");
+            (action.verb.name.starts_with("clock_") || action.args.offset_us("wall").is_some())
+                && (named.is_empty() || named.iter().copied().any(matters))
         };
         self.scenario.hosts.iter().all(|host| host.wall_offset_us == 0)
-            && !self.scenario.steps.iter().any(sets_a_clock)
+            && !self.scenario.steps.iter().any(|step| sets_a_clock(&step.action))
     }
 
     pub(in crate::drill) fn keys_unread(&self) -> usize {
@@ -279,18 +290,72 @@ impl<S: System> Simulated<'_, S> {
         if let Some((check, why)) = self.traffic.as_ref().and_then(unchecked) {
             self.basis.skip(check, why);
         }
+        self.note_unproven_losses();
         let Some(traffic) = self.judged_traffic().filter(|traffic| !traffic.is_eventual()) else { return };
         let name = |host| self.scenario.name_of(host).to_owned();
         let invariant = traffic.invariant();
         match clients::judge(traffic.workload(), traffic.history(), traffic.reads_back(), &name) {
             Ok(()) => {}
             Err(Finding::Undecided(why)) => return self.basis.miss(invariant.name, why),
-            Err(Finding::Broken(found)) => self.break_off(Violation {
-                nodes: found.hosts.into_iter().map(name).collect(),
-                contradiction: found.but + &self.doubt_reads(traffic),
-                ..invariant.broken(found.at, found.fact)
-            }),
+            Err(Finding::Broken(found)) => self.break_off(self.violation_of_history(traffic, *found)),
         }
         self.basis.checked.push(invariant.name.into());
+    }
+
+    /// Something else has ended the run. If the history was wrong before, that is the failure, unless it is known.
+    pub(super) fn judge_history_so_far(&mut self) {
+        let Some(traffic) = self.judged_traffic().filter(|traffic| !traffic.is_eventual()) else { return };
+        let invariant = traffic.invariant().name;
+        if self.events.violation.is_none() || self.basis.checked.contains(&invariant.into()) {
+            return;
+        }
+
+        let name = |host| self.scenario.name_of(host).to_owned();
+        if let Err(Finding::Broken(found)) = clients::judge(traffic.workload(), traffic.history(), &[], &name)
+        {
+            let violation = self.violation_of_history(traffic, *found);
+            if !self.is_known(&violation) {
+                self.events.violation = None;
+                self.break_off(violation);
+                self.basis.checked.push(invariant.into());
+            }
+        }
+    }
+
+    fn violation_of_history(&self, traffic: &Traffic, found: Contradiction) -> Violation {
+        Violation {
+            nodes: found.hosts.iter().map(|host| self.scenario.name_of(*host).to_owned()).collect(),
+            contradiction: found.but + &self.doubt_reads(traffic),
+            ..traffic.invariant().broken(found.at, found.fact)
+        }
+    }
+
+    /// Counts the elements of a drained queue that no client received.
+    fn note_unproven_losses(&mut self) {
+        let is_drained = |traffic: &&Traffic| traffic.workload() == Workload::Queue && traffic.is_read_back();
+        let Some(traffic) = self.judged_traffic().filter(is_drained) else { return };
+        let invariant = traffic.invariant().name;
+
+        for _ in 0..clients::unproven_losses(traffic.history()) {
+            let why = "an acknowledged element is lost, unless a dequeue with an unknown outcome took it; reply \"refused\" if a \
+                       request was never sent";
+            self.basis.miss_by(invariant, why.to_owned(), Some(Cause::UnknownAnswer));
+        }
+    }
+
+    /// The history says nothing of a node that was asked, and served nobody.
+    pub(super) fn miss_servers(&mut self) {
+        let Some(traffic) = self.traffic.as_ref().filter(|_| self.orchestrator.is_some()) else { return };
+        let asked: BTreeSet<HostIx> = traffic.history().iter().map(|entry| entry.host).collect();
+
+        for host in asked.into_iter().filter(|host| !traffic.has_served(*host)) {
+            let why = format!("{} never served a client", self.scenario.name_of(host));
+            if traffic.has_answered(host) {
+                self.basis.warn(ANSWERS_CLIENTS.name, why);
+            } else {
+                let cause = self.gave_up.get(&host).copied();
+                self.basis.miss_by(ANSWERS_CLIENTS.name, format!("{why}, and refused none"), cause);
+            }
+        }
     }
 }

@@ -123,6 +123,7 @@ impl<S: System> Levers for Simulated<'_, S> {
             self.note_unstopped(host);
             self.stopping.remove(&host);
             self.awaited.remove(&host);
+            self.gave_up.remove(&host);
         } else if let Fault::Stop(host) = fault {
             self.stopping.insert(host);
         }

@@ -10,11 +10,11 @@ use super::Simulated;
 use crate::drill::expect::Expectations;
 use crate::drill::levers::{Levers, Run};
 use crate::drill::outcome::Firing;
-use crate::orchestrator::{Finding, Phase};
+use crate::orchestrator::Phase;
 use crate::outcome::{EntryKind, Violation};
 use crate::say::time;
 use crate::scenario::stack::{ANY_OF, ASSERTION, SETUP};
-use crate::scenario::{Action, StepIx, Target};
+use crate::scenario::{Action, Start, StepIx, Target};
 use crate::system::System;
 
 /// How often the set-up is moved on.
@@ -89,29 +89,6 @@ impl<S: System> Simulated<'_, S> {
         }
     }
 
-    pub(super) fn hear_orchestrator(&mut self) {
-        let Some(orchestrator) = &mut self.orchestrator else { return };
-        for finding in orchestrator.look(&self.watch.events, &mut self.sim) {
-            match finding {
-                Finding::Broken(Violation { oracle: name, .. })
-                | Finding::Checked(name)
-                | Finding::Missed(name, _)
-                    if self.scenario.off.contains_key(name) => {}
-                Finding::Broken(broken) => {
-                    self.break_off(Violation { at_us: self.now().as_micros(), ..broken })
-                }
-                Finding::Property { name, holds, required } => {
-                    self.basis.properties.note(&name, holds, required)
-                }
-                Finding::Checked(name) if self.basis.checked.contains(&name.into()) => {}
-                Finding::Checked(name) => self.basis.checked.push(name.into()),
-                Finding::Skipped(name, why) => self.basis.skip_once(name, crate::inert::line(&why)),
-                Finding::Missed(name, why) => self.basis.miss(name, crate::inert::line(&why)),
-                Finding::Reply(host, id, reply) => self.answered(host, id, reply, true),
-            }
-        }
-    }
-
     /// A command that has to succeed, and that never came to its end, has not.
     pub(super) fn miss_commands(&mut self, firings: &[Firing]) {
         if self.orchestrator.is_none()
@@ -135,6 +112,25 @@ impl<S: System> Simulated<'_, S> {
             let leaving: Vec<HostIx> =
                 self.stopping.iter().copied().filter(|host| self.role(*host).has_stop_grace).collect();
             self.awaited.extend(leaving);
+        }
+    }
+
+    /// A restart in the last millisecond is there to let every check run. So it also starts, once, the hosts that a fault brings down
+    /// only after it.
+    pub(super) fn await_late_exits(&mut self) {
+        let last_moment = self.scenario.end_of_breakpoints();
+        let Some(step) = self.scenario.steps.last() else { return };
+        if !step.action.is("restart") || !matches!(step.start, Start::At(at) if at >= last_moment) {
+            return;
+        }
+
+        let is_for_all = step.action.args.targets().any(|target| *target == Target::DOWN);
+        for host in (0..self.booted.len()).map(HostIx).filter(|host| self.booted[host.0]) {
+            let is_meant = is_for_all || step.action.args.hosts("target").contains(&host);
+            let is_done = self.finished.contains(&host) && self.role(host).ends;
+            if is_meant && !is_done {
+                self.awaited.insert(host);
+            }
         }
     }
 

@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 
+use firedrill::orchestrator::{Ending, Report, Task};
 use firedrill::scenario::stack::Section;
 use firedrill_world::{Duration, Effects, Instant, Now};
 
@@ -10,7 +11,6 @@ use crate::kernel::{Captured, End, Outlet};
 use crate::stack::assertion;
 use crate::stack::commands::{Command, Printed, title};
 use crate::stack::config::{Place, Probe, Restart};
-use crate::stack::report::{Ending, Report, Task};
 use crate::stack::visit::Purpose;
 
 /// Tells clients that faults are over.
@@ -160,7 +160,7 @@ impl Host {
                     Some(Probe::Request(exchange))
                         if self.visit(now, Purpose::Role(number), &exchange).is_ok() => {}
                     Some(Probe::Request(_) | Probe::Port(_)) | None => {
-                        report(&Report::Ended(Task::Role(number), Ending::default()), effects)
+                        self.report(Report::Ended(Task::Role(number), Ending::default()), effects)
                     }
                 }
             }
@@ -174,7 +174,7 @@ impl Host {
     pub(super) fn kill_if_overdue(&mut self, now: Instant, effects: &mut Effects<Self>) {
         if self.supervisor.kills_at.take_if(|at| *at <= now).is_some() && self.is_running() {
             self.kernel.end_node(End::Signal(libc::SIGKILL));
-            report(&Report::Unstopped, effects);
+            self.report(Report::Unstopped, effects);
         }
     }
 
@@ -236,13 +236,13 @@ impl Host {
         }
     }
 
-    /// The program has ended. Returns whether it is started again. A supervisor does not excuse a segmentation fault.
-    pub(super) fn restarts(&mut self, end: &End, now: Instant) -> bool {
+    /// The program has ended. Returns whether it is started again.
+    pub(super) fn restarts(&mut self, end: &End, is_final: bool, now: Instant) -> bool {
         let restarts = match (self.config.restart, end) {
-            _ if self.is_asked_to_stop || self.supervisor.is_stopping_program => false,
-            (Restart::No, _) | (_, End::Crash(_) | End::Unsupported(_)) => false,
+            _ if is_final || self.is_asked_to_stop || self.supervisor.is_stopping_program => false,
+            (Restart::No, _) | (_, End::Unsupported(_)) => false,
             (restart, End::Exit(0)) => restart == Restart::Always && !self.config.ends,
-            (_, End::Exit(_) | End::Signal(_)) => true,
+            (_, End::Exit(_) | End::Signal(_) | End::Crash(_)) => true,
         };
         self.supervisor.life = match (restarts, self.supervisor.life) {
             (false, _) => Life::Ended,
@@ -250,24 +250,29 @@ impl Host {
             (true, _) => Life::RestartsAt(now.after(RESTART_AFTER)),
         };
         self.commands.cancel(Task::Ready, &mut self.kernel);
-        let code = if let End::Exit(code) = end { Some(*code) } else { None };
         self.supervisor.last_end =
-            std::mem::take(&mut self.supervisor.printed).ending(&end.to_string(), code, now).how;
+            std::mem::take(&mut self.supervisor.printed).ending(&end.to_string(), end.code(), now).how;
         restarts
     }
 
     pub(super) fn hear(&mut self, captured: Captured, now: Instant, effects: &mut Effects<Self>) {
         match captured {
             Captured::Line(outlet @ (Outlet::Stdout(job) | Outlet::Stderr(job)), line) => {
+                if outlet == Outlet::Stdout(job)
+                    && let Some(id) = self.commands.answered_request(job, &line)
+                {
+                    return self.report(Report::Reply(id, line), effects);
+                }
                 let line = self.commands.hear(job, line, outlet == Outlet::Stdout(job), now);
                 line.into_iter().for_each(|line| effects.event(Seen::Line(line)));
             }
             Captured::Line(Outlet::Assertions | Outlet::Story, line) => match assertion::parse(&line) {
                 Ok(all) => {
-                    all.into_iter().for_each(|assertion| report(&Report::Assertion(assertion), effects))
+                    all.into_iter().for_each(|assertion| self.report(Report::Assertion(assertion), effects))
                 }
-                Err(why) => report(&Report::Malformed(why), effects),
+                Err(why) => self.report(Report::Malformed(why), effects),
             },
+            Captured::Crash(crash) => self.report_crash(crash, effects),
             Captured::End(job, end) => {
                 if let Some(guest) = self.guest.as_mut().filter(|guest| guest.job == job) {
                     guest.end.get_or_insert_with(|| end.clone());
@@ -281,9 +286,9 @@ impl Host {
                     self.note_setup(ending);
                 }
                 if let Report::Ended(_, ending) = &mut ended {
-                    ending.is_excused = !ending.is_success() && self.kernel.is_excused(&end);
+                    ending.strike = self.kernel.strike_of(job, Some(job)).filter(|_| !ending.is_success());
                 }
-                report(&ended, effects);
+                self.report(ended, effects);
             }
         }
     }
@@ -308,8 +313,4 @@ impl Host {
         }
         (self.is_ready, self.probed) = (ending.is_success(), format!("it {}", ending.how));
     }
-}
-
-pub(super) fn report(report: &Report, effects: &mut Effects<Host>) {
-    effects.event(Seen::Line(report.line()));
 }

@@ -2,14 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use firedrill::orchestrator::{Finding, Phase};
+use firedrill::orchestrator::{Ending, Finding, Phase, Task};
 use firedrill::scenario::stack::{CHECK, Check, Section};
+use firedrill::verdict::Cause;
 use firedrill_world::{Duration, HostIx, Instant};
 
 use super::{Orchestration, Sim, instruct};
 use crate::stack::commands::Command;
 use crate::stack::host::{Host, Instruction};
-use crate::stack::report::{Ending, Task};
 
 /// `EX_TEMPFAIL`: the check cannot tell yet.
 const TRY_AGAIN: i32 = 75;
@@ -66,7 +66,7 @@ impl Orchestration {
                 "{name:?} cannot run, as {} is down; add a step restart = \"down\"",
                 self.names[host.0]
             );
-            self.findings.push(Finding::Missed(CHECK.name, why));
+            self.findings.push(Finding::Unreachable(CHECK.name, why));
             self.checks.over += 1;
             return false;
         };
@@ -87,31 +87,44 @@ impl Orchestration {
         if let Some(every) = every.filter(|_| self.phase < Phase::Checks) {
             self.run_check(place, false, every, sim);
         }
-        // A fault may hold it up, or strike the check itself. It is judged in the end.
-        if !is_last && (cannot_tell || ending.is_late || ending.is_excused || ending.has_not_started()) {
-            return;
+        // It is judged again in the end.
+        if !is_last && (cannot_tell || ending.is_late) {
+            let why = format!("{name:?} ran into its timeout during the drill");
+            return self.findings.extend(ending.is_late.then_some(Finding::Warning(CHECK.name, why)));
+        }
+        let failure = format!("runs `{}`, which {}", ending.command, ending.how);
+        if !is_last && !ending.is_success() {
+            return self.findings.push(Finding::FailedCheck {
+                violation: self.violation_of(CHECK, &name, host, &failure),
+                name,
+                has_answered: !ending.has_not_started(),
+                strike: ending.strike,
+            });
         }
         self.checks.over += usize::from(is_last);
-        let failure = format!("runs `{}`, which {}", ending.command, ending.how);
         if ending.has_not_started() {
             return self.findings.push(Finding::Missed(CHECK.name, format!("{name:?} {failure}")));
         }
         if !ending.is_success() {
             if let Some(down) =
-                self.gave_up.iter().find(|host| is_last && sim.machine(**host).is_none_or(Host::is_departing))
+                self.gave_up.iter().find(|host| sim.machine(**host).is_none_or(Host::is_departing))
             {
                 let why = format!(
                     "{name:?} fails, but {} has given up after a fault and is still down",
                     self.names[down.0]
                 );
-                return self.findings.push(Finding::Missed(CHECK.name, why));
+                return self.findings.push(Finding::Unreachable(CHECK.name, why));
             }
-            self.fail_property(CHECK, &name, host, &failure);
+            self.findings.push(Finding::Broken(self.violation_of(CHECK, &name, host, &failure)));
         }
         self.checks.answered.extend(is_of_drill.then_some(place));
         if ending.is_success() && every.is_some() && !self.checks.answered.contains(&place) {
             let why = format!("{name:?} holds in the end, but never had an answer during the drill");
-            return self.findings.extend(is_last.then_some(Finding::Missed(CHECK.name, why)));
+            return self.findings.extend(is_last.then_some(Finding::Prevented(
+                CHECK.name,
+                why,
+                Cause::BlockedCheck,
+            )));
         }
         self.findings.push(Finding::Checked(CHECK.name));
         self.findings.push(Finding::Property { name, holds: Some(ending.is_success()), required: true });

@@ -1,5 +1,6 @@
 //! Brings a stack up: each service after those it depends on, and then the clients' disks and the driver.
 
+use firedrill::orchestrator::Task;
 use firedrill::say::time;
 use firedrill::scenario::stack::{SETUP, Section, Service, Stack};
 use firedrill_world::{Duration, HostIx, Instant};
@@ -7,7 +8,6 @@ use firedrill_world::{Duration, HostIx, Instant};
 use super::{Orchestration, Sim, instruct};
 use crate::stack::commands::Command;
 use crate::stack::host::Instruction;
-use crate::stack::report::Task;
 
 /// How long a program without `ready` gets to start.
 const SETTLES: Duration = Duration::from_secs(1);

@@ -2,11 +2,15 @@
 //!
 //! This serves the package that plays programs, and may change.
 
+mod report;
+
 use firedrill_world::{HostIx, Machine, RequestId, Sim};
 
+pub use self::report::{ASSERTS, Assertion, Ending, RAN, Report, Task, Terminated};
 use crate::clients::{Op, Reply};
 use crate::outcome::Violation;
 use crate::scenario::stack::Role;
+use crate::verdict::{Cause, Strike, Termination};
 
 /// The parts of a run, in their order. Only a stack has the first and the last.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -26,6 +30,30 @@ pub enum Phase {
 pub enum Finding {
     /// The run fails, at the present moment.
     Broken(Violation),
+    /// A process has ended.
+    Terminated {
+        /// Where.
+        host: HostIx,
+        /// The evidence.
+        termination: Termination,
+        /// What the run fails with, if the verdict says so.
+        violation: Violation,
+        /// How it ended, in words that follow the name of the host.
+        how: String,
+        /// The line of its output that gives the reason.
+        last_words: Option<String>,
+    },
+    /// The command of a check has failed before the recovery.
+    FailedCheck {
+        /// The name of the check.
+        name: String,
+        /// Whether its programs started.
+        has_answered: bool,
+        /// The fault that struck it.
+        strike: Option<Strike>,
+        /// What the run fails with, if the verdict says so.
+        violation: Violation,
+    },
     /// A property exists, and may have been evaluated.
     Property {
         /// Its name.
@@ -41,8 +69,23 @@ pub enum Finding {
     Skipped(&'static str, String),
     /// The same, and so the run does not pass.
     Missed(&'static str, String),
-    /// The driver has a reply from this host.
-    Reply(HostIx, RequestId, Reply),
+    /// The same, because a host is down.
+    Unreachable(&'static str, String),
+    /// The same, for another cause of the drill's own.
+    Prevented(&'static str, String, Cause),
+    /// Something about this invariant looks wrong, and is no evidence against the system.
+    Warning(&'static str, String),
+    /// The driver has a reply.
+    Reply {
+        /// The host that it asked.
+        server: HostIx,
+        /// The request.
+        id: RequestId,
+        /// What it says.
+        reply: Reply,
+        /// Whether that can have come from the program, and not only from its kernel.
+        is_taken: bool,
+    },
 }
 
 /// One run's orchestrator.
@@ -54,7 +97,12 @@ pub trait Orchestrator<M: Machine> {
     fn advance(&mut self, sim: &mut Sim<M>) -> bool;
 
     /// Hears what nodes have reported. Returns what it has found since the last call.
-    fn look(&mut self, events: &[(HostIx, M::Event)], sim: &mut Sim<M>) -> Vec<Finding>;
+    fn look(
+        &mut self,
+        events: &[(HostIx, M::Event)],
+        reports: Vec<(HostIx, Report)>,
+        sim: &mut Sim<M>,
+    ) -> Vec<Finding>;
 
     /// Who has a role now. `None` until the nodes have answered.
     fn find(&mut self, role: &Role, sim: &mut Sim<M>) -> Option<Vec<HostIx>>;

@@ -1,0 +1,122 @@
+//! The end of a node's program, and the crashes of its other processes: what is reported, and what becomes of the node.
+
+use firedrill::orchestrator::{Report, Terminated};
+use firedrill::verdict::{Cause, Evidence, Process, Ruling, Status, Termination, Waivers, judge};
+use firedrill_world::{Duration, Effects, Instant};
+
+use super::{Host, Seen};
+use crate::kernel::{Crash, End, KERNEL_SAYS};
+use crate::sim::proof::Proof;
+use crate::stack::commands::Commands;
+
+/// How long a machine goes on sending what its programs wrote before they ended. For one that has finished its work that is
+/// Linux's time; any other is about to be restarted.
+const LINGER_FINISHED: Duration = Duration::from_secs(100);
+const LINGER: Duration = Duration::from_secs(1);
+
+impl Host {
+    pub(super) fn end_program(&mut self, end: End, now: Instant, effects: &mut Effects<Self>) {
+        let is_cut_short =
+            end == End::Exit(0) && self.proof.as_ref().is_some_and(|proof| !proof.has_returned());
+        let has_succeeded = (self.config.ends || self.is_client()) && end == End::Exit(0) && !is_cut_short;
+        let has_finished = has_succeeded || self.supervisor.is_stopping_program && end.is_terminated();
+
+        // The story and the supervisor follow the ruling of a file without waivers.
+        let mut termination = self.termination(&end, has_finished);
+        let rule_on = |termination| judge(Evidence::Termination(termination), &Waivers::default());
+        let ruling = rule_on(termination);
+        let is_own = matches!(ruling, Ruling::Counts(_));
+
+        // Another attempt of a client could pass, and hide what this one found.
+        let is_final = termination.process == Process::Client && is_own;
+        termination.is_restarted = self.restarts(&end, is_final, now);
+
+        if !termination.is_restarted {
+            if matches!(ruling, Ruling::Excused(cause) if cause != Cause::Stopped) {
+                effects.event(Seen::Line(format!("{KERNEL_SAYS}it gives up, as it may after that fault")));
+            }
+            if is_cut_short && !self.is_asked_to_stop {
+                effects.event(Seen::Line(
+                    "error: the process exits before its function has returned".to_owned(),
+                ));
+            }
+        }
+
+        let terminated =
+            Terminated { termination, how: end.to_string(), code: end.code(), has_last_words: true };
+        let was_meant = !matches!(rule_on(termination), Ruling::Counts(_));
+        effects.event(Seen::End(end, was_meant));
+        self.report(Report::Terminated(terminated), effects);
+
+        if termination.is_restarted {
+            if is_own && was_meant {
+                self.report(Report::Restarts, effects);
+            }
+            self.kernel.stay_up();
+        } else {
+            self.leave(has_finished, now);
+        }
+    }
+
+    fn termination(&self, end: &End, has_finished: bool) -> Termination {
+        let circumstances = self.kernel.circumstances();
+        let is_clean = end.is_terminated() || [End::Exit(0), End::Signal(libc::SIGKILL)].contains(end);
+
+        let status = if self.proof.as_ref().is_some_and(Proof::has_panicked) {
+            Status::Panic
+        } else if let Some(crash) = circumstances.crash {
+            crash
+        } else if has_finished || self.kernel.is_killed_by_fault() || self.is_asked_to_stop && is_clean {
+            Status::Expected
+        } else {
+            Status::Failure
+        };
+
+        Termination {
+            process: if self.is_test() { Process::Client } else { Process::Service },
+            status,
+            // No fault is the reason for what the simulation lacks.
+            strike: circumstances.strike.filter(|_| !matches!(end, End::Unsupported(_))),
+            is_stopped: self.is_asked_to_stop,
+            is_restarted: false,
+        }
+    }
+
+    /// Whether the exit code of the program is the result of a test. A service that `ends`, such as a migration, may try again.
+    fn is_test(&self) -> bool {
+        self.is_client() || self.config.ends && self.config.is_shorthand()
+    }
+
+    fn leave(&mut self, has_finished: bool, now: Instant) {
+        self.next_probe = None;
+
+        // Checks read its files.
+        if has_finished && self.config.keeps_host_up() && !self.is_asked_to_stop {
+            self.is_ready = true;
+            return self.kernel.stay_up();
+        }
+
+        self.commands = Commands::default();
+        self.departs_by = Some(now.after(if has_finished { LINGER_FINISHED } else { LINGER }));
+    }
+
+    pub(super) fn report_crash(
+        &mut self,
+        Crash { name, end, status, strike }: Crash,
+        effects: &Effects<Self>,
+    ) {
+        let terminated = Terminated {
+            termination: Termination {
+                process: Process::Other,
+                status,
+                strike,
+                is_stopped: false,
+                is_restarted: false,
+            },
+            how: format!("runs {name}, which {end}"),
+            code: end.code(),
+            has_last_words: !matches!(end, End::Crash(_)),
+        };
+        self.report(Report::Terminated(terminated), effects);
+    }
+}

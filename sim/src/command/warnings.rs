@@ -1,0 +1,32 @@
+//! Shows the warnings of drills that pass under `cargo test`, which hides the output of such tests.
+
+use std::cell::Cell;
+use std::io::Write as _;
+
+use crate::exit::Exit;
+use crate::results::{Level, Results};
+
+thread_local! {
+    static IS_HIDDEN: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Runs a command whose output is shown only if it fails.
+pub(crate) fn with_hidden_output<T>(command: impl FnOnce() -> T) -> T {
+    IS_HIDDEN.set(true);
+    let result = command();
+    IS_HIDDEN.set(false);
+    result
+}
+
+pub(super) fn show_if_hidden(results: &Results) {
+    if IS_HIDDEN.get() && results.exit == Exit::Pass {
+        for (case, note) in results.findings().filter(|(_, finding)| finding.level == Level::Note) {
+            show(case.file.as_ref().unwrap_or(&results.series), &note.message);
+        }
+    }
+}
+
+pub(crate) fn show(drill: &str, warning: &str) {
+    // libtest captures `eprintln!`, but not the stream itself.
+    let _unheard = std::io::stderr().write_all(format!("{drill}: {warning}\n").as_bytes());
+}

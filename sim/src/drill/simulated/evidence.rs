@@ -1,0 +1,188 @@
+//! Hands the evidence of a run to the [verdict](crate::verdict) as it comes, and acts on each ruling.
+
+use std::time::Duration;
+
+use firedrill_world::HostIx;
+
+use super::Simulated;
+use crate::drill::levers::Levers as _;
+use crate::orchestrator::Finding;
+use crate::outcome::Violation;
+use crate::scenario::STAYS_UP;
+use crate::system::System;
+use crate::verdict::{
+    Cause, Contact, Evidence, Process, Ruling, Status, Strike, Termination, Verdict, judge,
+};
+use crate::{identity, inert};
+
+impl<S: System> Simulated<'_, S> {
+    /// Something broke: the run is over. Of several violations at once, the first one counts that is not a known defect.
+    pub(in crate::drill) fn break_off(&mut self, violation: Violation) {
+        if self.events.violation.as_ref().is_some_and(|first| self.is_known(first))
+            && !self.is_known(&violation)
+        {
+            self.events.violation = None;
+        }
+        self.events.violated(self.now(), violation);
+    }
+
+    /// Whether `fails` names a violation, or else `known` does.
+    pub(super) fn is_known(&self, violation: &Violation) -> bool {
+        let mut waivers = self.scenario.waivers();
+        if waivers.known.is_empty() {
+            waivers.known.extend(self.scenario.fuzz.known.iter().map(String::as_str));
+        }
+
+        let (_, kind) = self.culprit(violation);
+        matches!(judge(identity::evidence(violation, &kind), &waivers), Ruling::Known(_))
+    }
+
+    fn ruling(&self, evidence: Evidence<'_>) -> Ruling {
+        judge(evidence, &self.scenario.waivers())
+    }
+
+    fn break_off_now(&mut self, violation: Violation) {
+        self.break_off(Violation { at_us: self.now().as_micros(), ..violation });
+    }
+
+    pub(super) fn hear_orchestrator(&mut self) {
+        let Some(orchestrator) = &mut self.orchestrator else { return };
+        let reports = self.watch.reports.drain(..).map(|(_, host, report)| (host, report)).collect();
+
+        for finding in orchestrator.look(&self.watch.events, reports, &mut self.sim) {
+            self.record(finding);
+        }
+    }
+
+    fn record(&mut self, finding: Finding) {
+        match finding {
+            Finding::Broken(violation) => {
+                if self.ruling(identity::evidence(&violation, "")) != Ruling::Waived {
+                    self.break_off_now(violation);
+                }
+            }
+            Finding::Terminated { host, termination, violation, how, last_words } => {
+                // Ends with the same cause are counted together.
+                let hosts = self.scenario.host_names();
+                let reason = last_words.map(|words| format!(": {}", identity::words(&words, &hosts)));
+                let how = inert::line(&(how + &reason.unwrap_or_default()));
+                self.judge_termination(host, termination, violation, &how);
+            }
+            Finding::FailedCheck { name, has_answered, strike, violation } => {
+                self.judge_check(&name, Evidence::FailedCheck { has_answered, strike }, violation);
+            }
+            Finding::Property { name, holds, required } => self.basis.properties.note(&name, holds, required),
+            Finding::Checked(name) => {
+                if !self.scenario.off.contains_key(name) && !self.basis.checked.contains(&name.into()) {
+                    self.basis.checked.push(name.into());
+                }
+            }
+            Finding::Skipped(name, why) => self.basis.skip(name, inert::line(&why)),
+            Finding::Warning(name, why) => self.basis.warn(name, inert::line(&why)),
+            Finding::Missed(name, why) => self.basis.miss(name, inert::line(&why)),
+            Finding::Unreachable(name, why) => self.miss_for_outage(name, inert::line(&why)),
+            Finding::Prevented(name, why, cause) => self.basis.miss_by(name, inert::line(&why), Some(cause)),
+            Finding::Reply { server, id, reply, is_taken } => self.answered(server, id, reply, is_taken),
+        }
+    }
+
+    /// A state machine has ended by itself.
+    pub(super) fn judge_departure(&mut self, host: HostIx) {
+        let is_stopped = self.stopping.contains(&host);
+        let refusal = Strike { cause: Cause::DiskError, contact: Contact::Process, age: Duration::ZERO };
+        let termination = Termination {
+            process: Process::Service,
+            status: if is_stopped { Status::Expected } else { Status::Failure },
+            strike: self.watch.refused.contains(&host).then_some(refusal),
+            is_stopped,
+            is_restarted: false,
+        };
+
+        let fact = format!("{} exited without being asked to", self.scenario.name_of(host));
+        self.judge_termination(host, termination, STAYS_UP.broken(self.now(), fact), "exits");
+    }
+
+    fn judge_termination(&mut self, host: HostIx, ended: Termination, violation: Violation, how: &str) {
+        let name = self.scenario.name_of(host);
+        let check = violation.oracle;
+
+        match self.ruling(Evidence::Termination(ended)) {
+            Ruling::Harmless => {}
+            Ruling::Waived if ended.is_restarted => {
+                let why = format!("{name} ended by itself, and its supervisor started it again: it {how}");
+                self.basis.warn(check, why);
+            }
+            Ruling::Waived => self.basis.warn(check, format!("{name} {how}")),
+            Ruling::Excused(Cause::Stopped) => {
+                self.basis.excused(check, format!("{name} {how}"), Cause::Stopped)
+            }
+            Ruling::Excused(cause) if ended.process == Process::Other => {
+                self.basis.excused(check, format!("a process of {name} aborted after a fault"), cause);
+            }
+            Ruling::Excused(cause) => {
+                self.gave_up.extend((!ended.is_restarted).then_some((host, cause)));
+                self.basis.excused(check, format!("{name} gave up after a fault"), cause);
+            }
+            Ruling::Counts(Verdict::Incomplete) => {
+                let why = format!(
+                    "{name} {how}; a fault came before, but the program had gone on, so the drill cannot tell whether that is the \
+                     reason; play it without that fault"
+                );
+                self.basis.miss(check, why);
+            }
+            Ruling::Known(_) | Ruling::Counts(_) => self.break_off_now(violation),
+        }
+    }
+
+    fn judge_check(&mut self, name: &str, evidence: Evidence<'_>, violation: Violation) {
+        let check = violation.oracle;
+
+        match self.ruling(evidence) {
+            Ruling::Excused(cause) => {
+                self.basis.excused(
+                    check,
+                    format!("{name:?} failed as a fault struck its own command"),
+                    cause,
+                );
+            }
+            Ruling::Counts(Verdict::Incomplete) => {
+                self.basis.miss(check, inert::line(&format!("{name:?} has no answer: {}", violation.fact)));
+            }
+            Ruling::Harmless | Ruling::Waived => self.basis.properties.note(name, Some(false), true),
+            Ruling::Known(_) | Ruling::Counts(_) => {
+                self.record(Finding::Checked(check));
+                self.basis.properties.note(name, Some(false), true);
+                self.break_off_now(violation);
+            }
+        }
+    }
+
+    /// A check cannot run, because hosts are down. No restart brings back those that refuse their damaged files.
+    pub(super) fn miss_for_outage(&mut self, check: &str, why: String) {
+        let is_damaged = |host: &HostIx| self.gave_up.get(host) == Some(&Cause::DamagedFile);
+        let is_by_damage = self.gave_up.keys().any(is_damaged) && self.missing().iter().all(is_damaged);
+        self.basis.miss_by(check, why, is_by_damage.then_some(Cause::DamagedFile));
+    }
+
+    /// A service of which no node is left has not shown that it survives the fault at which it gave up.
+    pub(super) fn miss_services_that_gave_up(&mut self) {
+        let missing = self.missing();
+        let is_left = |host: &HostIx| {
+            self.booted[host.0]
+                && !self.role(*host).ends
+                && !missing.contains(host)
+                && !self.gave_up.contains_key(host)
+        };
+        let left = (0..self.booted.len()).map(HostIx).filter(is_left);
+        let kinds: Vec<String> = left.map(|host| self.role(host).kind).collect();
+
+        let last: Vec<HostIx> =
+            self.gave_up.keys().copied().filter(|host| !kinds.contains(&self.role(*host).kind)).collect();
+        if !last.is_empty() {
+            let names = self.scenario.names_of(&last);
+            let why =
+                format!("{names} gave up, and no node of its kind is left; add a step restart = \"down\"");
+            self.miss_for_outage("recovery", why);
+        }
+    }
+}

@@ -1,0 +1,139 @@
+//! What a node of programs tells the [orchestrator](super::Orchestrator).
+
+use serde::{Serialize, Serializer};
+
+use crate::scenario::EventRow;
+use crate::verdict::{Strike, Termination};
+
+/// The event of an assertion that held.
+pub const ASSERTS: EventRow = EventRow {
+    name: "asserts",
+    doc: "A program reached an assertion with this in its name, and it held.",
+    has_text: true,
+};
+/// The event of a step's command that succeeded.
+pub const RAN: EventRow = EventRow {
+    name: "ran",
+    doc: "A step's command with this in its first line has succeeded.",
+    has_text: true,
+};
+
+/// An event of a node that is not program output. It is serialized only for the digest.
+#[derive(Debug, Clone, Serialize)]
+pub enum Report {
+    /// A node of a stack waits for its start.
+    Booted,
+    /// The program has ended unasked, and its supervisor starts it again.
+    Restarts,
+    /// It has not ended on `SIGTERM` in time, and is killed.
+    Unstopped,
+    /// A program has declared or evaluated an assertion.
+    Assertion(Assertion),
+    /// A line in the file of assertions is none, for this reason.
+    Malformed(String),
+    /// A command has ended.
+    Ended(Task, Ending),
+    /// The driver's line for a request.
+    Reply(u64, String),
+    /// A process of the driver has ended, perhaps with a request.
+    DriverEnded(Option<u64>, Ending),
+    /// The program has ended, or another process has crashed.
+    #[serde(skip)]
+    Terminated(Terminated),
+}
+
+/// One record of an assertion.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Assertion {
+    /// Its message.
+    pub name: String,
+    /// `None` if it is only declared, or is a `sometimes` whose time has not come.
+    pub holds: Option<bool>,
+    /// Whether a campaign has to reach it.
+    pub required: bool,
+    /// Its place and its details, in words that follow "fails".
+    pub circumstances: String,
+}
+
+/// The end of a process, with what a message says of it.
+#[derive(Debug, Clone)]
+pub struct Terminated {
+    /// The evidence.
+    pub termination: Termination,
+    /// In words that follow the name of the host.
+    pub how: String,
+    /// Its exit code, if it has one.
+    pub code: Option<i32>,
+    /// Whether the node's last lines may give the reason.
+    pub has_last_words: bool,
+}
+
+/// Why a command runs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[expect(missing_docs, reason = "the keys of a scenario file")]
+pub enum Task {
+    Setup,
+    Ready,
+    Bootstrap,
+    Step {
+        may_fail: bool,
+    },
+    /// By the number of the question.
+    Role(u64),
+    /// By its place in the stack, and whether the stack has recovered.
+    Check(usize, bool),
+}
+
+/// How a command has ended.
+#[derive(Debug, Clone, Default, Serialize)]
+pub struct Ending {
+    /// Its first line.
+    pub command: String,
+    /// Its exit code, if it has one.
+    pub code: Option<i32>,
+    /// Whether it has run into its timeout.
+    pub is_late: bool,
+    /// Whether it was killed before that, with all processes of its node.
+    pub is_killed: bool,
+    /// The fault that struck one of its processes, if it failed.
+    #[serde(rename = "is_excused", serialize_with = "is_some")]
+    pub strike: Option<Strike>,
+    /// In words that follow the command, with its last words.
+    pub how: String,
+    /// Kept for a role only.
+    pub output: String,
+}
+
+fn is_some<S: Serializer>(strike: &Option<Strike>, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.serialize_bool(strike.is_some())
+}
+
+impl Ending {
+    /// Whether it exited with 0.
+    pub fn is_success(&self) -> bool {
+        self.code == Some(0)
+    }
+
+    /// Whether the shell says that the program is not there, or not executable.
+    pub const fn has_not_started(&self) -> bool {
+        matches!(self.code, Some(126 | 127))
+    }
+}
+
+impl Report {
+    /// What it adds to the digest, in the form that recorded runs have.
+    pub(crate) fn fingerprint(&self) -> Option<String> {
+        let line = format!("\n{}", serde_json::to_string(self).ok()?);
+        Some(format!("Line({line:?})"))
+    }
+
+    /// The name and the text by which steps and expectations can wait for it.
+    pub(crate) fn event(&self) -> Option<(&'static str, String)> {
+        if let Self::Assertion(Assertion { name, holds: Some(true), .. }) = self {
+            return Some((ASSERTS.name, format!("✓ {name}")));
+        }
+
+        let Self::Ended(Task::Step { .. }, ending) = self else { return None };
+        ending.is_success().then(|| (RAN.name, format!("✓ {}", ending.command)))
+    }
+}

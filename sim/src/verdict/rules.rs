@@ -1,0 +1,144 @@
+//! The table of all rules that excuse evidence.
+
+use serde::{Deserialize, Serialize};
+
+/// What a drill did that may excuse something. Each has its row in [`RULES`], in the same order.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[expect(missing_docs, reason = "the rows describe them")]
+pub enum Cause {
+    DiskError,
+    KilledProcess,
+    UnresolvedNames,
+    DamagedFile,
+    Stopped,
+    NodeDown,
+    WrongClock,
+    UnknownAnswer,
+    VacantRole,
+    BlockedCheck,
+    IdleFaults,
+}
+
+/// In which drills a rule excuses a missing check.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Scope {
+    Never,
+    /// A campaign still needs one drill that ran every check.
+    RandomDrills,
+    Always,
+}
+
+/// A rule that excuses evidence.
+#[derive(Debug)]
+pub struct Rule {
+    /// Its key.
+    pub cause: Cause,
+    /// The name that is printed with each use.
+    pub name: &'static str,
+    /// The fault, and what it must have struck.
+    pub condition: &'static str,
+    /// What is excused then.
+    pub excuses: &'static str,
+    pub(super) excuses_exits: bool,
+    pub(super) missing_checks: Scope,
+}
+
+/// Every excuse.
+pub const RULES: [Rule; 11] = [
+    Rule {
+        cause: Cause::DiskError,
+        name: "disk_error",
+        condition: "`disk`, `fail_sync` or `disk_error` failed a call of a program or a check",
+        excuses: "that it gives up",
+        excuses_exits: true,
+        missing_checks: Scope::Never,
+    },
+    Rule {
+        cause: Cause::KilledProcess,
+        name: "killed_process",
+        condition: "`crash` killed one process of a program",
+        excuses: "that the program gives up",
+        excuses_exits: true,
+        missing_checks: Scope::Never,
+    },
+    Rule {
+        cause: Cause::UnresolvedNames,
+        name: "unresolved_names",
+        condition: "a program that was starting, or a check, looked up a name during `dns_failure`",
+        excuses: "that it gives up",
+        excuses_exits: true,
+        missing_checks: Scope::Never,
+    },
+    Rule {
+        cause: Cause::DamagedFile,
+        name: "damaged_file",
+        condition: "a program or a check read a file after `corrupt_file` or `truncate_file`",
+        excuses: "that it gives up, at any later time; in a random drill, also the checks that need its host",
+        excuses_exits: true,
+        missing_checks: Scope::RandomDrills,
+    },
+    Rule {
+        cause: Cause::Stopped,
+        name: "stopped",
+        condition: "`stop` asked a program to end",
+        excuses: "its exit code, but no crash",
+        excuses_exits: true,
+        missing_checks: Scope::Never,
+    },
+    Rule {
+        cause: Cause::NodeDown,
+        name: "node_down",
+        condition: "a fault has left some nodes down at the end",
+        excuses: "`ready` of those nodes, and `answers_clients` without a quorum",
+        excuses_exits: false,
+        missing_checks: Scope::Always,
+    },
+    Rule {
+        cause: Cause::WrongClock,
+        name: "wrong_clock",
+        condition: "the drill changed the clock of a server in an `eventual` system",
+        excuses: "that an older write wins",
+        excuses_exits: false,
+        missing_checks: Scope::Always,
+    },
+    Rule {
+        cause: Cause::UnknownAnswer,
+        name: "unknown_answer",
+        condition: "the outcome of a dequeue stayed unknown",
+        excuses: "one lost element for each such dequeue",
+        excuses_exits: false,
+        missing_checks: Scope::Always,
+    },
+    Rule {
+        cause: Cause::VacantRole,
+        name: "vacant_role",
+        condition: "a random step was aimed at a role while no host had it",
+        excuses: "that the step did nothing",
+        excuses_exits: false,
+        missing_checks: Scope::RandomDrills,
+    },
+    Rule {
+        cause: Cause::BlockedCheck,
+        name: "blocked_check",
+        condition: "an `always` check could not tell for as long as random faults lasted",
+        excuses: "that it was judged only after the recovery",
+        excuses_exits: false,
+        missing_checks: Scope::RandomDrills,
+    },
+    Rule {
+        cause: Cause::IdleFaults,
+        name: "idle_faults",
+        condition: "no fault of a random drill found anything to strike",
+        excuses: "that this drill tested no fault",
+        excuses_exits: false,
+        missing_checks: Scope::RandomDrills,
+    },
+];
+
+impl Cause {
+    /// Its row.
+    pub const fn rule(self) -> &'static Rule {
+        &RULES[self as usize]
+    }
+}
