@@ -78,5 +78,8 @@ fn a_failed_command_shows_what_was_replaced_and_how_to_escape_it() {
     let run = with_check("echo {index} | grep -q index").run(1);
     assert_has(&run["violation"]["fact"], "replaced {index} with \"0\" ({literal:index} prevents that)");
 
+    let run = Stack::new(&format!("service.db.{IDLE}\nclient.c.program = 'test {{node}} = x'")).run(1);
+    assert_has(&run["violation"]["fact"], "replaced {node} with \"c\"");
+
     with_check("echo {literal:index} | grep -qx .index.").run(0);
 }

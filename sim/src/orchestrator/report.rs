@@ -66,6 +66,8 @@ pub struct Terminated {
     pub code: Option<i32>,
     /// Whether the node's last lines may give the reason.
     pub has_last_words: bool,
+    /// As [`Ending::substitutions`], for the command line of a client.
+    pub substitutions: String,
 }
 
 /// Why a command runs.
@@ -100,6 +102,9 @@ pub struct Ending {
     pub strike: Option<Strike>,
     /// In words that follow the command, with its last words.
     pub how: String,
+    /// A clause that lists the placeholders that were replaced in the command, or nothing.
+    #[serde(skip)]
+    pub substitutions: String,
     /// Kept for a role only.
     pub output: String,
 }
@@ -109,6 +114,11 @@ fn is_some<S: Serializer>(strike: &Option<Strike>, serializer: S) -> Result<S::O
 }
 
 impl Ending {
+    /// Its failure, in words that follow the name of the host.
+    pub fn failure(&self) -> String {
+        format!("runs `{}`, which {}{}", self.command, self.how, self.substitutions)
+    }
+
     /// Whether it exited with 0.
     pub fn is_success(&self) -> bool {
         self.code == Some(0)

@@ -210,16 +210,14 @@ impl Commands {
         };
         let (is_late, is_killed) =
             (deadline.is_none(), deadline.is_some() && *end == End::Signal(libc::SIGKILL));
-        let mut ending = Ending {
+        let ending = Ending {
             is_late,
             is_killed,
             command: title(&command.text),
+            substitutions: command.substitutions,
             output,
             ..printed.ending(&how, code, now)
         };
-        if !ending.is_success() {
-            ending.how.push_str(&command.substitutions);
-        }
         Some((
             Report::Ended(command.task, ending),
             command

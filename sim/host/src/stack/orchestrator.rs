@@ -207,8 +207,8 @@ impl Orchestration {
     }
 
     fn hear_end(&mut self, host: HostIx, task: Task, ending: &Ending, sim: &mut Sim) {
-        let Ending { command, how, .. } = ending;
-        let failure = format!("runs `{command}`, which {how}");
+        let command = &ending.command;
+        let failure = ending.failure();
         match task {
             Task::Check(place, is_last) => self.hear_check(place, is_last, ending, sim),
             Task::Role(number) => {

@@ -8,6 +8,7 @@ use super::{Host, Seen};
 use crate::kernel::{Crash, End, KERNEL_SAYS};
 use crate::sim::proof::Proof;
 use crate::stack::commands::Commands;
+use crate::stack::config::Place;
 
 /// How long a machine goes on sending what its programs wrote before they ended. For one that has finished its work that is
 /// Linux's time; any other is about to be restarted.
@@ -42,8 +43,13 @@ impl Host {
             }
         }
 
-        let terminated =
-            Terminated { termination, how: end.to_string(), code: end.code(), has_last_words: true };
+        let terminated = Terminated {
+            termination,
+            how: end.to_string(),
+            code: end.code(),
+            has_last_words: true,
+            substitutions: self.substitutions(),
+        };
         let was_meant = !matches!(rule_on(termination), Ruling::Counts(_));
         effects.event(Seen::End(end, was_meant));
         self.report(Report::Terminated(terminated), effects);
@@ -87,6 +93,14 @@ impl Host {
         self.is_client() || self.config.ends && self.config.is_shorthand()
     }
 
+    /// What was replaced in the command line of a test, which is often a script. For a server that would be noise.
+    fn substitutions(&self) -> String {
+        if !self.is_test() {
+            return String::new();
+        }
+        Place::of(&self.launch.hosts, &self.config).substitutions(&self.config.program.args.join(" "))
+    }
+
     fn leave(&mut self, has_finished: bool, now: Instant) {
         self.next_probe = None;
 
@@ -116,6 +130,7 @@ impl Host {
             how: format!("runs {name}, which {end}"),
             code: end.code(),
             has_last_words: !matches!(end, End::Crash(_)),
+            substitutions: String::new(),
         };
         self.report(Report::Terminated(terminated), effects);
     }

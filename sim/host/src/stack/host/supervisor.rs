@@ -311,6 +311,7 @@ impl Host {
         } else if self.supervisor.keeps_probing {
             self.probe_by_command(PROBE_READY_EVERY);
         }
-        (self.is_ready, self.probed) = (ending.is_success(), format!("it {}", ending.how));
+        (self.is_ready, self.probed) =
+            (ending.is_success(), format!("it {}{}", ending.how, ending.substitutions));
     }
 }

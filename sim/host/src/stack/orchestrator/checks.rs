@@ -92,7 +92,7 @@ impl Orchestration {
             let why = format!("{name:?} ran into its timeout during the drill");
             return self.findings.extend(ending.is_late.then_some(Finding::Warning(CHECK.name, why)));
         }
-        let failure = format!("runs `{}`, which {}", ending.command, ending.how);
+        let failure = ending.failure();
         if !is_last && !ending.is_success() {
             return self.findings.push(Finding::FailedCheck {
                 violation: self.violation_of(CHECK, &name, host, &failure),

@@ -28,7 +28,7 @@ impl Orchestration {
     }
 
     pub(super) fn hear_termination(&mut self, host: HostIx, terminated: Terminated, sim: &Sim) {
-        let Terminated { termination, how, code, has_last_words } = terminated;
+        let Terminated { termination, how, code, has_last_words, substitutions } = terminated;
         let is_main = termination.process != Process::Other;
         if is_main && termination.status != Status::Expected && !termination.is_restarted {
             self.gave_up.extend(termination.strike.map(|_| host));
@@ -47,6 +47,7 @@ impl Orchestration {
         if code.is_some() && matches!(termination.status, Status::Abort | Status::Crash) {
             fact.push_str("; it exits from the handler of a fatal signal, so it has crashed");
         }
+        fact.push_str(&substitutions);
 
         let violation = self.violation(if is_main { STAYS_UP } else { NO_CRASH }, host, &fact);
         self.findings.push(Finding::Terminated { host, termination, violation, how, last_words });
