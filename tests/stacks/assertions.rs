@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::{IDLE, Stack, assert_has, lines};
+use super::{IDLE, Stack, assert_has, has_python, lines};
 
 /// `say TYPE MESSAGE CONDITION [MORE]`
 const SAY: &str = r#"say() {
@@ -48,4 +48,80 @@ fn shards_add_up_what_held_and_a_campaign_demands_what_none_reached() {
     assert_eq!(merged["missed"], json!(["retries"]));
     let held = ["sums", "retries", "panics"].map(|name| merged["basis"]["properties"][name]["held"].as_u64());
     assert_eq!(held, [6, 0, 0].map(Some));
+}
+
+/// Each function writes an assertion that has the function's name.
+const WAYS_TO_WRITE: &str = r#"
+import fcntl, os, resource, time
+path = os.environ["ANTITHESIS_SDK_LOCAL_OUTPUT"]
+def append(data, path=path):
+    with open(path, "ab") as file: file.write(data)
+def truncated(fd, line):
+    os.ftruncate(fd, 0); os.write(fd, line); os.ftruncate(fd, 0)
+def overwritten(fd, line):
+    fcntl.flock(fd, fcntl.LOCK_EX); fcntl.lockf(fd, fcntl.LOCK_EX); os.pwrite(fd, line, 0)
+def read_back(fd, line):
+    os.writev(fd, [line[:9], line[9:]]); os.fsync(fd)
+    assert os.pread(fd, len(line), 0) == line and os.lseek(fd, 0, os.SEEK_END) == os.fstat(fd).st_size > 0
+def two_processes(fd, line):
+    if os.fork() == 0: append(line[:30]); os._exit(0)
+    os.wait(); append(line[30:])
+def unlinked(fd, line):
+    os.unlink(path); os.write(fd, line)
+def renamed(fd, line):
+    append(line, path + ".new"); os.rename(path + ".new", path)
+def moved_in(fd, line):
+    append(line, "/dev/shm/new"); os.system("mv /dev/shm/new " + path)
+def other_file(fd, line):
+    append(b"a log\n" + line + b"more", path + ".log")
+def limited(fd, line):
+    resource.setrlimit(resource.RLIMIT_FSIZE, (0, 0)); os.write(fd, line)
+def no_newline(fd, line):
+    os.write(fd, line[:-1])
+for way in truncated, overwritten, read_back, two_processes, unlinked, renamed, moved_in, other_file, limited, no_newline:
+    line = '{"antithesis_assert":{"assert_type":"reachability","message":"%s"}}\n' % way.__name__
+    way(os.open(path, os.O_RDWR | os.O_CREAT), line.encode())
+time.sleep(1000)
+"#;
+
+#[test]
+fn an_assertion_counts_however_it_is_written_and_whatever_becomes_of_its_file() {
+    if has_python() {
+        let run = Stack::new("service.a.program = 'python3 -S app.py'").with("app.py", WAYS_TO_WRITE).run(0);
+
+        for way in
+            WAYS_TO_WRITE.lines().filter_map(|line| line.strip_prefix("def ")?.strip_suffix("(fd, line):"))
+        {
+            assert_has(&run["basis"]["properties"], way);
+        }
+    }
+}
+
+#[test]
+fn an_unfinished_assertion_is_no_pass_unless_a_fault_cut_it_before_it_showed_a_failure() {
+    let power_loss = "{ at = '1s', restart = 'a' }";
+    let crash = "{ at = '1s', crash = 'a' }, { at = '2s', restart = 'a' }";
+
+    for (condition, steps, exit_code) in [
+        (true, "", 4),
+        (true, power_loss, 0),
+        (true, crash, 0),
+        (false, power_loss, 4),
+        (false, crash, 4),
+        (false, "{ at = '1s', kill = 'a' }", 4),
+    ] {
+        let start = format!(r#"{{"antithesis_assert":{{"message":"torso","condition":{condition}"#);
+        let script =
+            format!("mkdir once && printf '{start}' >$ANTITHESIS_SDK_LOCAL_OUTPUT; sync; exec sleep 1000");
+        let text = format!("service.a.program = 'sh app.sh'\nservice.b.{IDLE}\nstep = [{steps}]");
+
+        assert_has(&asserting(&text, &script).run(exit_code)["basis"], "torso");
+    }
+}
+
+#[test]
+fn assertions_cannot_be_diverted_by_a_link() {
+    let script = "ln -sf /dev/null $ANTITHESIS_SDK_LOCAL_OUTPUT; say always sums false; exec sleep 1000";
+    let (code, out, err) = asserting("service.a.program = 'sh app.sh'", script).call("run stack.toml");
+    assert!(code != 0 && format!("{out}{err}").contains("symbolic link"), "{out}{err}");
 }

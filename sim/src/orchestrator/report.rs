@@ -31,6 +31,10 @@ pub enum Report {
     Assertion(Assertion),
     /// A line in the file of assertions is none, for this reason.
     Malformed(String),
+    /// These records are begun and not finished, in place of those that were reported before.
+    Unfinished(Vec<Fragment>),
+    /// The writer of this record was killed, or lost power.
+    Interrupted(Fragment),
     /// A command has ended.
     Ended(Task, Ending),
     /// The driver's line for a request.
@@ -40,6 +44,15 @@ pub enum Report {
     /// The program has ended, or another process has crashed.
     #[serde(skip)]
     Terminated(Terminated),
+}
+
+/// The start of a record in the file of assertions.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Fragment {
+    /// As much of it as a message quotes.
+    pub quoted: String,
+    /// Whether it already points to a failed assertion.
+    pub suggests_failure: bool,
 }
 
 /// One record of an assertion.

@@ -18,6 +18,7 @@ pub enum Cause {
     VacantRole,
     BlockedCheck,
     IdleFaults,
+    KilledWriter,
 }
 
 /// In which drills a rule excuses a missing check.
@@ -45,7 +46,7 @@ pub struct Rule {
 }
 
 /// Every excuse.
-pub const RULES: [Rule; 11] = [
+pub const RULES: [Rule; 12] = [
     Rule {
         cause: Cause::DiskError,
         name: "disk_error",
@@ -133,6 +134,14 @@ pub const RULES: [Rule; 11] = [
         excuses: "that this drill tested no fault",
         excuses_exits: false,
         missing_checks: Scope::RandomDrills,
+    },
+    Rule {
+        cause: Cause::KilledWriter,
+        name: "killed_writer",
+        condition: "a thread was killed or lost power while it wrote an assertion",
+        excuses: "that this record is unfinished, unless the written part points to a failure",
+        excuses_exits: false,
+        missing_checks: Scope::Always,
     },
 ];
 

@@ -1,12 +1,11 @@
 //! Character devices: those that keep nothing, and the console, whose lines go into the story of a drill.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 
 use rustix::io::Errno;
 
 use super::{File, OpenFile, Style};
-use crate::abi::{OUT, Tid};
+use crate::abi::OUT;
 use crate::fs::{Device, Pin};
 use crate::kernel::{Channel, Kernel, Outlet, Place};
 
@@ -25,11 +24,7 @@ impl File for Special {
         Ok(match self.device {
             Device::Random => k.random_bytes(room),
             Device::Zero | Device::Full => vec![0; room],
-            Device::Null
-            | Device::Assertions
-            | Device::Terminal
-            | Device::Pseudoterminals
-            | Device::Absent => Vec::new(),
+            Device::Null | Device::Terminal | Device::Pseudoterminals | Device::Absent => Vec::new(),
         })
     }
 
@@ -46,22 +41,22 @@ impl File for Special {
     }
 }
 
-/// Standard output or standard error of a node or a job, or the file of assertions.
+/// Standard output or standard error of a node or a job.
 pub(crate) struct Console {
     pub(crate) outlet: Outlet,
-    /// Unfinished lines. An SDK may write an assertion in pieces, so there each thread has its own.
-    lines: RefCell<BTreeMap<Option<Tid>, Vec<u8>>>,
+    /// The unfinished line.
+    line: RefCell<Vec<u8>>,
 }
 
 impl Console {
     pub(crate) fn to(outlet: Outlet) -> Self {
-        Self { outlet, lines: RefCell::default() }
+        Self { outlet, line: RefCell::default() }
     }
 }
 
 impl File for Console {
     fn style(&self) -> Style {
-        if self.outlet == Outlet::Assertions { Style::Seekable } else { Style::Stream }
+        Style::Stream
     }
 
     fn name(&self) -> String {
@@ -74,12 +69,11 @@ impl File for Console {
 
     fn write(&self, k: &mut Kernel, _: &OpenFile, data: &[u8], _: Option<u64>) -> Result<usize, Errno> {
         k.count_output(data.len());
-        let mut lines = self.lines.borrow_mut();
-        let line = lines.entry((self.outlet == Outlet::Assertions).then_some(k.current.tid)).or_default();
+        let mut line = self.line.borrow_mut();
         for part in data.split_inclusive(|byte| *byte == b'\n') {
             line.extend(part);
             if line.pop_if(|last| *last == b'\n').is_some() {
-                k.emit(self.outlet, &std::mem::take(line));
+                k.emit(self.outlet, &std::mem::take(&mut *line));
             }
         }
         Ok(data.len())
@@ -99,11 +93,9 @@ impl File for Console {
 
     /// Last words need no end of line.
     fn release(&self, k: &mut Kernel) {
-        for line in self.lines.take().into_values().filter(|line| !line.is_empty()) {
-            // An assertion that a signal has cut short is no mistake of the program.
-            if self.outlet != Outlet::Assertions || line.ends_with(b"}}") {
-                k.emit(self.outlet, &line);
-            }
+        let line = self.line.take();
+        if !line.is_empty() {
+            k.emit(self.outlet, &line);
         }
     }
 }

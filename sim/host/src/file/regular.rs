@@ -69,7 +69,7 @@ impl Kernel {
         };
         let writes = if offsets.is_empty() { 0 } else { libc::F_SEAL_WRITE | libc::F_SEAL_FUTURE_WRITE };
         require(seals & (forbidden | writes) == 0, Errno::PERM)?;
-        if new_length > length.max(self.limit(libc::RLIMIT_FSIZE)) {
+        if new_length > length.max(self.file_size_limit(ino)) {
             return Err(self.exceed_file_size());
         }
         self.check_write(ino)?;
@@ -80,6 +80,11 @@ impl Kernel {
             }
         }
         Ok(())
+    }
+
+    /// The SDKs ignore errors, so a write of an assertion must not fail.
+    fn file_size_limit(&self, ino: Ino) -> u64 {
+        if self.fs[ino].holds_assertions { u64::MAX } else { self.limit(libc::RLIMIT_FSIZE) }
     }
 
     fn exceed_file_size(&mut self) -> Errno {
@@ -117,7 +122,7 @@ impl File for Regular {
         let (ino, length) = (self.pin.ino(), k.fs.length(self.pin.ino()));
         // As on Linux, `O_APPEND` wins over the offset of `pwrite`.
         let from = if file.has(libc::O_APPEND) { length } else { at.unwrap_or(self.offset.get()) };
-        let room = k.limit(libc::RLIMIT_FSIZE).saturating_sub(from);
+        let room = k.file_size_limit(ino).saturating_sub(from);
         if room == 0 {
             return Err(k.exceed_file_size());
         }
@@ -125,6 +130,9 @@ impl File for Regular {
         let end = from.saturating_add(data.len() as u64);
         k.prepare_change(ino, from..end, length.max(end))?;
         k.fs.write(ino, from, data)?;
+        if k.fs[ino].holds_assertions {
+            k.capture_assertions(ino, from, data);
+        }
         k.did(Operation::Write, ino);
         if at.is_none() {
             self.offset.set(end);

@@ -37,8 +37,6 @@ pub(crate) enum Device {
     Random,
     /// `/dev/tty`: no process has a terminal.
     Terminal,
-    /// What is written there goes to the drill at once, beyond the reach of any fault.
-    Assertions,
     /// `/dev/ptmx`
     Pseudoterminals,
     /// A device of the real machine, which others use.
@@ -54,7 +52,7 @@ impl Device {
             Self::Random => 0x109,
             Self::Terminal => 0x500,
             Self::Pseudoterminals => 0x502,
-            Self::Assertions | Self::Absent => 0,
+            Self::Absent => 0,
         }
     }
 }
@@ -99,6 +97,8 @@ pub(crate) struct Inode {
     pub(crate) is_mapped: bool,
     /// Whether it lives in memory only, as on tmpfs.
     pub(crate) is_volatile: bool,
+    /// Whether it is the directory of assertions, or lies within it.
+    pub(crate) holds_assertions: bool,
     pub(crate) failed_syncs: u32,
     /// How many directory entries lead to it.
     pub(crate) links: u32,
@@ -124,6 +124,7 @@ impl Inode {
             seals: None,
             is_mapped: false,
             is_volatile: false,
+            holds_assertions: false,
             failed_syncs: 0,
             links: 0,
             parent: Ino::default(),
@@ -153,6 +154,15 @@ impl Inode {
         self.pin.clone()
     }
 
+    /// `st_dev`: nothing can be renamed or linked from one device to another.
+    pub(crate) const fn device(&self) -> u64 {
+        match (self.holds_assertions, self.is_volatile) {
+            (true, _) => 0x18,
+            (false, true) => 0x17,
+            (false, false) => 0x801,
+        }
+    }
+
     pub(super) fn stat(&self) -> Stat {
         let (size, allocated, rdev) = match &self.body {
             Body::File(data) => (data.length, data.allocated.size(), 0),
@@ -162,7 +172,7 @@ impl Inode {
             Body::Fifo | Body::Socket | Body::Generated => (0, 0, 0),
         };
         Stat {
-            dev: if self.is_volatile { 0x17 } else { 0x801 },
+            dev: self.device(),
             ino: self.number,
             // A directory has 1, as on btrfs and overlayfs, which do not count subdirectories either.
             nlink: self.links.into(),

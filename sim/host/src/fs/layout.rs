@@ -73,10 +73,7 @@ impl FileSystem {
         for (name, device) in DEVICES {
             self.install(&Path::new("/dev").join(name), Body::Device(device), 0o666);
         }
-        let assertions = self.install(Path::new(ASSERTIONS), Body::Device(Device::Assertions), 0o666);
-        // Nobody would read a file with a misspelt name.
-        let directory = self[assertions].parent;
-        self[directory].permissions = 0o555;
+        self.mount_assertions();
         self.mount_volatile();
         for (path, target) in LINKS {
             self.install(Path::new(path), Body::Symlink(target.into()), 0o777);
@@ -86,6 +83,18 @@ impl FileSystem {
         let group = accounts("/etc/group") + &format!("drill:x:{USER}:\n");
         for (path, text) in TEXTS.into_iter().chain([("/etc/passwd", &*passwd), ("/etc/group", &*group)]) {
             self.install_file(Path::new(path), text);
+        }
+    }
+
+    /// The directory of assertions is a file system in memory, so no fault of the disk reaches it.
+    fn mount_assertions(&mut self) {
+        let file = self.install(Path::new(ASSERTIONS), Body::File(Data::default()), 0o666);
+        let directory = self[file].parent;
+        self[directory].permissions = 0o777;
+
+        for ino in [directory, file] {
+            self[ino].is_volatile = true;
+            self[ino].holds_assertions = true;
         }
     }
 

@@ -10,6 +10,7 @@ mod inode;
 mod journal;
 mod layout;
 pub(crate) mod locks;
+mod records;
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -28,6 +29,8 @@ pub(crate) use self::inode::{Body, Device, Directory, Ino, Inode, Name, Pin};
 use self::journal::Journal;
 pub(crate) use self::journal::{Loss, Lost, LostKind, Promises, Sync};
 pub(crate) use self::layout::{ALIASES, ASSERTIONS, USER, working_directory};
+use self::records::Records;
+pub(crate) use self::records::Writer;
 use crate::abi::{Nanos, PAGE, Stat, require};
 
 /// An open file of the real machine, and what tells it from all others.
@@ -99,6 +102,8 @@ pub(crate) struct FileSystem {
     /// `Some` while somebody watches.
     pub(crate) events: Option<Vec<Event>>,
     last_cookie: u32,
+    /// They outlast a power loss, so that the next boot can report them.
+    pub(crate) records: Records,
 }
 
 impl Index<Ino> for FileSystem {

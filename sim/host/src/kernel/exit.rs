@@ -143,6 +143,9 @@ impl Kernel {
         crate::inspect::examine_the_dying(self, &death);
         let pid = self.current.pid;
         let circumstances = self.examine_death(&death);
+        let exiting = matches!(death, Death::Exit(_)).then_some(self.current.tid);
+        self.interrupt_assertions(|writer| writer.pid == pid && Some(writer.tid) != exiting);
+
         let (groups, was_orphaned) = self.groups_held_by(pid);
         self.leave_program();
         self.withdraw(pid);

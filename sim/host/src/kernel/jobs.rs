@@ -27,6 +27,8 @@ pub(crate) enum Outlet {
 #[derive(Debug)]
 pub(crate) enum Captured {
     Line(Outlet, String),
+    /// The start of a record whose writer was killed or lost power.
+    InterruptedAssertion(String),
     End(JobId, End),
     Crash(super::Crash),
 }

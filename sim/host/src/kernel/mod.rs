@@ -4,6 +4,7 @@
 //! One thread runs at a time. Clocks move only between the calls of [`Kernel::run`]. A system call that has to wait returns a
 //! [`Wait`], and is made again from the start when one of its channels is notified; [`Call`] keeps what it has done so far.
 
+mod assertions;
 mod breakpoints;
 mod clock;
 mod clone;
@@ -254,6 +255,7 @@ impl Kernel {
             outbox: Outbox::default(),
         };
         kernel.install_names();
+        kernel.interrupt_assertions(|_| true);
         (kernel, lost)
     }
 

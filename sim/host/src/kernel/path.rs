@@ -381,7 +381,6 @@ impl Kernel {
                 return Ok(PipeEnd::open(self, &pipe, flags, Some((place, pin))));
             }
             (_, pin, _) => match pin.as_ref().map(|pin| &self.fs[pin.ino()].body) {
-                Some(Body::Device(Device::Assertions)) => Rc::new(Console::to(super::Outlet::Assertions)),
                 Some(Body::Device(Device::Pseudoterminals)) => {
                     self.refuse("opens a pseudoterminal", Errno::NXIO);
                     return Err(Errno::NXIO);

@@ -2,10 +2,11 @@
 //!
 //! Absent: guidance, and the SDKs' native library, which brings coverage.
 
-use firedrill::orchestrator::Assertion;
+use firedrill::orchestrator::{Assertion, Fragment};
 use serde::Deserialize;
 use serde_json::Value;
 
+use super::abridged::Abridged;
 use crate::fs::ASSERTIONS;
 
 /// How much of a line or of its details a message quotes.
@@ -50,7 +51,7 @@ pub(super) fn quoted(text: &str) -> String {
 /// # Errors
 /// Why it is no record. It may have been an assertion that failed.
 pub(super) fn parse(line: &str) -> Result<Vec<Assertion>, String> {
-    let read = |value: serde_json::Result<Value>| match value.map_err(|error| error.to_string())? {
+    let read = |value: serde_json::Result<Abridged>| match value.map_err(|error| error.to_string())?.0 {
         Value::Object(mut record) if record.contains_key("antithesis_assert") => {
             let record = serde_json::from_value(record["antithesis_assert"].take());
             assertion(record.map_err(|error| error.to_string())?).map(Some)
@@ -71,6 +72,17 @@ pub(super) fn parse(line: &str) -> Result<Vec<Assertion>, String> {
     let records =
         serde_json::Deserializer::from_str(line).into_iter().map(read).filter_map(Result::transpose);
     records.collect::<Result<_, _>>().map_err(|why| format!("{}: {why}", quoted(line)))
+}
+
+/// What the start of a record shows.
+pub(super) fn fragment(start: &str) -> Fragment {
+    let text: String = start.split_whitespace().collect();
+    let is_harmless = text.contains(r#""hit":false"#) || text.contains(r#""assert_type":"sometimes""#);
+    let is_unreachable =
+        text.contains(r#""assert_type":"reachability""#) && text.contains(r#""must_hit":false"#);
+
+    let suggests_failure = !is_harmless && (is_unreachable || text.contains(r#""condition":false"#));
+    Fragment { quoted: quoted(start), suggests_failure }
 }
 
 fn assertion(

@@ -295,6 +295,8 @@ impl Host {
                 break;
             }
         }
+        self.report_unfinished_assertions(effects);
+
         // Taken, or it would look like a timer that is due again at once.
         let is_lingering = self.departs_by.is_some() && self.kernel.net.is_any_lingering();
         if self.departs_by.take_if(|latest| *latest <= now.instant || !is_lingering).is_some() {

@@ -1,5 +1,6 @@
 //! Programs as nodes of a drill: their configuration, their clients, and what is checked of them.
 
+mod abridged;
 mod assertion;
 mod commands;
 pub(crate) mod config;

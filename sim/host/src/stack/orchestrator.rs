@@ -7,7 +7,7 @@ mod setup;
 use std::collections::BTreeMap;
 
 use firedrill::clients::{parse_reply, request_line};
-use firedrill::orchestrator::{Assertion, Ending, Finding, Orchestrator, Phase, Report, Task};
+use firedrill::orchestrator::{Assertion, Ending, Finding, Fragment, Orchestrator, Phase, Report, Task};
 use firedrill::outcome::Violation;
 use firedrill::scenario::stack::{ASSERTION, Role, SETUP, Section, Stack};
 use firedrill::scenario::{DrillSpec, Expect, Fact, InvariantRow, Window};
@@ -62,6 +62,8 @@ pub(super) struct Orchestration {
     has_printed: Vec<bool>,
     hosts_with_forbidden_lines: Vec<HostIx>,
     has_met_malformed: bool,
+    /// The assertions that each host has begun to write.
+    fragments: BTreeMap<HostIx, Vec<Fragment>>,
     has_dequeued: bool,
     /// What the driver last said of a dequeue with an unknown outcome. Each excuses a lost element.
     unknown_dequeue: Option<String>,
@@ -107,6 +109,7 @@ impl Orchestration {
             has_printed: vec![false; scenario.hosts.len()],
             hosts_with_forbidden_lines: hosts_with_forbidden_lines(scenario, &stack),
             has_met_malformed: false,
+            fragments: BTreeMap::new(),
             has_dequeued: false,
             unknown_dequeue: None,
             findings: vec![Finding::Checked(NO_CRASH.name)],
@@ -149,6 +152,23 @@ impl Orchestration {
         }
     }
 
+    fn miss_fragment(&mut self, host: HostIx, fragment: &Fragment, is_interrupted: bool) {
+        let why = format!("{} wrote only the start of an assertion: {}", self.names[host.0], fragment.quoted);
+
+        self.findings.push(if is_interrupted && !fragment.suggests_failure {
+            Finding::Prevented(ASSERTION.name, why, Cause::KilledWriter)
+        } else {
+            Finding::Missed(ASSERTION.name, format!("{why}; write each record at once, and flush it"))
+        });
+    }
+
+    /// The run is over, so no record will be finished any more.
+    fn miss_unfinished_assertions(&mut self) {
+        for (host, fragments) in std::mem::take(&mut self.fragments) {
+            fragments.iter().for_each(|fragment| self.miss_fragment(host, fragment, false));
+        }
+    }
+
     fn hear(&mut self, host: HostIx, report: Report, sim: &mut Sim) {
         let name = &self.names[host.0];
         match report {
@@ -166,6 +186,11 @@ impl Orchestration {
                 .findings
                 .push(Finding::Warning("stop", format!("{name} did not end on SIGTERM, and was killed"))),
             Report::Assertion(assertion) => self.hear_assertion(host, assertion),
+            Report::Unfinished(fragments) => _ = self.fragments.insert(host, fragments),
+            Report::Interrupted(fragment) => {
+                self.fragments.entry(host).or_default().retain(|known| *known != fragment);
+                self.miss_fragment(host, &fragment, true);
+            }
             Report::Malformed(_) if self.has_met_malformed => {}
             Report::Malformed(why) => {
                 self.has_met_malformed = true;
@@ -315,7 +340,13 @@ impl Orchestrator<Host> for Orchestration {
         match self.phase {
             Phase::Setup => self.advance_setup(sim),
             Phase::Drill | Phase::Recovery => !(0..self.names.len()).any(is_at_work),
-            Phase::Checks => self.advance_checks(sim),
+            Phase::Checks => {
+                let is_over = self.advance_checks(sim);
+                if is_over {
+                    self.miss_unfinished_assertions();
+                }
+                is_over
+            }
         }
     }
 

@@ -112,7 +112,18 @@ pub(super) fn mmap(
     let is_sealed =
         k.fs[pin.ino()].seals.unwrap_or(0) & (libc::F_SEAL_WRITE | libc::F_SEAL_FUTURE_WRITE) != 0;
     require(!(is_sealed && is_shared && prot & PROT_WRITE != 0), Errno::PERM)?;
-    let file = MappedFile { pin, offset, may_write: file.is_writable() && !is_sealed, real: None };
+
+    let holds_assertions = k.fs[pin.ino()].holds_assertions;
+    if holds_assertions && is_shared && prot & PROT_WRITE != 0 {
+        k.give_up(
+            "maps a file of assertions for writing",
+            "Assertions in a mapping would not be seen. Use `write`.",
+        );
+        return Err(Errno::NODEV.into());
+    }
+
+    let may_write = file.is_writable() && !is_sealed && !holds_assertions;
+    let file = MappedFile { pin, offset, may_write, real: None };
     let mapped = k.memory.borrow_mut().map_file(
         k.current.space,
         placement,

@@ -44,6 +44,7 @@ fn new_inode(k: &mut Kernel, parent: Ino, body: Body, mode: u32) -> Pin {
     let mut inode =
         Inode::new(body, permissions, (own.uid, if inherits { directory.gid } else { own.gid }), k.fs.now);
     (inode.parent, inode.is_volatile) = (parent, directory.is_volatile);
+    inode.holds_assertions = directory.holds_assertions;
     k.fs.add(inode)
 }
 
@@ -54,6 +55,12 @@ pub(super) fn create(k: &mut Kernel, lookup: &Lookup, body: Body, mode: u32) -> 
     let parent = changeable(k, &lookup.parent)?;
     if matches!(body, Body::Directory(_)) {
         k.check_room_for_directory(parent)?;
+    } else if k.fs[parent].holds_assertions && !matches!(body, Body::File(_)) {
+        k.give_up(
+            "creates a symbolic link or a special file in the directory of assertions",
+            "Assertions that are written to it would not be seen. Use a regular file.",
+        );
+        return Err(Errno::PERM);
     }
     let pin = new_inode(k, parent, body, mode);
     k.fs.link(parent, &lookup.name, pin.ino());
@@ -163,7 +170,7 @@ pub(super) fn linkat(k: &mut Kernel, old: (Fd, Addr), new: (Fd, Addr), flags: i3
     let parent = changeable(k, &new.parent)?;
     let ino = old
         .and_then(|old| old.ino())
-        .filter(|ino| k.fs[*ino].is_volatile == k.fs[parent].is_volatile)
+        .filter(|ino| k.fs[*ino].device() == k.fs[parent].device())
         .ok_or(Errno::XDEV)?;
     require(!k.fs[ino].is_directory(), Errno::PERM)?;
     // Only a file of `O_TMPFILE` has never had a name.
@@ -218,8 +225,8 @@ pub(super) fn unlinkat(k: &mut Kernel, at: Fd, path: Addr, flags: i32) -> SysRes
 pub(super) fn renameat(k: &mut Kernel, old: (Fd, Addr), new: (Fd, Addr), flags: u32) -> SysResult {
     require(matches!(flags, 0 | libc::RENAME_NOREPLACE | libc::RENAME_EXCHANGE), Errno::INVAL)?;
     let (old, new, exchanges) = (lookup(k, old)?, lookup(k, new)?, flags == libc::RENAME_EXCHANGE);
-    let is_volatile = |lookup: &Lookup| lookup.parent.ino().map(|ino| k.fs[ino].is_volatile);
-    require(is_volatile(&old) == is_volatile(&new), Errno::XDEV)?;
+    let device = |lookup: &Lookup| lookup.parent.ino().map(|ino| k.fs[ino].device());
+    require(device(&old) == device(&new), Errno::XDEV)?;
     require(!is_dots(&old), Errno::BUSY)?;
     require(!is_dots(&new), if flags == libc::RENAME_NOREPLACE { Errno::EXIST } else { Errno::BUSY })?;
     let is_directory = k.kind(old.found.as_ref().ok_or(Errno::NOENT)?) == S_IFDIR;

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use firedrill::orchestrator::{Ending, Report, Task};
+use firedrill::orchestrator::{Ending, Fragment, Report, Task};
 use firedrill::scenario::stack::Section;
 use firedrill_world::{Duration, Effects, Instant, Now};
 
@@ -57,6 +57,8 @@ pub(super) enum Life {
 
 #[derive(Default)]
 pub(super) struct Supervisor {
+    /// The unfinished assertions that were reported last.
+    fragments: Vec<Fragment>,
     pub(super) life: Life,
     pub(super) instructions: Vec<Instruction>,
     /// What runs before the program, one after the other: `setup`, and the steps that found the node down.
@@ -255,6 +257,18 @@ impl Host {
         restarts
     }
 
+    /// The node may be down when the run ends, so the orchestrator keeps track of what it has not finished.
+    pub(super) fn report_unfinished_assertions(&mut self, effects: &Effects<Self>) {
+        let Some(records) = self.kernel.fs.records.unfinished_if_changed() else { return };
+        let fragments: Vec<_> =
+            records.map(|record| assertion::fragment(&String::from_utf8_lossy(&record.bytes))).collect();
+
+        if fragments != self.supervisor.fragments {
+            self.supervisor.fragments.clone_from(&fragments);
+            self.report(Report::Unfinished(fragments), effects);
+        }
+    }
+
     pub(super) fn hear(&mut self, captured: Captured, now: Instant, effects: &mut Effects<Self>) {
         match captured {
             Captured::Line(outlet @ (Outlet::Stdout(job) | Outlet::Stderr(job)), line) => {
@@ -273,6 +287,9 @@ impl Host {
                 Err(why) => self.report(Report::Malformed(why), effects),
             },
             Captured::Crash(crash) => self.report_crash(crash, effects),
+            Captured::InterruptedAssertion(start) => {
+                self.report(Report::Interrupted(assertion::fragment(&start)), effects);
+            }
             Captured::End(job, end) => {
                 if let Some(guest) = self.guest.as_mut().filter(|guest| guest.job == job) {
                     guest.end.get_or_insert_with(|| end.clone());
