@@ -16,6 +16,14 @@ pub(crate) fn edn(history: &History) -> String {
         lines.extend(entry.reply.iter().map(|(at, reply)| (*at, Some(reply), entry)));
     }
     lines.sort_by_key(|(at, reply, entry)| (*at, reply.is_some(), entry.client));
+
+    // Jepsen pairs each invocation with a completion, which is `:info` if the outcome is unknown. These
+    // come last: such an operation may take effect at any time, and its process invokes no other.
+    let end = lines.last().map(|(at, ..)| *at);
+    for entry in history.entries.iter().filter(|entry| entry.reply.is_none()) {
+        lines.extend(end.map(|end| (end, Some(&Reply::Unknown), entry)));
+    }
+
     let mut text = String::new();
     for (ix, (at, reply, entry)) in lines.into_iter().enumerate() {
         let kind = match reply {

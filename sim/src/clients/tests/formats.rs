@@ -51,6 +51,20 @@ fn every_operation_has_its_line_and_its_exports() {
 }
 
 #[test]
+fn an_unknown_operation_of_any_workload_completes_as_info_with_the_value_of_its_invocation() {
+    for (workload, op, _) in samples() {
+        let unknown = entry(op.clone(), 0, 0, Reply::Unknown);
+        let later = clients::Entry { client: unknown.client + 1, ..entry(op, 1, 2, Reply::Refused) };
+        let text = clients::edn(&History { workload, entries: vec![unknown, later] });
+
+        let lines: Vec<_> = text.lines().map(|line| line.split_once(":type ").unwrap()).collect();
+        let [invoked, _, failed, completed] = lines[..] else { panic!("{text}") };
+        assert_eq!(completed.0, failed.0.replace(":index 2", ":index 3"));
+        assert_eq!(completed.1, invoked.1.replace(":invoke", ":info"));
+    }
+}
+
+#[test]
 fn a_bad_reply_says_what_was_expected() {
     let parse = |line| parse_reply(Workload::Queue, &Op::Dequeue, line);
     assert_eq!(parse(r#"{"status":"refused","error":"no leader"}"#), Ok(Reply::Refused));
