@@ -118,3 +118,19 @@ fn what_cannot_be_looked_at_is_refused_with_what_to_do() {
     let (code, _, err) = stack.call("look stack.toml --at 1s --on counter-0 -- sleep 100");
     assert!(code == 1 && err.contains("does not end within 60 s"), "{err}");
 }
+
+#[test]
+fn an_export_writes_nothing_through_the_links_of_a_program() {
+    let script =
+        "ln -s ../../../beside _root; ln -s ../../../beside _root_; echo x >/etc/made; sync; exec sleep 99";
+    let stack = Stack::new(&format!("service.db.program = \"sh -c '{script}'\""));
+    fs::create_dir(stack.0.join("beside")).unwrap();
+
+    let (code, _, err) = stack.call("look stack.toml --at end --export out");
+    assert_eq!(code, 0, "{err}");
+    assert_eq!(fs::read_dir(stack.0.join("beside")).unwrap().count(), 0);
+    for folder in ["out/db/files", "out/db/after-power-loss"] {
+        assert_eq!(stack.read(&format!("{folder}/_root__/etc/made")), "x\n");
+        assert!(stack.0.join(folder).join("_root").is_symlink());
+    }
+}

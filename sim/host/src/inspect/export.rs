@@ -154,13 +154,23 @@ fn write_files(held: &mut Held<'_, Host>, host: HostIx, directory: &Path) -> io:
     let Some(kernel) = held.sim.machine_mut(host).map(Host::kernel) else { return Ok(()) };
     kernel.write_back_all_views();
     let disk: &mut FileSystem = &mut kernel.fs;
-    for (names, is_outside, ino) in disk.changed() {
-        let mut path = if is_outside { directory.join(ROOT) } else { directory.to_owned() };
+    let changed = disk.changed();
+
+    // The working directory may have an entry of that name itself.
+    let mut root = ROOT.as_bytes().to_vec();
+    while changed.iter().any(|(names, is_outside, _)| !is_outside && names.first() == Some(&root)) {
+        root.push(b'_');
+    }
+
+    let mut links = Vec::new();
+    for (names, is_outside, ino) in changed {
+        let mut path =
+            if is_outside { directory.join(OsStr::from_bytes(&root)) } else { directory.to_owned() };
         path.extend(names.iter().map(|name| OsStr::from_bytes(name)));
         path.parent().map_or(Ok(()), fs::create_dir_all)?;
         match &disk[ino].body {
             Body::Directory(_) => fs::create_dir_all(&path)?,
-            Body::Symlink(target) => std::os::unix::fs::symlink(OsStr::from_bytes(target), &path)?,
+            Body::Symlink(target) => links.push((target.clone(), path)),
             Body::File(_) => {
                 let (file, length, mut written) = (File::create_new(&path)?, disk.length(ino), Ok(()));
                 file.set_len(length)?;
@@ -172,5 +182,7 @@ fn write_files(held: &mut Held<'_, Host>, host: HostIx, directory: &Path) -> io:
             Body::Device(_) | Body::Fifo | Body::Socket | Body::Generated => {}
         }
     }
-    Ok(())
+
+    // Links come last, so that nothing is written through one, even where the real file system takes two names for the same.
+    links.iter().try_for_each(|(target, path)| std::os::unix::fs::symlink(OsStr::from_bytes(target), path))
 }
