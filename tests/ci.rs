@@ -598,3 +598,19 @@ fn a_run_is_told_the_same_twice_in_every_format_and_an_invalid_file_is_an_error_
         assert!(out(&one).contains("time_limti") && out(&one).contains("invalid_scenario"), "{}", out(&one));
     }
 }
+
+#[test]
+fn the_night_runs_what_a_change_skips_on_debian_and_with_overflow_checks() {
+    let read = |path| fs::read_to_string(root().join(path)).expect("the file is there");
+    let nightly = read(".ci/nightly");
+
+    let run = read(".ci/run");
+    for skipped in run.split("--skip ").skip(1).filter_map(|rest| rest.split_whitespace().next()) {
+        assert!(nightly.contains(&format!("--ignored {skipped}")), "the slow tests of {skipped} run nowhere");
+    }
+
+    let container = &yaml(".github/workflows/ci.yml")["jobs"]["nightly"]["container"];
+    assert!(container["image"].as_str().is_some_and(|image| image.ends_with("bookworm")), "{container}");
+    assert!(nightly.contains("export CARGO_PROFILE_RELEASE_OVERFLOW_CHECKS=true"));
+    assert!(read(".github/workflows/fuzz.yml").contains("CARGO_PROFILE_DIST_OVERFLOW_CHECKS: \"true\""));
+}

@@ -49,6 +49,11 @@ jobs:
   nightly:
     if: github.event_name == 'schedule'
     runs-on: ubuntu-24.04
+    # Debian 12 with the current stable Rust. The drills need Debian's packages, some of them in just those versions.
+    container:
+      image: rust:1-bookworm
+      # Orphaned processes have to be reaped, and PostgreSQL needs more shared memory than Docker's default.
+      options: --init --shm-size 1g
     timeout-minutes: 300
     steps:
       - uses: actions/checkout@v4
@@ -56,10 +61,11 @@ jobs:
           persist-credentials: false
           # Releases are built from their commits.
           fetch-depth: 0
-      - name: Rust
+      - name: Prepare the container
         run: |
-          rustup toolchain install stable --profile minimal
-          rustup default stable
+          # The checkout belongs to the runner's user, and the job runs as root.
+          git config --global --add safe.directory '*'
+          .ci/install python3 python3-pip
       # For the servers that come from conda-forge.
       - uses: mamba-org/setup-micromamba@v2
       - name: Every part

@@ -70,6 +70,9 @@ jobs:
           key: fuzz-${{ runner.os }}-${{ hashFiles('Cargo.lock') }}
           restore-keys: fuzz-${{ runner.os }}-
       - run: cargo build --profile dist --locked
+        env:
+          # An overflow is a finding, and a published binary would let it wrap around.
+          CARGO_PROFILE_DIST_OVERFLOW_CHECKS: "true"
       - uses: actions/upload-artifact@v4
         with:
           name: firedrill

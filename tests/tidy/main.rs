@@ -106,6 +106,16 @@ fn no_file_is_longer_than_a_reader_can_hold() {
 }
 
 #[test]
+fn property_tests_have_a_fixed_seed() {
+    // `proptest!` reads the variable after any configuration of its own, so this holds for every such test.
+    let seed = std::env::var("PROPTEST_RNG_SEED").unwrap_or_default();
+    assert!(
+        seed.parse::<u64>().is_ok(),
+        "Set PROPTEST_RNG_SEED to a number under [env] in .cargo/config.toml."
+    );
+}
+
+#[test]
 fn every_module_begins_with_what_it_is_for() {
     let bare: Vec<_> = files(&["rs"])
         .iter()

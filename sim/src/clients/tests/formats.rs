@@ -1,7 +1,6 @@
 //! The lines of drivers, and the exports.
 
 use proptest::prelude::*;
-use proptest::test_runner::RngSeed;
 use serde_json::{Value, json};
 
 use super::workloads::entry;
@@ -82,7 +81,7 @@ fn a_bad_reply_says_what_was_expected() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::with_cases(500) })]
+    #![proptest_config(ProptestConfig::with_cases(500))]
 
     #[test]
     fn garbage_gives_an_error_or_a_reply_that_fits(
