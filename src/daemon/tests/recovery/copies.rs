@@ -173,3 +173,17 @@ fn an_empty_ledger_never_hides_the_real_one_and_the_operator_chooses_between_two
     sql(&url, "ALTER ROLE CURRENT_USER IN DATABASE copies_two_schemas SET search_path = public");
     assert_eq!(balance(&node.start(), "wallet:ann"), 100);
 }
+
+#[test]
+fn the_ledger_with_money_is_chosen_even_if_the_empty_one_is_older() {
+    let Some(url) = block_on(postgres("copies_older_empty")) else { return };
+    let node = Node::netting("copies-older-empty", Some(&url));
+    node.start().stop();
+
+    sql(&url, "CREATE SCHEMA second");
+    let separator = if url.contains('?') { '&' } else { '?' };
+    fund(&node.at(&format!("{url}{separator}options=-csearch_path%3Dsecond")).start(), "wallet:ann", 100);
+
+    sql(&url, "ALTER DATABASE copies_older_empty SET search_path = public, second");
+    assert_eq!(balance(&node.start(), "wallet:ann"), 100);
+}
