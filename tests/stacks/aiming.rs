@@ -91,20 +91,44 @@ fn aimed_faults_find_a_window_in_which_no_time_passes() {
     assert!(code == 1 && found.unwrap().unwrap().contains("call = \"remove\""));
 }
 
+fn shortened(stack: Stack, time_limit: &str) -> Stack {
+    let text = stack.read("stack.toml").replace("'5s'", &format!("'{time_limit}'"));
+    stack.with("stack.toml", &text)
+}
+
+#[test]
+fn each_crash_point_is_tried_with_unsynced_data_lost_kept_and_torn_and_its_finding_replays() {
+    // The only crash point is a write of two sectors. The program fails if it finds just so many of the new bytes.
+    for (run, new_bytes) in [(1, 0), (2, 1024), (3, 512)] {
+        let script = format!(
+            "if [ -e started ]; then [ $(tr -cd 0 <state | wc -c) != {new_bytes} ] || exit 1
+             else touch started; sync; sleep 1.5; printf %01024d 0 1<>state; fi; exec sleep 99"
+        );
+        let service = "service.db = { setup = 'printf %1024s >state', program = 'sh db.sh' }";
+        let stack = Stack::new(service).with("db.sh", &script);
+
+        let report = stack.json(&format!("fuzz stack.toml --crash-points --seeds {run}"), 1);
+        assert_eq!(report["mix"]["crash_points"], 1);
+        assert_eq!(stack.call(&format!("run findings/stays-up-{run}.toml")).0, 1);
+        let (code, out, err) = stack.call(&format!("replay findings/stays-up-{run}.json"));
+        assert!(code == 1 && out.contains("same"), "{out}{err}");
+    }
+}
+
 #[test]
 fn every_crash_point_is_tried_and_counted() {
-    // Five times: create, write, sync, rename, and the sync of the directory.
-    let stack = replaces("mv new state; sync .", "");
+    // Twice: create, write, sync, rename, and the sync of the directory.
+    let stack = shortened(replaces("mv new state; sync .", ""), "2s");
     let report = stack.json("fuzz stack.toml --crash-points", 0);
-    assert_eq!((&report["mix"]["crash_points"], &report["totals"]["seeds"]), (&25.into(), &25.into()));
-    assert_eq!(report["coverage"]["effective"]["kill"], 25);
-    let (code, _, err) = stack.call("fuzz stack.toml --crash-points --seeds 25");
-    assert!(code == 2 && err.contains("this drill has 0..25"), "{err}");
+    assert_eq!((&report["mix"]["crash_points"], &report["totals"]["seeds"]), (&10.into(), &40.into()));
+    assert_eq!(report["coverage"]["effective"]["kill"], 40);
+    let (code, _, err) = stack.call("fuzz stack.toml --crash-points --seeds 40");
+    assert!(code == 2 && err.contains("this drill has 0..40"), "{err}");
     assert_ne!(stack.call("fuzz stack.toml --crash-points --budget 1ms").0, 0);
 
-    let stack = replaces("rm state; sync .; mv new state; sync .", "");
+    let stack = shortened(replaces("rm state; sync .; mv new state; sync .", ""), "2s");
     let (code, out, _) = stack.call("fuzz stack.toml --crash-points");
-    assert!(code == 1 && out.contains("the drill has 35 crash points"), "{out}");
+    assert!(code == 1 && out.contains("the drill has 14 crash points"), "{out}");
 
     let stack = Stack::new(&format!("service.db.{IDLE}"));
     assert!(stack.call("fuzz stack.toml --crash-points").2.contains("has no crash point"));

@@ -28,7 +28,7 @@ pub(crate) fn origin(generator: &dyn Generator, report: &Report, seed: u64) -> S
     match generator.file(place(report, seed)) {
         Some(file) => file.display().to_string(),
         None if report.corpora.iter().any(|corpus| corpus.steered) => format!("a steered campaign{of}"),
-        None if report.crash_points().is_some() => format!("crash point {seed}{of}"),
+        None if report.crash_points().is_some() => format!("run {seed} of the crash points{of}"),
         None => format!("seed {seed}{of}"),
     }
 }

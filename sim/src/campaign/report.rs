@@ -326,7 +326,7 @@ impl Report {
         (!names.is_empty()).then(|| names.join(","))
     }
 
-    /// How many crash points there are, if its seeds number those.
+    /// How many crash points there are, if its seeds number the runs at those.
     pub(crate) fn crash_points(&self) -> Option<u64> {
         self.mix.get(CRASH_POINT)?.as_u64()
     }

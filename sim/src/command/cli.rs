@@ -200,8 +200,8 @@ pub(crate) struct FuzzArgs {
     /// --faults=-clock means all but that [default: `faults` in `[fuzz]`]
     #[arg(long, value_name = "FAULTS", value_delimiter = ',', conflicts_with = "crash_points")]
     pub(crate) faults: Vec<String>,
-    /// Play the file's own drill of programs once for each call that changes a file or sends something, with a power loss right there.
-    /// --seeds then counts these points from 0
+    /// Play the file's own drill of programs with a power loss at each call that changes a file or sends something, and with unsynced
+    /// data mixed, lost, kept and torn. --seeds then counts these runs from 0
     #[arg(long, requires = "file", conflicts_with_all = ["steer", "corpus", "until_quiet", "seed_from_commit"])]
     pub(crate) crash_points: bool,
     /// Also draw the result as a page: failures by cause, and what was reached

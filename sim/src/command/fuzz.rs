@@ -100,15 +100,16 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
     }
 }
 
-/// The crash points to try, of so many.
+/// The runs to play, for so many crash points.
 fn crash_points(all: Option<u64>, asked: Option<Seeds>) -> Result<Seeds, String> {
     let all = all.ok_or("--crash-points is for drills of programs, and this file has none; leave it out")?;
+    let all = all * crate::fuzz::CrashPoints::RUNS_PER_POINT;
     let Seeds { from, to } = asked.unwrap_or(Seeds::ENDLESS);
     match all {
         0 => Err("this drill has no crash point: no host that may lose power changes a file or sends anything; give it clients, or allow \
                   \"power\" in `faults`"
             .to_owned()),
-        _ if from >= all => Err(format!("there is no crash point {from}: this drill has 0..{all}")),
+        _ if from >= all => Err(format!("there is no run {from}: for its crash points, this drill has 0..{all}")),
         _ => Ok(Seeds { from, to: to.min(all) }),
     }
 }

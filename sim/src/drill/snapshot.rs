@@ -102,7 +102,7 @@ fn common_steps(one: &DrillSpec, other: &DrillSpec) -> usize {
 pub(crate) fn first_influence(scenario: &DrillSpec, common: usize) -> Option<Duration> {
     let moments = earliest_with_breakpoints(&scenario.steps);
     let influence = |(ix, step): (usize, &Step<Trigger>)| match step.start {
-        _ if step.action.args.config("config").is_some() || step.action.is("replay_frames") => None,
+        _ if step.action.reconfigures() || step.action.is("replay_frames") => None,
         Start::At(at) => Some(at),
         Start::AfterStep(before, _) => Some(moments[before.0]),
         Start::AfterEvent(..) => {

@@ -1,4 +1,7 @@
 //! Every crash point of a drill: a power loss after each call that changes a file or sends something, one in each run.
+//!
+//! Each point has a run for each fate of the unsynced data. Runs are numbered in passes over all points, so a campaign that ends
+//! early has tried as many different points as it could.
 
 use std::time::Duration;
 
@@ -6,12 +9,15 @@ use firedrill_world::{HostIx, micros};
 
 use super::draw::at;
 use crate::drill::Call;
+use crate::file::Table;
 use crate::scenario::{
     Action, Breakpoint, Dialect, DrillSpec, FuzzOptions, Start, Step, StepIx, Target, Trigger, Value,
 };
 
 /// How long a node stays down.
 const DOWN_FOR: Duration = Duration::from_millis(100);
+/// The values of `power_loss`, one for each pass. Only `mixed` keeps one file and loses another.
+const FATES: [&str; 4] = ["mixed", "lost", "kept", "torn"];
 
 /// A drill, and the calls that its programs make in it.
 pub(crate) struct CrashPoints {
@@ -20,6 +26,8 @@ pub(crate) struct CrashPoints {
 }
 
 impl CrashPoints {
+    pub(crate) const RUNS_PER_POINT: u64 = FATES.len() as u64;
+
     /// The drill as it is played with a crash, which may fail a command or keep an expectation from holding.
     pub(crate) fn drill(file: &DrillSpec) -> DrillSpec {
         let mut drill = DrillSpec { expects: Vec::new(), fails: None, campaign: None, ..file.clone() };
@@ -49,8 +57,11 @@ impl CrashPoints {
         self.calls.len() as u64
     }
 
-    /// The drill with the power loss of this number. The last two steps are that and the restart.
-    pub(crate) fn draw(&self, number: u64, words: &Dialect) -> Option<DrillSpec> {
+    /// The drill of this run. Its last two steps are the power loss and the restart.
+    pub(crate) fn draw(&self, run: u64, words: &Dialect) -> Option<DrillSpec> {
+        let number = run.checked_rem(self.count())?;
+        let fate = FATES.get(usize::try_from(run / self.count()).ok()?)?;
+
         let (before, rest) = self.calls.split_at_checked(usize::try_from(number).ok()?)?;
         let call = rest.first()?;
         let (operation, from) = (call.operation, Duration::from_micros(call.at_us));
@@ -72,13 +83,15 @@ impl CrashPoints {
             Some(Step { start, ..at(Duration::ZERO, action) })
         };
         let down_for = DOWN_FOR.min(self.drill.time_limit - from - Duration::from_micros(1));
+        let kill = step(Start::AfterEvent(Trigger::Breakpoint(point), Duration::ZERO), "kill")?;
+        let mut restart = step(Start::AfterStep(StepIx(self.drill.steps.len()), down_for), "restart")?;
+        let config = Table::parse(&format!("power_loss = '{fate}'")).ok()?;
+        restart.action = restart.action.with("config", Value::Config(config));
+
         let mut drill = self.drill.clone();
-        drill.steps.extend([
-            step(Start::AfterEvent(Trigger::Breakpoint(point), Duration::ZERO), "kill")?,
-            step(Start::AfterStep(StepIx(self.drill.steps.len()), down_for), "restart")?,
-        ]);
-        (drill.name, drill.about) =
-            (format!("crash-point-{number}"), format!("Crash point {number} of {}.", self.drill.name));
+        drill.steps.extend([kill, restart]);
+        drill.name = format!("crash-point-{number}-{fate}");
+        drill.about = format!("Crash point {number} of {}, with unsynced data {fate}.", self.drill.name);
         Some(drill)
     }
 }

@@ -52,6 +52,13 @@ impl Action {
         self.is("restart") && self.args.0.keys().all(|key| *key == "target")
     }
 
+    /// Whether it changes how a node runs. `power_loss` only decides what the node finds on its disk.
+    pub(crate) fn reconfigures(&self) -> bool {
+        self.args
+            .config("config")
+            .is_some_and(|config| config.entries.iter().any(|entry| entry.key != "power_loss"))
+    }
+
     /// As a story says it: `partition [a] [b, c]`.
     pub fn say<'n>(&self, name: impl Fn(HostIx) -> &'n str) -> String {
         let target = |target: &Target| match target {

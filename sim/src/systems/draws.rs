@@ -29,7 +29,7 @@ pub(crate) struct RandomDrills<S: Driver> {
     words: Dialect,
     tuning: FuzzOptions,
     random: Random,
-    /// How many there are, if the seeds number those.
+    /// How many there are, if the seeds number the runs at those.
     crash_points: Option<u64>,
 }
 

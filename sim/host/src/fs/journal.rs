@@ -11,7 +11,7 @@ use std::ops::Range;
 
 use firedrill_world::{Duration, Instant};
 
-pub(crate) use self::loss::{Loss, Lost, LostKind, Promises};
+pub(crate) use self::loss::{Fate, Loss, Lost, LostKind, Promises};
 use super::data::Pages;
 use super::{FileSystem, Ino, Name, Pin};
 use crate::abi::{Nanos, PAGE};
@@ -410,7 +410,12 @@ impl FileSystem {
     }
 
     /// Programs start. Returns what is lost, if the power was gone. Otherwise the machine has written back what is old enough.
-    pub(crate) fn start(&mut self, promises: Promises, rng: &mut firedrill_world::Rng) -> Loss {
+    pub(crate) fn start(
+        &mut self,
+        promises: Promises,
+        fate: Option<Fate>,
+        rng: &mut firedrill_world::Rng,
+    ) -> Loss {
         match self.journal.ended_at.take() {
             Some(then) if (0..WRITE_BACK.as_nanos() as Nanos).contains(&(self.now - then)) => {
                 // They are times of another boot's clock.
@@ -418,7 +423,7 @@ impl FileSystem {
             }
             Some(_) => self.journal = Journal::default(),
             None if std::mem::replace(&mut self.has_started, true) => {
-                let loss = self.lose_power(promises, rng);
+                let loss = self.lose_power(promises, fate, rng);
                 self.mount_volatile();
                 return loss;
             }

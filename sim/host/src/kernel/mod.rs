@@ -51,7 +51,7 @@ pub(crate) use self::timers::{Setting, Target, TimerId};
 use crate::abi::{ANY, IN, Pid, SigInfo, Tid};
 use crate::file::Files;
 use crate::fs::locks::{Holder, Locks};
-use crate::fs::{Disk, FileSystem, Loss, Promises};
+use crate::fs::{Disk, Fate, FileSystem, Loss, Promises};
 use crate::id_map::IdMap;
 use crate::inspect::recording::record;
 use crate::loader::Program;
@@ -171,6 +171,8 @@ pub(crate) struct Node {
     /// Whether it is over with its first process, whatever that leaves running.
     pub(crate) ends: bool,
     pub(crate) promises: Promises,
+    /// What the power loss before this boot did, unless the seed decides.
+    pub(crate) power_loss: Option<Fate>,
     pub(crate) preempts: bool,
 }
 
@@ -215,7 +217,7 @@ impl Kernel {
         }
         let clock = Clock::new(now, &mut rng);
         fs.now = clock.wall();
-        let (host, mut lost) = (launch.hosts.own_index(), fs.start(node.promises, &mut rng));
+        let (host, mut lost) = (launch.hosts.own_index(), fs.start(node.promises, node.power_loss, &mut rng));
         record(|recording| recording.losses.extend(lost.details.drain(..).map(|lost| (host, lost, None))));
         record(|recording| recording.hosts = Some(launch.hosts.clone()));
         let hostname = launch.hosts.own_name().to_owned();

@@ -14,7 +14,7 @@ use firedrill::scenario::stack::{RoleProbe, Section, Service, Stack};
 use serde::Deserialize;
 
 use super::placeholders::{self, Syntax};
-use crate::fs::Promises;
+use crate::fs::{Fate, Promises};
 use crate::loader::{Program, elf};
 use crate::net::packet::Hosts;
 
@@ -66,6 +66,10 @@ pub(crate) const KEYS: &[(&str, &str)] = &[
     (
         "file_system",
         "What survives a power loss: what \"posix\" promises, or what \"ext4\" keeps [default: posix].",
+    ),
+    (
+        "power_loss",
+        "Whether a power loss leaves unsynced data \"lost\", \"kept\", \"torn\" or \"mixed\" [default: the seed decides].",
     ),
     ("preempt", "Whether threads switch at any system call, and not only when they wait [default: true]."),
     (
@@ -131,6 +135,7 @@ pub struct Config {
     pub(crate) ends: bool,
     #[serde(default)]
     pub(crate) file_system: Promises,
+    pub(crate) power_loss: Option<Fate>,
     pub(crate) preempt: Option<bool>,
     /// These four are needed before the configuration is read. Here they are checked.
     #[serde(rename = "program_lookup")]

@@ -106,7 +106,13 @@ impl Host {
     /// Starts a program. Why it cannot be started is reported as its end.
     pub fn start(launch: Launch, config: Config, addresses: Vec<SocketAddr>, rng: Rng, now: Now) -> Self {
         let preempts = config.preempt.unwrap_or(true);
-        let node = Node { user: config.user(), ends: config.ends, promises: config.file_system, preempts };
+        let node = Node {
+            user: config.user(),
+            ends: config.ends,
+            promises: config.file_system,
+            power_loss: config.power_loss,
+            preempts,
+        };
         let (kernel, lost) = Kernel::boot(&launch, node, rng, now);
         let mut supervisor = Supervisor::default();
         // The hosts of a stack wait for each other.

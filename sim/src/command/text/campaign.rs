@@ -55,8 +55,9 @@ impl Display for Page<'_> {
             Some(points) => line(
                 "crashes",
                 &format!(
-                    "the drill has {}; tried are {}",
+                    "the drill has {}, which take {} runs; played are {}",
                     plural_count(points, "crash point"),
+                    points.saturating_mul(crate::fuzz::CrashPoints::RUNS_PER_POINT),
                     seeds(report)
                 ),
             )?,
@@ -104,7 +105,7 @@ impl Page<'_> {
     fn failed(&self, f: &mut fmt::Formatter<'_>, failed: &Failed) -> fmt::Result {
         let cells = self.cells;
         writeln!(f)?;
-        let unit = if self.judged.report.crash_points().is_some() { "crash point" } else { "seed" };
+        let unit = if self.judged.report.crash_points().is_some() { "run" } else { "seed" };
         let many = plural(failed.seeds.len(), unit);
         writeln!(f, "  {} {}  {}", paint(BAD, "✗"), paint(BAD, &failed.failure), paint(FAINT, many))?;
         writeln!(f, "    {}", paint(FAINT, hanging(&first_and_more(&failed.seeds), 4, cells)))?;

@@ -29,6 +29,20 @@ pub(crate) enum Promises {
     Ext4,
 }
 
+/// What a power loss does with all that is not synced, where a drill does not leave that to its seed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Fate {
+    /// No change survives, unless the file system promises it.
+    Lost,
+    /// Every change survives.
+    Kept,
+    /// Names survive, and every second sector of data does.
+    Torn,
+    /// Each file and each directory draws its own, and the draws differ after each change of the disk.
+    Mixed,
+}
+
 /// What a power loss took back, in words.
 #[derive(Debug, Default)]
 pub(crate) struct Loss {
@@ -180,20 +194,24 @@ fn sectors_of(parts: &[Part]) -> BTreeSet<u64> {
 }
 
 /// How many of so many changes have reached a disk that lost power.
-fn reached(changes: usize, rng: &mut Rng) -> usize {
-    match rng.between(0, 2) {
-        0 => 0,
-        1 => rng.between(0, changes as u64) as usize,
-        _ => changes,
+fn reached(changes: usize, fate: Fate, rng: &mut Rng) -> usize {
+    match (fate, rng.between(0, 2)) {
+        (Fate::Lost, _) | (Fate::Mixed, 0) => 0,
+        (Fate::Mixed, 1) => rng.between(0, changes as u64) as usize,
+        (Fate::Kept | Fate::Torn | Fate::Mixed, _) => changes,
     }
 }
 
 impl FileSystem {
     /// Undoes some of what is not durable.
-    pub(crate) fn lose_power(&mut self, promises: Promises, rng: &mut Rng) -> Loss {
-        let seed = Seed::from_u64(rng.u64());
+    pub(crate) fn lose_power(&mut self, promises: Promises, fate: Option<Fate>, rng: &mut Rng) -> Loss {
+        // The crash points of a drill share its seed, and must not all draw alike.
+        let salt = if fate.is_some() { self.journal.next } else { 0 };
+        let seed = Seed::from_u64(rng.u64() ^ salt);
+        let fate = fate.unwrap_or(Fate::Mixed);
+
         let Journal { files, names, committed, .. } = std::mem::take(&mut self.journal);
-        let mut lost = lost_names(&names, &mut seed.fork("names").rng());
+        let mut lost = lost_names(&names, fate, &mut seed.fork("names").rng());
         if promises == Promises::Ext4 {
             let first = lost.range(committed..).next().copied().unwrap_or(Moment::MAX);
             lost = names.iter().map(|change| change.moment).filter(|moment| *moment >= first).collect();
@@ -205,7 +223,7 @@ impl FileSystem {
             // Not by its inode, which depends on how deep the working directory lies, and on what else is in it.
             let path = if self[ino].links > 0 { self.shown_path(ino) } else { String::new() };
             let mut rng = seed.fork("file").fork(&path).rng();
-            damaged.extend(self.lose_data((ino, path), file, (promises, flushed), &mut rng));
+            damaged.extend(self.lose_data((ino, path), file, (promises, flushed), fate, &mut rng));
         }
         let undone: Vec<NameChange> =
             names.into_iter().filter(|change| lost.contains(&change.moment)).collect();
@@ -247,11 +265,12 @@ impl FileSystem {
         (ino, path): (Ino, String),
         Unsynced { changes, parts, .. }: Unsynced,
         (promises, flushed): (Promises, Moment),
+        fate: Fate,
         rng: &mut Rng,
     ) -> Option<(String, Lost)> {
         let mut kept = Vec::from(changes);
         let flushed = kept.partition_point(|change| change.moment < flushed);
-        let mut undone = kept.split_off(reached(kept.len(), rng).max(flushed));
+        let mut undone = kept.split_off(reached(kept.len(), fate, rng).max(flushed));
         let (first_undone, count) = (undone.first().map(|change| change.moment), undone.len());
         let lost_ppm = [0, 100_000, 500_000, 500_000][rng.between(0, 3) as usize];
         // The last write may have been under way.
@@ -259,9 +278,23 @@ impl FileSystem {
             kept[flushed..].last().filter(|last| last.written.end > last.length && parts.is_empty());
         let cut = appended.and_then(|last| {
             let (first, end) = (last.length / SECTOR + 1, last.written.end.div_ceil(SECTOR));
-            (first < end && !last.written.is_empty() && rng.chance_ppm(333_333))
+            let mut is_cut = || fate == Fate::Torn || (fate == Fate::Mixed && rng.chance_ppm(333_333));
+            (first < end && !last.written.is_empty() && is_cut())
                 .then(|| rng.between(first, end - 1) * SECTOR)
         });
+
+        // A torn write loses its odd or its even sectors. If it has only one, it loses that.
+        let has_sectors = kept.last().is_some_and(|last| last.sectors().nth(1).is_some());
+        let mut was_lost = fate == Fate::Torn && has_sectors && rng.chance_ppm(500_000);
+        let is_lost = || match fate {
+            Fate::Lost | Fate::Kept => false,
+            Fate::Mixed => rng.chance_ppm(lost_ppm),
+            Fate::Torn => {
+                was_lost = !was_lost;
+                was_lost
+            }
+        };
+
         let before = self.length(ino);
         let torn = self.edit(ino, |data, base| {
             undone.iter_mut().rev().for_each(|change| change.undo(data, base));
@@ -270,9 +303,7 @@ impl FileSystem {
                 data.write(part.at, &part.bytes, base);
             }
             let has_holes = promises == Promises::Posix;
-            revert_sectors((data, base), &kept[flushed..], sectors_of(&parts), has_holes, || {
-                rng.chance_ppm(lost_ppm)
-            })
+            revert_sectors((data, base), &kept[flushed..], sectors_of(&parts), has_holes, is_lost)
         });
         let told = [
             (count > 0).then(|| format!("loses its last {}", firedrill::say::counted(count, "write"))),
@@ -313,13 +344,13 @@ impl FileSystem {
 }
 
 /// The changes of names that do not reach the disk: in each directory the last ones, and what builds on those.
-fn lost_names(names: &VecDeque<NameChange>, rng: &mut Rng) -> BTreeSet<Moment> {
+fn lost_names(names: &VecDeque<NameChange>, fate: Fate, rng: &mut Rng) -> BTreeSet<Moment> {
     let mut left: BTreeMap<Ino, usize> = BTreeMap::new();
     names
         .iter()
         .flat_map(NameChange::directories)
         .for_each(|directory| *left.entry(directory).or_default() += 1);
-    left.values_mut().for_each(|changes| *changes = reached(*changes, rng));
+    left.values_mut().for_each(|changes| *changes = reached(*changes, fate, rng));
     let mut lost = BTreeSet::new();
     for change in names {
         let is_lost = change.directories().any(|directory| left[&directory] == 0)

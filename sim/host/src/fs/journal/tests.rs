@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use firedrill_world::{Rng, Seed};
 
-use crate::fs::{Body, Data, Directory, FileSystem, Ino, Inode, Name, Promises};
+use crate::fs::{Body, Data, Directory, Fate, FileSystem, Ino, Inode, Name, Promises};
 
 /// A disk over a real directory with `a/a` and `b`, and that directory.
 fn over_real_files(real: &Path) -> (FileSystem, Ino) {
@@ -74,7 +74,7 @@ fn on_ext4_all_names_are_as_at_one_moment_since_a_directory_was_synced() {
             fs.sweep();
             moments.push(tree(&mut fs, top));
         }
-        fs.lose_power(Promises::Ext4, &mut rng);
+        fs.lose_power(Promises::Ext4, None, &mut rng);
         fs.sweep();
         let found = tree(&mut fs, top);
         assert!(moments.contains(&found), "seed {seed}: {found:?} is none of {moments:?}");
@@ -104,7 +104,7 @@ fn each_directory_is_as_at_some_moment_since_it_was_synced() {
             trees.push(tree(&mut fs, top));
         }
         moments.iter_mut().for_each(|(ino, moments)| moments.push(fs.list(*ino)));
-        fs.lose_power(Promises::Posix, &mut rng);
+        fs.lose_power(Promises::Posix, None, &mut rng);
         for (ino, moments) in moments {
             assert!(moments.contains(&fs.list(ino)), "seed {seed}");
         }
@@ -121,7 +121,7 @@ fn only_posix_leaves_holes_in_what_was_appended() {
         let (mut fs, top) = over_real_files(&real);
         let file = fs.lookup(top, b"b").unwrap();
         (0..3).for_each(|_| fs.write(file, fs.length(file), &[1; 3000]).unwrap());
-        fs.lose_power(promises, &mut Seed::from_u64(seed).rng());
+        fs.lose_power(promises, None, &mut Seed::from_u64(seed).rng());
         fs.peek(file, 0, usize::MAX).contains(&0)
     };
     assert!((0..10).any(|seed| has_hole(Promises::Posix, seed)));
@@ -139,7 +139,7 @@ fn an_overwrite_that_grows_a_file_within_a_sector_is_whole_or_gone_on_ext4() {
         fs.write(file, 0, b"old").unwrap();
         fs.begin_sync(file).into_iter().for_each(|sync| fs.end_sync(sync));
         fs.write(file, 0, b"longer").unwrap();
-        fs.lose_power(Promises::Ext4, &mut Seed::from_u64(seed).rng());
+        fs.lose_power(Promises::Ext4, None, &mut Seed::from_u64(seed).rng());
         String::from_utf8(fs.peek(file, 0, usize::MAX)).unwrap()
     };
     assert_eq!(
@@ -158,7 +158,7 @@ fn only_posix_replaces_a_file_without_its_data() {
         fs.link(top, b"new", new.ino());
         fs.write(new.ino(), 0, b"new").unwrap();
         fs.rename((top, b"new"), (top, b"b"), false);
-        fs.lose_power(promises, &mut Seed::from_u64(seed).rng());
+        fs.lose_power(promises, None, &mut Seed::from_u64(seed).rng());
         let found = fs.lookup(top, b"b").unwrap();
         fs.length(found) == 0
     };
@@ -196,7 +196,7 @@ fn each_sector_is_as_at_some_moment_since_the_file_was_synced() {
             assert!(fs.peek(file, 0, usize::MAX) == model, "seed {seed}, step {step}");
             moments.push(model);
         }
-        fs.lose_power(if seed % 2 == 0 { Promises::Posix } else { Promises::Ext4 }, &mut rng);
+        fs.lose_power(if seed % 2 == 0 { Promises::Posix } else { Promises::Ext4 }, None, &mut rng);
         let found = fs.peek(file, 0, usize::MAX);
         for (nth, sector) in found.chunks(512).enumerate() {
             let was = |moment: &Vec<u8>| {
@@ -211,5 +211,30 @@ fn each_sector_is_as_at_some_moment_since_the_file_was_synced() {
         went_back += u32::from(moments.last() != Some(&found));
     }
     assert!(went_back > 120 && torn > 40, "{went_back} {torn}");
+    fs::remove_dir_all(real).unwrap();
+}
+
+#[test]
+fn a_chosen_fate_holds_for_every_seed() {
+    let real = real_files("fates");
+    for (fate, new_bytes, has_name) in
+        [(Fate::Lost, 0, false), (Fate::Kept, 1024, true), (Fate::Torn, 512, true)]
+    {
+        for seed in 0..20 {
+            let (mut fs, top) = over_real_files(&real);
+            let file = fs.lookup(top, b"b").unwrap();
+            fs.write(file, 0, &[1; 1024]).unwrap();
+            fs.link(top, b"new", file);
+
+            let promises = if seed % 2 == 0 { Promises::Posix } else { Promises::Ext4 };
+            fs.lose_power(promises, Some(fate), &mut Seed::from_u64(seed).rng());
+            assert_eq!(
+                fs.peek(file, 0, 1024).into_iter().filter(|byte| *byte == 1).count(),
+                new_bytes,
+                "{fate:?}"
+            );
+            assert_eq!(fs.lookup(top, b"new").is_some(), has_name, "{fate:?}");
+        }
+    }
     fs::remove_dir_all(real).unwrap();
 }
