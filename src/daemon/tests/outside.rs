@@ -386,7 +386,7 @@ fn scenarios() -> Vec<PathBuf> {
 
 #[test]
 #[ignore = "slow"]
-#[allow(clippy::print_stderr, reason = "it says which drills it skips")]
+#[allow(clippy::print_stderr, reason = "it reports each drill")]
 fn the_binary_that_ships_passes_the_drills_of_the_cluster() {
     let wanted = std::env::var("FIREDRILL_TEST_OUTSIDE").ok();
     let oldest = std::env::var("FIREDRILL_TEST_OLDEST").ok();
@@ -417,6 +417,8 @@ fn the_binary_that_ships_passes_the_drills_of_the_cluster() {
         let names = names(&file);
         let seen = Seen { file: &file, never_agrees, is_cut, names: &names, outcome: &outcome };
         let complaints = seen.complaints();
+        // All drills take many minutes, and a run that is stopped should still show what it has found.
+        eprintln!("{name}: {}", if complaints.is_empty() { "ok".to_owned() } else { complaints.join("; ") });
         if !complaints.is_empty() {
             failed.push(format!("{name}: {}", complaints.join("\n    ")));
         }
