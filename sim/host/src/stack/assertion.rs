@@ -11,6 +11,8 @@ use crate::fs::ASSERTIONS;
 
 /// How much of a line or of its details a message quotes.
 const QUOTED_MAX: usize = 500;
+/// A longer message is data rather than a name, and only its start is kept.
+const NAME_BYTES_MAX: usize = 4_096;
 
 /// What tells programs where to write.
 pub(super) fn variables() -> [(String, String); 2] {
@@ -104,7 +106,9 @@ fn assertion(
     if !details.is_null() && details.as_object().is_none_or(|details| !details.is_empty()) {
         circumstances += &format!(", with {}", quoted(&details.to_string()));
     }
-    Ok(Assertion { name: message, holds, required, circumstances })
+
+    let name = if message.len() > NAME_BYTES_MAX { quoted(&message) } else { message };
+    Ok(Assertion { name, holds, required, circumstances })
 }
 
 #[cfg(test)]
