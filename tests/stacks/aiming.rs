@@ -111,7 +111,7 @@ fn each_crash_point_is_tried_with_unsynced_data_lost_kept_and_torn_and_its_findi
         assert_eq!(report["mix"]["crash_points"], 1);
         assert_eq!(stack.call(&format!("run findings/stays-up-{run}.toml")).0, 1);
         let (code, out, err) = stack.call(&format!("replay findings/stays-up-{run}.json"));
-        assert!(code == 1 && out.contains("same"), "{out}{err}");
+        assert!(code == 0 && out.contains("REPRODUCED"), "{out}{err}");
     }
 }
 
@@ -127,7 +127,7 @@ fn every_crash_point_is_tried_and_counted() {
     assert_ne!(stack.call("fuzz stack.toml --crash-points --budget 1ms").0, 0);
 
     let stack = shortened(replaces("rm state; sync .; mv new state; sync .", ""), "2s");
-    let (code, out, _) = stack.call("fuzz stack.toml --crash-points");
+    let (code, out, _) = stack.call("fuzz stack.toml --crash-points --seeds 0..14");
     assert!(code == 1 && out.contains("the drill has 14 crash points"), "{out}");
 
     let stack = Stack::new(&format!("service.db.{IDLE}"));

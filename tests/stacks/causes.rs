@@ -267,7 +267,10 @@ fn every_crash_point_of_a_server_with_built_in_clients_comes_again() {
         let stack = stack
             .with("store.py", &STORE.replace("data = dict", "os.write(log, b'\\n')\ndata = dict"))
             .with("stack.toml", &text);
-        let report = stack.json("fuzz stack.toml --crash-points", 0);
+
+        // Whether a call comes again does not depend on the pass.
+        let points = &stack.json("fuzz stack.toml --crash-points --seeds 0", 0)["mix"]["crash_points"];
+        let report = stack.json(&format!("fuzz stack.toml --crash-points --seeds 0..{points}"), 0);
         assert!(report["played"].as_u64() > Some(5) && report["basis"]["incomplete"] == 0, "{report}");
     }
 }
