@@ -20,4 +20,5 @@ mod scenarios;
 mod stacks;
 mod surroundings;
 mod teeth;
+mod verdicts;
 mod why;

@@ -11,10 +11,8 @@ mod diagnostics;
 mod drivers;
 mod language;
 mod look;
-mod matrix;
 mod services;
 mod shorthand;
-mod verdicts;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -25,7 +23,7 @@ use serde_json::Value;
 pub(crate) use self::causes::{answers_before_it_syncs, charges_twice};
 
 /// A service that does nothing.
-const IDLE: &str = "program = 'sleep 1000'";
+pub(crate) const IDLE: &str = "program = 'sleep 1000'";
 
 /// The folder of a test, with `stack.toml` in it.
 pub(crate) struct Stack(pub(crate) PathBuf);
@@ -62,14 +60,14 @@ impl Stack {
     }
 
     #[track_caller]
-    fn json(&self, args: &str, exit_code: i32) -> Value {
+    pub(crate) fn json(&self, args: &str, exit_code: i32) -> Value {
         let (code, out, err) = self.call(&format!("{args} --format json"));
         assert_eq!(code, exit_code, "{out}{err}");
         serde_json::from_str(&out).unwrap()
     }
 
     #[track_caller]
-    fn run(&self, exit_code: i32) -> Value {
+    pub(crate) fn run(&self, exit_code: i32) -> Value {
         self.json("run stack.toml", exit_code)
     }
 }
@@ -84,7 +82,7 @@ fn lines(run: &Value, part: &str) -> Vec<String> {
 }
 
 #[track_caller]
-fn assert_has(value: &Value, part: &str) {
+pub(crate) fn assert_has(value: &Value, part: &str) {
     let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
     assert!(text.contains(part), "{part:?} is not in {text}");
 }

@@ -83,7 +83,7 @@ pub struct Report {
     #[serde(default)]
     pub(crate) basis: Tally,
     /// Why drills missed a check.
-    #[serde(default, skip_serializing_if = "Unchecked::is_empty")]
+    #[serde(default)]
     pub(crate) unchecked: Unchecked,
     /// The goals of the scenario, each with the drills that reached it.
     #[serde(default)]

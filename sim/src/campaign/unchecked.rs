@@ -42,10 +42,6 @@ impl Gap {
 pub(crate) struct Unchecked(pub(crate) BTreeMap<String, Gap>);
 
 impl Unchecked {
-    pub(super) fn is_empty(&self) -> bool {
-        self.0.is_empty()
-    }
-
     pub(super) fn add(&mut self, seed: u64, basis: &Basis) {
         let mut own = BTreeMap::new();
         for missed in basis.skipped.iter().filter(|skipped| skipped.required) {

@@ -104,3 +104,22 @@ fn a_task_that_never_yields_fails_its_campaign() {
     let printed = Package::new("spins").shell("./suite --exact commands::spins", 101);
     assert!(printed.contains("never ended") && printed.contains("is that an infinite loop?"), "{printed}");
 }
+
+/// Has an expectation that is met before its fault, if another test starts it.
+#[test]
+fn subject_with_a_warning() {
+    let early = "step = [{ at = '5ms', isolate = 'any', for = '1ms' }]\nexpect = [{ by = '1s', event.boots = 'any' }]";
+    shop(true).scenario(if std::env::var_os("IS_DEFECTIVE").is_some() { early } else { "" }).run();
+}
+
+#[test]
+#[cfg(unix)]
+fn a_test_that_passes_shows_its_warnings() {
+    let package = Package::new("warnings");
+    let test = "./suite --exact commands::subject_with_a_warning";
+    assert!(package.shell(test, 0).contains("seed 1: warning: expectation: "));
+
+    // A file goes through the command, as those of a state machine's test target do.
+    fs::write(package.0.join("idle.toml"), "step = [{ at = '1ms', restart = 'down' }]").unwrap();
+    assert!(package.shell(&format!("FIREDRILL_FILE=idle.toml {test}"), 0).contains("had no effect"));
+}

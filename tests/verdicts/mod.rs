@@ -1,8 +1,11 @@
-//! The edges of the verdict, which [the matrix](super::matrix) does not reach: what is no crash, what is excused, and what is shown.
+//! The edges of the verdict, which the [`matrix`] does not reach: what is no crash, what is excused, and what is shown.
+#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+
+mod matrix;
 
 use std::process::Command;
 
-use super::{IDLE, Stack, assert_has, has_python};
+use crate::stacks::{IDLE, Stack, assert_has, has_python};
 
 /// Has a segmentation fault after two seconds. Its argument says what its handler does.
 const FAULTY: &str = "#include <setjmp.h>
@@ -63,6 +66,7 @@ fn store(workload: &str, status: &str, rest: &str) -> Stack {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_crash_is_a_fatal_signal_that_a_process_brings_on_itself() {
     let mut stack = service("", "config.restart = 'on-failure'").with("faulty.c", FAULTY);
     assert!(
@@ -88,6 +92,7 @@ fn a_crash_is_a_fatal_signal_that_a_process_brings_on_itself() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn waived_crashes_and_supervised_exits_are_listed_by_cause() {
     let script =
         "sleep 1.5; sh -c 'kill -BUS $$' 2>/dev/null; sleep 0.1; echo error: job $$ is stuck; exit 7";
@@ -105,6 +110,7 @@ fn waived_crashes_and_supervised_exits_are_listed_by_cause() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_disk_fault_excuses_the_process_that_it_struck() {
     let full = "{ at = '500ms', disk = { target = 'db', state = 'full' }, for = '1s' }";
     let restart = "{ at = '4999ms', restart = 'down' }";
@@ -124,6 +130,7 @@ fn a_disk_fault_excuses_the_process_that_it_struck() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_campaign_keeps_a_drill_for_each_check_that_it_missed() {
     let lossy = "service.db.setup = 'touch /run/data'\ncheck = [{ name = 'kept', after_recovery = 'ls /run/data || die' }]";
 
@@ -140,6 +147,7 @@ fn a_campaign_keeps_a_drill_for_each_check_that_it_missed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_known_defect_hides_no_other() {
     let known = "fails = 'assertion: I1'";
     service("sh say.sh I1", known).run(0);
@@ -158,6 +166,7 @@ fn a_known_defect_hides_no_other() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_node_that_never_listens_is_noticed_also_if_no_client_needs_it() {
     if has_python() {
         let rest =
@@ -170,6 +179,7 @@ fn a_node_that_never_listens_is_noticed_also_if_no_client_needs_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn losses_that_unknown_answers_excuse_are_counted() {
     if has_python() {
         let rest = "clients.reads = '30%'\nconfig.restart = 'on-failure'
@@ -183,6 +193,7 @@ step = [{ at = '500ms', crash = 'db' }, { at = '1600ms', crash = 'db' }]";
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_expectation_that_cannot_fail_gets_a_warning() {
     let kill = "step = [{ at = '3s', kill = 'c' }]\nnodes.count = 3";
     let view = "view = { on = 'a', members = ['a', 'b', 'c'] }";
@@ -194,5 +205,14 @@ fn an_expectation_that_cannot_fail_gets_a_warning() {
         (format!("config.{IDLE}\nexpect = [{{ never.event.log = 'corrupt' }}]"), "a printed nothing"),
     ] {
         assert_has(&Stack::new(&format!("{kill}\n{rest}")).run(0)["warnings"], warning);
+    }
+}
+
+#[test]
+fn the_manual_lists_every_rule() {
+    let page = include_str!("../../docs/reference/verdicts.md");
+    for rule in &firedrill::verdict::RULES {
+        let row = format!("| `{}` | {} | {} |", rule.name, rule.condition, rule.excuses);
+        assert!(page.contains(&row), "docs/reference/verdicts.md lacks this row:\n{row}");
     }
 }

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use super::Stack;
+use crate::stacks::Stack;
 
 /// A prime, so that the sample does not keep step with a dimension.
 const USUAL_STRIDE: usize = 397;
