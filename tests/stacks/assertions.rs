@@ -123,5 +123,5 @@ fn an_unfinished_assertion_is_no_pass_unless_a_fault_cut_it_before_it_showed_a_f
 fn assertions_cannot_be_diverted_by_a_link() {
     let script = "ln -sf /dev/null $ANTITHESIS_SDK_LOCAL_OUTPUT; say always sums false; exec sleep 1000";
     let (code, out, err) = asserting("service.a.program = 'sh app.sh'", script).call("run stack.toml");
-    assert!(code != 0 && format!("{out}{err}").contains("symbolic link"), "{out}{err}");
+    assert!(code == 2 && err.contains("Use a regular file"), "{out}{err}");
 }
