@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use proptest::prelude::*;
 use proptest::sample::{select, subsequence};
-use proptest::test_runner::RngSeed;
 
 use super::*;
 
@@ -222,7 +221,6 @@ fn any_evidence() -> impl Strategy<Value = Evidence<'static>> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
     #[test]
     fn more_evidence_never_improves_a_verdict(
@@ -254,7 +252,7 @@ proptest! {
     #[test]
     fn a_message_is_its_own_pattern(message in "[a-c1][a-c12 _;:>µ-]{0,20}", is_name: bool) {
         let breach = Breach { rule: "check", message: &message, is_name, ..Breach::default() };
-        let pattern = format!("check: {}", message);
+        let pattern = format!("check: {message}");
         // A wildcard takes the first fit, so a repeated number behind it may be missed. That fails a drill, and passes none.
         prop_assume!(words(&message).all(|word| word != WILDCARD));
         prop_assert!(pattern::matches(&pattern, &breach, &[]));
