@@ -9,6 +9,7 @@ dependencies, and gets firedrill's packages from here, by name.
 import argparse
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -16,6 +17,12 @@ from pathlib import Path
 from typing import Any
 
 ROOT = Path(__file__).resolve().parents[2]
+
+# These tests of 0.1.2 pass a `Scenario` to `drill::Driver` or `fuzz::aimed_campaign`, which take a `DrillSpec` now. Both items were
+# hidden in every release, so they may change. Only type errors are expected: after any other, rustc may not check the other files.
+USES_HIDDEN_ITEMS = re.compile(
+    r"sim/host/tests/(snapshots|faults/(mod|aimed|random_drills))\.rs:\d+:\d+: error\[E0(271|277|308|599|631)\]"
+)
 
 
 def packages(workspace: Path) -> list[Any]:
@@ -58,6 +65,12 @@ def manifest(package: Any, targets: list[Any], ours: dict[str, Path]) -> str:
     return "\n".join(lines) + "\n"
 
 
+def fails_only_by_hidden_items(output: str) -> bool:
+    errors = [line for line in output.splitlines() if re.search(r"(^|: )error[:\[]", line)]
+    causes = [line for line in errors if not line.startswith("error: could not compile `user-of-firedrill-host`")]
+    return bool(causes) and all(USES_HIDDEN_ITEMS.search(line) for line in causes)
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("sources", type=Path, help="the sources of the release")
@@ -79,12 +92,17 @@ def main() -> int:
         raise SystemExit(f"{args.sources} has no targets of the kinds {args.kinds}")
     (args.folder / "Cargo.toml").write_text(f'[workspace]\nresolver = "3"\nmembers = {json.dumps(members)}\n')
     shutil.copyfile(ROOT / "Cargo.lock", args.folder / "Cargo.lock")
-    check = ["cargo", "check", "--workspace", "--keep-going", "--message-format", "short"]
+    check = ["cargo", "check", "--workspace", "--keep-going", "--message-format", "short", "--color", "never"]
     check += [f"--{kind}s" for kind in args.kinds]
-    code = subprocess.run(check, cwd=args.folder, env=environment, check=False).returncode
-    if code == 0:
+    result = subprocess.run(check, cwd=args.folder, env=environment, check=False, stderr=subprocess.PIPE, text=True)
+    sys.stderr.write(result.stderr)
+
+    if result.returncode == 0:
         print(f"{count} targets of {args.sources.name} compile")
-    return code
+    elif fails_only_by_hidden_items(result.stderr):
+        print(f"{count} targets of {args.sources.name} compile, except where they use hidden items")
+        return 0
+    return result.returncode
 
 
 if __name__ == "__main__":
