@@ -9,7 +9,15 @@ import sys
 from collections import Counter
 from pathlib import Path
 
-SEEDS = {"gossip": 140, "issuance": 100, "fencing": 30, "netting": 20, "all": 10}
+# The number of seeds of each campaign, and the flags that choose its drills.
+CAMPAIGNS = {
+    "gossip": (120, ["--profile", "gossip"]),
+    "partitions": (20, ["--faults", "partition"]),
+    "issuance": (100, ["--profile", "issuance"]),
+    "fencing": (30, ["--profile", "fencing"]),
+    "netting": (20, ["--profile", "netting"]),
+    "all": (10, ["--profile", "all"]),
+}
 # Where a report counts the drills that met it.
 WANTED = {
     "a partition": ("effective", "partition"),
@@ -23,14 +31,13 @@ DRILLS_MIN = 15
 def main(firedrill: str, folder: Path) -> None:
     folder.mkdir(parents=True, exist_ok=True)
     met: Counter[str] = Counter()
-    for profile, seeds in SEEDS.items():
-        report = folder / f"turmoil-{profile}.json"
+    for title, (seeds, flags) in CAMPAIGNS.items():
+        report = folder / f"turmoil-{title}.json"
         campaign = [
             "fuzz",
             "--engine",
             "turmoil",
-            "--profile",
-            profile,
+            *flags,
             "--seeds",
             f"0..{seeds}",
             "--keep",
@@ -44,7 +51,8 @@ def main(firedrill: str, folder: Path) -> None:
             sys.exit(played.returncode)
         coverage = json.loads(report.read_text())["coverage"]
         met.update({what: coverage[table].get(name, 0) for what, (table, name) in WANTED.items()})
-    print(f"{sum(SEEDS.values())} drills on turmoil:", ", ".join(f"{met[what]} with {what}" for what in WANTED))
+    drills = sum(seeds for seeds, _ in CAMPAIGNS.values())
+    print(f"{drills} drills on turmoil:", ", ".join(f"{met[what]} with {what}" for what in WANTED))
     if rare := [what for what in WANTED if met[what] < DRILLS_MIN]:
         sys.exit(f"fewer than {DRILLS_MIN} drills had {' or '.join(rare)}; see what sim/cluster/fuzz draws for turmoil")
 

@@ -35,19 +35,19 @@ impl System for Idlers {
 }
 
 /// A back end: its name, what its files have at the top, and its events for a node that is gone and for one that starts.
-type Row = (&'static str, &'static str, &'static str, &'static str);
+pub(crate) type Row = (&'static str, &'static str, &'static str, &'static str);
 
-const CLUSTER: Row = ("cluster", "", "down = \"a\", on = \"b\"", "boots = \"a\"");
+pub(crate) const CLUSTER: Row = ("cluster", "", "down = \"a\", on = \"b\"", "boots = \"a\"");
 const SYSTEM: Row = ("system", "", "exits = \"a\"", "boots = \"a\"");
 const PROGRAMS: Row = ("programs", "config.program = \"sleep 1000\"\n", "exits = \"a\"", "boots = \"a\"");
 
-struct Drills {
+pub(crate) struct Drills {
     row: Row,
-    folder: PathBuf,
+    pub(crate) folder: PathBuf,
 }
 
 impl Drills {
-    fn new(row @ (name, top, gone, starts): Row, test: &str) -> Self {
+    pub(crate) fn new(row @ (name, top, gone, starts): Row, test: &str) -> Self {
         let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("backends-{test}-{name}"));
         let _absent = fs::remove_dir_all(&folder);
         fs::create_dir_all(&folder).unwrap();
@@ -73,7 +73,14 @@ impl Drills {
 
     /// Calls the command, with `@` for the folder, and returns what it printed on standard output.
     #[track_caller]
-    fn call(&self, line: &str, code: u8) -> String {
+    pub(crate) fn call(&self, line: &str, code: u8) -> String {
+        let (ended, out, err) = self.output(line);
+        assert_eq!(ended, i32::from(code), "{}: {line}\n{out}{err}", self.row.0);
+        out
+    }
+
+    /// The exit code, standard output and standard error of a command line.
+    pub(crate) fn output(&self, line: &str) -> (i32, String, String) {
         let arguments = line.split(' ').map(|word| word.replace('@', &format!("{}/", self.folder.display())));
         let (ended, out, err) = if self.row == SYSTEM {
             let (mut out, mut err) = (Vec::new(), Vec::new());
@@ -88,12 +95,11 @@ impl Drills {
         };
         let [out, err] = [out, err]
             .map(|text| anstream::adapter::strip_str(&String::from_utf8(text).unwrap()).to_string());
-        assert_eq!(ended, i32::from(code), "{}: {line}\n{out}{err}", self.row.0);
-        out
+        (ended, out, err)
     }
 
     #[track_caller]
-    fn says(&self, line: &str, code: u8, says: &str) -> String {
+    pub(crate) fn says(&self, line: &str, code: u8, says: &str) -> String {
         let out = self.call(line, code);
         let unwrapped = out.split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(unwrapped.contains(says), "{}: `{line}` does not say {says:?}:\n{out}", self.row.0);
@@ -102,7 +108,7 @@ impl Drills {
 
     /// The JSON of a command, which has to have these keys.
     #[track_caller]
-    fn json(&self, line: &str, code: u8, keys: &str) -> Value {
+    pub(crate) fn json(&self, line: &str, code: u8, keys: &str) -> Value {
         let document: Value =
             serde_json::from_str(&self.call(&format!("{line} --format json"), code)).unwrap();
         for key in keys.split_whitespace() {
@@ -150,7 +156,7 @@ fn command() -> Command {
     command
 }
 
-fn rows() -> impl Iterator<Item = Row> {
+pub(crate) fn rows() -> impl Iterator<Item = Row> {
     [CLUSTER, SYSTEM]
         .into_iter()
         .chain(cfg!(all(target_os = "linux", target_arch = "x86_64")).then_some(PROGRAMS))

@@ -17,6 +17,7 @@ mod released;
 mod replay;
 mod report;
 mod scenarios;
+mod settings;
 mod stacks;
 mod surroundings;
 mod teeth;

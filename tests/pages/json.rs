@@ -49,7 +49,10 @@ fn documents() -> BTreeMap<&'static str, Vec<Value>> {
         call("run", &[&file, "--twice"]);
         call("explain", &[&file]);
         call("why", &[&file, "--moments", "2", "--futures", "20"]);
-        let report = call("fuzz", &[&file, "--seeds", "0..20", "--keep", &found, "--corpus", &corpus]);
+        let report = call(
+            "fuzz",
+            &[&file, "--faults=kill", "--seeds", "0..20", "--keep", &found, "--corpus", &corpus],
+        );
         call(
             "replay",
             &[&format!("{found}/{}.json", report["failures"][0]["found"]["name"].as_str().unwrap())],

@@ -27,6 +27,7 @@ const SHORTER: &[(&str, &str, &str)] = &[
         "firedrill fuzz --budget 1s --seed-from-commit",
         "time",
     ),
+    ("firedrill fuzz --faults", "firedrill fuzz --seeds 0..2 --faults", "time"),
     ("firedrill fuzz --profile", "firedrill fuzz --seeds 0..20 --profile", "time"),
     ("firedrill why", "firedrill why --moments 40 --futures 50", "a busy machine would take fewer"),
     ("firedrill fuzz --seeds 0..10000", "firedrill fuzz --seeds 0..40", "time"),

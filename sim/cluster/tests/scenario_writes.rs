@@ -429,3 +429,21 @@ proptest! {
         round(&scenario);
     }
 }
+
+#[test]
+fn the_released_fact_for_folding_is_read_as_the_key() {
+    let by_key = read("nodes = { count = 2, folds.b = 'never' }\nconfig_for.b.cluster.facts = ['zone=1']");
+    let by_fact = read("nodes.count = 2\nconfig_for.b.cluster.facts = ['zone=1', 'simulated.folds=never']");
+    assert_eq!(said(&by_key), said(&by_fact));
+
+    let text = by_fact.to_toml();
+    assert!(text.contains("folds = { b = \"never\" }") && text.contains("facts = [\"zone=1\"]"), "{text}");
+
+    for folds in ["c = 'never'", "b = 'nevr'", "b = true"] {
+        let text = format!("nodes = {{ count = 2, folds.{folds} }}");
+        assert!(
+            Scenario::parse(&text, Path::new("drill.toml"), &firedrill::file::read, EVENT).is_err(),
+            "{text}"
+        );
+    }
+}

@@ -112,6 +112,17 @@ fn random_drills_that_the_scenario_asks_for_are_played() {
 }
 
 #[test]
+fn random_drills_have_only_the_faults_that_the_scenario_chooses() {
+    let scenario = "fuzz = { seeds = 8, faults = ['pause'], targets = ['h'] }\n\
+                    expect = [{ from = '1ms', never.event.boots = 'h', in_fuzz = 'every' }]";
+    Sim::new()
+        .host("h", || thread::sleep(Duration::from_secs(1_000)))
+        .client("c", || thread::sleep(Duration::from_secs(5)))
+        .drill(scenario)
+        .run();
+}
+
+#[test]
 fn a_client_can_return_a_value_and_a_later_sim_can_use_it() {
     let first: Vec<String> = Sim::new().ask("c", || {
         print!("no end of line");

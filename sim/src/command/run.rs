@@ -114,6 +114,9 @@ impl<'b> Teller<'_, 'b> {
                 )
                 .into());
             }
+            if played.outcome.history.entries.is_empty() {
+                writeln!(context.err, "warning: --history has no operation to write to {}", to.display())?;
+            }
             let text = if has_extension(to, "edn") { clients::edn } else { clients::json };
             files::put(to, &text(&played.outcome.history))?;
         }

@@ -22,6 +22,7 @@ use self::hosts::OfTest;
 pub use self::place::Place;
 pub use self::test::Test;
 use crate::basis::Basis;
+use crate::campaign::{Failed, Report};
 use crate::command::{self, quoted, warnings};
 use crate::drill::{Driver, Options, Outcome, parting};
 use crate::exit::Exit;
@@ -88,7 +89,7 @@ impl<D: Engine> Player<D> {
             return outcome;
         }
         if self.scenario.campaign.is_some() {
-            self.demand(&["fuzz", "--quiet"]);
+            self.campaign(&["fuzz", "--quiet"]);
         }
         let own = self.scenario.seed;
         let seeds = chosen(seeds.unwrap_or(own..own.saturating_add(1)));
@@ -108,7 +109,26 @@ impl<D: Engine> Player<D> {
         if !self.scenario.steps.is_empty() {
             self.play(&self.scenario, self.scenario.seed);
         }
-        self.demand(&["fuzz", "--quiet", "--seeds", &chosen(seeds).to_string()]);
+        self.campaign(&["fuzz", "--quiet", "--seeds", &chosen(seeds).to_string()]);
+    }
+
+    /// Plays a campaign, which has to pass. With `finds` in `[fuzz]`, it has to break that invariant and no other.
+    #[track_caller]
+    fn campaign(&self, arguments: &[&str]) {
+        let finds = self.scenario.campaign.as_ref().and_then(|campaign| campaign.finds.as_deref());
+        if !finds.is_some_and(|invariant| self.breaks_only(invariant, arguments)) {
+            self.demand(arguments);
+        }
+    }
+
+    fn breaks_only(&self, invariant: &str, arguments: &[&str]) -> bool {
+        let arguments = arguments.iter().chain(&["--format", "json"]).map(|word| (*word).to_owned());
+        let mut out = Vec::new();
+        self.call(arguments.collect(), &mut out, &mut io::sink());
+
+        let Ok(Report { failures, missed, void, .. }) = serde_json::from_slice(&out) else { return false };
+        let is_wanted = |failed: &Failed| failed.failure.to_string() == invariant;
+        !failures.is_empty() && failures.iter().all(is_wanted) && missed.is_empty() && void.is_empty()
     }
 
     /// Plays the test's own scenario once with each seed, and keeps as little of it as a campaign does.

@@ -131,7 +131,7 @@ impl Planner<'_> {
             "partition" => action(verb).with("groups", self.groups()),
             "cut" | "hold" | "half_open" => between(verb, from, to),
             "link" => self.degrade(between(verb, from, to)),
-            "corrupt_frames" => between(verb, from, to).with("rate", self.share(5, 60)),
+            "corrupt_frames" => between(verb, from, to).with("rate", self.share(20, 90)),
             "replay_frames" => between(verb, from, to).with("count", self.count(&[1, 2, 10, 100])),
             "forge_frames" => {
                 action(verb).with("sender", from).with("to", to).with("count", self.count(&[1, 3, 20]))
