@@ -52,7 +52,7 @@ const FAULTS: &[(&str, Option<&str>, Object)] = &[
     ("pause_issuance", None, Object::Issuer),
 ];
 
-pub(super) fn all() -> Vec<FaultVerb> {
+pub(crate) fn all() -> Vec<FaultVerb> {
     FAULTS.iter().map(|&(name, kind, _)| FaultVerb { name, kind }).collect()
 }
 

@@ -13,6 +13,8 @@ use crate::scenario::stack::{FaultVerb, Faults};
 pub struct Repertoire {
     /// The faults that can be drawn.
     pub faults: Vec<FaultVerb>,
+    /// All faults of a back end that has more than the testbed knows. A list may except any of them.
+    pub own_faults: Vec<FaultVerb>,
     /// Whether faults can be aimed at system calls.
     pub can_aim: bool,
     /// How to make more faults possible.
@@ -69,7 +71,8 @@ impl Repertoire {
     fn objection(&self, written: &str, drawn: &[FaultVerb]) -> Option<String> {
         let excepted = written.strip_prefix('-');
         let name = excepted.unwrap_or(written);
-        let is_known = Faults::known().any(|known| known == name);
+        let is_known =
+            Faults::known().chain(self.own_faults.iter().map(|fault| fault.name)).any(|known| known == name);
 
         let ends_an_outage = name == "restart" && drawn.iter().any(|fault| fault.name == "kill");
         let is_possible = ends_an_outage || self.faults.iter().any(|fault| fault.is_called(name));

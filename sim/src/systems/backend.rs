@@ -54,6 +54,7 @@ impl<S: Driver> Systems<S> {
         let advice = "`survives` and the `faults` of a service decide which ones are possible";
         Repertoire {
             faults: self.system.possible_faults(like),
+            own_faults: Vec::new(),
             can_aim: is_programs,
             advice: is_programs.then_some(advice),
         }

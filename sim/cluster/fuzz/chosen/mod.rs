@@ -18,7 +18,7 @@ use super::draw::Draw;
 use super::steer::Drill;
 use super::{Mix, Profile, Venue, WireMix, planned};
 use crate::scenario::catalog::{action, needs_bytes};
-use crate::scenario::faults::{is_fault, possible};
+use crate::scenario::faults::{all, is_fault, possible};
 use crate::scenario::model::{Action, HostIx, Start, Step, Target};
 use crate::scenario::{Document, Scenario};
 use crate::shrink::settled;
@@ -58,7 +58,7 @@ pub(crate) fn repertoire(
 
     let advice = "Faults of disks need issuance and those of the store need netting, as in --profile all. Faults of bytes do not \
                   work with --wire fast";
-    Ok(Repertoire { faults, can_aim: false, advice: Some(advice) })
+    Ok(Repertoire { faults, own_faults: all(), can_aim: false, advice: Some(advice) })
 }
 
 fn acts_on_bytes(verb: &str) -> bool {
