@@ -122,8 +122,9 @@ fn every_flag_is_honoured_or_reported() {
             let tried: Vec<&str> = lines.flat_map(|(line, ..)| line.split(' ')).chain(["--help"]).collect();
 
             let help = drills.call(&format!("{command} --help"), 0);
+            let options = help.lines().map(str::trim_start).filter(|line| line.starts_with('-'));
             let flags =
-                help.split([' ', '\n', '[', '=', ',', '.', ';']).filter(|word| word.starts_with("--"));
+                options.filter_map(|line| line.split([' ', '[', '=']).find(|word| word.starts_with("--")));
             flags.for_each(|flag| assert!(tried.contains(&flag), "add a case for `{command} {flag}`"));
         }
     }

@@ -135,7 +135,7 @@ fn the_schema_tells_a_good_scenario_from_a_bad_one() {
     assert_eq!(conforms(good), [""; 0]);
     for (from, to) in [
         ("count = 3", "count = 0"),
-        ("name = \"x\"", ""),
+        ("name = \"x\"", "engine = \"x\""),
         ("wall", "wal"),
         ("down", "donw"),
         ("at_end", "at_ned"),

@@ -116,7 +116,7 @@ fn random_drills_have_only_the_faults_that_the_scenario_chooses() {
     let scenario = "fuzz = { seeds = 8, faults = ['pause'], targets = ['h'] }\n\
                     expect = [{ from = '1ms', never.event.boots = 'h', in_fuzz = 'every' }]";
     Sim::new()
-        .host("h", || thread::sleep(Duration::from_secs(1_000)))
+        .host("h", || (0..10_000).for_each(|_| thread::sleep(Duration::from_millis(100))))
         .client("c", || thread::sleep(Duration::from_secs(5)))
         .drill(scenario)
         .run();

@@ -52,12 +52,15 @@ pub(super) struct Planner<'a> {
     pub(super) verbs: &'a [&'static str],
     /// The hosts that faults strike, if not all.
     pub(super) targets: Option<&'a [HostIx]>,
+    /// No step begins at this time or later.
+    pub(super) end_ms: u64,
     pub(super) planned: Vec<Planned>,
 }
 
 impl Planner<'_> {
-    /// Plans this many faults that begin before `end_ms`, singly and in bursts.
-    pub(super) fn plan(mut self, faults: u64, end_ms: u64) -> Vec<Planned> {
+    /// Plans this many faults, singly and in bursts.
+    pub(super) fn plan(mut self, faults: u64) -> Vec<Planned> {
+        let end_ms = self.end_ms;
         let push_ms = self.pace.push_ms;
 
         // The first fault meets a healthy cluster and outlasts its heartbeats, so that it has an effect.
@@ -79,14 +82,21 @@ impl Planner<'_> {
     }
 
     fn fault(&mut self, at_ms: u64, lasts_ms: u64) {
+        // The end of a drill undoes what stands, but neither restarts a host nor completes a rotation.
+        let left_ms = self.end_ms - at_ms;
+
         let verb = self.draw.pick(self.verbs);
         match verb {
-            "kill" | "stop" => self.outage(verb, at_ms, lasts_ms),
+            "kill" | "stop" => self.outage(verb, at_ms, lasts_ms.min(left_ms - left_ms / 4)),
             // A host is added once, and a drill has only one new secret.
             "add_node" | "rotate_secret" if self.planned.iter().any(|planned| planned.action.is(verb)) => {}
             "rotate_secret" => {
                 for (number, stage) in (0..).zip(["install", "use", "remove"]) {
-                    self.push(at_ms + number * lasts_ms, None, on(verb, Target::ALL).with("stage", stage));
+                    self.push(
+                        at_ms + number * lasts_ms.min(left_ms / 3),
+                        None,
+                        on(verb, Target::ALL).with("stage", stage),
+                    );
                 }
             }
             _ => {

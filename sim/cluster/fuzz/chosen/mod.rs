@@ -130,9 +130,16 @@ impl Choice {
         let end_ms = limit_ms.saturating_sub(2 * venue.tick_ms()).max(1);
 
         let targets = self.targets.as_deref();
-        let planner =
-            Planner { draw, cluster, pace: Pace::of(cluster), verbs: &verbs, targets, planned: Vec::new() };
-        planned::steps(limit_ms, planner.plan(faults, end_ms))
+        let planner = Planner {
+            draw,
+            cluster,
+            pace: Pace::of(cluster),
+            verbs: &verbs,
+            targets,
+            end_ms,
+            planned: Vec::new(),
+        };
+        planned::steps(limit_ms, planner.plan(faults))
     }
 
     fn has(&self, verb: &str) -> bool {
