@@ -35,7 +35,7 @@ const FLAGS: &[Case] = &[
     ("run --sabotage refutation", "", [(0, "refutation"), NO_FLAG, CLUSTER_ONLY]),
     ("fuzz --seeds 0..4 --shard 2/2 --jobs 1 --quiet --report @fuzz.html", "", [(0, "2 drills"); 3]),
     ("fuzz --seeds 0..4 --fail-fast --keep @kept", MISSED, [(1, "1 of 1"); 3]),
-    ("fuzz --budget 0s", "", [(4, "no seed"); 3]),
+    ("fuzz --budget 0s", "", [(4, "no drill was played"); 3]),
     ("fuzz --seeds 18446744073709551614 --seed-from-commit", "", [(2, "--seed-from-commit"); 3]),
     ("fuzz --seeds 0..2 --steer --until-quiet --corpus @corpus --format json", "", [(0, "\"steered\":true"); 3]),
     ("fuzz --seeds 0..2 --faults kill", "", [(0, "faults kill"); 3]),
@@ -157,20 +157,19 @@ fn every_key_is_honoured_or_reported() {
 fn random_drills_have_the_chosen_faults_targets_and_intensity() {
     for row in rows() {
         let drills = Drills::new(row, "chosen");
-        let spares_a = "expect = [{ from = '1ms', never = { event = { boots = 'a' } }, in_fuzz = 'every' }]";
-        write_case(
-            &drills,
-            row,
-            &format!("{spares_a}\nfuzz = {{ seeds = 8, faults = ['kill'], targets = ['b'], intensity = 1 }}"),
-        );
+        let spares_a = "expect = [{ from = '1ms', never.event.boots = 'a', in_fuzz = 'every' }]";
 
-        for (flag, wanted) in [("", &["kill", "restart"][..]), (" --faults pause", &["pause"])] {
+        for (faults, flag) in [("kill", ""), ("pause", " --faults kill")] {
+            let fuzz =
+                format!("fuzz = {{ seeds = 8, faults = ['{faults}'], targets = ['b'], intensity = 1 }}");
+            write_case(&drills, row, &format!("{spares_a}\n{fuzz}"));
+
             let report = drills.json(&format!("fuzz @case.toml --keep @kept{flag}"), 0, "");
             let verbs = report["coverage"]["verbs"].as_object().unwrap();
             let fired: Vec<_> =
                 verbs.iter().filter(|(_, drills)| **drills != 0).map(|(verb, _)| verb).collect();
-            assert_eq!(fired, wanted, "{}", row.0);
-            assert!(report["coverage"]["pairs"].get("pause, pause").is_none(), "{}", row.0);
+            assert_eq!(fired, ["kill", "restart"], "{}", row.0);
+            assert!(report["coverage"]["pairs"].get("kill, kill").is_none(), "{}", row.0);
         }
     }
 }
