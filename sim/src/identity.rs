@@ -115,7 +115,7 @@ mod tests {
         fn an_identity_is_a_pattern_of_its_failure(message in "(ab|abc|x|B|7|db|ms|_|[ :;,] ?){0,12}", is_name: bool) {
             let part = if is_name { name(&message, &["db"]) } else { words(&message, &["db"]) };
             let pattern = format!("rule: {part}");
-            let waivers = verdict::Waivers { off: None, known: vec![&pattern], hosts: vec!["db"] };
+            let waivers = verdict::Waivers { known: vec![&pattern], hosts: vec!["db"], ..Default::default() };
 
             let breach = Breach { rule: "rule", message: &message, is_name, ..Breach::default() };
             assert_eq!(verdict::judge(Evidence::Violation(breach), &waivers), verdict::Ruling::Known(0), "{part}");

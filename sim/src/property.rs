@@ -46,6 +46,10 @@ impl Properties {
         }
     }
 
+    pub(crate) fn names(&self) -> Vec<&str> {
+        self.0.keys().map(String::as_str).collect()
+    }
+
     pub(crate) fn reached(&self) -> impl Iterator<Item = &str> {
         self.0.iter().filter(|(_, it)| it.held + it.broken > 0).map(|(name, _)| name.as_str())
     }

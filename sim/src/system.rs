@@ -151,6 +151,12 @@ pub trait System: Clone + Send + Sync + 'static {
         &[]
     }
 
+    /// What a node has printed since its last line break.
+    #[doc(hidden)]
+    fn unfinished_lines(_node: &Self::Node) -> Vec<String> {
+        Vec::new()
+    }
+
     /// What follows a run that is looked into.
     ///
     /// # Errors

@@ -19,6 +19,10 @@ enum Defect {
     TornAssertion,
     Exit,
     MissingProgram,
+    /// A line that an expectation forbids, without a line break.
+    ForbiddenText,
+    /// A false assertion whose name includes that of a known one.
+    BesideKnown,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -79,12 +83,24 @@ fn all_cases() -> Vec<Case> {
 
     let first =
         Case { defect: Crash, place: Main, phase: Start, restart: "", fault: FAULTS[0], route: Route::Run };
-    let defects = [Crash, Abort, FalseAssertion, TornAssertion, Exit, MissingProgram];
+    let defects = [
+        Crash,
+        Abort,
+        FalseAssertion,
+        TornAssertion,
+        Exit,
+        MissingProgram,
+        Defect::ForbiddenText,
+        Defect::BesideKnown,
+    ];
 
     let mut cases = times(&[first], &defects, |case, defect| Case { defect, ..case });
     cases = times(&cases, &[Main, Worker, Client, Check, Command], |case, place| Case { place, ..case });
     cases = times(&cases, &[Start, Drill, Recovery, Shutdown], |case, phase| Case { phase, ..case });
-    cases = times(&cases, &["no", "on-failure", "always"], |case, restart| Case { restart, ..case });
+    cases = times(&cases, &["no", "after-fault", "on-failure", "always"], |case, restart| Case {
+        restart,
+        ..case
+    });
     cases = times(&cases, &FAULTS, |case, fault| Case { fault, ..case });
     cases = times(&cases, &[Route::Run, Route::Fuzz, Route::Merge], |case, route| Case { route, ..case });
     cases.retain(Case::is_defect);
@@ -97,6 +113,13 @@ impl Case {
         let is_exit = matches!(self.defect, Defect::Exit | Defect::MissingProgram);
         let is_shutdown = self.phase == Phase::Shutdown;
 
+        // `never` looks at the drill, and only a campaign has `known`.
+        if self.defect == Defect::ForbiddenText && self.phase != Phase::Drill
+            || self.defect == Defect::BesideKnown && self.route == Route::Run
+        {
+            return false;
+        }
+
         match self.place {
             Place::Client => true,
             Place::Check => !is_shutdown,
@@ -104,7 +127,7 @@ impl Case {
             Place::Command => !is_shutdown && (self.defect != Defect::Exit || self.route == Route::Run),
             // Few random drills stop a service.
             Place::Main | Place::Worker if is_shutdown => !is_exit && self.route == Route::Run,
-            Place::Main => !is_exit || self.restart == "no",
+            Place::Main => !is_exit || ["no", "after-fault"].contains(&self.restart),
             Place::Worker => !is_exit,
         }
     }
@@ -117,6 +140,12 @@ impl Case {
             Defect::Abort => "kill -ABRT $$".to_owned(),
             Defect::FalseAssertion => format!("echo '{assertion}' >>$ANTITHESIS_SDK_LOCAL_OUTPUT"),
             Defect::TornAssertion => format!("echo '{}' >>$ANTITHESIS_SDK_LOCAL_OUTPUT", &assertion[..40]),
+            Defect::BesideKnown => {
+                let known = assertion.replace("it holds", "sums").replace("false", "true");
+                let other = assertion.replace("it holds", "all sums match");
+                format!("printf '%s\\n' '{known}' '{other}' >>$ANTITHESIS_SDK_LOCAL_OUTPUT")
+            }
+            Defect::ForbiddenText => "printf mismatch".to_owned(),
             Defect::Exit => "exit 1".to_owned(),
             Defect::MissingProgram => "exec no-such-program".to_owned(),
         }
@@ -161,7 +190,8 @@ impl Case {
         // The last check feels the faults of the disk, which must excuse nobody else.
         format!(
             "config = {{ restart = '{restart}', survives = ['corrupt_file'] }}
-fuzz.faults = ['{verb}', 'pause']
+fuzz = {{ faults = ['{verb}', 'pause'], known = ['assertion: sums'] }}
+expect = [{{ never.event.log = 'mismatch', in_fuzz = 'every' }}]
 service.db = {{ setup = 'echo x >notes', program = \"sh -c '{program}'\" }}
 service.idle = {{ program = 'sleep 1000', faults = [] }}
 step = [{steps}]

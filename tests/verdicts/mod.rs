@@ -151,6 +151,11 @@ fn a_campaign_keeps_a_drill_for_each_check_that_it_missed() {
 fn a_known_defect_hides_no_other() {
     let known = "fails = 'assertion: I1'";
     service("sh say.sh I1", known).run(0);
+    for (first, second, code) in [(false, true, 0), (true, false, 1), (false, false, 1)] {
+        let first = format!("{{ name = 'orders', after_recovery = '{first}' }}");
+        let second = format!("{{ name = 'no orders are lost', after_recovery = '{second}' }}");
+        service("", &format!("fails = 'check: orders'\ncheck = [{first}, {second}]")).run(code);
+    }
     assert_eq!(service("sh say.sh I2", known).run(1)["identity"], "assertion on db: I2");
     assert_eq!(
         service("set I1; . ./say.sh; set I2; . ./say.sh", known).run(1)["identity"],
@@ -205,6 +210,57 @@ fn an_expectation_that_cannot_fail_gets_a_warning() {
         (format!("config.{IDLE}\nexpect = [{{ never.event.log = 'corrupt' }}]"), "a printed nothing"),
     ] {
         assert_has(&Stack::new(&format!("{kill}\n{rest}")).run(0)["warnings"], warning);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn what_a_drill_could_not_judge_is_reported() {
+    let check =
+        |command| format!("check = [{{ name = 'c', always = 'test ! -e x || {{ rm x; {command}; }}' }}]");
+    let pause = "step = [{ at = '1s', pause = 'db', for = '1ms' }]";
+    let one_is_down =
+        "service.db.replicas = 2\nconfig.ready.run = 'true'\nstep = [{ at = '1s', kill = 'db-1' }]
+expect = [{ at_end.ready = { is = true, on = ['db-0', 'db-1'] } }]";
+
+    for (script, rest, code, says) in [
+        ("sleep 3; touch x", check("exit 75"), 0, "could not tell"),
+        ("sleep 3; touch x", check("sleep 99"), 4, "ran into its timeout"),
+        ("sleep 3; touch x", format!("{}\n{pause}", check("sleep 99")), 0, "stalled_check"),
+        (
+            "sleep 6.5; echo panic",
+            "expect = [{ never.event.log = 'panic' }]".to_owned(),
+            0,
+            "after `time_limit`",
+        ),
+        ("", one_is_down.to_owned(), 0, "it names db-1"),
+    ] {
+        assert_has(&service(script, &rest).run(code)["basis"]["skipped"], says);
+    }
+
+    let both = format!("set m\n{}\n{}", SAY.replace("false", "true"), SAY.replace("always", "sometimes"));
+    assert_eq!(service(&both, "").json("fuzz stack.toml --seeds 0..3", 4)["missed"][0], "m (sometimes)");
+}
+
+#[test]
+#[ignore = "slow"]
+fn operations_that_are_never_served_are_no_pass() {
+    let driver = "import json, sys
+values, queue = {}, []
+for op in map(json.loads, sys.stdin):
+    status, value = 'done', values.get(op.get('key'))
+    if op['op'] == 'write': values[op['key']], value = op['value'], None
+    if op['op'] == 'enqueue': queue.append(op['value'])
+    if op['op'] == 'dequeue' and queue: value = queue.pop(0)
+    if op['op'] == 'cas' or op['op'] == 'dequeue' and value and value % 2: status, value = 'unknown', None
+    print(json.dumps({'status': status, 'value': value}))";
+
+    for (workload, says) in [("cas-register", "none was served"), ("queue", "element is lost")] {
+        if has_python() {
+            let run = store(workload, "", "").with("driver.py", driver).run(4);
+            assert_has(&run["violation"]["fact"], says);
+            assert_has(&run["warnings"], "without any fault");
+        }
     }
 }
 

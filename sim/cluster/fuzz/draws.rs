@@ -171,7 +171,7 @@ impl Draws for RandomDrills {
             tested.basis.miss_faults();
         }
         let hosts: Vec<&str> = drill.hosts.iter().map(|host| host.name.as_str()).collect();
-        let waivers = Waivers { off: Some(&drill.oracles_off), known: Vec::new(), hosts };
+        let waivers = Waivers { off: Some(&drill.oracles_off), hosts, ..Waivers::default() };
         tested.judge(&self.options, violation.as_ref(), &expectations, waivers);
         Ok(tested)
     }

@@ -113,6 +113,7 @@ impl Tested {
                 is_void: false,
                 basis: &self.basis,
             };
+            let waivers = Waivers { names: self.basis.properties.names(), ..waivers.clone() };
             self.basis.known = conclusion.known(&waivers).map(str::to_owned);
             self.failure.take_if(|_| self.basis.known.is_some());
         }

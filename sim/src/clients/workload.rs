@@ -53,10 +53,10 @@ impl Workload {
 
     /// A check that one would expect of it and that does not run, with the reason.
     pub(crate) fn unchecked(self, history: &[Entry]) -> Option<(&'static str, &'static str)> {
-        let compared = |entry: &Entry| matches!(entry.op, Op::Cas { .. }) && entry.served().is_some();
+        let compared = |entry: &Entry| matches!(entry.op, Op::Cas { .. });
         match self {
             Self::CasRegister if !history.iter().any(compared) => {
-                Some(("compare_and_set", "none was served"))
+                Some(("compare_and_set", "none was requested"))
             }
             Self::ListAppend => Some((
                 "isolation",

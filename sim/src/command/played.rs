@@ -39,7 +39,12 @@ impl Played {
     /// The back end has applied `[oracles.off]` as it recorded its evidence.
     fn waivers(&self) -> Waivers<'_> {
         let hosts = self.head.hosts.iter().map(String::as_str).collect();
-        Waivers { off: None, known: Vec::from_iter(self.fails.as_deref()), hosts }
+        Waivers {
+            off: None,
+            known: Vec::from_iter(self.fails.as_deref()),
+            hosts,
+            names: self.outcome.basis.properties.names(),
+        }
     }
 
     /// What is wrong if it passed although its file names a defect.

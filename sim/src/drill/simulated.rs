@@ -87,6 +87,8 @@ pub(super) struct Simulated<'s, S: System> {
     checking: Option<InvariantRow>,
     /// What the simulation could not do for a node.
     pub(super) unsupported: Option<Box<Violation>>,
+    /// A check after the recovery that has failed in a known way. It ends the run only when the other checks have run.
+    known_check: Option<Violation>,
     /// When a fault last began or ended.
     pub(super) last_fault: Instant,
     beliefs: Vec<Beliefs>,
@@ -201,6 +203,7 @@ impl<'s, S: System> Simulated<'s, S> {
             judges_exits,
             checking: None,
             unsupported: None,
+            known_check: None,
             last_fault: Instant::ZERO,
             beliefs: vec![Beliefs::new(); scenario.hosts.len()],
             unobserved: basis::claims(scenario),
@@ -399,6 +402,9 @@ impl<'s, S: System> Simulated<'s, S> {
 
     /// The run is over: the last expectations are decided.
     pub(super) fn end_run(&mut self) {
+        if let Some(violation) = self.known_check.take() {
+            return self.break_off(violation);
+        }
         let now = self.now();
         let Self { events: Events { expectations, .. }, scenario, words, sim, .. } = self;
         expectations.end_run(now, &Nodes { scenario, words, sim });
@@ -410,6 +416,7 @@ impl<'s, S: System> Simulated<'s, S> {
         let now = self.now();
         let up = self.up();
         self.calls.disarm(StepIx(0));
+        (0..self.booted.len()).for_each(|host| self.note_unfinished_lines(HostIx(host)));
         self.enter(Phase::Recovery);
         self.await_late_exits();
         if let Some(traffic) = &mut self.traffic {

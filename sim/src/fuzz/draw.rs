@@ -114,24 +114,34 @@ pub(super) fn may_lose_quorum(
     gives_up: impl Fn(&Action) -> bool,
 ) -> bool {
     let hosts = scenario.hosts.len();
-    let is_all =
-        |step: &Step<Trigger>| step.action.is("restart") && step.action.args.hosts("target").is_empty();
-    let back = scenario.steps.iter().rposition(|step| is_all(step) && matches!(step.start, Start::At(_)));
-    let (mut down, mut by_role) = (BTreeSet::new(), 0);
+    let restarts_all = |step: &Step<Trigger>| {
+        let is_for_all =
+            step.action.args.targets().any(|target| [Target::DOWN, Target::ALL].contains(target));
+        step.action.is("restart") && is_for_all && matches!(step.start, Start::At(_))
+    };
+    let back = scenario.steps.iter().rposition(restarts_all);
+
+    let mut down = BTreeSet::new();
+    let mut unnamed = 0;
     for (place, step) in scenario.steps.iter().enumerate() {
         let goes_down = GOES_DOWN.contains(&step.action.verb.name);
         // Nobody knows when an event comes.
         let is_last = Some(place) > back || !matches!(step.start, Start::At(_));
-        if goes_down && is_last || gives_up(&step.action) {
-            match step.action.args.hosts("target") {
-                [] if step.action.args.targets().any(|target| *target == Target::ALL) => return true,
-                // Most roles are those of one node, whichever it is.
-                [] => by_role += 1,
-                named => down.extend(named.iter().map(|host| host.0)),
-            }
+        if !(goes_down && is_last || gives_up(&step.action)) {
+            continue;
         }
+
+        down.extend(step.action.args.hosts("target").iter().map(|host| host.0));
+        unnamed += match step.action.args.targets().find_map(Target::symbol) {
+            None => 0,
+            Some("any" | "next" | "there") => 1,
+            Some("minority") => (hosts.saturating_sub(1) / 2).max(1),
+            Some("majority") => hosts / 2 + 1,
+            // Any number of nodes may have a role, even that of the leader.
+            Some(_) => hosts,
+        };
     }
-    hosts.saturating_sub(down.len() + by_role) < (words.quorum)(hosts)
+    hosts.saturating_sub(down.len() + unnamed) < (words.quorum)(hosts)
 }
 
 /// A generator's randomness.

@@ -22,7 +22,10 @@ pub(crate) fn spare(drill: &mut DrillSpec, spared: &[HostIx], words: &Dialect) {
         let is_back = drill.steps.last().is_some_and(|step| step.start == last(Target::DOWN).start);
         let needs_all = (words.quorum)(hosts) == hosts;
         let gives_up = |action: &Action| {
-            may_give_up(action.verb.name) && (needs_all || action.args.text("state") == Some("full"))
+            // A host that is still on its way out misses the restart that was drawn for it.
+            let lingers = action.is("stop") || action.is("crash");
+            lingers
+                || may_give_up(action.verb.name) && (needs_all || action.args.text("state") == Some("full"))
         };
         if !is_back && may_lose_quorum(drill, words, gives_up) {
             drill.steps.push(last(Target::DOWN));

@@ -33,7 +33,7 @@ use crate::scenario::DrillSpec;
 use crate::seeds::{SEEDS_VAR, Seeds};
 use crate::stop::Stop;
 use crate::systems;
-use crate::verdict::{Verdict, decide};
+use crate::verdict::{Verdict, Waivers, decide};
 
 /// A file to play in place of what the test says.
 const FILE_VAR: &str = "FIREDRILL_FILE";
@@ -171,7 +171,7 @@ impl<D: Engine> Player<D> {
                     D::UNSEEDED
                 );
             }
-            let waivers = scenario.waivers();
+            let waivers = Waivers { names: one.basis.properties.names(), ..scenario.waivers() };
             if decide(one.conclusion().evidence(&waivers), &waivers) <= Verdict::Known {
                 one.review_expectations(scenario);
                 self.warn(seed, &one.basis);

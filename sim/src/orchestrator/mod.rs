@@ -65,13 +65,13 @@ pub enum Finding {
     },
     /// This invariant was checked.
     Checked(&'static str),
-    /// It was not, for this reason, which the verdict names.
-    Skipped(&'static str, String),
-    /// The same, and so the run does not pass.
+    /// It was not, for this reason.
     Missed(&'static str, String),
     /// The same, because a host is down.
     Unreachable(&'static str, String),
-    /// The same, for another cause of the drill's own.
+    /// One of its runs has timed out.
+    Stalled(&'static str, String),
+    /// It was not checked, for another cause of the drill's own.
     Prevented(&'static str, String, Cause),
     /// Something about this invariant looks wrong, and is no evidence against the system.
     Warning(&'static str, String),

@@ -64,6 +64,9 @@ pub struct Assertion {
     pub holds: Option<bool>,
     /// Whether a campaign has to reach it.
     pub required: bool,
+    /// Whether it is a `sometimes`.
+    #[serde(skip)]
+    pub is_sometimes: bool,
     /// Its place and its details, in words that follow "fails".
     pub circumstances: String,
 }

@@ -88,12 +88,19 @@ impl DrillSpec {
         self.time_limit.saturating_sub(Duration::from_millis(1))
     }
 
+    /// Whether it does anything to the system, by a step or by a network that loses packets.
+    #[doc(hidden)]
+    pub const fn has_faults(&self) -> bool {
+        !self.steps.is_empty() || self.net.loss_ppm > 0
+    }
+
     /// The invariants that it turns off, and the defect that `fails` names.
     pub(crate) fn waivers(&self) -> Waivers<'_> {
         Waivers {
             off: Some(&self.off),
             known: Vec::from_iter(self.fails.as_deref()),
             hosts: self.host_names(),
+            names: self.stack.iter().flat_map(|stack| &stack.checks).map(|check| &*check.name).collect(),
         }
     }
 

@@ -184,11 +184,10 @@ impl<S: Driver> Drills for RandomDrills<S> {
             fit_to_stack(&mut drill, words);
         }
         confine(&mut drill, &self.tuning, words);
-        if !self.spared.is_empty() {
-            spare(&mut drill, &self.spared, words);
-        } else if !drill.is_stack() && may_end_below_quorum(&drill, words) {
+        if self.spared.is_empty() && !drill.is_stack() && may_end_below_quorum(&drill, words) {
             return None;
         }
+        spare(&mut drill, &self.spared, words);
         self.can_be_a_file(&drill).then_some(drill)
     }
 

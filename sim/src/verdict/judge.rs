@@ -21,6 +21,8 @@ pub struct Waivers<'a> {
     pub known: Vec<&'a str>,
     /// The names of the hosts. In a pattern, each stands for any host.
     pub hosts: Vec<&'a str>,
+    /// The names of the run's checks and assertions. A pattern that is one of them means no other.
+    pub names: Vec<&'a str>,
 }
 
 impl Waivers<'_> {
@@ -102,7 +104,11 @@ fn violation(breach: &Breach<'_>, waivers: &Waivers<'_>) -> Ruling {
         return Ruling::Waived;
     }
 
-    match waivers.known.iter().position(|known| pattern::matches(known, breach, &waivers.hosts)) {
+    let means_another = |part| breach.is_name && part != breach.message && waivers.names.contains(&part);
+    let names_it =
+        |known| pattern::matches(known, breach, &waivers.hosts) && !means_another(pattern::parts(known).2);
+
+    match waivers.known.iter().copied().position(names_it) {
         Some(position) => Ruling::Known(position),
         None if breach.liveness => Ruling::Counts(Verdict::Liveness),
         None => Ruling::Counts(Verdict::Violated),

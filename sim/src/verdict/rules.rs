@@ -15,6 +15,7 @@ pub enum Cause {
     NodeDown,
     WrongClock,
     UnknownAnswer,
+    StalledCheck,
     VacantRole,
     BlockedCheck,
     IdleFaults,
@@ -46,7 +47,7 @@ pub struct Rule {
 }
 
 /// Every excuse.
-pub const RULES: [Rule; 12] = [
+pub const RULES: [Rule; 13] = [
     Rule {
         cause: Cause::DiskError,
         name: "disk_error",
@@ -91,7 +92,7 @@ pub const RULES: [Rule; 12] = [
         cause: Cause::NodeDown,
         name: "node_down",
         condition: "a fault has left some nodes down at the end",
-        excuses: "`ready` of those nodes, and `answers_clients` without a quorum",
+        excuses: "`ready` and expectations of those nodes, and `answers_clients` without a quorum",
         excuses_exits: false,
         missing_checks: Scope::Always,
     },
@@ -106,8 +107,16 @@ pub const RULES: [Rule; 12] = [
     Rule {
         cause: Cause::UnknownAnswer,
         name: "unknown_answer",
-        condition: "the outcome of a dequeue stayed unknown",
+        condition: "the outcome of a dequeue stayed unknown, in a drill with faults",
         excuses: "one lost element for each such dequeue",
+        excuses_exits: false,
+        missing_checks: Scope::Always,
+    },
+    Rule {
+        cause: Cause::StalledCheck,
+        name: "stalled_check",
+        condition: "a run of an `always` check timed out, in a drill with faults",
+        excuses: "that run; the check still needs an answer during the drill, and one after it",
         excuses_exits: false,
         missing_checks: Scope::Always,
     },
@@ -122,8 +131,8 @@ pub const RULES: [Rule; 12] = [
     Rule {
         cause: Cause::BlockedCheck,
         name: "blocked_check",
-        condition: "an `always` check could not tell for as long as random faults lasted",
-        excuses: "that it was judged only after the recovery",
+        condition: "an `always` check could not tell, or no compare-and-set was served, while random faults lasted",
+        excuses: "that other drills have to make this check",
         excuses_exits: false,
         missing_checks: Scope::RandomDrills,
     },

@@ -178,6 +178,20 @@ fn a_pattern_tells_similar_names_apart() {
     }
 }
 
+#[test]
+fn the_whole_name_of_one_check_is_no_part_of_another() {
+    for (names, message, is_name, expected) in [
+        (vec!["orders"], "orders", true, Ruling::Known(0)),
+        (vec!["orders"], "no orders are lost", true, FAILS),
+        (vec!["orders"], "no orders are lost", false, Ruling::Known(0)),
+        (vec![], "no orders are lost", true, Ruling::Known(0)),
+    ] {
+        let waivers = Waivers { known: vec!["check: orders"], names, ..Waivers::default() };
+        let breach = Breach { rule: "check", message, is_name, ..Breach::default() };
+        assert_eq!(judge(Evidence::Violation(breach), &waivers), expected, "{breach:?} {waivers:?}");
+    }
+}
+
 fn any_cause() -> impl Strategy<Value = Cause> {
     select(RULES.map(|rule| rule.cause).to_vec())
 }
@@ -231,7 +245,7 @@ proptest! {
         known in subsequence(&NAMES[..], 0..3),
     ) {
         let off = turned_off(&off);
-        let waivers = Waivers { off: Some(&off), known, hosts: Vec::new() };
+        let waivers = Waivers { off: Some(&off), known, ..Waivers::default() };
         evidence.extend(is_completed.then_some(Evidence::Completed));
         let before = decide(evidence.clone(), &waivers);
 

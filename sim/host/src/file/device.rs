@@ -52,6 +52,11 @@ impl Console {
     pub(crate) fn to(outlet: Outlet) -> Self {
         Self { outlet, line: RefCell::default() }
     }
+
+    pub(crate) fn unfinished_line(&self) -> Option<String> {
+        let line = self.line.borrow();
+        (!line.is_empty()).then(|| String::from_utf8_lossy(&line).into_owned())
+    }
 }
 
 impl File for Console {

@@ -1,5 +1,6 @@
 //! Jobs: processes that the drill starts beside a node's program, such as a check or a driver. They do not keep the node up.
 
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use rustix::io::Errno;
@@ -8,6 +9,7 @@ use super::process::Death;
 use super::{End, Kernel, Launch};
 use crate::abi::{Fd, Pid};
 use crate::file::OpenFile;
+use crate::file::device::Console;
 use crate::file::pipe::{Pipe, PipeEnd};
 
 /// The id of a job's first process. All its descendants have it too.
@@ -99,6 +101,16 @@ impl Kernel {
         } else {
             self.outbox.captured.push(Captured::Line(outlet, line))
         }
+    }
+
+    /// What the program has printed since its last line break.
+    pub(crate) fn unfinished_lines(&self) -> Vec<String> {
+        let mut lines = BTreeSet::new();
+        for process in self.processes.values().filter(|process| process.job.is_none()) {
+            let fds = process.fds.borrow();
+            lines.extend(fds.iter().filter_map(|(_, fd)| fd.file.as_kind::<Console>()?.unfinished_line()));
+        }
+        lines.into_iter().collect()
     }
 
     /// Makes everything durable at once: no fault takes a set-up back.

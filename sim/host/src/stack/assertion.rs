@@ -108,7 +108,13 @@ fn assertion(
     }
 
     let name = if message.len() > NAME_BYTES_MAX { quoted(&message) } else { message };
-    Ok(Assertion { name, holds, required, circumstances })
+    Ok(Assertion {
+        name,
+        holds,
+        required,
+        is_sometimes: matches!(assert_type, Type::Sometimes),
+        circumstances,
+    })
 }
 
 #[cfg(test)]

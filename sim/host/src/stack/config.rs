@@ -43,7 +43,7 @@ pub(crate) const KEYS: &[(&str, &str)] = &[
     ("setup", "A shell command that runs before the program, once for each disk."),
     (
         "restart",
-        "When a supervisor starts it again, a second after its end: \"no\", \"on-failure\" or \"always\" [default: no].",
+        "When a supervisor starts it again, a second after its end: \"no\", \"after-fault\", \"on-failure\" or \"always\" [default: no].",
     ),
     (
         "stop_grace",
@@ -277,6 +277,8 @@ impl Member {
 pub(crate) enum Restart {
     #[default]
     No,
+    /// Only after an end that a fault excuses.
+    AfterFault,
     OnFailure,
     Always,
 }

@@ -158,6 +158,10 @@ impl Host {
         &mut self.kernel
     }
 
+    pub(super) fn unfinished_lines(&self) -> Vec<String> {
+        self.kernel.unfinished_lines()
+    }
+
     pub(crate) fn watch_calls(&mut self, watch: CallWatch) {
         self.kernel.breakpoints.watch = Some(watch);
     }

@@ -2,6 +2,7 @@
 
 mod checks;
 mod exits;
+mod forbidden;
 mod setup;
 
 use std::collections::BTreeMap;
@@ -10,12 +11,13 @@ use firedrill::clients::{parse_reply, request_line};
 use firedrill::orchestrator::{Assertion, Ending, Finding, Fragment, Orchestrator, Phase, Report, Task};
 use firedrill::outcome::Violation;
 use firedrill::scenario::stack::{ASSERTION, Role, SETUP, Section, Stack};
-use firedrill::scenario::{DrillSpec, Expect, Fact, InvariantRow, Window};
+use firedrill::scenario::{DrillSpec, Expect, Fact, InvariantRow};
 use firedrill::verdict::{Cause, Process};
 use firedrill::{Op, Reply};
 use firedrill_world::{Duration, HostIx, HostState, Instant, RequestId};
 
 pub(super) use self::exits::{NO_CRASH, STAYS_UP};
+use self::forbidden::Forbidden;
 use super::assertion::quoted;
 use super::commands::TIMEOUT;
 use super::host::{Host, Instruction, Seen};
@@ -59,8 +61,9 @@ pub(super) struct Orchestration {
     /// Who has ended after a fault had struck it.
     gave_up: Vec<HostIx>,
     last_words: LastWords,
-    has_printed: Vec<bool>,
-    hosts_with_forbidden_lines: Vec<HostIx>,
+    forbidden: Vec<Forbidden>,
+    /// Whether the first assertion of each name was a `sometimes`.
+    assertions: BTreeMap<String, bool>,
     has_met_malformed: bool,
     /// The assertions that each host has begun to write.
     fragments: BTreeMap<HostIx, Vec<Fragment>>,
@@ -72,20 +75,6 @@ pub(super) struct Orchestration {
 
 fn instruct(sim: &mut Sim, host: HostIx, instruction: Instruction) -> bool {
     sim.change_machine(host, |node| node.instruct(instruction))
-}
-
-/// The servers in whose output an expectation forbids a line.
-fn hosts_with_forbidden_lines(scenario: &DrillSpec, stack: &Stack) -> Vec<HostIx> {
-    let forbids = |expect: &Expect, host| {
-        let Fact::Event(pattern) = &expect.fact else { return false };
-        let is_server = stack.service_of(host).is_none_or(|service| service.section == Section::Service);
-        expect.window == Window::Never
-            && pattern.event == "log"
-            && pattern.on.map_or(is_server, |on| on == host)
-    };
-
-    let hosts = (0..scenario.hosts.len()).map(HostIx);
-    hosts.filter(|host| scenario.expects.iter().any(|expect| forbids(expect, *host))).collect()
 }
 
 impl Orchestration {
@@ -106,8 +95,8 @@ impl Orchestration {
             last_number: 0,
             gave_up: Vec::new(),
             last_words: LastWords::default(),
-            has_printed: vec![false; scenario.hosts.len()],
-            hosts_with_forbidden_lines: hosts_with_forbidden_lines(scenario, &stack),
+            forbidden: Forbidden::all(scenario, &stack),
+            assertions: BTreeMap::new(),
             has_met_malformed: false,
             fragments: BTreeMap::new(),
             has_dequeued: false,
@@ -139,17 +128,6 @@ impl Orchestration {
         // A violation wants a name that lasts, and it usually ends the run.
         let demands = name.replace(char::is_control, " ").leak();
         self.violation(InvariantRow { demands, ..row }, host, fact)
-    }
-
-    /// A program that buffers its output, or logs to a file, never prints what an expectation forbids.
-    fn warn_of_silence(&mut self) {
-        for host in self.hosts_with_forbidden_lines.iter().filter(|host| !self.has_printed[host.0]) {
-            let why = format!(
-                "{} printed nothing, so `never` cannot have seen a line of it; let it log to its standard output, unbuffered",
-                self.names[host.0]
-            );
-            self.findings.push(Finding::Warning("expectation", why));
-        }
     }
 
     fn miss_fragment(&mut self, host: HostIx, fragment: &Fragment, is_interrupted: bool) {
@@ -221,13 +199,21 @@ impl Orchestration {
     fn hear_assertion(
         &mut self,
         host: HostIx,
-        Assertion { name, holds, required, circumstances }: Assertion,
+        Assertion { name, holds, required, is_sometimes, circumstances }: Assertion,
     ) {
         if holds == Some(false) {
             let fact = format!("fails this assertion{circumstances}");
             self.findings.push(Finding::Broken(self.violation_of(ASSERTION, &name, host, &fact)));
         }
         self.findings.extend(holds.map(|_| Finding::Checked(ASSERTION.name)));
+
+        // An `always` that holds must not count for a `sometimes` with the same message.
+        let is_usual = *self.assertions.entry(name.clone()).or_insert(is_sometimes) == is_sometimes;
+        let name = match is_sometimes {
+            _ if is_usual => name,
+            true => format!("{name} (sometimes)"),
+            false => format!("{name} (always)"),
+        };
         self.findings.push(Finding::Property { name, holds, required });
     }
 
@@ -250,7 +236,7 @@ impl Orchestration {
             Task::Bootstrap if ending.is_success() => self.setup.note_bootstrap(host),
             Task::Step { .. } if ending.is_success() => self.findings.push(Finding::Checked(COMMAND.name)),
             Task::Step { may_fail } if may_fail && !ending.has_not_started() || ending.is_killed => {
-                self.findings.push(Finding::Skipped(
+                self.findings.push(Finding::Warning(
                     COMMAND.name,
                     format!("`{command}` did not succeed, which a fault may cause"),
                 ));

@@ -228,6 +228,10 @@ impl System for Programs {
         &host.reports
     }
 
+    fn unfinished_lines(host: &Host) -> Vec<String> {
+        host.unfinished_lines()
+    }
+
     fn inspector(scenario: &DrillSpec, look: &Look) -> Result<Box<dyn Inspector<Host>>, String> {
         Ok(Box::new(Inspection::new(scenario, look)?))
     }

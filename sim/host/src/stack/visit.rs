@@ -291,9 +291,19 @@ fn line(answer: &[u8]) -> Option<(u16, String)> {
     }
 }
 
-/// The value that a text gives: its last number.
+/// The value that a text gives: its last number. Clients write none with a sign or a fraction.
 fn last_number(text: &str) -> Option<u64> {
-    text.split(|char: char| !char.is_ascii_digit()).rfind(|digits| !digits.is_empty())?.parse().ok()
+    let end = text.trim_end_matches(|char: char| !char.is_ascii_digit());
+    let before = end.trim_end_matches(|char: char| char.is_ascii_digit());
+
+    // In `key-7` and `v1.7`, these characters only separate.
+    let prefix = before.strip_suffix('-').or_else(|| {
+        let whole = before.strip_suffix('.')?;
+        Some(whole.trim_end_matches(|char: char| char.is_ascii_digit())).filter(|rest| *rest != whole)
+    });
+    let is_other_number = prefix.is_some_and(|prefix| !prefix.ends_with(char::is_alphanumeric));
+
+    end[before.len()..].parse().ok().filter(|_| !is_other_number)
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ use crate::outcome::Violation;
 use crate::scenario::stack::Section;
 use crate::scenario::{
     ANSWERS_CLIENTS, CONVERGES, Claim, ClientLoad, DrillSpec, Fact, LINEARIZABLE, NO_PANIC, STAYS_UP,
-    TIME_GOES_ON,
+    TIME_GOES_ON, Window,
 };
 use crate::system::{Note, Role, System, When};
 use crate::verdict::Cause;
@@ -128,6 +128,7 @@ impl<S: System> Simulated<'_, S> {
         self.miss_unfinished();
         self.miss_unasked();
         self.miss_clients();
+        self.miss_expected_hosts();
         for (claim, why) in self.unobserved.iter().filter(|(_, why)| !why.is_empty()) {
             self.basis.miss(&format!("expectation on {}", claim.subject), (*why).to_owned());
         }
@@ -160,6 +161,20 @@ impl<S: System> Simulated<'_, S> {
                 self.miss_for_outage(name, why)
             } else {
                 self.basis.miss_by(name, why, Some(Cause::NodeDown))
+            }
+        }
+    }
+
+    /// An expectation asks only those of its hosts that run.
+    fn miss_expected_hosts(&mut self) {
+        for expect in self.scenario.expects.iter().filter(|expect| expect.window == Window::AtEnd) {
+            let Fact::Claim(claim) = &expect.fact else { continue };
+            let mut down = self.missing();
+            down.retain(|host| claim.on.contains(host));
+
+            if !down.is_empty() {
+                let why = format!("it names {}, down at the end", self.scenario.names_of(&down));
+                self.basis.miss_by(&format!("expectation on {}", claim.subject), why, Some(Cause::NodeDown));
             }
         }
     }

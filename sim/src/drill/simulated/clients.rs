@@ -6,7 +6,7 @@ use firedrill_world::{HostIx, HostState, Instant};
 
 use super::basis::READ_BACK;
 use super::{Simulated, Turn};
-use crate::clients::{self, Contradiction, Entry, Finding, Reply, Workload};
+use crate::clients::{self, Contradiction, Entry, Finding, Op, Reply, Workload};
 use crate::drill::agenda::Agenda;
 use crate::drill::levers::Levers;
 use crate::drill::traffic::Traffic;
@@ -291,6 +291,7 @@ impl<S: System> Simulated<'_, S> {
             self.basis.skip(check, why);
         }
         self.note_unproven_losses();
+        self.note_unserved_operations();
         let Some(traffic) = self.judged_traffic().filter(|traffic| !traffic.is_eventual()) else { return };
         let name = |host| self.scenario.name_of(host).to_owned();
         let invariant = traffic.invariant();
@@ -339,7 +340,38 @@ impl<S: System> Simulated<'_, S> {
         for _ in 0..clients::unproven_losses(traffic.history()) {
             let why = "an acknowledged element is lost, unless a dequeue with an unknown outcome took it; reply \"refused\" if a \
                        request was never sent";
-            self.basis.miss_by(invariant, why.to_owned(), Some(Cause::UnknownAnswer));
+            self.basis.miss_by(
+                invariant,
+                why.to_owned(),
+                self.scenario.has_faults().then_some(Cause::UnknownAnswer),
+            );
+        }
+    }
+
+    /// A checker can fault only the operations that were served.
+    fn note_unserved_operations(&mut self) {
+        let Some(traffic) = self.judged_traffic() else { return };
+        let history = traffic.history();
+        let has_faults = self.scenario.has_faults();
+
+        let mut compared = history.iter().filter(|entry| matches!(entry.op, Op::Cas { .. })).peekable();
+        let is_never_compared = compared.peek().is_some() && compared.all(|entry| entry.served().is_none());
+
+        // Later requests may still be under way.
+        let is_due = |entry: &&Entry| entry.asked.after(self.scenario.clients.patience) < self.now();
+        let unknown = history.iter().filter(is_due).filter(|entry| entry.reply.is_none()).count();
+
+        if is_never_compared {
+            let cause = has_faults.then_some(Cause::BlockedCheck);
+            self.basis.miss_by("compare_and_set", "none was served".to_owned(), cause);
+        }
+        if !has_faults && self.orchestrator.is_some() {
+            for _ in 0..unknown {
+                self.basis.warn(
+                    ANSWERS_CLIENTS.name,
+                    "a request failed or timed out, without any fault".to_owned(),
+                );
+            }
         }
     }
 

@@ -9,6 +9,7 @@ use crate::drill::levers::Levers as _;
 use crate::orchestrator::Finding;
 use crate::outcome::Violation;
 use crate::scenario::STAYS_UP;
+use crate::scenario::stack::CHECK;
 use crate::system::System;
 use crate::verdict::{
     Cause, Contact, Evidence, Process, Ruling, Status, Strike, Termination, Verdict, judge,
@@ -29,6 +30,7 @@ impl<S: System> Simulated<'_, S> {
     /// Whether `fails` names a violation, or else `known` does.
     pub(super) fn is_known(&self, violation: &Violation) -> bool {
         let mut waivers = self.scenario.waivers();
+        waivers.names = self.basis.properties.names();
         if waivers.known.is_empty() {
             waivers.known.extend(self.scenario.fuzz.known.iter().map(String::as_str));
         }
@@ -57,7 +59,12 @@ impl<S: System> Simulated<'_, S> {
     fn record(&mut self, finding: Finding) {
         match finding {
             Finding::Broken(violation) => {
-                if self.ruling(identity::evidence(&violation, "")) != Ruling::Waived {
+                if self.ruling(identity::evidence(&violation, "")) == Ruling::Waived {
+                    return;
+                }
+                if violation.oracle == CHECK.name && self.is_known(&violation) {
+                    self.known_check.get_or_insert(Violation { at_us: self.now().as_micros(), ..violation });
+                } else {
                     self.break_off_now(violation);
                 }
             }
@@ -77,7 +84,13 @@ impl<S: System> Simulated<'_, S> {
                     self.basis.checked.push(name.into());
                 }
             }
-            Finding::Skipped(name, why) => self.basis.skip(name, inert::line(&why)),
+            Finding::Stalled(name, why) => {
+                self.basis.miss_by(
+                    name,
+                    inert::line(&why),
+                    self.scenario.has_faults().then_some(Cause::StalledCheck),
+                );
+            }
             Finding::Warning(name, why) => self.basis.warn(name, inert::line(&why)),
             Finding::Missed(name, why) => self.basis.miss(name, inert::line(&why)),
             Finding::Unreachable(name, why) => self.miss_for_outage(name, inert::line(&why)),

@@ -127,6 +127,9 @@ impl<S: System> Levers for Simulated<'_, S> {
         } else if let Fault::Stop(host) = fault {
             self.stopping.insert(host);
         }
+        if let Fault::Kill(host) | Fault::Start { host, .. } = fault {
+            self.note_unfinished_lines(host);
+        }
         self.last_fault = self.now();
         Trace::Fault(self.sim.apply(&fault, &mut self.watch))
     }

@@ -14,8 +14,8 @@ use crate::orchestrator::Phase;
 use crate::outcome::{EntryKind, Violation};
 use crate::say::time;
 use crate::scenario::stack::{ANY_OF, ASSERTION, SETUP};
-use crate::scenario::{Action, Start, StepIx, Target};
-use crate::system::System;
+use crate::scenario::{Action, LOG, Start, StepIx, Target};
+use crate::system::{About, System};
 
 /// How often the set-up is moved on.
 const ADVANCE_EVERY: Duration = Duration::from_millis(100);
@@ -118,9 +118,11 @@ impl<S: System> Simulated<'_, S> {
     /// A restart in the last millisecond is there to let every check run. So it also starts, once, the hosts that a fault brings down
     /// only after it.
     pub(super) fn await_late_exits(&mut self) {
-        let last_moment = self.scenario.end_of_breakpoints();
+        let last_millisecond = self.scenario.end_of_breakpoints()..self.scenario.time_limit;
         let Some(step) = self.scenario.steps.last() else { return };
-        if !step.action.is("restart") || !matches!(step.start, Start::At(at) if at >= last_moment) {
+        if !step.action.is("restart")
+            || !matches!(step.start, Start::At(at) if last_millisecond.contains(&at))
+        {
             return;
         }
 
@@ -132,6 +134,20 @@ impl<S: System> Simulated<'_, S> {
                 self.awaited.insert(host);
             }
         }
+    }
+
+    /// Shows expectations what the programs of a host have printed without a line break. Nothing else would, if they never end.
+    pub(super) fn note_unfinished_lines(&mut self, host: HostIx) {
+        if self.scenario.expects.is_empty() {
+            return;
+        }
+
+        // No step waits for these: they were printed earlier.
+        let armed = std::mem::take(&mut self.events.armed);
+        for line in self.sim.machine(host).map(S::unfinished_lines).unwrap_or_default() {
+            self.events.reported(self.now(), LOG, host, &About::Line(line));
+        }
+        self.events.armed = armed;
     }
 
     /// Asks for the roles that an action names. Returns whether all are known.

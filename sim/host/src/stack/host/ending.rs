@@ -9,6 +9,7 @@ use crate::kernel::{Crash, End, KERNEL_SAYS};
 use crate::sim::proof::Proof;
 use crate::stack::commands::Commands;
 use crate::stack::config::Place;
+use crate::stack::config::Restart;
 
 /// How long a machine goes on sending what its programs wrote before they ended. For one that has finished its work that is
 /// Linux's time; any other is about to be restarted.
@@ -29,7 +30,8 @@ impl Host {
         let is_own = matches!(ruling, Ruling::Counts(_));
 
         // Another attempt of a client could pass, and hide what this one found.
-        let is_final = termination.process == Process::Client && is_own;
+        let is_final =
+            is_own && (termination.process == Process::Client || self.config.restart == Restart::AfterFault);
         termination.is_restarted = self.restarts(&end, is_final, now);
 
         if !termination.is_restarted {

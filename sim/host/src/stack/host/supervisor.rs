@@ -243,7 +243,7 @@ impl Host {
         let restarts = match (self.config.restart, end) {
             _ if is_final || self.is_asked_to_stop || self.supervisor.is_stopping_program => false,
             (Restart::No, _) | (_, End::Unsupported(_)) => false,
-            (restart, End::Exit(0)) => restart == Restart::Always && !self.config.ends,
+            (restart, End::Exit(0)) => restart != Restart::OnFailure && !self.config.ends,
             (_, End::Exit(_) | End::Signal(_) | End::Crash(_)) => true,
         };
         self.supervisor.life = match (restarts, self.supervisor.life) {

@@ -89,8 +89,13 @@ impl Orchestration {
         }
         // It is judged again in the end.
         if !is_last && (cannot_tell || ending.is_late) {
-            let why = format!("{name:?} ran into its timeout during the drill");
-            return self.findings.extend(ending.is_late.then_some(Finding::Warning(CHECK.name, why)));
+            let why = format!(
+                "{name:?} ran into its timeout during the drill; let it exit with 75 when it cannot tell"
+            );
+            return self.findings.push(match ending.is_late {
+                true => Finding::Stalled(CHECK.name, why),
+                false => Finding::Warning(CHECK.name, format!("{name:?} could not tell during the drill")),
+            });
         }
         let failure = ending.failure();
         if !is_last && !ending.is_success() {

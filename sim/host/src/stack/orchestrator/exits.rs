@@ -20,7 +20,7 @@ impl Orchestration {
     pub(super) fn hear_line(&mut self, host: HostIx, line: &str, sim: &Sim) {
         let is_printed = !line.starts_with(KERNEL_SAYS);
         if is_printed {
-            self.has_printed[host.0] = true;
+            self.compare_with_forbidden(host, line);
         }
         if is_printed || line.contains("crashes") {
             self.last_words.note(host, sim.now(), line);
