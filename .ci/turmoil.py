@@ -11,7 +11,7 @@ from pathlib import Path
 
 # The number of seeds of each campaign, and the flags that choose its drills.
 CAMPAIGNS = {
-    "gossip": (120, ["--profile", "gossip"]),
+    "gossip": (140, ["--profile", "gossip"]),
     "partitions": (20, ["--faults", "partition"]),
     "issuance": (100, ["--profile", "issuance"]),
     "fencing": (30, ["--profile", "fencing"]),

@@ -142,7 +142,7 @@ fn a_campaign_keeps_a_drill_for_each_check_that_it_missed() {
         stack.json(&format!("run findings/{}.toml", gap["kept"]["name"].as_str().unwrap()), code_of_drill);
 
         service("", &format!("{rest}\noracles.off.checked = 'on purpose'"))
-            .json("fuzz stack.toml --seeds 0..2", 0);
+            .json("fuzz stack.toml --seeds 0..12", 0);
     }
 }
 

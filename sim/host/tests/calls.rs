@@ -232,7 +232,8 @@ while True:
         play(&drill(1, &format!("{PYTHON} -u ask.py"), &files), 1).failure()
     };
     if has_python() {
-        assert_eq!(failure("os._exit(1)"), None);
+        // It is not blamed, but no node is left to show that it recovers.
+        assert_eq!(failure("os._exit(1)"), Some(Failure::Invariant("checked".to_owned())));
         assert_eq!(failure("os.kill(os.getpid(), 11)"), Some(Failure::Invariant("stays_up".to_owned())));
     }
 }

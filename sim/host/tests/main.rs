@@ -179,8 +179,8 @@ while True:
     };
     assert!(is_missed(serves_until(7, "time.sleep(9999)")));
     assert_eq!(serves_until(99, "time.sleep(9999)"), None);
-    // Who never served clients need not begin to, and who refuses does not hang.
-    assert_eq!(serves_until(0, "time.sleep(9999)"), None);
+    assert!(serves_until(0, "time.sleep(9999)").is_some_and(|fact| fact.starts_with("c has never served")));
+    // A node that refuses does not hang.
     assert_eq!(serves_until(7, "client.sendall(b'CLIENT_ERROR\\n')"), None);
     // Closing the connection is no refusal: nobody knows whether a write was done.
     assert!(is_missed(serves_until(7, "pass")));

@@ -371,7 +371,7 @@ fn writes_after_the_faults_hide_no_rollback() {
             store("rolls-back"),
             power_loss("a")
         );
-        ends("late-rollback", 1, &rest.replace("1990ms", "2s"), 1, "linearizable");
+        ends("late-rollback", 1, &rest.replace("1990ms", "1999ms"), 1, "linearizable on");
     }
 }
 
@@ -438,7 +438,8 @@ fn a_fault_excuses_an_exit_for_ten_seconds_and_the_verdict_says_so() {
              [[step]]\nat = '1s'\ndisk = {{ target = 'a', state = 'full' }}\nfor = '2s'\n"
         )
     };
-    for (seconds, code, says) in [(9, 0, "a gave up after a fault"), (11, 1, "stays_up on sh")] {
+    // With its only node gone, the excused run is incomplete.
+    for (seconds, code, says) in [(9, 4, "a gave up after a fault"), (11, 1, "stays_up on sh")] {
         let file = drill(&format!("gives-up-{seconds}"), 1, &ends_after(seconds));
         let text = fs::read_to_string(&file).unwrap();
         let longer =

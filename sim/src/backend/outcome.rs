@@ -103,7 +103,8 @@ impl Outcome {
 
     pub(crate) fn conclusion(&self) -> Conclusion<'_> {
         Conclusion {
-            violation: self.violation.as_ref(),
+            // Our cluster ranks a missed expectation above a violation of liveness.
+            violation: self.violation.as_ref().filter(|_| self.verdict != Verdict::Expectation),
             identity: self.identity.as_deref(),
             expectations: &self.expectations,
             has_unfired_steps: !self.unfired.is_empty(),

@@ -104,7 +104,7 @@ impl Tested {
     ) {
         waivers.known = options.known.iter().map(String::as_str).collect();
 
-        if self.failure.is_some() && self.void.is_none() {
+        if matches!(self.failure, Some(Failure::Invariant(_))) && self.void.is_none() {
             let conclusion = Conclusion {
                 violation,
                 identity: Some(&self.identity),

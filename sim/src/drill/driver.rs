@@ -103,7 +103,8 @@ pub trait Driver: Clone + Send + Sync + 'static {
     /// As [`Self::random`], with these options in place of those of `like`.
     fn random_with(&self, like: Option<&DrillSpec>, tuning: FuzzOptions) -> Random {
         let spared = like.map(|like| self.spared(like)).unwrap_or_default();
-        let (words, like) = (Self::dialect(), like.cloned());
+        let words = Self::dialect();
+        let like = like.cloned();
         let survey = like
             .as_ref()
             .filter(|_| words.capabilities.breakpoints && tuning.aim != Some(false))

@@ -46,7 +46,8 @@ pub fn run_drill_twice<S: System>(
     options: Options,
 ) -> Result<Result<Outcome, Parting>, Report> {
     let marked = Options { marks: true, ..options };
-    let (one, other) = (run_drill(system, scenario, marked)?, run_drill(system, scenario, marked)?);
+    let one = run_drill(system, scenario, marked)?;
+    let other = run_drill(system, scenario, marked)?;
     let (one, other) = (Judged::of(scenario, one), Judged::of(scenario, other));
     Ok(parting(scenario, &one, &other).map_or(Ok(one.outcome), Err))
 }

@@ -22,10 +22,6 @@ pub(crate) fn possible_faults(words: &Dialect, like: Option<&DrillSpec>) -> Vec<
 }
 
 fn has_target(like: &DrillSpec, verb: &str) -> bool {
-    if verb == "partition" && like.hosts.len() == 1 {
-        return false;
-    }
-
     let Some(stack) = &like.stack else { return true };
     let admitted: Vec<HostIx> =
         (0..stack.hosts.len()).map(HostIx).filter(|host| stack.admits(verb, *host)).collect();

@@ -32,7 +32,7 @@ pub enum Finding {
     Broken(Violation),
     /// A process has ended.
     Terminated {
-        /// Where.
+        /// The host on which it ran.
         host: HostIx,
         /// The evidence.
         termination: Termination,

@@ -4,8 +4,9 @@ use std::ops::{Deref, DerefMut};
 
 use super::words::Vocabulary;
 
-/// The words of a back end, and the capabilities that it declares. [`Words::dialect`](crate::Words::dialect) returns that of a
-/// system.
+/// The words of a back end, and the capabilities that it declares.
+///
+/// [`Words::dialect`](crate::Words::dialect) returns the dialect of a system.
 #[derive(Debug, Clone, Default)]
 #[non_exhaustive]
 pub struct Dialect {

@@ -122,7 +122,8 @@ pub(crate) struct Wanted {
 impl Wanted {
     /// That of this run, if it failed.
     pub(crate) fn of(scenario: &DrillSpec, judged: &Judged) -> Option<Self> {
-        let (identity, missed) = (judged.identity.clone(), missed_expectations(scenario, &judged.outcome));
+        let identity = judged.identity.clone();
+        let missed = missed_expectations(scenario, &judged.outcome);
         Some(Self {
             failure: judged.outcome.failure()?,
             identity,

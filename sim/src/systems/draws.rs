@@ -18,6 +18,7 @@ use crate::scenario::{
 use crate::steer::{self, Drills, Outline, Reached, reached};
 use crate::stop::Stop;
 use crate::system::Apart;
+use crate::verdict::Cause;
 
 pub(crate) struct RandomDrills<S: Driver> {
     system: S,
@@ -115,7 +116,12 @@ impl<S: Driver> RandomDrills<S> {
             |names: std::collections::BTreeSet<&'static str>| names.into_iter().map(Into::into).collect();
         let acted: Vec<_> = outcome.firings.iter().filter(|firing| firing.acted).copied().collect();
         if acted.is_empty() && outcome.violation.is_none() {
-            basis.miss_faults();
+            // The campaign of a Rust test also varies its schedule, and may have nothing to strike.
+            if S::HAS_FIXED_HOSTS && !self.tuning.is_confined() {
+                basis.excused("faults", "none had an effect".to_owned(), Cause::IdleFaults);
+            } else {
+                basis.miss_faults();
+            }
         }
         let pairs = steer::pairs(&drill.steps, &acted, steer::NEAR);
         let mut tested = Tested {

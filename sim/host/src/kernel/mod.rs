@@ -217,7 +217,8 @@ impl Kernel {
         }
         let clock = Clock::new(now, &mut rng);
         fs.now = clock.wall();
-        let (host, mut lost) = (launch.hosts.own_index(), fs.start(node.promises, node.power_loss, &mut rng));
+        let host = launch.hosts.own_index();
+        let mut lost = fs.start(node.promises, node.power_loss, &mut rng);
         record(|recording| recording.losses.extend(lost.details.drain(..).map(|lost| (host, lost, None))));
         record(|recording| recording.hosts = Some(launch.hosts.clone()));
         let hostname = launch.hosts.own_name().to_owned();

@@ -324,6 +324,12 @@ mod tests {
     }
 
     #[test]
+    fn the_digits_of_a_negative_number_or_a_fraction_are_no_value() {
+        assert_eq!(["-41", "7.41", "{\"value\":-41}"].map(last_number), [None; 3]);
+        assert_eq!(["key-41", "v1.41", "It is 41.", "no.41"].map(last_number), [Some(41); 4]);
+    }
+
+    #[test]
     fn lines_are_read_as_memcached_writes_them() {
         let status = |answer: &str| line(answer.as_bytes()).map(|(status, _)| status);
         assert_eq!(line(b"STORED\r\n"), Some((200, "STORED".to_owned())));

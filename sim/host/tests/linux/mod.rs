@@ -54,8 +54,9 @@ fn assert_as_on_linux(script: &str, args: &str) {
     fs::remove_dir_all(folder).expect("it is ours");
 
     let program = format!("sh -c 'cd scripts && exec {PYTHON} -BS {script} {args}'");
+    let waiver = "oracles.off.no_crash = 'the scripts compare how children die by signals'";
     let text = format!(
-        "name = 't'\nabout = '-'\ntime_limit = '1h'\nnodes.count = 1\n[config]\nends = true\nprogram = \"{program}\"\n{files}"
+        "name = 't'\nabout = '-'\ntime_limit = '1h'\nnodes.count = 1\n{waiver}\n[config]\nends = true\nprogram = \"{program}\"\n{files}"
     );
     let simulated = told(&play(&parse(&text).expect("it is valid"), 1));
     let [expected, found] = [&*expected, &simulated]
