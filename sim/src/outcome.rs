@@ -79,6 +79,31 @@ pub struct Violation {
     pub liveness: bool,
 }
 
+impl Violation {
+    /// What went wrong, in one sentence.
+    #[doc(hidden)]
+    pub fn headline(&self) -> String {
+        headline(self.oracle, self.invariant, &self.fact, &self.contradiction)
+    }
+}
+
+/// See [`Violation::headline`]. The invariant of a check or an assertion is its name.
+pub(crate) fn headline(rule: &str, invariant: &str, fact: &str, contradiction: &str) -> String {
+    let title = match rule {
+        "linearizable" | "workload" | "converges" => "Lost or inconsistent data: ".to_owned(),
+        "check" => format!("Check \"{invariant}\" failed: "),
+        "assertion" => format!("Assertion \"{invariant}\" failed: "),
+        "setup" => "The stack did not start: ".to_owned(),
+        _ => String::new(),
+    };
+
+    if contradiction.is_empty() || contradiction == invariant {
+        format!("{title}{fact}")
+    } else {
+        format!("{title}{fact}, but {contradiction}")
+    }
+}
+
 /// One line of the timeline.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Entry {
