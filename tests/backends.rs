@@ -477,3 +477,21 @@ fn a_failure_that_does_not_come_again_is_no_finding() {
     assert_eq!(exit.code(), 5, "{}", String::from_utf8_lossy(&[out, err].concat()));
     assert!(fs::read_dir(found).map_or(true, |mut files| files.next().is_none()));
 }
+
+#[test]
+fn the_printed_commands_lead_from_a_campaign_of_our_cluster_to_a_green_regression() {
+    let drills = Drills::new(CLUSTER, "loop");
+    let printed = |output: &str, verb: &str| {
+        let (_, rest) = output.split_once(&format!("firedrill {verb} ")).unwrap();
+        format!("{verb} {}", rest.lines().next().unwrap())
+    };
+
+    let campaign = drills.call("fuzz --sabotage refutation --keep @findings", 3);
+    drills.call(&printed(&campaign, "explain"), 3);
+    drills.call(&printed(&campaign, "replay"), 0);
+    let run = printed(&drills.call(&format!("{} @kept", printed(&campaign, "keep")), 0), "run");
+
+    // The sabotage stands for the bug.
+    drills.says(&format!("{run} --sabotage refutation"), 3, "did not recover within");
+    assert!(drills.json(&run, 0, "renew")["seeds_played"].as_u64() > Some(1));
+}

@@ -43,6 +43,7 @@ const FLAGS: &[Case] = &[
     ("fuzz --faults kill,corrupt_file", "", [(2, "`corrupt_file`, which these drills cannot have"); 3]),
     ("fuzz --faults kill,-power", "", [(2, "leaves no fault"); 3]),
     ("fuzz --crash-points", "", [(2, "is for drills of programs"), (2, "is for drills of programs"), (2, "no crash point")]),
+    ("fuzz --shrink-for soon", "", [(2, "write a number and its unit"); 3]),
     ("fuzz --crash-points --faults kill", "", [(2, "cannot be used with"); 3]),
     ("fuzz --profile netting", "", [(2, "cannot be used with"), NO_FLAG, (2, "cannot be used with")]),
     ("fuzz --seeds 0 --engine turmoil --steer", "", [(0, "--steer has no effect"), NO_FLAG, CLUSTER_ONLY]),
@@ -55,6 +56,7 @@ const FLAGS: &[Case] = &[
 const KEYS: &[Case] = &[
     ("run --format json", "", [(0, "\"scenario\":\"case\""); 3]),
     ("run", "name = 'mine'\nabout = 'A story.'", [(0, "A story."); 3]),
+    ("run", "finding.seeds = 2", [(0, "with 2 seeds"); 3]),
     ("run --format json", "seed = 9", [(0, "\"seed\":9"); 3]),
     ("run", "step = [{ at = '3s', kill = 'a' }]", [(2, "time limit"); 3]),
     ("run", "step = [{ at = '1s', kill = 'a', for = '500ms' }]\nexpect = [{ from = '1s', by = '2s', event.boots = 'a' }]", [(0, "PASS"); 3]),

@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::property::Properties;
 use crate::results::Fact;
-use crate::scenario::stack::{ASSERTION, CHECK};
 use crate::terminal::style::count as grouped;
 use crate::verdict::{Cause, Evidence, Ruling, Waivers, judge};
 
@@ -115,7 +114,9 @@ impl Basis {
 
     /// Adds the warnings of another seed of the same drill.
     pub(crate) fn take_warnings(&mut self, other: Self) {
-        other.skipped.into_iter().filter(|skipped| skipped.warning).for_each(|warning| self.add(warning));
+        for warning in other.skipped.into_iter().filter(|skipped| skipped.warning) {
+            self.add(Skipped { required: false, ..warning });
+        }
     }
 
     fn add(&mut self, new: Skipped) {
@@ -285,8 +286,8 @@ fn checked(acknowledged: u64, names: Vec<&str>) -> Option<Fact> {
         1..=NAMED_MAX => names.join(", "),
         many => format!("{many} invariants"),
     };
-    // Clients and rules of the user's own have operations that firedrill does not count.
-    if acknowledged == 0 && names.iter().any(|name| [CHECK.name, ASSERTION.name].contains(name)) {
+    // A workload without any is reported as a missed check.
+    if acknowledged == 0 {
         return Some(("checked", checks));
     }
     let s = if acknowledged == 1 { "" } else { "s" };

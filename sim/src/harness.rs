@@ -34,7 +34,7 @@ pub(crate) const SEED_VAR: &str = "FIREDRILL_SEED";
 /// ```
 ///
 /// Files are looked up by each run, so a new one needs no rebuild. `FIREDRILL_SEEDS=0..5000` sets how many seeds `fuzz` plays,
-/// `FIREDRILL_SEED=7` plays everything with that one. With `--drill` as its first argument, the binary is the system's
+/// `FIREDRILL_SEED=7` plays everything but findings with that one. With `--drill` as its first argument, the binary is the system's
 /// [command](crate::command): `cargo test --test drills -- --drill run scenarios`.
 pub fn drills<S: System>(system: S, folder: impl Into<PathBuf>) -> ! {
     let (folder, mut arguments) = (folder.into(), std::env::args().skip(1));
@@ -69,7 +69,10 @@ fn tests<S: System>(system: &Arc<S>, folder: &Path) -> Result<Vec<Trial>, String
         let name = file.path.strip_prefix(folder).unwrap_or(&file.path).with_extension("");
         let name = name.display().to_string();
         // What is wrong with a file is for its own test to say.
-        if let Ok(scenario) = DrillSpec::load(&file.path, Words::<S>::of_system().dialect())
+        let scenario = DrillSpec::load(&file.path, Words::<S>::of_system().dialect());
+        // A finding would pass with most other seeds.
+        let seed = seed.filter(|_| !scenario.as_ref().is_ok_and(|scenario| scenario.finding.is_some()));
+        if let Ok(scenario) = scenario
             && let Some(campaign) = scenario.campaign.clone()
         {
             let system = Arc::clone(system);

@@ -451,3 +451,25 @@ fn every_file_of_a_corpus_that_fails_is_named() {
         assert_eq!(named, [true, false, true], "{out}{err}");
     }
 }
+
+#[test]
+fn the_printed_commands_lead_from_a_campaign_to_a_green_regression() {
+    let folder = Folder::new("loop").drill("early", "answers_early", "");
+    let follow = |output: &str, verb: &str, wanted: Exit| {
+        let (_, rest) = output.split_once(&format!(" {verb} FOLDER")).expect(output);
+        let (exit, out, err) = folder.call(&format!("{verb} FOLDER{}", rest.lines().next().unwrap()));
+        assert_eq!(exit, wanted, "{out}{err}");
+        out
+    };
+
+    let (_, campaign, _) = folder.call("fuzz FOLDER/early.toml --fail-fast --keep FOLDER/findings");
+    follow(&campaign, "explain", Exit::Violated);
+    follow(&campaign, "replay", Exit::Pass);
+    let kept = follow(&campaign, "keep", Exit::Pass);
+    assert!(follow(&kept, "run", Exit::Violated).contains("FAIL: Lost or inconsistent data: "));
+
+    // The defects of this system are switched by its configuration.
+    let file = folder.0.join("regressions").read_dir().unwrap().next().unwrap().unwrap().path();
+    fs::write(&file, fs::read_to_string(&file).unwrap().replace("answers_early", "none")).unwrap();
+    follow(&kept, "run", Exit::Pass);
+}

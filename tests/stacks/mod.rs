@@ -9,6 +9,7 @@ mod causes;
 mod checks;
 mod diagnostics;
 mod drivers;
+mod findings;
 mod language;
 mod look;
 mod services;

@@ -10,7 +10,8 @@ use firedrill::basis::Basis;
 use firedrill::drill::warn_of_early_expectations;
 use firedrill::file::Span;
 use firedrill::page::{Drawing, Legend};
-use firedrill::scenario::Demands;
+use firedrill::scenario::{Classifier, Demands, FaultSet, Variant};
+use firedrill::shrink::script::Scripted as _;
 use firedrill::stop::Stop;
 use firedrill::terminal;
 use firedrill::why::{Replay, Run, Why};
@@ -24,7 +25,7 @@ use crate::outcome::{Failure, Outcome};
 use crate::report::kinds::LEGEND;
 use crate::report::page::{self, About};
 use crate::report::trace::Trace;
-use crate::scenario::{Document, LoadOptions, Scenario};
+use crate::scenario::{Document, LoadOptions, Scenario, faults};
 use crate::shrink::{self, Origin, ShrinkError, ShrinkLimits};
 use crate::why::Failing;
 use crate::{explain, report};
@@ -132,6 +133,22 @@ impl Drill for Loaded {
 
     fn text(&self) -> String {
         self.scenario.to_toml()
+    }
+
+    fn faults(&self) -> FaultSet {
+        Classifier::new(faults::is_fault).faults(&self.scenario.steps)
+    }
+
+    fn variant(&self, variant: Variant) -> Arc<dyn Drill> {
+        let mut scenario = Scenario { seed: variant.seed, ..(*self.scenario).clone() };
+        scenario.moments_mut(&mut |moment| {
+            if !moment.is_zero() {
+                *moment = moment.saturating_add(variant.delay);
+            }
+        });
+        scenario.expects.clone_from(&self.scenario.expects);
+
+        Arc::new(Self { scenario: Arc::new(scenario), ..self.clone() })
     }
 
     fn finding(&self) -> String {

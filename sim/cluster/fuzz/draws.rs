@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use firedrill::backend::{self, Halt};
 use firedrill::campaign::{self as shared, Draws, Kept, Terms};
-use firedrill::scenario::{Demands, FuzzOptions, Vocabulary};
+use firedrill::scenario::{Classifier, Demands, FaultSet, FuzzOptions, Vocabulary};
+use firedrill::shrink::script::Scripted as _;
 use firedrill::steer::{Drills, Outline, Reached};
 use firedrill::stop::Stop;
 use firedrill::verdict::Waivers;
@@ -20,7 +21,7 @@ use crate::drill::{RunOptions, run, words};
 use crate::outcome::Failure;
 use crate::scenario::catalog::verbs;
 use crate::scenario::model::{EventPattern, Fact, Step};
-use crate::scenario::{Document, Scenario};
+use crate::scenario::{Document, Scenario, faults};
 use crate::shrink::settled;
 use crate::{convert, sabotage};
 
@@ -176,6 +177,21 @@ impl Draws for RandomDrills {
         Ok(tested)
     }
 
+    fn options(&self) -> &FuzzOptions {
+        &self.options
+    }
+
+    fn without(&self, (drill, venue): &Drill, gone: &FaultSet) -> Option<Drill> {
+        let mut fewer = drill.clone();
+        if gone.is_empty() {
+            return Some((fewer, *venue));
+        }
+
+        let kept = Classifier::new(faults::is_fault).remove(&mut fewer.steps, gone);
+        fewer.keep_steps(&kept);
+        Some((settled(fewer)?, *venue))
+    }
+
     fn seeds_of_file(&self) -> Option<u64> {
         self.kept.seeds
     }
@@ -235,12 +251,16 @@ pub(crate) fn terms(report: &shared::Report) -> Terms {
         ("wire", word(convert(&mix.wire)).filter(|_| mix.wire != WireMix::Mix)),
         ("sabotage", report.sabotage.clone()),
     ];
-    let venues = [(Venue::Fast, ""), (Venue::Full, " --wire full"), (Venue::Turmoil, " --engine turmoil")];
+    let venues = [
+        (Venue::Fast, "the event engine", ""),
+        (Venue::Full, "the event engine with real bytes", " --wire full"),
+        (Venue::Turmoil, "turmoil", " --engine turmoil"),
+    ];
     Terms {
         goals: convert::<Coverage>(&report.coverage)
             .goals(profile.map(|it| it.sometimes()).unwrap_or_default(), mix),
         flags: flags.into_iter().filter_map(|(flag, value)| Some(format!(" --{flag} {}", value?))).collect(),
-        venues: venues.map(|(venue, flags)| (venue.key().to_owned(), (venue.name(), flags))).into(),
+        venues: venues.map(|(venue, name, flags)| (venue.key().to_owned(), (name, flags))).into(),
         beyond_any_drill: report.sabotage.as_deref().and_then(sabotage::find).and_then(|row| row.uncaught),
     }
 }

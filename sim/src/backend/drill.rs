@@ -9,12 +9,15 @@ use serde_json::{Map, Value};
 
 use super::halt::Halt;
 use super::outcome::Outcome;
-use crate::basis::Basis;
+use super::trial::Trial;
 use crate::file::SourceFile;
 use crate::inspect::{Evidence, Look};
 use crate::say::counted;
-use crate::scenario::{Demands, StepIx};
+use crate::scenario::{Demands, FaultSet, StepIx, Variant};
 use crate::stop::Stop;
+
+/// See [`Drill::trials`].
+pub type Trials<'a> = Box<dyn FnMut(Variant) -> Result<Trial, Halt> + 'a>;
 
 /// A valid scenario, with the flags that it is played with.
 pub trait Drill: Send + Sync {
@@ -27,9 +30,21 @@ pub trait Drill: Send + Sync {
     /// The scenario as one file that includes nothing.
     fn text(&self) -> String;
 
-    /// Passes over seeds that are known to pass, where there is a quicker way than to play each from its start. Returns the next.
-    fn skip_passing(&self, seeds: std::ops::Range<u64>, _stop: &Stop, _passed: &mut dyn FnMut(Basis)) -> u64 {
-        seeds.start
+    /// The kinds of fault that its steps inject.
+    fn faults(&self) -> FaultSet;
+
+    /// The same drill with another seed and later steps.
+    fn variant(&self, variant: Variant) -> Arc<dyn Drill>;
+
+    /// Plays one variant after the other. They may share a snapshot, so nothing else can be played until the result is dropped.
+    fn trials<'a>(&'a self, stop: &'a Stop) -> Trials<'a> {
+        let head = self.head();
+        let demands = self.demands();
+
+        Box::new(move |variant| {
+            let play = Play { seed: Some(variant.seed), stop: stop.clone(), ..Play::default() };
+            Ok(Trial::of(self.variant(variant).play(&play)?, &head.hosts, head.steps, &demands))
+        })
     }
 
     /// The same drill without the steps that wait in vain, if it has any. `run` would fail for those, and a campaign does not.
@@ -172,6 +187,10 @@ pub struct Shrink<'a> {
     pub in_campaign: bool,
     /// Ends the search.
     pub stop: &'a Stop,
+    /// If the result is to be a finding: until when its steps may be anchored to events.
+    pub anchor_until: Option<&'a Stop>,
+    /// Also ends the runs that describe the result, of which there is none then.
+    pub abort: &'a Stop,
     /// Called after each run, with the number of runs and the size of the smallest drill so far.
     pub progress: &'a mut dyn FnMut(u64, Size),
 }

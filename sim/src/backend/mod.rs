@@ -12,10 +12,13 @@ mod halt;
 mod interface;
 mod outcome;
 mod source;
+mod trial;
 
-pub use self::drill::{Drill, Ended, Focus, Head, Inspected, Play, Shrink, Shrunk, Size, Story};
+pub use self::drill::{Drill, Ended, Focus, Head, Inspected, Play, Shrink, Shrunk, Size, Story, Trials};
 pub use self::faults::Repertoire;
 pub use self::halt::Halt;
 pub use self::interface::{Backend, Call, Listing, Request, Starter, Template, Topic};
 pub use self::outcome::{Outcome, Traced};
 pub use self::source::{Settings, Source, names_program};
+pub use self::trial::Trial;
+pub(crate) use self::trial::TrialResult;

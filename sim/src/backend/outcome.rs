@@ -10,8 +10,9 @@ use crate::outcome::{Applied, Entry, ExpectationResult, Failure, Happening, Numb
 use crate::page::trace::Trace;
 use crate::page::{Drawing, Legend};
 use crate::results::Fact;
-use crate::scenario::CHECKED;
+use crate::scenario::{CHECKED, FindingOptions};
 use crate::stop::Stop;
+use crate::verdict::{Cause, Waivers};
 use crate::why::{Replay, Run, Why};
 
 /// What came of a run.
@@ -107,10 +108,44 @@ impl Outcome {
             violation: self.violation.as_ref().filter(|_| self.verdict != Verdict::Expectation),
             identity: self.identity.as_deref(),
             expectations: &self.expectations,
-            has_unfired_steps: !self.unfired.is_empty(),
+            has_unfired_steps: !self.unfired.is_empty() && !self.is_stale(),
             is_void: self.void.is_some(),
             basis: &self.basis,
         }
+    }
+
+    /// The back end has applied `[oracles.off]` as it recorded its evidence.
+    pub(crate) fn waivers<'a>(&'a self, hosts: &'a [String], known: &'a [String]) -> Waivers<'a> {
+        Waivers {
+            off: None,
+            known: known.iter().map(String::as_str).collect(),
+            hosts: hosts.iter().map(String::as_str).collect(),
+            names: self.basis.properties.names(),
+        }
+    }
+
+    /// Nobody has promised the events that the steps of a finding wait for. One that does not come is a gap, and no failure.
+    pub(crate) fn judge_as_finding(&mut self, finding: &FindingOptions, steps: usize) {
+        if self.failure.take_if(|failure| *failure == Failure::StepNeverFired).is_none() {
+            return self.unfired.clear();
+        }
+        self.verdict = Verdict::Pass;
+        self.identity = None;
+        self.void = None;
+
+        let has_no_effect = self.unfired.len() + self.ineffective.len() >= steps;
+        if finding.all_steps || has_no_effect {
+            self.basis.miss_by("steps", "a step never fired".to_owned(), Some(Cause::MissedTrigger));
+        } else {
+            self.basis.warn("steps", "some of them never fired".to_owned());
+            self.unfired.clear();
+        }
+    }
+
+    /// Whether it is the run of a finding that missed its trigger.
+    pub(crate) fn is_stale(&self) -> bool {
+        let mut missed = self.basis.skipped.iter().filter(|skipped| skipped.required && !skipped.warning);
+        missed.any(|skipped| skipped.cause == Some(Cause::MissedTrigger))
     }
 
     /// Whether nothing failed, but a check that the file asks for did not run.

@@ -1,10 +1,14 @@
 //! Analysis of a failure: its seed is played again, shrunk, and recorded.
 
+use std::sync::Arc;
+
+use super::failed::Found;
 use super::generator::Generator;
-use super::report::{Found, Report};
+use super::report::Report;
 use crate::artifact::Artifact;
-use crate::backend::{Ended, Halt, Head, Outcome, Play, Shrink};
+use crate::backend::{Drill, Ended, Halt, Outcome, Play, Shrink};
 use crate::outcome::Failure;
+use crate::scenario::FaultSet;
 use crate::stop::Stop;
 use crate::{identity, replay};
 
@@ -41,7 +45,7 @@ pub(crate) fn name(generator: &dyn Generator, report: &Report, seed: u64, failur
     format!("{}-{drill}", identity::rule(failure).replace('_', "-"))
 }
 
-fn place(report: &Report, seed: u64) -> u64 {
+pub(super) fn place(report: &Report, seed: u64) -> u64 {
     report.shards[0].place(report.seeds, seed)
 }
 
@@ -58,64 +62,125 @@ pub fn look(
     stop: &Stop,
 ) -> Result<Finding, Halt> {
     let name = name.unwrap_or_else(|| self::name(generator, report, seed, failure));
-    let (drawn, venue) = generator.drill(place(report, seed), seed);
-    let origin = origin(generator, report, seed);
-    let shrunk = drawn.shrink(Shrink {
-        seed: None,
-        name: &name,
-        origin: &origin,
-        command: &format!("{program} run {name}.toml"),
-        keep_nodes: false,
-        in_campaign: true,
-        stop,
-        progress: &mut |_, _| (),
-    });
-    let as_drawn = || format!("# Drawn from {origin}.\n{}", drawn.finding());
-    let (small, scenario, cut_short) = match shrunk {
-        Ok(Some(shrunk)) => (shrunk.drill, shrunk.text, shrunk.ended == Ended::Stopped),
-        // A seed that was too busy passes.
-        Ok(None) => (drawn.clone(), as_drawn(), false),
-        Err(Halt::Stopped(_)) => (drawn.clone(), as_drawn(), true),
-        Err(halt) => return Err(halt),
-    };
-    let (before, head) = (drawn.head(), small.head());
-    let outcome = small.play(&Play { record: true, ..Play::default() })?;
-    let found = Found {
-        seed,
-        venue: venue.to_owned(),
-        name,
-        steps: (before.steps, head.steps),
-        hosts: (before.hosts.len(), head.hosts.len()),
-        scenario,
-        cut_short,
-        ..facts(&before, &outcome)
-    };
-    Ok(Finding { found, artifact: replay::record(small.text(), &head, outcome) })
+    let mut draft = Draft::new(generator, report, seed, &FaultSet::default(), name);
+
+    draft.shrink(program, stop, None, &Stop::default())?;
+    let artifact = draft.record(&Stop::default())?;
+    Ok(Finding { found: draft.found, artifact })
+}
+
+/// A finding in the making. It can be written at every stage.
+pub(crate) struct Draft {
+    pub(crate) drill: Arc<dyn Drill>,
+    pub(crate) found: Found,
+    origin: String,
+}
+
+impl Draft {
+    /// The drill of a seed, without some of its faults.
+    pub(crate) fn new(
+        generator: &dyn Generator,
+        report: &Report,
+        seed: u64,
+        left_out: &FaultSet,
+        name: String,
+    ) -> Self {
+        let place = place(report, seed);
+        let origin = origin(generator, report, seed);
+        let whole = generator.drill(place, seed).0.head();
+        let (drill, venue) = generator.drill_without(place, seed, left_out);
+        let head = drill.head();
+
+        let found = Found {
+            seed,
+            venue: venue.to_owned(),
+            name,
+            steps: (whole.steps, head.steps),
+            hosts: (whole.hosts.len(), head.hosts.len()),
+            scenario: format!("# Drawn from {origin}.\n{}", drill.finding()),
+            cut_short: true,
+            unrecorded: true,
+            ..Found::default()
+        };
+        Self { drill, found, origin }
+    }
+
+    /// The stops are those of [`Shrink`].
+    pub(crate) fn shrink(
+        &mut self,
+        program: &str,
+        stop: &Stop,
+        anchor_until: Option<&Stop>,
+        abort: &Stop,
+    ) -> Result<(), Halt> {
+        let shrunk = self.drill.shrink(Shrink {
+            seed: None,
+            name: &self.found.name,
+            origin: &self.origin,
+            command: &format!("{program} run {}.toml", self.found.name),
+            keep_nodes: false,
+            in_campaign: true,
+            stop,
+            anchor_until,
+            abort,
+            progress: &mut |_, _| (),
+        });
+
+        match shrunk {
+            Ok(Some(shrunk)) => {
+                let head = shrunk.drill.head();
+                self.found.steps.1 = head.steps;
+                self.found.hosts.1 = head.hosts.len();
+                self.found.scenario = shrunk.text;
+                self.found.cut_short = shrunk.ended == Ended::Stopped;
+                self.drill = shrunk.drill;
+            }
+            // A seed that was too busy passes.
+            Ok(None) => self.found.cut_short = false,
+            Err(Halt::Stopped(_)) => {}
+            Err(halt) => return Err(halt),
+        }
+        Ok(())
+    }
+
+    /// Plays the drill for its artifact, and takes the facts of that run.
+    pub(crate) fn record(&mut self, stop: &Stop) -> Result<Artifact, Halt> {
+        let outcome = self.drill.play(&Play { record: true, stop: stop.clone(), ..Play::default() })?;
+        self.set_facts(facts(&outcome));
+        self.found.unrecorded = false;
+
+        Ok(replay::record(self.drill.text(), &self.drill.head(), outcome))
+    }
+
+    pub(crate) fn set_facts(
+        &mut self,
+        Found { fact, contradiction, invariant, source, at_us, nodes, .. }: Found,
+    ) {
+        self.found = Found { fact, contradiction, invariant, source, at_us, nodes, ..self.found.clone() };
+    }
 }
 
 /// The two facts that contradict each other, and the rule.
-fn facts(drawn: &Head, outcome: &Outcome) -> Found {
-    let found = |fact: String, contradiction: String, invariant: &str| Found {
+fn facts(outcome: &Outcome) -> Found {
+    let found = |fact: String, contradiction: &str, invariant: &str| Found {
         fact,
-        contradiction,
+        contradiction: contradiction.to_owned(),
         invariant: invariant.to_owned(),
         ..Found::default()
     };
-    if let Some(broken) = &outcome.violation {
-        let (source, nodes) = (broken.source.to_owned(), broken.nodes.clone());
-        let facts = found(broken.fact.clone(), broken.contradiction.clone(), broken.invariant);
-        Found { source, nodes, at_us: broken.at_us, ..facts }
-    } else if let Some(missed) = outcome.expectations.iter().find(|result| !result.held) {
-        let (seen, expects) =
-            (missed.seen.clone().unwrap_or_default(), format!("{} expects {}", drawn.name, missed.text));
-        Found { at_us: missed.at_us, ..found(seen, expects, "a drill goes as its file demands") }
+
+    if let Some(facts) = Found::facts(outcome.violation.as_ref(), &outcome.expectations) {
+        facts
     } else if outcome.unfired.is_empty() {
         let handled = format!("{} inputs were handled", outcome.numbers.events);
-        let but = "that is out of all proportion to its size".to_owned();
-        found(handled, but, "a drill is no busier than others of its size")
+        found(
+            handled,
+            "that is out of all proportion to its size",
+            "a drill is no busier than others of its size",
+        )
     } else {
         let steps: Vec<&str> = outcome.unfired.iter().map(|(step, _)| step.as_str()).collect();
-        let but = "a step that never fires tests nothing".to_owned();
-        found(format!("never fired: {}", steps.join("; ")), but, "every step of a drill fires")
+        let unfired = format!("never fired: {}", steps.join("; "));
+        found(unfired, "a step that never fires tests nothing", "every step of a drill fires")
     }
 }

@@ -8,6 +8,7 @@ use super::report::Report;
 use super::tested::Tested;
 use super::worker::{Plays, with_worker};
 use crate::backend::{Drill, Halt};
+use crate::scenario::{FaultSet, FuzzOptions};
 use crate::steer::{self, Corpus, Drills, Summary};
 use crate::stop::Stop;
 use crate::system::Apart;
@@ -34,6 +35,12 @@ pub trait Draws: Drills + Send + Sync {
         Box::new(|seed, drill, for_corpus, stop| self.test(seed, drill, for_corpus, stop))
     }
 
+    /// The options of the campaign.
+    fn options(&self) -> &FuzzOptions;
+
+    /// A drill without these faults, which a correct system still passes. `None` if no file could say that.
+    fn without(&self, drill: &Self::Drill, faults: &FaultSet) -> Option<Self::Drill>;
+
     /// The drill, to be looked at, and where it runs.
     fn open(&self, drill: Self::Drill) -> (Arc<dyn Drill>, &'static str);
 
@@ -56,6 +63,9 @@ pub trait Draws: Drills + Send + Sync {
 
 /// See [`Generator::serve`].
 pub type PlaysBatch<'a> = &'a mut dyn FnMut(&[(u64, u64)]) -> Result<Vec<Tested>, Halt>;
+
+/// See [`Generator::prober`].
+pub type Prober<'a> = Box<dyn FnMut(u64, u64, &FaultSet, &Stop) -> Option<Tested> + 'a>;
 
 /// What ends the drills of a campaign.
 #[derive(Debug, Clone, Default)]
@@ -92,6 +102,15 @@ pub trait Generator: Send + Sync {
 
     /// The drill of a place that has had its turn, and where it runs.
     fn drill(&self, place: u64, seed: u64) -> (Arc<dyn Drill>, &'static str);
+
+    /// The same [without](Draws::without) some faults, or as it is if that is not possible.
+    fn drill_without(&self, place: u64, seed: u64, faults: &FaultSet) -> (Arc<dyn Drill>, &'static str);
+
+    /// Plays such drills, by place and seed. Nothing else can be played until the result is dropped.
+    fn prober(&self) -> Prober<'_>;
+
+    /// As [`Draws::options`].
+    fn options(&self) -> &FuzzOptions;
 
     /// As [`Draws::venue`].
     fn venue(&self, seed: u64) -> &'static str;
@@ -142,7 +161,7 @@ where
     fn serve(&self, fail_fast: bool, stops: &Stops, thread: &mut dyn FnMut(PlaysBatch<'_>)) {
         let draws = &self.0;
         let start = || -> Plays<'_, Result<Vec<Tested>, String>> {
-            let mut test = draws.tester();
+            let mut test = tester(draws);
             Box::new(move |seed| match test(seed, &draws.draw(seed), false, &stops.finish) {
                 Ok(tested) => Ok(vec![tested]),
                 Err(Halt::Stopped(_)) => Ok(Vec::new()),
@@ -167,7 +186,7 @@ where
         let turns: Vec<_> = batch.iter().map(|(place, _)| corpus.turn(*place)).collect();
         let drills: Vec<_> = batch.iter().map(|(place, seed)| corpus.drill(draws, *place, *seed)).collect();
         let play = || {
-            let (mut all, mut test): (Vec<Tested>, _) = (Vec::new(), draws.tester());
+            let (mut all, mut test): (Vec<Tested>, _) = (Vec::new(), tester(draws));
             for (&(place, seed), drill) in batch.iter().zip(&drills) {
                 let is_file = corpus.file(place).is_some();
                 let has_failed = all.last().is_some_and(|tested| tested.failure.is_some());
@@ -203,6 +222,24 @@ where
         self.0.open(self.1.drill(&self.0, place, seed))
     }
 
+    fn drill_without(&self, place: u64, seed: u64, faults: &FaultSet) -> (Arc<dyn Drill>, &'static str) {
+        let whole = self.1.drill(&self.0, place, seed);
+        self.0.open(self.0.without(&whole, faults).unwrap_or(whole))
+    }
+
+    fn prober(&self) -> Prober<'_> {
+        let mut test = self.0.tester();
+        Box::new(move |place, seed, faults, stop| {
+            let drill =
+                self.0.without(&self.1.drill(&self.0, place, seed), faults).filter(|_| !stop.is_due())?;
+            test(seed, &drill, false, stop).ok()
+        })
+    }
+
+    fn options(&self) -> &FuzzOptions {
+        self.0.options()
+    }
+
     fn venue(&self, seed: u64) -> &'static str {
         self.0.venue(seed)
     }
@@ -226,6 +263,37 @@ where
     fn save(&self, played: u64, hurry: &Stop) -> Result<(), String> {
         steer::save(&self.1, &self.0, played, &|| hurry.is_due())
     }
+}
+
+/// Tests drills, and decides the entries of `known` that name faults: a failure is known only if it goes away without those.
+fn tester<D: Draws>(draws: &D) -> Tester<'_, D::Drill> {
+    let mut test = draws.tester();
+
+    Box::new(move |seed, drill, for_corpus, stop| {
+        let mut tested = test(seed, drill, for_corpus, stop)?;
+
+        while tested.failure.is_some() && !tested.suspected.is_empty() {
+            let played = draws.without(drill, &tested.left_out).unwrap_or_else(|| drill.clone());
+            let faults = draws.open(played).0.faults();
+            let suspects = tested.suspected.iter().map(|position| &draws.options().known[*position]);
+            let mut suspects = suspects.filter_map(|known| Some((&known.text, known.needs.as_ref()?)));
+            let is_untried =
+                |needs: &FaultSet| needs.is_within(&faults) && !needs.0.is_subset(&tested.left_out.0);
+            let Some((text, needs)) = suspects.find(|(_, needs)| is_untried(needs)) else { break };
+
+            let left_out = FaultSet(&tested.left_out.0 | &needs.0);
+            let Some(fewer) = draws.without(drill, &left_out) else { break };
+            let again = test(seed, &fewer, false, stop)?;
+
+            if again.failure.is_some() {
+                tested = Tested { left_out, ..again };
+            } else {
+                tested.failure = None;
+                tested.basis.known = Some(text.clone());
+            }
+        }
+        Ok(tested)
+    })
 }
 
 /// A worker draws its drills itself, so it knows nothing of a corpus.

@@ -1,6 +1,6 @@
 // The page of a campaign: what failed, grouped by cause; what was reached, and what never was; who was busiest.
 
-const { report, endless, goals, folder, program } = data;
+const { report, findings, endless, goals, folder, program } = data;
 const played = report.totals.seeds;
 const failing = report.failures.reduce((sum, failed) => sum + failed.seeds.length, 0);
 
@@ -19,13 +19,13 @@ function seedRow() {
   // Without an end, the row is as long as the shards have come.
   const reached = from + Math.ceil(played / report.shards.length) * report.shards[0].of;
   const to = endless ? Math.max(reached, ...report.failures.map((failed) => failed.seeds.at(-1) + 1)) : report.seeds.to;
-  const ticks = report.failures.flatMap((failed, index) => failed.seeds.map((seed) =>
+  const ticks = findings.flatMap(({ failed }, index) => failed.seeds.map((seed) =>
     make("i", { style: `left:${((seed - from) / Math.max(1, to - from)) * 100}%;background:var(--hue${(index * 3 + 1) % 8})`, title: `seed ${seed}: ${causeOf(failed.failure)}` })));
   const share = report.complete ? 100 : (played / Math.max(1, to - from)) * 100;
   return make("div", { class: "seeds" }, make("div", { class: "row" }, make("b", { style: `width:${share}%`, title: many(played, "seed") }), ticks), make("small", {}, `seed ${from}`), make("small", {}, `${to - 1}`));
 }
 
-function failureCard(failed, index) {
+function failureCard({ failed, headline, needs }, index) {
   const { found } = failed;
   const name = make("h3", {}, make("i", { class: "key", style: `background:var(--hue${(index * 3 + 1) % 8})` }), causeOf(failed.failure), make("small", {}, many(failed.seeds.length, "seed")));
   const seeds = failed.seeds.slice(0, 14).join(", ") + (failed.seeds.length > 14 ? " …" : "");
@@ -33,9 +33,10 @@ function failureCard(failed, index) {
   if (!found) return make("section", { class: "broken" }, name, files, make("small", {}, `seeds ${seeds}`));
   const path = `${folder}/${found.name}.toml`;
   const guard = report.sabotage ? ` --sabotage ${report.sabotage}` : "";
-  return make("section", { class: "broken" }, name, make("p", {}, found.invariant), failed.identity ? make("small", {}, failed.identity) : null,
+  return make("section", { class: "broken" }, name, make("p", {}, headline), needs ? make("p", {}, `Needs: ${needs}`) : null,
+    failed.identity ? make("small", {}, failed.identity) : null,
     contradiction(found),
-    make("small", {}, `at ${moment(found.at_us)} of seed ${found.seed}, ${found.venue} · ${many(found.steps[0], "step")} shrunk to ${found.steps[1]}, ${many(found.hosts[0], "host")} to ${found.hosts[1]} · ${found.source} · seeds ${seeds}`),
+    make("small", {}, `at ${moment(found.at_us)} of seed ${found.seed} · ${many(found.steps[0], "step")} shrunk to ${found.steps[1]}, ${many(found.hosts[0], "host")} to ${found.hosts[1]} · ${found.source ? `${found.source} · ` : ""}seeds ${seeds}`),
     files, make("details", {}, make("summary", {}, "The smallest drill that shows it"), make("pre", {}, found.scenario)),
     make("p", { class: "again" }, make("code", {}, `${program} report ${path}${guard}`)));
 }
@@ -103,10 +104,10 @@ function busiest() {
     make("ul", {}, report.busiest.map((busy) => make("li", {}, make("span", {}, `seed ${busy.seed}, ${busy.venue}`), bar(busy.tenths / top), make("b", {}, `${(busy.tenths / 10).toFixed(1)} ×`)))));
 }
 
-const kinds = report.failures.length;
+const kinds = findings.length;
 const unchecked = report.void.length > 0 || (played > 0 && report.basis.incomplete === played);
-const facts = [["seeds", count(played)], ["simulated", span(report.totals.simulated_us)], ["inputs", count(report.totals.events)],
-  ...Object.entries(report.venues).map(([venue, seeds]) => [venue, count(seeds)]), ...(report.sabotage ? [["guard off", report.sabotage]] : []),
+const facts = [["seeds", count(played)], ["simulated", span(report.totals.simulated_us)], ["events", count(report.totals.events)],
+  ...Object.entries(report.backend === "cluster" ? report.venues : {}).map(([venue, seeds]) => [venue, count(seeds)]), ...(report.sabotage ? [["guard off", report.sabotage]] : []),
   ...(report.complete || endless ? [] : [["stopped", "before all seeds were played"]])];
 document.body.append(make("main", {},
   make("header", {},
@@ -115,7 +116,7 @@ document.body.append(make("main", {},
     make("div", { class: "tools" }, themeSwitch()),
     make("p", { class: "about" }, kinds ? `${many(failing, "seed")} of ${count(played)} failed.` : unchecked ? "Nothing failed, but not every check ran." : `Every invariant held in ${many(played, "drill")} drawn from seeds.`)),
   make("div", { class: "facts" }, facts.map(([name, value]) => make("span", {}, `${name} `, make("b", {}, value)))),
-  seedRow(), report.failures.map(failureCard), properties(),
+  seedRow(), findings.map(failureCard), properties(),
   make("div", { class: "columns" },
     coverage("Faults", "drills in which one fired, and in which it changed something", report.coverage.verbs, report.coverage.effective),
     coverage("Events", "drills in which a node reported one", report.coverage.events), goalList(),

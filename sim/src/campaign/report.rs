@@ -1,7 +1,8 @@
 //! The report of a campaign: what was played, what was reached, what failed.
 //!
 //! Plain data, the same for the same seeds on any machine: nothing in it depends on time, threads or folders, except
-//! for the paths of corpus files that failed. Reports of shards merge into the report that a single machine would have written.
+//! for the paths of corpus files that failed. Reports of shards merge into the report that a single machine would have written,
+//! except that each shard looks for causes among its own seeds.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use super::failed::{Failed, include};
 use super::tested::{Coverage, Tested};
 use super::unchecked::Unchecked;
 use crate::basis::{self, Tally};
@@ -127,79 +129,6 @@ pub struct Totals {
     pub simulated_us: u64,
 }
 
-/// All seeds that failed for one reason.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct Failed {
-    /// The reason.
-    pub failure: Failure,
-    /// Its [identity](crate::identity).
-    #[serde(default)]
-    pub identity: String,
-    /// Whether it is about liveness rather than safety.
-    #[serde(default)]
-    pub liveness: bool,
-    /// The seeds, in order.
-    pub seeds: Vec<u64>,
-    /// Those of them whose drills never came back: played again they would hang again.
-    #[serde(default)]
-    pub hung: Vec<u64>,
-    /// Those that did not fail by themselves: compared with the rest of the campaign they were too busy.
-    #[serde(default)]
-    pub too_busy: Vec<u64>,
-    /// Those whose place a file of the corpus took, and its path.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub files: BTreeMap<u64, String>,
-    /// The first of them looked at closely.
-    pub found: Option<Found>,
-}
-
-impl Failed {
-    /// The files of the corpus that failed so, each once: several shards may have played it.
-    pub fn paths(&self) -> BTreeSet<&str> {
-        self.files.values().map(String::as_str).collect()
-    }
-
-    /// The first seed that can be played again.
-    pub fn first_that_ends(&self) -> Option<u64> {
-        self.seeds.iter().copied().find(|seed| !self.hung.contains(seed))
-    }
-}
-
-/// A failure looked at: the smallest drill that shows it.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct Found {
-    /// The seed whose drill it was.
-    pub seed: u64,
-    /// Where it ran.
-    pub venue: String,
-    /// The name of the scenario file and of the artifact, without their endings.
-    pub name: String,
-    /// One fact …
-    pub fact: String,
-    /// … and the one that contradicts it.
-    pub contradiction: String,
-    /// What must hold.
-    pub invariant: String,
-    /// Where the rule comes from.
-    pub source: String,
-    /// When it broke, in microseconds of the run.
-    pub at_us: u64,
-    /// Steps and hosts of the drill as drawn, and as shrunk.
-    pub steps: (usize, usize),
-    /// Hosts, likewise.
-    pub hosts: (usize, usize),
-    /// The shrunk drill.
-    pub scenario: String,
-    /// The nodes concerned.
-    #[serde(default)]
-    pub nodes: Vec<String>,
-    /// Whether a budget cut the search for a smaller drill short.
-    #[serde(default)]
-    pub cut_short: bool,
-}
-
 /// A seed that kept its cluster busier than others.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Busy {
@@ -289,6 +218,12 @@ impl Report {
         } else if let Some(failure) = &tested.failure {
             let failed = self.failed(failure, &tested.identity);
             failed.liveness = tested.liveness;
+            if failed.seeds.is_empty() {
+                failed.first_facts = tested.facts.as_deref().cloned();
+            }
+            if !tested.left_out.is_empty() {
+                failed.left_out.insert(seed, tested.left_out.clone());
+            }
             failed.take_in(&[seed], None);
             for goal in self.goals.iter_mut().filter(|(goal, _)| **goal == breaks(&failure.to_string())) {
                 *goal.1 += 1;
@@ -329,6 +264,11 @@ impl Report {
     /// How many crash points there are, if its seeds number the runs at those.
     pub(crate) fn crash_points(&self) -> Option<u64> {
         self.mix.get(CRASH_POINT)?.as_u64()
+    }
+
+    /// The failures, one for each cause.
+    pub(crate) fn findings(&self) -> Vec<Failed> {
+        self.failures.iter().flat_map(Failed::by_cause).collect()
     }
 
     /// Whether this is the report of all shards.
@@ -375,6 +315,7 @@ impl Report {
             let own = self.failed(&failed.failure, &failed.identity);
             own.liveness |= failed.liveness;
             own.take_in(&failed.seeds, failed.found);
+            own.merge_causes(failed.causes);
             include(&mut own.hung, &failed.hung);
             include(&mut own.too_busy, &failed.too_busy);
             own.files.extend(failed.files);
@@ -480,37 +421,6 @@ impl Report {
         self.busiest.sort_unstable_by_key(|busy| (Reverse(busy.tenths), busy.seed));
         self.busiest.truncate(BUSIEST);
     }
-}
-
-impl Failed {
-    const fn new(failure: Failure, identity: String) -> Self {
-        Self {
-            failure,
-            identity,
-            liveness: false,
-            seeds: Vec::new(),
-            hung: Vec::new(),
-            too_busy: Vec::new(),
-            files: BTreeMap::new(),
-            found: None,
-        }
-    }
-
-    /// More seeds that failed in this way, and the analysis of one of them: the one of the first seed is kept.
-    fn take_in(&mut self, seeds: &[u64], found: Option<Found>) {
-        include(&mut self.seeds, seeds);
-        self.found = match (self.found.take(), found) {
-            (Some(one), Some(other)) => Some(if other.seed < one.seed { other } else { one }),
-            (one, other) => one.or(other),
-        };
-    }
-}
-
-/// Adds seeds to an ordered list of them, each once.
-fn include(list: &mut Vec<u64>, seeds: &[u64]) {
-    list.extend(seeds);
-    list.sort_unstable();
-    list.dedup();
 }
 
 /// The goal of `[fuzz] finds`.

@@ -3,14 +3,15 @@
 //! A name is counted once per drill, however often it occurred, so shards and threads add up in any order.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use super::failed::Found;
 use crate::basis::{Basis, count, merge};
 use crate::drill::Conclusion;
 use crate::outcome::{ExpectationResult, Failure, Violation};
-use crate::scenario::FuzzOptions;
+use crate::scenario::{FaultSet, FuzzOptions};
 use crate::steer::Reached;
 use crate::verdict::Waivers;
 
@@ -44,6 +45,29 @@ pub struct Tested {
     pub reached: Option<Reached>,
     /// What its verdict rests on.
     pub basis: Basis,
+    pub(crate) facts: Option<Box<Found>>,
+    pub(crate) symptoms: Symptoms,
+    /// The entries of `known` that name its failure if it needs their faults, by position.
+    pub(crate) suspected: Vec<usize>,
+    /// The faults of such entries without which it still fails.
+    pub(crate) left_out: FaultSet,
+}
+
+/// What tells apart failures of one identity, beside their faults.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Symptoms {
+    /// What a failed check said.
+    pub(crate) reason: Option<String>,
+    /// The faults of disks under which their nodes acknowledged writes.
+    pub(crate) ignored_faults: BTreeSet<String>,
+}
+
+impl Symptoms {
+    /// Of several faults that were ignored, one is enough.
+    pub(crate) fn recur_in(&self, other: &Self) -> bool {
+        self.reason == other.reason
+            && (self.ignored_faults.is_empty() || !self.ignored_faults.is_disjoint(&other.ignored_faults))
+    }
 }
 
 /// What one drill reached, by the fields of [`Coverage`].
@@ -102,7 +126,9 @@ impl Tested {
         expectations: &[ExpectationResult],
         mut waivers: Waivers<'a>,
     ) {
-        waivers.known = options.known.iter().map(String::as_str).collect();
+        let unconditional = options.known.iter().filter(|known| known.needs.is_none());
+        waivers.known = unconditional.map(|known| known.pattern.as_str()).collect();
+        self.facts = Found::facts(violation, expectations).filter(|_| self.failure.is_some()).map(Box::new);
 
         if matches!(self.failure, Some(Failure::Invariant(_))) && self.void.is_none() {
             let conclusion = Conclusion {
@@ -114,6 +140,12 @@ impl Tested {
                 basis: &self.basis,
             };
             let waivers = Waivers { names: self.basis.properties.names(), ..waivers.clone() };
+            let matches = |position: &usize| {
+                let known = vec![options.known[*position].pattern.as_str()];
+                conclusion.known(&Waivers { known, ..waivers.clone() }).is_some()
+            };
+
+            self.suspected = (0..options.known.len()).filter(matches).collect();
             self.basis.known = conclusion.known(&waivers).map(str::to_owned);
             self.failure.take_if(|_| self.basis.known.is_some());
         }

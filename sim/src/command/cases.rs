@@ -169,7 +169,7 @@ impl<'a> Judged<'a> {
         if demand == Demand::Interrupted {
             played = format!("interrupted after {played}");
         }
-        let mut text = match report.failures.len() {
+        let mut text = match report.findings().len() {
             0 => match self.unnoticed() {
                 Some(guard) => format!("{played}: nothing noticed that the guard {guard} is off"),
                 None if !report.void.is_empty() || self.is_unchecked() => {
@@ -222,7 +222,7 @@ impl<'a> Judged<'a> {
 
     /// A case for each invariant, whether it broke or not, and for other failures.
     fn invariants(&self) -> Vec<Case> {
-        let failures = &self.report.failures;
+        let failures = self.report.findings();
         let mut names: Vec<_> = self.invariants.iter().map(|rule| rule.name).collect();
         // A report of another version may name an invariant that this one does not have.
         for name in failures.iter().map(|failed| identity::rule(&failed.failure)) {
@@ -281,6 +281,7 @@ impl<'a> Judged<'a> {
             ("when", moment(found.at_us)),
             ("fact", found.fact.clone()),
             ("but", found.contradiction.clone()),
+            ("needs", found.needs.as_ref().map(ToString::to_string).unwrap_or_default()),
             ("ran on", self.venue(&found.venue).0.to_owned()),
             (
                 "shrunk",
@@ -296,7 +297,7 @@ impl<'a> Judged<'a> {
         details.retain(|(_, value)| !value.is_empty());
         details.extend(file.clone().map(|file| ("kept as", file)));
         let message =
-            format!("{name} broke in {}: {}, but {}", plural(seeds, "seed"), found.fact, found.contradiction);
+            format!("{name} broke in {}: {}", plural(seeds, "seed"), found.headline(&failed.failure));
         Finding {
             place: file.map(|file| Place { file, line: 1, column: 1 }),
             details,
@@ -312,7 +313,7 @@ impl<'a> Judged<'a> {
         self.command_of_seed(seed)
     }
 
-    fn command_of_seed(&self, seed: u64) -> Option<String> {
+    pub(super) fn command_of_seed(&self, seed: u64) -> Option<String> {
         let like = self.report.like.as_ref().map_or_else(String::new, |like| format!(" {}", quoted(like)));
         let faults = self
             .report

@@ -7,6 +7,7 @@ use clap::builder::PossibleValuesParser;
 use clap::{Arg, Args, CommandFactory, Parser, Subcommand, value_parser};
 
 use super::called::name;
+use super::keep::KeepArgs;
 use super::look::LookArgs;
 use super::options::{CampaignArgs, CaseArgs, RunFormat, StoryFormat, seed, time};
 use super::topics;
@@ -84,6 +85,8 @@ pub(crate) enum Command {
     Run(RunArgs),
     /// Play random drills from seeds, then shrink and keep the ones that fail
     Fuzz(FuzzArgs),
+    /// Copy a finding to the regression tests
+    Keep(KeepArgs),
     /// Make a failing drill as small as possible
     Shrink(ShrinkArgs),
     /// Tell the story of one drill: what broke, who believed what, and why
@@ -127,7 +130,7 @@ pub(crate) struct RunArgs {
     /// Scenario files, or folders of them (names that begin with `_` are for includes and are skipped)
     #[arg(value_name = "FILE|FOLDER")]
     pub(crate) paths: Vec<PathBuf>,
-    /// Seed of every random choice [default: the scenario's own]
+    /// Seed of every random choice [default: the scenario's own; a finding has several]
     #[arg(long, value_name = "N", value_parser = seed, allow_negative_numbers = true)]
     pub(crate) seed: Option<u64>,
     /// Play the seeds FROM..TO (without TO) one after the other, and report the first that fails
@@ -172,7 +175,7 @@ Examples:
   firedrill fuzz --corpus corpus --until-quiet        until nothing new comes; keeps what was new
   firedrill fuzz --report campaign.html               with a page to look at
 
-Each kind of failure is shrunk, and its first seed kept as two files: a scenario for `firedrill run` and \
+Failures are grouped by the faults that they need. One seed of each cause is shrunk, and kept as two files: a scenario for `firedrill run` and \
 `firedrill explain`, and an artifact for `firedrill replay`. What is printed on standard output is the same for \
 the same seeds, whatever --jobs is. Ctrl-C ends a campaign with the report so far.
 
@@ -204,6 +207,9 @@ pub(crate) struct FuzzArgs {
     /// data mixed, lost, kept and torn. --seeds then counts these runs from 0
     #[arg(long, requires = "file", conflicts_with_all = ["steer", "corpus", "until_quiet", "seed_from_commit"])]
     pub(crate) crash_points: bool,
+    /// Real time for shrinking all findings; 0s keeps them as they were drawn [default: --budget, else up to 2min for each cause]
+    #[arg(long, value_name = "TIME", value_parser = time)]
+    pub(crate) shrink_for: Option<Duration>,
     /// Also draw the result as a page: failures by cause, and what was reached
     #[arg(long, value_name = "FILE")]
     pub(crate) report: Option<PathBuf>,

@@ -18,7 +18,7 @@ use crate::backend::{Backend, Drill, Halt, Outcome, Play, Settings, Source};
 use crate::exit::Exit;
 use crate::file::has_extension;
 use crate::replay::{self, Finding};
-use crate::scenario::Demands;
+use crate::scenario::{Demands, Variant};
 use crate::stop::{Stop, now};
 
 /// One call of the command.
@@ -36,6 +36,7 @@ pub(super) struct Context<'a> {
 }
 
 /// What a file contains: a drill, and the run of it that was recorded if the file is an artifact.
+#[derive(Clone)]
 pub(super) struct Case<'a> {
     /// The file, for a shell.
     pub(super) file: String,
@@ -172,6 +173,8 @@ impl<'a> Context<'a> {
         }
         let command = |program: &str| case.command(program, verb, outcome.seed, &outcome.flags);
         let (reproduce, elsewhere) = (command(&self.program), command(&name()));
+        let explain =
+            Some(format!("{} explain {} --seed {}{}", self.program, case.file, outcome.seed, outcome.flags));
         let head = case.drill.head();
         let mut played = Played {
             backend: case.backend.name(),
@@ -182,7 +185,15 @@ impl<'a> Context<'a> {
             twice,
             reproduce,
             elsewhere,
+            explain,
+            renew: None,
+            seeds: 1,
         };
+        if let Some(finding) = &case.demands.finding {
+            played.outcome.judge_as_finding(finding, played.head.steps);
+            let arguments: String = finding.renew.iter().map(|word| format!(" {}", quoted(word))).collect();
+            played.renew = Some(format!("{} fuzz{arguments}", self.program));
+        }
         if case.demands.campaign.is_some() {
             let why = format!("the file asks for random drills, too: {} fuzz {}", self.program, case.file);
             played.outcome.basis.skip("fuzz", why);
@@ -220,6 +231,21 @@ impl<'a> Context<'a> {
 }
 
 impl Case<'_> {
+    /// What a seed means for its drill. Only a finding has jitter.
+    pub(super) fn variant(&self, seed: u64) -> Variant {
+        let own = self.drill.head().seed;
+        let jitter = self.demands.finding.as_ref().map(|finding| finding.jitter).unwrap_or_default();
+        Variant::new(own, seed.wrapping_sub(own), jitter)
+    }
+
+    /// The case with the steps that it has under the seed of the command line.
+    pub(super) fn with_seed(self, seed: Option<u64>) -> Self {
+        match seed.filter(|_| self.demands.finding.is_some()) {
+            Some(seed) => Self { drill: self.drill.variant(self.variant(seed)), ..self },
+            None => self,
+        }
+    }
+
     /// The command that repeats a run wherever the file is the same. `run` takes no artifact, so that needs `verb`.
     fn command(&self, program: &str, verb: &str, seed: u64, flags: &str) -> String {
         let verb = if self.recorded.is_some() { verb } else { "run" };

@@ -18,7 +18,9 @@ use super::context::Context;
 use super::played::Played;
 use super::shell::quoted;
 use super::text::{self, Detail, Page};
-use super::{explain, fuzz, init, list, look, merge, replay, run as running, shrink, topics, usage, why};
+use super::{
+    explain, fuzz, init, keep, list, look, merge, replay, run as running, shrink, topics, usage, why,
+};
 use crate::backend::{Backend, Call, Halt, Settings};
 use crate::drill::{self, Judged, is_outcome};
 use crate::exit::Exit;
@@ -161,6 +163,7 @@ fn dispatch(context: &mut Context<'_>, arguments: Vec<OsString>) -> Result<Exit,
     match command {
         Command::Run(args) => running::run(context, &args),
         Command::Fuzz(args) => fuzz::fuzz(context, &args),
+        Command::Keep(args) => keep::keep(context, &args),
         Command::Shrink(args) => shrink::shrink(context, &args),
         Command::Explain(args) => explain::explain(context, &args),
         Command::Why(args) => why::why(context, &args.case.file, args.case.seed, &args.search, args.budget),
@@ -199,6 +202,9 @@ pub fn story(scenario: &DrillSpec, outcome: &drill::Outcome, is_verbose: bool) -
         twice: None,
         elsewhere: String::new(),
         reproduce,
+        explain: None,
+        renew: None,
+        seeds: 1,
     };
     let detail = if is_verbose { Detail::Whole } else { Detail::Folded };
     let page = Page { played: &played, detail, cells: crate::terminal::cells() };

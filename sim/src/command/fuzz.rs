@@ -4,7 +4,7 @@
 //! failure is shrunk and kept as two files: a scenario to read and run, and an artifact to replay.
 
 use std::collections::BTreeSet;
-use std::fs;
+use std::io::{self, Write};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,21 +13,21 @@ use super::called::name;
 use super::cases::{self, Demand, Judged};
 use super::cli::FuzzArgs;
 use super::context::Context;
+use super::findings::Findings;
 use super::pace::{Hangs, Meter};
 use super::{files, text};
 use crate::backend::{Backend, Halt, Outcome, Play, Request, Source};
-use crate::campaign::{self, Failed, Generator, KeptDrill, Plan, Progress, Report, Wish};
+use crate::campaign::{self, Generator, Plan, Progress, Report, Wish};
 use crate::exit::Exit;
-use crate::file::refusal;
 use crate::replay::{self, Finding};
 use crate::scenario::USUAL_SEEDS;
 use crate::scenario::stack::SETUP;
 use crate::seeds::Seeds;
-use crate::stop::{Stop, now};
+use crate::stop::now;
 use crate::terminal::style::{BAD, FAINT, paint};
 
-/// How long a failure of a foreign system is shrunk in a campaign without a budget: most are as small as they get within a second.
-const SHRINKS_FOR: Duration = Duration::from_secs(60);
+/// How long a test shrinks its findings.
+const TEST_SHRINKS_FOR: Duration = Duration::from_secs(60);
 
 /// How long the campaign of a test goes on once it has failed. A drill in which a client hangs can take seconds on turmoil.
 const FAILED_TEST_GOES_ON: Duration = Duration::from_secs(10);
@@ -72,12 +72,20 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
     };
     let played = repeats(backend, &*generator, &plan).and_then(|()| {
         plan.budget = plan.budget.map(|budget| budget.saturating_sub(began.elapsed()));
-        let mut report = play(context, backend, &generator, &plan, args)?;
+        let mut findings = Findings::new(backend, &*generator, &options.keep, context.stop.clone());
+        let mut report = play(context, backend, &generator, &plan, args, &mut findings)?;
         let demand =
             if context.stop.is_due() && !report.complete { Demand::Interrupted } else { Demand::ItsShards };
-        let mut lost = keep(context, backend, &*generator, &mut report, args)?;
-        keep_unchecked(&*generator, &mut report, &options.keep, &mut lost);
-        Ok((report, demand, lost))
+        if backend.is_foreign() || !report.follows_seeds() {
+            show_hung(&*generator, &report, context.err)?;
+        }
+
+        let budget =
+            args.shrink_for.or(options.budget).or(super::called::is_test().then_some(TEST_SHRINKS_FOR));
+        let progress: &mut dyn Write = if options.quiet { &mut io::sink() } else { context.err };
+        findings.analyse(&mut report, budget, progress)?;
+        findings.keep_unchecked(&mut report);
+        Ok((report, demand, findings.close(context.err)?))
     });
     if let Err(Halt::NotDeterministic(why)) = &played {
         text::publish(args.format, &cases::parted(backend, why), context.out, context.err)?;
@@ -138,6 +146,7 @@ fn play(
     generator: &Arc<dyn Generator>,
     plan: &Plan,
     args: &FuzzArgs,
+    findings: &mut Findings<'_>,
 ) -> Result<Report, Halt> {
     let (quiet, ends) =
         (args.campaign.quiet, args.seeds.is_some() || args.crash_points || !args.campaign.is_open_ended());
@@ -145,9 +154,19 @@ fn play(
     let (mut hangs, mut announced) = (Hangs::default(), BTreeSet::new());
     let (is_in_a_hurry, mut failed_at) = (super::called::is_test() && plan.budget.is_none(), None);
     let mut watch = |Progress { report, running }: &Progress<'_>| {
-        for Failed { seeds, identity, .. } in report.failures.iter().filter(|_| !quiet) {
-            if announced.insert(identity.clone()) {
-                meter.say(&format!("  {} seed {} fails: {identity}", paint(BAD, "✗"), seeds[0]), context.err);
+        for failed in report.failures.iter().filter(|failed| announced.insert(failed.identity.clone())) {
+            let so_far = Report { faults: args.faults.iter().cloned().collect(), ..(*report).clone() };
+            let path = findings.write_early(&so_far, failed);
+
+            if !quiet {
+                let file = path.map(|path| format!(" ({})", path.display())).unwrap_or_default();
+                let line = format!(
+                    "  {} seed {} fails: {}{file}",
+                    paint(BAD, "✗"),
+                    failed.seeds[0],
+                    failed.identity
+                );
+                meter.say(&line, context.err);
             }
         }
         meter.tell(
@@ -187,107 +206,11 @@ fn usable(folder: &Path) -> Result<(), String> {
     })
 }
 
-/// Shrinks the first seed of every kind of failure and keeps the result. Returns the names of the drills that could not be written;
-/// their failures are still reported.
-fn keep(
-    context: &mut Context<'_>,
-    backend: &dyn Backend,
-    generator: &dyn Generator,
-    report: &mut Report,
-    args: &FuzzArgs,
-) -> Result<BTreeSet<String>, Halt> {
-    let (folder, began, mut lost) = (&args.campaign.keep, now(), BTreeSet::new());
-    let drill = |seed| generator.drill(report.shards[0].place(report.seeds, seed), seed).0;
-    // Such a drill has no file, and with a corpus its seed alone would not bring it back.
-    let is_shown = backend.is_foreign() || !report.follows_seeds();
-    for seed in report.failures.iter().flat_map(|failed| &failed.hung).filter(|_| is_shown) {
-        writeln!(context.err, "the drill of seed {seed}:\n{}", drill(*seed).text())?;
+/// A drill that never ended has no file, and with a corpus its seed alone would not bring it back.
+fn show_hung(generator: &dyn Generator, report: &Report, err: &mut dyn Write) -> io::Result<()> {
+    for seed in report.failures.iter().flat_map(|failed| &failed.hung) {
+        let (drill, _) = generator.drill(report.shards[0].place(report.seeds, *seed), *seed);
+        writeln!(err, "the drill of seed {seed}:\n{}", drill.text())?;
     }
-    let mut all = Vec::new();
-    for (done, failed) in report.failures.iter().enumerate() {
-        let Some(seed) = failed.first_that_ends() else { continue };
-        if !args.campaign.quiet {
-            writeln!(context.err, "{}", paint(FAINT, format!("shrinking seed {seed}: {}", failed.failure)))?;
-        }
-        let origin = campaign::origin(generator, report, seed);
-        let name = free_name(folder, &campaign::name(generator, report, seed, &failed.failure), &origin);
-        let write = |ending: &str, text: &str| {
-            fs::create_dir_all(folder).and_then(|()| fs::write(folder.join(format!("{name}.{ending}")), text))
-        };
-        // Shrinking may take minutes, and whoever kills it has the drill. If this fails, so will the write below.
-        let is_new = !folder.join(format!("{name}.toml")).exists();
-        if is_new {
-            let _told_below = write("toml", &format!("# Drawn from {origin}.\n{}", drill(seed).finding()));
-        }
-        // All of them together take as long as the campaign at most.
-        let left = u32::try_from(report.failures.len() - done).unwrap_or(u32::MAX);
-        let share = args.campaign.budget.map(|budget| budget.saturating_sub(began.elapsed()) / left);
-        let stop: Stop = context.stop.within(share.or(backend.is_foreign().then_some(SHRINKS_FOR)));
-        let named = (&*super::called::name(), Some(name.clone()));
-        let finding = campaign::look(generator, report, (seed, &failed.failure), named, &stop)?;
-        if backend.is_foreign() && finding.artifact.failure.as_ref() != Some(&failed.failure) {
-            let _gone = is_new.then(|| fs::remove_file(folder.join(format!("{name}.toml"))));
-            return Err(text::failed_once(seed, &failed.failure));
-        }
-        let written =
-            write("toml", &finding.found.scenario).and_then(|()| write("json", &finding.artifact.to_json()));
-        if let Err(error) = written {
-            if lost.is_empty() {
-                let (folder, why) = (folder.display(), refusal::using(&error));
-                let text =
-                    format!("findings cannot be kept in {folder}: {why}; choose another folder with --keep");
-                write!(context.err, "{}", text::error(text))?;
-            }
-            lost.insert(name);
-        }
-        all.push((done, finding.found));
-    }
-    all.into_iter().for_each(|(place, found)| report.failures[place].found = Some(found));
-    Ok(lost)
-}
-
-/// Keeps the first drill of each reason for a missed check. It is not shrunk: leaving out a restart would only give another reason.
-fn keep_unchecked(
-    generator: &dyn Generator,
-    report: &mut Report,
-    folder: &Path,
-    lost: &mut BTreeSet<String>,
-) {
-    let gaps: Vec<_> = report.gaps().map(|(reason, gap)| (reason.clone(), gap.clone())).collect();
-
-    for (reason, mut gap) in gaps {
-        let seed = gap.first_seed;
-        let origin = campaign::origin(generator, report, seed);
-        let name = free_name(folder, &format!("incomplete-{seed}"), &origin);
-
-        let (drawn, _) = generator.drill(report.shards[0].place(report.seeds, seed), seed);
-        let drill = drawn.without_unfired_steps().unwrap_or(drawn);
-        let scenario = format!(
-            "# Drawn from {origin}.\n# Not checked: {}: {}\n{}",
-            gap.check,
-            gap.why.replace('\n', " "),
-            drill.finding()
-        );
-
-        // The report then gives the command that draws it again.
-        if fs::create_dir_all(folder)
-            .and_then(|()| fs::write(folder.join(format!("{name}.toml")), &scenario))
-            .is_err()
-        {
-            lost.insert(name.clone());
-        }
-        gap.kept = Some(KeptDrill { name, scenario });
-        report.unchecked.0.insert(reason, gap);
-    }
-}
-
-/// A finding replaces what an earlier campaign found in the same way, and nothing else: the folder may have findings of other programs.
-fn free_name(folder: &Path, name: &str, origin: &str) -> String {
-    let is_free = |name: &String| {
-        let file = folder.join(format!("{name}.toml"));
-        fs::read_to_string(&file)
-            .map_or(true, |text| text.replace("\n# ", " ").contains(&format!(" from {origin}.")))
-    };
-    let numbered = (2..).map(|number| format!("{name}-{number}"));
-    std::iter::once(name.to_owned()).chain(numbered).find(is_free).unwrap_or_default()
+    Ok(())
 }

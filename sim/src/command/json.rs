@@ -24,6 +24,7 @@ pub(super) fn run(played: &Played) -> Value {
         "path": head.path(),
         "about": head.about,
         "seed": outcome.seed,
+        "seeds_played": played.seeds,
         "verdict": played.verdict().replace(' ', "_"),
         "exit_code": played.exit().code(),
         "identity": outcome.identity,
@@ -42,6 +43,7 @@ pub(super) fn run(played: &Played) -> Value {
         "digest": outcome.digest,
         "real_us": u64::try_from(played.real.as_micros()).unwrap_or(u64::MAX),
         "reproduce": played.reproduce,
+        "renew": played.renew,
         "timeline": outcome.timeline,
     });
     let second_spellings = json!({

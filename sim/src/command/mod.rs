@@ -27,9 +27,12 @@ mod context;
 mod dispatch;
 mod explain;
 mod files;
+mod findings;
+mod folder;
 mod fuzz;
 mod init;
 mod json;
+mod keep;
 mod list;
 mod look;
 mod merge;
@@ -38,6 +41,7 @@ mod pace;
 mod played;
 mod replay;
 mod run;
+mod seeds;
 mod shell;
 mod shrink;
 mod text;
@@ -53,6 +57,7 @@ pub use self::dispatch::{main, run, story};
 pub use self::dispatch::{of_backends, perform, quiet_panics};
 #[doc(hidden)]
 pub use self::files::{find, put};
+pub(crate) use self::folder::numbered;
 #[doc(hidden)]
 pub use self::options::{CampaignArgs, JOBS_MAX, RunFormat, ShardArg, StoryFormat, seed, time};
 #[doc(hidden)]

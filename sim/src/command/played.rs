@@ -23,6 +23,12 @@ pub(super) struct Played {
     /// The command that repeats the run, here and on another machine.
     pub(super) reproduce: String,
     pub(super) elsewhere: String,
+    /// The command that tells its story.
+    pub(super) explain: Option<String>,
+    /// For a finding: the command that looks for its failure again.
+    pub(super) renew: Option<String>,
+    /// How many seeds were played to choose this one.
+    pub(super) seeds: u64,
 }
 
 impl Played {
@@ -36,28 +42,44 @@ impl Played {
         self.outcome.conclusion().known(&self.waivers()).is_some()
     }
 
-    /// The back end has applied `[oracles.off]` as it recorded its evidence.
     fn waivers(&self) -> Waivers<'_> {
-        let hosts = self.head.hosts.iter().map(String::as_str).collect();
-        Waivers {
-            off: None,
-            known: Vec::from_iter(self.fails.as_deref()),
-            hosts,
-            names: self.outcome.basis.properties.names(),
-        }
+        self.outcome.waivers(&self.head.hosts, self.fails.as_slice())
+    }
+
+    /// Whether it is a finding whose trigger did not come.
+    pub(super) fn is_stale(&self) -> bool {
+        self.outcome.is_stale() && self.exit() == Exit::NothingRan
+    }
+
+    /// ` with 20 seeds`, if there were several.
+    pub(super) fn with_seeds(&self) -> String {
+        if self.seeds > 1 { format!(" with {} seeds", self.seeds) } else { String::new() }
     }
 
     /// What is wrong if it passed although its file names a defect.
     pub(super) fn fixed(&self) -> Option<String> {
-        let known = self.fails.as_ref().filter(|_| self.outcome.failure.is_none())?;
+        let known =
+            self.fails.as_ref().filter(|_| self.outcome.failure.is_none() && !self.outcome.is_stale())?;
+        let others = if self.seeds > 1 {
+            format!("; none of {} further seeds shows that", self.seeds - 1)
+        } else {
+            String::new()
+        };
         Some(format!(
-            "the file says that this drill breaks `{known}`, and it passes: if the defect is fixed, remove `fails`"
+            "the file says that this drill breaks `{known}`, and it passes{others}: if the defect is fixed, remove `fails`"
         ))
+    }
+
+    pub(super) fn why_stale(&self) -> String {
+        format!("nothing failed, but the event that this finding waits for never came{}", self.with_seeds())
     }
 
     /// How the command ends if this is the only result.
     pub(super) fn exit(&self) -> Exit {
-        let waivers = self.waivers();
+        let mut waivers = self.waivers();
+        // A stale run cannot tell whether its known defect is fixed.
+        waivers.known.retain(|_| !self.outcome.is_stale());
+
         let mut evidence = self.outcome.conclusion().evidence(&waivers);
         evidence.extend(self.parted().map(|_| Evidence::Divergence));
         decide(evidence, &waivers).into()
@@ -68,6 +90,7 @@ impl Played {
         match (self.exit(), self.outcome.verdict) {
             (Exit::NotDeterministic, _) => "not deterministic",
             (Exit::Invalid, _) => "invalid",
+            (Exit::NothingRan, _) if self.is_stale() => "stale",
             (Exit::NothingRan, _) => "incomplete",
             (_, Verdict::Pass) => "pass",
             (_, Verdict::Liveness) => "liveness",
@@ -103,7 +126,12 @@ impl Played {
         facts.extend(outcome.basis.facts());
         let mut case = drill.case(facts);
         case.findings.extend(self.fixed().map(|message| drill.finding("expectation", message)));
-        if let Some(missed) = outcome.basis.missed().filter(|_| !is_news && !drill.passed) {
+        if self.is_stale() {
+            let stale = drill.finding("nothing_ran", format!("stale: {}", self.why_stale()));
+            case.findings.insert(0, results::Finding { reproduce: self.renew.clone(), ..stale });
+        } else if let Some(missed) =
+            outcome.basis.missed().filter(|_| (!is_news || outcome.failure.is_none()) && !drill.passed)
+        {
             case.findings.push(drill.finding(CHECKED.name, missed.text()));
         }
         let place = || Some(results::Place::top(head.path()));

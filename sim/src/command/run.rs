@@ -12,9 +12,8 @@ use super::context::{Case, Context};
 use super::options::{RunFormat, StoryFormat};
 use super::played::Played;
 use super::text::{self, Detail, Line, Page, Summary};
-use super::{files, json};
+use super::{files, json, seeds};
 use crate::backend::{Backend, Halt, Play};
-use crate::basis::Basis;
 use crate::clients;
 use crate::exit::Exit;
 use crate::file::{Found, has_extension};
@@ -93,13 +92,7 @@ impl<'b> Teller<'_, 'b> {
         let is_first = self.played.insert(case.backend.name(), case.backend).is_none();
         let twice = args.twice || is_first && case.backend.is_foreign();
         let trace = args.report.is_some() || args.watch || args.format.drawn().is_some();
-        let mut warnings = Basis::default();
-        let seed = self.seed(context, &case, &mut |passed| warnings.take_warnings(passed))?;
-        let how = Play { trace, ..context.how(&case, seed) };
-        let mut played = context.play(&case, "run", &how, twice)?;
-        if played.exit() == Exit::Pass {
-            played.outcome.basis.take_warnings(warnings);
-        }
+        let mut played = self.play(context, &case, trace, twice)?;
         if args.twice {
             played.reproduce.push_str(" --twice");
         }
@@ -126,23 +119,47 @@ impl<'b> Teller<'_, 'b> {
         Ok(played.exit())
     }
 
-    /// Of several seeds the first that fails is told, or the last one if none does.
-    fn seed(
+    /// Plays the seeds of a drill. Returns the run to report.
+    fn play(
         &self,
         context: &mut Context<'_>,
         case: &Case<'_>,
-        passed: &mut dyn FnMut(Basis),
-    ) -> Result<Option<u64>, Halt> {
-        let Some(seeds) = self.args.seeds else { return Ok(self.args.seed) };
-        for seed in case.drill.skip_passing(seeds.from..seeds.to - 1, &context.stop, passed)..seeds.to - 1 {
-            let how = Play { story: false, ..context.how(case, Some(seed)) };
-            let played = context.play(case, "run", &how, false)?;
-            if played.exit() != Exit::Pass {
-                return Ok(Some(seed));
+        trace: bool,
+        twice: bool,
+    ) -> Result<Played, Halt> {
+        let RunArgs { seed, seeds, .. } = *self.args;
+        let play = |context: &mut Context<'_>, seed| {
+            let case = case.clone().with_seed(seed);
+            context.play(&case, "run", &Play { trace, ..context.how(&case, seed) }, twice)
+        };
+
+        let how = context.how(case, seeds.map(|seeds| seeds.from));
+        let choice = match (&case.demands.finding, seeds) {
+            _ if seed.is_some() => return play(context, seed),
+            (Some(finding), _) => context
+                .guarded(case, "run", &how, || seeds::of_finding(case, finding.seeds, seeds, &how.stop))?,
+            (None, Some(seeds)) => {
+                context.guarded(case, "run", &how, || seeds::in_range(case, seeds, &how.stop))?
             }
-            passed(played.outcome.basis);
+            (None, None) => {
+                let played = play(context, None)?;
+                if played.fixed().is_none() || played.parted().is_some() {
+                    return Ok(played);
+                }
+                context.guarded(case, "run", &how, || seeds::with_known_defect(case, &how.stop))?
+            }
+        };
+
+        let mut played = play(context, Some(choice.seed))?;
+        played.seeds = choice.played;
+        if played.exit() == Exit::Pass {
+            // Only a system that is not deterministic fails a seed and then passes it.
+            if let Some(failure) = choice.failure {
+                return Err(text::failed_once(choice.seed, &failure));
+            }
+            played.outcome.basis.take_warnings(choice.warnings);
         }
-        Ok(Some(seeds.to - 1))
+        Ok(played)
     }
 
     fn tell(&self, context: &mut Context<'_>, played: &Played) -> Result<(), Halt> {
@@ -170,7 +187,7 @@ impl<'b> Teller<'_, 'b> {
                 // When all of many seeds pass, there is nothing else to say.
                 let all_pass = args.seeds.filter(|_| passed);
                 let in_full = (self.alone || args.verbose) && !args.quiet && all_pass.is_none();
-                if let Some(seeds) = args.seeds.filter(|_| !passed) {
+                if let Some(seeds) = args.seeds.filter(|_| !passed && !played.is_stale()) {
                     writeln!(out, "  {} is the first of the seeds {seeds} that fails", played.outcome.seed)?;
                 }
                 if in_full {

@@ -10,12 +10,14 @@ use super::called::name;
 use super::cli::ShrinkArgs;
 use super::context::Context;
 use super::files;
+use super::findings::stages;
 use super::pace::LINE_EVERY;
 use super::shell::quoted;
-use crate::backend::{Ended, Halt, Shrink, Shrunk, Size};
+use crate::backend::{Ended, Halt, Play, Shrink, Shrunk, Size};
+use crate::campaign::measure;
 use crate::exit::Exit;
 use crate::say::counted;
-use crate::stop::now;
+use crate::stop::{Stop, now};
 use crate::terminal::style::{FAINT, STRONG, paint};
 
 /// The longest name of a scenario.
@@ -28,9 +30,18 @@ pub(super) fn shrink(context: &mut Context<'_>, args: &ShrinkArgs) -> Result<Exi
         return Err(format!("{} is the drill itself; choose another file with --out", to.display()).into());
     }
     args.out.iter().try_for_each(|to| files::writable(to))?;
-    let case = context.case(path)?;
+    let case = context.case(path)?.with_seed(args.case.seed);
     let (head, seed) = (case.drill.head(), context.how(&case, args.case.seed).seed);
     let small = quoted(&args.out.as_deref().map_or("FILE".into(), Path::to_string_lossy));
+    // The steps of a finding need not fire, so one that does not is no failure to shrink.
+    let passes = case.demands.finding.is_some() && {
+        let how = context.how(&case, seed);
+        context.play(&case, "run", &how, false)?.outcome.failure.is_none()
+    };
+    if passes {
+        return nothing_to_shrink(context, path, &head.name, head.seed);
+    }
+
     let (mut shown, mut shown_at) = (None, now());
     let mut progress = |runs: u64, size: Size| {
         if shown != Some(size) || shown_at.elapsed() >= LINE_EVERY {
@@ -40,6 +51,8 @@ pub(super) fn shrink(context: &mut Context<'_>, args: &ShrinkArgs) -> Result<Exi
                 writeln!(context.err, "{}", paint(FAINT, format!("  {size} after {}", many_runs(runs))));
         }
     };
+    let finding = case.demands.finding.as_ref();
+    let [shrinking, anchoring, all] = stages(&context.stop, Some(args.budget));
     let shrunk = case.drill.shrink(Shrink {
         seed,
         name: &small_name(&head.name),
@@ -48,25 +61,24 @@ pub(super) fn shrink(context: &mut Context<'_>, args: &ShrinkArgs) -> Result<Exi
         command: &format!("{} run {small}", name()),
         keep_nodes: args.keep_nodes,
         in_campaign: false,
-        stop: &context.stop.within(Some(args.budget)),
+        stop: if finding.is_some() { &shrinking } else { &all },
+        anchor_until: finding.map(|_| &anchoring),
+        abort: &Stop::default(),
         progress: &mut progress,
     });
     let shrunk = match shrunk {
         Err(Halt::Stopped(_)) if !context.stop.is_due() => return too_slow(context, args.budget),
         shrunk => shrunk?,
     };
-    let Some(Shrunk { drill, text, flags, runs, ended }) = shrunk else {
-        let (name, seed) = (&head.name, seed.unwrap_or(head.seed));
-        writeln!(
-            context.err,
-            "nothing to shrink: scenario {name:?} passes with seed {seed}: there is no failure to shrink"
-        )?;
-        if let Some(guard) = sabotage_in_comment(path).filter(|_| !context.settings.contains_key("sabotage"))
-        {
-            writeln!(context.err, "its comment runs it with a guard turned off; add --sabotage {guard}")?;
-        }
-        return Ok(Exit::NothingRan);
+    let Some(Shrunk { drill, mut text, flags, runs, ended }) = shrunk else {
+        return nothing_to_shrink(context, path, &head.name, seed.unwrap_or(head.seed));
     };
+    if let Some(options) = finding
+        && let Some(failure) = drill.play(&Play::default())?.failure
+    {
+        text.push_str(&measure(&*drill, &failure, options, case.backend.is_foreign(), &all).0);
+    }
+
     // The search may have taken minutes, so the drill is not lost if its file cannot be written.
     let written = args.out.as_deref().map(|to| files::put(to, &text));
     if !matches!(written, Some(Ok(()))) {
@@ -85,6 +97,17 @@ pub(super) fn shrink(context: &mut Context<'_>, args: &ShrinkArgs) -> Result<Exi
         None => {}
     }
     Ok(if context.stop.is_due() { Exit::Interrupted } else { Exit::Pass })
+}
+
+fn nothing_to_shrink(context: &mut Context<'_>, path: &Path, name: &str, seed: u64) -> Result<Exit, Halt> {
+    writeln!(
+        context.err,
+        "nothing to shrink: scenario {name:?} passes with seed {seed}: there is no failure to shrink"
+    )?;
+    if let Some(guard) = sabotage_in_comment(path).filter(|_| !context.settings.contains_key("sabotage")) {
+        writeln!(context.err, "its comment runs it with a guard turned off; add --sabotage {guard}")?;
+    }
+    Ok(Exit::NothingRan)
 }
 
 fn too_slow(context: &mut Context<'_>, budget: Duration) -> Result<Exit, Halt> {

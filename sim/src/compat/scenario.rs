@@ -137,6 +137,7 @@ impl From<&Scenario> for DrillSpec {
             steps: scenario.steps.iter().map(|step| convert_step(step, decode_trigger)).collect(),
             fuzz: FuzzOptions::default(),
             in_fuzz: Vec::new(),
+            finding: None,
             name: scenario.name.clone(),
             about: scenario.about.clone(),
             seed: scenario.seed,

@@ -15,7 +15,7 @@ use super::outcome::{Judged, Options};
 use super::play::{Unplayed, Unseen, check_drill, inspect, judge, roles};
 use super::snapshot::{self, Snapshot};
 use crate::file::{Report, Resolver};
-use crate::fuzz::{Survey, drawn, possible_faults, spare};
+use crate::fuzz::{Recovery, Survey, drawn, possible_faults, spare};
 use crate::inspect::{Evidence, Look};
 use crate::scenario::stack::FaultVerb;
 use crate::scenario::{Dialect, DrillSpec, FuzzOptions};
@@ -119,6 +119,11 @@ pub trait Driver: Clone + Send + Sync + 'static {
             drill
         })
     }
+}
+
+/// What the drills like this one have to restart.
+pub(crate) fn recovery<S: Driver>(system: &S, like: &DrillSpec) -> Recovery {
+    Recovery { dialect: S::dialect(), has_clients: S::HAS_FIXED_HOSTS || !system.spared(like).is_empty() }
 }
 
 /// What `tell` makes of a run with its story and its calls. It has a process of its own, as that of a campaign has to stay small.

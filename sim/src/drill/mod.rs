@@ -45,9 +45,9 @@ pub(crate) use calls::Call;
 #[doc(hidden)]
 pub use calls::CallWatch;
 pub use conductor::{Conductor, Script};
-pub(crate) use driver::observe;
 #[doc(hidden)]
 pub use driver::{Driver, Random};
+pub(crate) use driver::{observe, recovery};
 #[doc(hidden)]
 pub use events::Events;
 pub use expect::{Decision, Demand, Expectations, Witnesses};

@@ -16,11 +16,17 @@ use crate::stop::Stop;
 pub(crate) struct Player<'a, S> {
     system: &'a S,
     snapshot: Option<Box<dyn Snapshot>>,
+    /// How much longer than the first one later drills may last, and still fit its snapshot.
+    slack: Duration,
 }
 
 impl<'a, S: Driver> Player<'a, S> {
     pub(crate) const fn new(system: &'a S) -> Self {
-        Self { system, snapshot: None }
+        Self { system, snapshot: None, slack: Duration::ZERO }
+    }
+
+    pub(crate) fn with_slack(self, slack: Duration) -> Self {
+        Self { slack, ..self }
     }
 
     /// What `tell` makes of a run. If no snapshot fits, one is taken at `keep`, which later runs are likely to share.
@@ -35,7 +41,12 @@ impl<'a, S: Driver> Player<'a, S> {
             self.snapshot = None;
             // The set-up of a stack comes before its first moment.
             if !keep.is_zero() || scenario.has_setup() {
-                self.snapshot = self.system.snapshot(scenario, options, keep.min(scenario.time_limit), stop);
+                let mut longest = scenario.clone();
+                // The deadlines of expectations may depend on the time limit.
+                if scenario.expects.is_empty() {
+                    longest.time_limit = scenario.time_limit.saturating_add(self.slack);
+                }
+                self.snapshot = self.system.snapshot(&longest, options, keep.min(scenario.time_limit), stop);
             }
         }
         if let Some(snapshot) = &mut self.snapshot {

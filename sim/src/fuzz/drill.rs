@@ -116,7 +116,7 @@ pub(crate) fn drawn(
 }
 
 /// Shortens the waits and faults that cannot be over by the time limit. No file may have those, and a finding has to be a file.
-fn end_in_time(scenario: &mut DrillSpec, words: &Dialect) {
+pub(super) fn end_in_time(scenario: &mut DrillSpec, words: &Dialect) {
     let mut left = scenario.time_limit;
     for step in &mut scenario.steps {
         if let Some(from) = Breakpoint::of_step(step).and_then(|breakpoint| breakpoint.from) {
@@ -160,6 +160,7 @@ fn blank(hosts: Vec<Host>) -> DrillSpec {
         campaign: None,
         fuzz: FuzzOptions::default(),
         in_fuzz: Vec::new(),
+        finding: None,
         files: Vec::new(),
     }
 }

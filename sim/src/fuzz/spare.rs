@@ -20,14 +20,7 @@ pub(crate) fn spare(drill: &mut DrillSpec, spared: &[HostIx], words: &Dialect) {
     };
     if spared.is_empty() {
         let is_back = drill.steps.last().is_some_and(|step| step.start == last(Target::DOWN).start);
-        let needs_all = (words.quorum)(hosts) == hosts;
-        let gives_up = |action: &Action| {
-            // A host that is still on its way out misses the restart that was drawn for it.
-            let lingers = action.is("stop") || action.is("crash");
-            lingers
-                || may_give_up(action.verb.name) && (needs_all || action.args.text("state") == Some("full"))
-        };
-        if !is_back && may_lose_quorum(drill, words, gives_up) {
+        if !is_back && may_lack_quorum(drill, words) {
             drill.steps.push(last(Target::DOWN));
         }
         return;
@@ -72,4 +65,16 @@ pub(crate) fn spare(drill: &mut DrillSpec, spared: &[HostIx], words: &Dialect) {
     if !missing.is_empty() && drill.steps.last().is_none_or(|step| step.start != end.start) {
         drill.steps.push(end);
     }
+}
+
+/// Whether too few hosts may run at the end, unless a last step starts them.
+pub(super) fn may_lack_quorum(drill: &DrillSpec, words: &Dialect) -> bool {
+    let hosts = drill.hosts.len();
+    let needs_all = (words.quorum)(hosts) == hosts;
+    let gives_up = |action: &Action| {
+        // A host that is still on its way out misses the restart that was drawn for it.
+        let lingers = action.is("stop") || action.is("crash");
+        lingers || may_give_up(action.verb.name) && (needs_all || action.args.text("state") == Some("full"))
+    };
+    may_lose_quorum(drill, words, gives_up)
 }

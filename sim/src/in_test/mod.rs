@@ -4,6 +4,7 @@
 //! lines in that message start the test again with `--drill` and the command's arguments, which the test harness ignores.
 
 mod hosts;
+mod orphans;
 mod place;
 mod test;
 
@@ -29,7 +30,7 @@ use crate::exit::Exit;
 use crate::file::{self, Written, list};
 use crate::fuzz::Timed;
 use crate::harness::{SEED_VAR, var};
-use crate::scenario::DrillSpec;
+use crate::scenario::{DrillSpec, SEEDS_UNMEASURED};
 use crate::seeds::{SEEDS_VAR, Seeds};
 use crate::stop::Stop;
 use crate::systems;
@@ -78,6 +79,7 @@ impl<D: Engine> Player<D> {
         if let Some(arguments) = player.place.arguments() {
             std::process::exit(player.be_the_command(arguments).code().into());
         }
+        orphans::report(&player.place);
         player.place.await_later_drill();
         player
     }
@@ -91,7 +93,7 @@ impl<D: Engine> Player<D> {
         if self.scenario.campaign.is_some() {
             self.campaign(&["fuzz", "--quiet"]);
         }
-        let own = self.scenario.seed;
+        let own = self.own_seed();
         let seeds = chosen(seeds.unwrap_or(own..own.saturating_add(1)));
         let mut last = Outcome::blank(own);
         for seed in seeds.from..seeds.to {
@@ -107,9 +109,26 @@ impl<D: Engine> Player<D> {
             return;
         }
         if !self.scenario.steps.is_empty() {
-            self.play(&self.scenario, self.scenario.seed);
+            self.play(&self.scenario, self.own_seed());
         }
         self.campaign(&["fuzz", "--quiet", "--seeds", &chosen(seeds).to_string()]);
+    }
+
+    /// The seed of the test's scenario. If that passes despite `fails`, a further one that shows the defect.
+    fn own_seed(&self) -> u64 {
+        let own = self.scenario.seed;
+        let play = |seed| {
+            let options = Options { seed: Some(seed), ..Options::default() };
+            self.driver.judge(&self.scenario, options, &Stop::default()).ok().map(|judged| judged.outcome)
+        };
+        if self.scenario.fails.is_none() || play(own).is_none_or(|outcome| outcome.failure().is_some()) {
+            return own;
+        }
+
+        let mut further = (own..own.saturating_add(SEEDS_UNMEASURED)).skip(1);
+        further
+            .find(|seed| play(*seed).is_some_and(|outcome| outcome.is_as_specified(&self.scenario)))
+            .unwrap_or(own)
     }
 
     /// Plays a campaign, which has to pass. With `finds` in `[fuzz]`, it has to break that invariant and no other.
@@ -122,7 +141,10 @@ impl<D: Engine> Player<D> {
     }
 
     fn breaks_only(&self, invariant: &str, arguments: &[&str]) -> bool {
-        let arguments = arguments.iter().chain(&["--format", "json"]).map(|word| (*word).to_owned());
+        let arguments = arguments
+            .iter()
+            .chain(&["--format", "json", "--shrink-for", "0s"])
+            .map(|word| (*word).to_owned());
         let mut out = Vec::new();
         self.call(arguments.collect(), &mut out, &mut io::sink());
 
@@ -149,7 +171,9 @@ impl<D: Engine> Player<D> {
         if let Some(path) = std::env::var_os(FILE_VAR).map(PathBuf::from) {
             self.demand(&["run", &path.to_string_lossy()]);
             let scenario = self.driver.read(&file::read(&path).ok()?, &path, &file::read).ok()?;
-            return Some(self.play(&scenario, scenario.seed));
+            let judged =
+                self.driver.judge(&scenario, Options { marks: true, ..Options::TOLD }, &Stop::default());
+            return Some(judged.ok()?.outcome);
         }
         let kept = self.place.kept();
         if file::find(std::slice::from_ref(&kept), &[]).is_ok_and(|found| !found.is_empty()) {
@@ -211,14 +235,9 @@ impl<D: Engine> Player<D> {
         if named.is_empty() {
             return String::new();
         }
-        let kept = quoted(&self.place.kept().to_string_lossy());
         let mut lines =
             vec!["\n  To have this test play a finding every time, in the folder of its package:".to_owned()];
-        lines.extend(
-            named
-                .iter()
-                .map(|path| format!("    mkdir -p {kept} && cp {} {kept}", quoted(&path.to_string_lossy()))),
-        );
+        lines.extend(named.iter().map(|path| self.line_to_keep(path)));
         if std::env::var_os("NEXTEST").is_some() {
             lines.push("  To play one once:".to_owned());
             lines.extend(
@@ -235,6 +254,17 @@ impl<D: Engine> Player<D> {
             );
         }
         lines.join("\n") + "\n"
+    }
+
+    /// The line that copies a finding to the kept drills, under a name that none of them has.
+    fn line_to_keep(&self, finding: &Path) -> String {
+        let folder = self.place.kept();
+        let stem = finding.file_stem().unwrap_or_default().to_string_lossy();
+        let mut paths = command::numbered(&stem).map(|name| folder.join(format!("{name}.toml")));
+        let copy = paths.find(|path| !path.exists()).unwrap_or_default();
+
+        let [folder, finding, copy] = [&*folder, finding, &copy].map(|path| quoted(&path.to_string_lossy()));
+        format!("    mkdir -p {folder} && cp -n {finding} {copy}")
     }
 
     fn be_the_command(&self, arguments: Vec<String>) -> Exit {
@@ -271,6 +301,9 @@ impl<D: Engine> Player<D> {
             arguments.iter().any(|word| word.starts_with("--keep") || word.starts_with("-k"));
         if arguments.first().is_some_and(|verb| verb == "fuzz") && !names_a_folder {
             arguments.extend(["--keep".to_owned(), findings.to_string_lossy().into_owned()]);
+        }
+        if matches!(&arguments[..], [verb, _file] if verb == "keep") {
+            arguments.push(self.place.kept().to_string_lossy().into_owned());
         }
         let backend = systems::of_test(self.driver.clone(), D::NAME, self.file.clone());
         let line = (self.place.line(), arguments.into_iter().map(OsString::from).collect());

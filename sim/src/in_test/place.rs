@@ -10,6 +10,9 @@ use crate::command::{COMMAND, quoted};
 use crate::exit::Exit;
 use crate::say::counted;
 
+/// The kept drills of a package, in a folder for each target and test.
+pub(super) const KEPT: &str = "tests/drills";
+
 /// One drill of one test.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
@@ -97,7 +100,7 @@ impl Place {
 
     /// The folder with the scenarios that every run of the test plays first.
     pub(super) fn kept(&self) -> PathBuf {
-        Path::new("tests/drills").join(self.folder())
+        Path::new(KEPT).join(self.folder())
     }
 
     /// The folder for what fails: in cargo's target directory, so that a failing test leaves the checkout clean.
@@ -112,13 +115,17 @@ impl Place {
     }
 
     fn folder(&self) -> PathBuf {
-        let test = self.test.as_deref().unwrap_or("main").replace("::", ".");
+        let test = folder_name(self.test.as_deref().unwrap_or("main"));
         Path::new(&target_name()).join(if self.number == 1 {
             test
         } else {
             format!("{test}-{}", self.number)
         })
     }
+}
+
+pub(super) fn folder_name(test: &str) -> String {
+    test.replace("::", ".")
 }
 
 fn binary() -> PathBuf {

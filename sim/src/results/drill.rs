@@ -82,7 +82,7 @@ impl Drill<'_> {
             ("fact", fact.clone()),
         ]);
         details.extend((contradiction != invariant).then(|| ("but", contradiction.clone())));
-        let message = format!("{oracle} broke at {at}: {fact}, but {contradiction}");
+        let message = format!("{oracle} broke at {at}: {}", violation.headline());
         Finding { nodes: nodes.clone(), details, ..self.finding(oracle, message) }
     }
 

@@ -162,6 +162,10 @@ impl Breakpoint {
         }
     }
 
+    pub(crate) fn names_file(&self) -> bool {
+        self.operation.key() == "file" && !self.object.is_empty()
+    }
+
     /// Whether it is about such operations of this host.
     pub(crate) fn watches(&self, host: HostIx, operation: Operation) -> bool {
         let is_any = self.operation == Operation::Any

@@ -3,6 +3,7 @@
 //! These keys mean the same for every back end.
 
 use super::expects::{EXPECT, IN_FUZZ};
+use super::finding::{FINDING, FindingOptions};
 use super::model::Campaign;
 use crate::file::{Fields, Key, Kind, Problems, Span, key, need, suggestion};
 use crate::identity;
@@ -44,6 +45,7 @@ pub(crate) enum InFuzz {
 pub struct Demands {
     pub(crate) fails: Option<String>,
     pub(crate) campaign: Option<Campaign>,
+    pub(crate) finding: Option<FindingOptions>,
     /// For each expectation, in the order of the file.
     pub(crate) in_fuzz: Vec<InFuzz>,
 }
@@ -78,8 +80,18 @@ impl Demands {
             let choice = Fields::open(table, EXPECT, "", span, told).choice(IN_FUZZ, told);
             choice.map_or(InFuzz::LeftOut, |choice| [InFuzz::Every, InFuzz::Some][choice])
         });
-        Self { in_fuzz: in_fuzz.collect(), fails: invariant(top, FAILS.name, problems), campaign }
+        Self {
+            in_fuzz: in_fuzz.collect(),
+            fails: invariant(top, FAILS.name, problems),
+            campaign,
+            finding: None,
+        }
     }
+}
+
+/// Reads `[finding]`, if the file has it.
+pub(super) fn finding(top: &Fields<'_>, problems: &mut Problems) -> Option<FindingOptions> {
+    section(top, FINDING, problems).map(|fields| FindingOptions::read(&fields, problems))
 }
 
 /// Opens a table at the top of a file, if the file has it.

@@ -3,6 +3,7 @@
 use firedrill_world::HostIx;
 
 use super::demands::{FINDS, SEEDS, check_invariant};
+use super::known::KnownFailure;
 use super::stack::{FaultVerb, Faults};
 use super::values::Names;
 use crate::file::{Fields, Key, Kind, Page, Problems, Written, key, texts};
@@ -33,7 +34,8 @@ const KEYS: &[Key] = &[
     key(
         "known",
         Kind::TEXTS,
-        "Failures to count and pass over, each named as in `fails`. A campaign fails only for others.",
+        "Failures to count and pass over, each named as in `fails`, or with the faults that it needs, as in \"check after kill db\". \
+         A campaign fails only for others.",
     ),
 ];
 
@@ -46,7 +48,7 @@ pub struct FuzzOptions {
     /// The most faults of a drill.
     pub intensity: Option<u64>,
     pub(crate) aim: Option<bool>,
-    pub(crate) known: Vec<String>,
+    pub(crate) known: Vec<KnownFailure>,
 }
 
 impl FuzzOptions {
@@ -63,9 +65,13 @@ impl FuzzOptions {
         invariants: &[&str],
         problems: &mut Problems,
     ) -> Self {
-        let known = fields.entry("known").and_then(|entry| texts(entry, Kind::TEXTS, false, problems));
-        for (failure, span) in known.iter().flatten() {
-            check_invariant(identity::parts(failure).0, *span, invariants, problems);
+        let listed = fields.entry("known").and_then(|entry| texts(entry, Kind::TEXTS, false, problems));
+        let mut known = Vec::new();
+        for (text, span) in listed.unwrap_or_default() {
+            let failure = KnownFailure::parse(text);
+            check_invariant(identity::parts(&failure.pattern).0, span, invariants, problems);
+            failure.check(span, &names.hosts(), own_faults, problems);
+            known.push(failure);
         }
 
         Self {
@@ -73,7 +79,7 @@ impl FuzzOptions {
             targets: fields.entry("targets").and_then(|entry| names.named(entry, problems)),
             intensity: fields.count("intensity", problems),
             aim: fields.bool("aim", problems),
-            known: known.into_iter().flatten().map(|(failure, _)| failure.to_owned()).collect(),
+            known,
         }
     }
 
@@ -92,7 +98,7 @@ impl FuzzOptions {
             page.entry("aim", &Written::Atom(aim.to_string()));
         }
         if !self.known.is_empty() {
-            page.entry("known", &Written::texts(self.known.iter().map(String::as_str)));
+            page.entry("known", &Written::texts(self.known.iter().map(|known| known.text.as_str())));
         }
     }
 

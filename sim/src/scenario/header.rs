@@ -1,5 +1,5 @@
-//! The top-level keys that every back end has: `name`, `about`, `seed`, `time_limit`, `include`, `fails`, `[fuzz]`, `[oracles]` and
-//! `[liveness]`.
+//! The top-level keys that every back end has: `name`, `about`, `seed`, `time_limit`, `include`, `fails`, `[fuzz]`, `[finding]`,
+//! `[oracles]` and `[liveness]`.
 //!
 //! Absent: the reading of included files, which [`Files`] has merged by then.
 
@@ -9,8 +9,10 @@ use std::time::Duration;
 
 use firedrill_world::HostIx;
 
-use super::demands::{Demands, check_invariant, section};
+use super::demands::{Demands, check_invariant, finding, section};
+use super::finding::FINDING;
 use super::fuzz_options::{FuzzOptions, TUNED_FUZZ};
+use super::known::KnownFailure;
 use super::stack::{FaultVerb, Faults};
 use super::values::Names;
 use super::verb::Verb;
@@ -95,6 +97,7 @@ impl Header {
     pub const ORACLES: Key = key("oracles", Kind::table(ORACLES), "Invariants this scenario has to break.");
     pub const LIVENESS: Key = key("liveness", Kind::table(LIVENESS), "How the run ends.");
     pub const FUZZ: Key = TUNED_FUZZ;
+    pub const FINDING: Key = FINDING;
 
     /// Reads the common keys. `top` must have been opened with the keys above, `fails` and `expect`.
     pub fn read(top: &Fields<'_>, files: &Files, scope: &HeaderScope<'_>, problems: &mut Problems) -> Self {
@@ -105,7 +108,7 @@ impl Header {
         let fuzz = section(top, Self::FUZZ, problems);
         let liveness = section(top, scope.liveness, problems);
 
-        Self {
+        let mut header = Self {
             name: top.id("name", problems).map_or_else(|| default_name(files), str::to_owned),
             about: top.text("about", problems).unwrap_or("No description.").to_owned(),
             seed: top.count("seed", problems).unwrap_or(SEED_DEFAULT),
@@ -114,7 +117,20 @@ impl Header {
             fuzz: fuzz.map(|fields| fuzz_options(&fields, scope, problems)).unwrap_or_default(),
             off: waivers(top, scope, problems),
             settle_within: liveness.and_then(|fields| fields.period("settle_within", problems)),
+        };
+
+        header.demands.finding = finding(top, problems);
+        // As in its campaign, a known failure must not keep the other checks from running.
+        let known = header.demands.finding.iter().flat_map(|finding| &finding.known);
+        header.fuzz.known.extend(known.map(|text| KnownFailure::parse(text)));
+
+        let has_faults = |fails: &String| KnownFailure::parse(fails).needs.is_some();
+        if let Some(entry) = top.entry("fails").filter(|_| header.demands.fails.iter().any(has_faults)) {
+            problems
+                .add(entry.node.span, "`fails` cannot name faults", "has `after`")
+                .help("remove `after` and the faults: the steps of this file say what they are");
         }
+        header
     }
 }
 

@@ -12,10 +12,13 @@ mod clients;
 mod demands;
 mod dialect;
 mod expects;
+mod fault_set;
 mod fewer;
+mod finding;
 mod fuzz_options;
 mod header;
 mod hosts;
+mod known;
 mod model;
 mod net;
 mod read;
@@ -49,12 +52,18 @@ pub use dialect::Capabilities;
 pub use dialect::Dialect;
 pub(crate) use expects::WINDOWS;
 pub use expects::{EXPECT, expects};
+#[doc(hidden)]
+pub use fault_set::{Classifier, FaultSet};
 pub(crate) use fewer::without_steps;
+#[doc(hidden)]
+pub use finding::Variant;
+pub(crate) use finding::{FindingOptions, JITTER, SEEDS_UNMEASURED};
 #[doc(hidden)]
 pub use fuzz_options::FuzzOptions;
 #[doc(hidden)]
 pub use header::{Header, HeaderScope};
 pub(crate) use hosts::made_up;
+pub(crate) use known::KnownFailure;
 pub use model::{Campaign, Expect, Fact, Host, Moment, Pattern, Start, Step, StepIx, Subject, Window};
 pub use net::{NET, net, write_net};
 pub use read::TOP;

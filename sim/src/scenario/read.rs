@@ -42,6 +42,7 @@ pub const TOP: &[Key] = &[
     Header::LIVENESS,
     FAILS,
     Header::FUZZ,
+    Header::FINDING,
 ];
 
 /// The top of a file with these words.
@@ -124,6 +125,7 @@ pub(super) fn scenario(files: &Files, words: &Dialect, problems: &mut Problems) 
         settle_within: header.settle_within,
         fails: header.demands.fails,
         campaign: header.demands.campaign,
+        finding: header.demands.finding,
         fuzz: header.fuzz,
         in_fuzz: header.demands.in_fuzz,
         files: files.files.clone(),

@@ -5,11 +5,12 @@ use std::time::Duration;
 
 use firedrill_world::{HostIx, LinkSpec};
 
-use super::breakpoint::Trigger;
+use super::breakpoint::{Breakpoint, Trigger};
 use super::clients::ClientLoad;
 use super::demands::{Demands, InFuzz};
+use super::finding::{FindingOptions, Variant};
 use super::fuzz_options::FuzzOptions;
-use super::model::{Campaign, Expect, Host, Step};
+use super::model::{Campaign, Expect, Host, Start, Step};
 use super::stack::Stack;
 use crate::file::{SourceFile, Table};
 use crate::verdict::Waivers;
@@ -56,6 +57,7 @@ pub struct DrillSpec {
     pub fuzz: FuzzOptions,
     /// What they do with each expectation of the file.
     pub(crate) in_fuzz: Vec<InFuzz>,
+    pub(crate) finding: Option<FindingOptions>,
     /// What was read.
     pub files: Vec<SourceFile>,
 }
@@ -79,7 +81,30 @@ impl DrillSpec {
     }
 
     pub(crate) fn demands(&self) -> Demands {
-        Demands { fails: self.fails.clone(), campaign: self.campaign.clone(), in_fuzz: self.in_fuzz.clone() }
+        Demands {
+            fails: self.fails.clone(),
+            campaign: self.campaign.clone(),
+            in_fuzz: self.in_fuzz.clone(),
+            finding: self.finding.clone(),
+        }
+    }
+
+    pub(crate) fn variant(&self, Variant { seed, delay }: Variant) -> Self {
+        let mut drill = self.clone().with_seed(seed);
+        let postpone = |moment: &mut Duration| *moment = moment.saturating_add(delay);
+
+        for step in &mut drill.steps {
+            if let Start::At(at) = &mut step.start {
+                postpone(at);
+            }
+            step.until.iter_mut().for_each(postpone);
+            // One that counts from the start waits for a call of the boot.
+            Breakpoint::edit(step, |point| {
+                point.from.iter_mut().filter(|from| !from.is_zero()).for_each(postpone)
+            });
+        }
+        postpone(&mut drill.time_limit);
+        drill
     }
 
     /// No step fires at a breakpoint from this moment on. Random drills restart whoever is down a millisecond before their end, and

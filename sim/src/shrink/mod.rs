@@ -2,7 +2,9 @@
 //!
 //! A [`Tree`] of searches proposes one smaller drill after the other. The search goes on from whatever still fails.
 //! What it keeps fails by its faults: if the drill that came in passes without its steps, so does every one that is kept.
+//! If it starts the hosts again that it takes down, so do they.
 
+mod anchor;
 mod cause;
 mod lists;
 pub mod numbers;
@@ -13,10 +15,13 @@ mod search;
 mod tree;
 pub mod values;
 
+pub(crate) use self::anchor::anchor;
+pub(crate) use self::cause::{Wanted, symptoms};
+pub use self::cause::{is_same_failure, missed_expectations};
 pub use self::search::{Search, minimize};
 pub use self::tree::{Edit, Part, Shape, Stage, Tree};
 use std::cell::Cell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::time::Duration;
 
@@ -24,9 +29,8 @@ use std::time::Duration;
 pub use crate::compat::functions::{Shrunk, fails_alike, missed, shrink};
 use crate::drill::{self, Driver, Judged, Options, Outcome, Player, Unplayed, alike_until};
 use crate::file::Report;
-use crate::identity;
-use crate::outcome::{ExpectationResult, Failure};
-use crate::scenario::{DrillSpec, Expect, Fact, without_steps};
+use crate::outcome::Failure;
+use crate::scenario::{DrillSpec, without_steps};
 use crate::stop::{Decided, Stop};
 use crate::system::System;
 
@@ -61,35 +65,6 @@ pub struct ShrunkDrill {
     pub finished: bool,
 }
 
-/// Which expectations were missed that had begun to count, by what they are about. One that never did says nothing of why others
-/// are missed.
-pub fn missed_expectations(scenario: &DrillSpec, outcome: &Outcome) -> BTreeSet<String> {
-    let missed =
-        |result: &ExpectationResult| !result.held && result.seen.as_deref() != Some(drill::NEVER_OPENED);
-    let about = |expect: &Expect| match &expect.fact {
-        Fact::Event(event) => event.event,
-        Fact::Claim(claim) => claim.subject,
-    };
-    let results = scenario.expects.iter().zip(&outcome.expectations);
-    results
-        .filter(|(_, result)| missed(result))
-        .map(|(expect, _)| format!("{:?} {}", std::mem::discriminant(&expect.window), about(expect)))
-        .collect()
-}
-
-/// Whether a drill fails for the same reason as another did, which missed these expectations.
-pub fn is_same_failure(
-    scenario: &DrillSpec,
-    outcome: &Outcome,
-    failure: &Failure,
-    before: &BTreeSet<String>,
-) -> bool {
-    outcome.failure().as_ref() == Some(failure)
-        && (*failure != Failure::Expectation
-            || before.is_empty()
-            || !missed_expectations(scenario, outcome).is_disjoint(before))
-}
-
 /// Makes a drill that fails with `failure` smaller, within these limits, and keeps the identity of that failure. None when it does not fail so.
 ///
 /// # Errors
@@ -102,66 +77,16 @@ pub fn shrink_drill<S: System>(
     limits: ShrinkLimits,
 ) -> Result<Option<ShrunkDrill>, Report> {
     let stop = Stop::default().within(limits.budget);
-    match search(system, scenario, Some(failure), (options, limits), &stop, &mut |_, _| ()) {
-        Ok(shrunk) => Ok(shrunk),
+    let task = Task { known: Some(failure), options, limits, stop: &stop, abort: &Stop::default() };
+    match search(system, scenario, &task, &mut |_, _| ()) {
+        Ok(smallest) => Ok(smallest.map(|Smallest { scenario, judged, runs, finished }| ShrunkDrill {
+            scenario,
+            outcome: judged.outcome,
+            runs,
+            finished,
+        })),
         Err(Unplayed::Invalid(report)) => Err(report),
         Err(Unplayed::Stopped(_)) => unreachable!("the first run of a known failure is not stopped"),
-    }
-}
-
-/// The failure that a smaller drill has to show.
-pub(crate) struct Wanted {
-    failure: Failure,
-    identity: Option<String>,
-    missed: BTreeSet<String>,
-    down: usize,
-    reason: Option<String>,
-    ignored_faults: BTreeSet<String>,
-}
-
-impl Wanted {
-    /// That of this run, if it failed.
-    pub(crate) fn of(scenario: &DrillSpec, judged: &Judged) -> Option<Self> {
-        let identity = judged.identity.clone();
-        let missed = missed_expectations(scenario, &judged.outcome);
-        Some(Self {
-            failure: judged.outcome.failure()?,
-            identity,
-            missed,
-            down: judged.down,
-            reason: Self::reason(scenario, judged),
-            ignored_faults: cause::ignored_faults(scenario, judged),
-        })
-    }
-
-    fn reason(scenario: &DrillSpec, judged: &Judged) -> Option<String> {
-        identity::reason_of_check(judged.outcome.violation.as_ref(), &scenario.host_names())
-    }
-
-    /// Whether a drill has what it takes to show it.
-    fn may_be_in(&self, scenario: &DrillSpec) -> bool {
-        match &self.failure {
-            Failure::Expectation => !scenario.expects.is_empty(),
-            Failure::StepNeverFired => !scenario.steps.is_empty(),
-            Failure::Invariant(_) => true,
-        }
-    }
-
-    /// Whether a run shows it. The words of an expectation change as it shrinks, so that is known by what it is about.
-    pub(crate) fn is(&self, scenario: &DrillSpec, judged: &Judged) -> bool {
-        // Most checks fail under the same name if a service is left down.
-        let has_same_cause = judged.down <= self.down && Self::reason(scenario, judged) == self.reason;
-        judged.void.is_none()
-            && (has_same_cause || !scenario.is_stack())
-            && is_same_failure(scenario, &judged.outcome, &self.failure, &self.missed)
-            && (self.failure == Failure::Expectation || judged.identity == self.identity)
-    }
-
-    /// The same, and by the same [cause]. Of several faults that were ignored, one is enough.
-    fn is_by_its_cause(&self, scenario: &DrillSpec, judged: &Judged) -> bool {
-        self.is(scenario, judged)
-            && (self.ignored_faults.is_empty()
-                || !self.ignored_faults.is_disjoint(&cause::ignored_faults(scenario, judged)))
     }
 }
 
@@ -183,15 +108,41 @@ fn patience(original: &Outcome) -> Option<Duration> {
     (patience < Duration::from_micros(original.recovers_within_us)).then_some(patience)
 }
 
-/// As [`shrink_drill`], until `stop` is due, for any failure unless one is `known`. `progress` is told the runs and the smallest drill so far.
+/// What a search looks for, and for how long.
+pub(crate) struct Task<'a> {
+    /// The failure, unless any will do.
+    pub(crate) known: Option<&'a Failure>,
+    pub(crate) options: Options,
+    pub(crate) limits: ShrinkLimits,
+    /// Ends the search.
+    pub(crate) stop: &'a Stop,
+    /// Also ends the run that confirms its result.
+    pub(crate) abort: &'a Stop,
+}
+
+/// As [`ShrunkDrill`], with all that is known of its run.
+pub(crate) struct Smallest {
+    pub(crate) scenario: DrillSpec,
+    pub(crate) judged: Judged,
+    pub(crate) runs: u64,
+    pub(crate) finished: bool,
+}
+
+/// How the run of a candidate ends.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
+enum Ending {
+    Passes,
+    FailsOtherwise,
+    FailsAlike,
+}
+
+/// As [`shrink_drill`]. `progress` is told the runs and the smallest drill so far.
 pub(crate) fn search<S: Driver>(
     system: &S,
     scenario: &DrillSpec,
-    known: Option<&Failure>,
-    (options, limits): (Options, ShrinkLimits),
-    stop: &Stop,
+    &Task { known, options, limits, stop, abort }: &Task<'_>,
     progress: &mut dyn FnMut(u64, &DrillSpec),
-) -> Result<Option<ShrunkDrill>, Unplayed> {
+) -> Result<Option<Smallest>, Unplayed> {
     let seed = options.seed.unwrap_or(scenario.seed);
     let least = DrillSpec { seed, campaign: None, ..scenario.clone() };
     let options = Options { seed: None, story: false, trace: false, ..options };
@@ -209,7 +160,7 @@ pub(crate) fn search<S: Driver>(
         runs.set(runs.get() + 1);
         // What cannot be played shows nothing.
         let judged = system.judge(scenario, options, stop).ok()?;
-        wanted.is(scenario, &judged).then_some(judged.outcome)
+        wanted.is(scenario, &judged).then_some(judged)
     };
     let play = |scenario: &DrillSpec| play_until(scenario, stop);
     let keep_nodes = limits.keep_nodes || S::HAS_FIXED_HOSTS || scenario.is_stack();
@@ -217,36 +168,56 @@ pub(crate) fn search<S: Driver>(
     let fails_at = is_slow.then(|| fails_at(&first.outcome));
     let patience = patience(&first.outcome).filter(|_| is_slow);
     let until_decided = stop.or_at((wanted.failure == Failure::Expectation).then_some(Decided::AllHeld));
-    let mut reduce = |least: DrillSpec| {
-        let (mut player, mut known) = (Player::new(system), BTreeMap::new());
-        // Whether it fails. Drills without their steps come up again and again.
-        let mut fails = |candidate: &DrillSpec, least: &DrillSpec| {
-            wanted.may_be_in(candidate)
-                && *known.entry(candidate.to_toml("")).or_insert_with(|| {
-                    runs.set(runs.get() + 1);
-                    let hurried = DrillSpec {
-                        settle_within: patience.or(candidate.settle_within),
-                        ..candidate.clone()
-                    };
+
+    let recovery = drill::recovery(system, &least);
+    let keeps_recovery = !recovery.is_missing_from(&least) && wanted.failure != Failure::StepNeverFired;
+    let completed = |drill: &DrillSpec| if keeps_recovery { recovery.complete(drill) } else { drill.clone() };
+    let unfired = first.outcome.unfired.clone();
+
+    let mut reduce = |mut least: DrillSpec| {
+        let mut player = Player::new(system);
+        // Drills without their steps come up again and again.
+        let mut endings = BTreeMap::new();
+        let mut ending = |candidate: &DrillSpec, least: &DrillSpec| {
+            let candidate = &completed(candidate);
+            if !wanted.may_be_in(candidate) {
+                return Ending::Passes;
+            }
+
+            *endings.entry(candidate.to_toml("")).or_insert_with(|| {
+                runs.set(runs.get() + 1);
+                let hurried =
+                    DrillSpec { settle_within: patience.or(candidate.settle_within), ..candidate.clone() };
+                let tell = |judged: Judged| {
                     // A run that has used up its patience would have gone on otherwise with the file's own.
-                    let tell = |judged: Judged| {
-                        wanted.is_by_its_cause(candidate, &judged)
-                            && patience.is_none_or(|patience| aftermath(&judged.outcome) < patience)
-                    };
-                    player
-                        .play(
-                            &hurried,
-                            (options, &until_decided),
-                            alike_until(candidate, least)
-                                .filter(|_| !candidate.has_setup())
-                                .unwrap_or_default(),
-                            tell,
-                        )
-                        .unwrap_or(false)
-                })
+                    let is_in_time = patience.is_none_or(|patience| aftermath(&judged.outcome) < patience);
+                    if is_in_time && wanted.is_by_its_cause(candidate, &judged) {
+                        Ending::FailsAlike
+                    } else if judged.outcome.violation.is_some() && until_decided.decided.is_none() {
+                        Ending::FailsOtherwise
+                    } else {
+                        Ending::Passes
+                    }
+                };
+
+                let shared =
+                    alike_until(candidate, least).filter(|_| !candidate.has_setup()).unwrap_or_default();
+                player
+                    .play(&hurried, (options, &until_decided), shared, tell)
+                    .unwrap_or(Ending::FailsOtherwise)
+            })
         };
+
+        let fired = without_steps(&least, |step| !unfired.contains(&step));
+        if !unfired.is_empty()
+            && plainer::is_valid(&fired, &recovery.dialect)
+            && ending(&fired, &least) == Ending::FailsAlike
+        {
+            least = fired;
+        }
+
         let calm = |scenario: &DrillSpec| without_steps(scenario, |_| false);
-        let by_itself = fails(&calm(&least), &least);
+        let without_faults = ending(&calm(&least), &least);
         let tree = plainer::tree(least.clone(), keep_nodes, fails_at, &S::dialect());
         let mut allowed_runs = 0..limits.runs_max;
         let (least, cut_short) = minimize(tree, least, |candidate, least| {
@@ -254,7 +225,10 @@ pub(crate) fn search<S: Driver>(
                 return ControlFlow::Break(());
             }
 
-            let is_kept = fails(candidate, least) && (by_itself || !fails(&calm(candidate), candidate));
+            let is_kept = ending(candidate, least) == Ending::FailsAlike
+                && plainer::is_valid(&completed(candidate), &recovery.dialect)
+                && (without_faults == Ending::FailsAlike
+                    || ending(&calm(candidate), candidate) <= without_faults);
             // A run that was stopped says nothing of its candidate.
             if stop.is_due() {
                 return ControlFlow::Break(());
@@ -263,7 +237,7 @@ pub(crate) fn search<S: Driver>(
             progress(runs.get(), if is_kept { candidate } else { least });
             ControlFlow::Continue(is_kept)
         });
-        (least, cut_short.is_none())
+        (completed(&least), cut_short.is_none())
     };
     // Turmoil pays for every tick in which a client hangs. So the search hardly waits, and only its result is given the whole time.
     let hangs = S::HAS_FIXED_HOSTS && first.outcome.violation.as_ref().is_some_and(|broken| broken.liveness);
@@ -272,20 +246,20 @@ pub(crate) fn search<S: Driver>(
         play(&hurried)?;
         let (small, finished) = reduce(hurried);
         let small = DrillSpec { settle_within: least.settle_within, ..small };
-        play_until(&small, &Stop::default()).map(|came| (small, came, finished))
+        play_until(&small, abort).map(|came| (small, came, finished))
     });
-    let (mut least, mut outcome, finished) = hurried.unwrap_or_else(|| {
+    let (mut least, mut judged, finished) = hurried.unwrap_or_else(|| {
         let (small, finished) = reduce(least.clone());
-        match play_until(&small, &Stop::default()) {
+        match play_until(&small, abort) {
             Some(came) => (small, came, finished),
             // It does not repeat.
-            None => (least, first.outcome, false),
+            None => (least, first, false),
         }
     });
     // A test brings its own clients, so most have no use for a smaller [clients].
     if S::HAS_FIXED_HOSTS {
         let plain = DrillSpec { clients: scenario.clients, ..least.clone() };
-        (least, outcome) = play(&plain).map_or((least, outcome), |came| (plain, came));
+        (least, judged) = play(&plain).map_or((least, judged), |came| (plain, came));
     }
-    Ok(Some(ShrunkDrill { scenario: least, outcome, runs: runs.get(), finished }))
+    Ok(Some(Smallest { scenario: least, judged, runs: runs.get(), finished }))
 }

@@ -29,7 +29,10 @@ pub(super) fn tree(
     fails_at: Option<Duration>,
     words: &Dialect,
 ) -> Tree<DrillSpec> {
-    let (words, verbs) = (words.clone(), words.verbs.clone());
+    let words = words.clone();
+    let mut verbs = words.verbs.clone();
+    // For a program, a power loss is no milder than `stop`: it has bugs of its own.
+    verbs.retain(|verb| verb.name != "kill" || !words.capabilities.programs);
     let names = |scenario: &DrillSpec| -> Vec<String> {
         scenario.hosts.iter().map(|host| host.name.clone()).collect()
     };
@@ -45,10 +48,7 @@ pub(super) fn tree(
         if candidate.time_limit < shortest {
             return None;
         }
-        let none = |_: &Path| Err(std::io::ErrorKind::NotFound.into());
-        let is_valid =
-            DrillSpec::parse(&candidate.to_toml(""), Path::new("shrunk.toml"), &none, &words).is_ok();
-        is_valid.then_some(candidate)
+        is_valid(&candidate, &words).then_some(candidate)
     };
     let fingerprint = |scenario: &DrillSpec| xxh3_128(scenario.to_toml("").as_bytes());
     let stage = move |scenario: &DrillSpec, number| match fails_at {
@@ -56,6 +56,12 @@ pub(super) fn tree(
         None => stage(scenario, number, &verbs),
     };
     Tree::new(scenario, Shape { stage: Box::new(stage), settle: Box::new(settle), fingerprint })
+}
+
+/// Whether the reader accepts it.
+pub(super) fn is_valid(drill: &DrillSpec, dialect: &Dialect) -> bool {
+    let no_includes = |_: &Path| Err(std::io::ErrorKind::NotFound.into());
+    DrillSpec::parse(&drill.to_toml(""), Path::new("shrunk.toml"), &no_includes, dialect).is_ok()
 }
 
 /// A drill that ends with its last step, and then waits a small part of the time that it has to recover.

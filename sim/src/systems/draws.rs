@@ -6,15 +6,19 @@ use std::sync::Arc;
 use firedrill_world::HostIx;
 
 use super::drill::Loaded;
+use super::faults::classifier;
 use crate::backend::{Drill, Halt};
 use crate::campaign::{CRASH_POINT, Coverage, Draws, Kept, Reach, Report, Tested, Tester};
-use crate::drill::{Driver, Judged, Options, Player, Random, first_influence, observe, shared_boot, words};
+use crate::drill::{
+    Driver, Judged, Options, Player, Random, first_influence, observe, recovery, shared_boot, words,
+};
 use crate::fuzz::{CrashPoints, confine, draw_drill, fit_to_stack, may_end_below_quorum, spare};
 use crate::outcome::Failure;
 use crate::scenario::{
-    CHECKED, Demands, Dialect, DrillSpec, Fact, FuzzOptions, Pattern, Start, Trigger,
-    earliest_with_breakpoints,
+    CHECKED, Demands, Dialect, DrillSpec, Fact, FaultSet, FuzzOptions, Pattern, Start, Trigger,
+    earliest_with_breakpoints, without_steps,
 };
+use crate::shrink::symptoms;
 use crate::steer::{self, Drills, Outline, Reached, reached};
 use crate::stop::Stop;
 use crate::system::Apart;
@@ -103,11 +107,12 @@ impl<S: Driver> RandomDrills<S> {
         let is_a_finding =
             |failure: &Failure| *failure != Failure::StepNeverFired && failure.to_string() != CHECKED.name;
         let failure = judged.outcome.failure().filter(is_a_finding);
+        let symptoms = symptoms(drill, &judged);
         let Judged { outcome, mut basis, identity, void, events, calls, .. } = judged;
         let identity = identity.unwrap_or_default();
         if self.crash_points.is_some()
             && outcome.violation.is_none()
-            && outcome.unfired.contains(&(drill.steps.len() - 2))
+            && power_loss(drill).is_some_and(|step| outcome.unfired.contains(&step))
         {
             basis.miss(CRASH_POINT, "the call did not come again, so the drill does not repeat".to_owned());
         }
@@ -145,6 +150,8 @@ impl<S: Driver> RandomDrills<S> {
                 .then(|| reached(drill, &outcome, &calls, &basis)),
             basis,
             failure,
+            symptoms,
+            ..Tested::default()
         };
         tested.judge(&self.tuning, outcome.violation.as_ref(), &outcome.expectations, drill.waivers());
         tested
@@ -155,6 +162,11 @@ impl<S: Driver> RandomDrills<S> {
         let no_includes = |_: &Path| Err(std::io::ErrorKind::NotFound.into());
         DrillSpec::parse(&drill.to_toml(""), Path::new("drill.toml"), &no_includes, &self.words).is_ok()
     }
+}
+
+/// The step that strikes at the crash point of a drill.
+const fn power_loss(drill: &DrillSpec) -> Option<usize> {
+    drill.steps.len().checked_sub(2)
 }
 
 impl<S: Driver> Drills for RandomDrills<S> {
@@ -231,7 +243,7 @@ impl<S: Driver> Draws for RandomDrills<S> {
         Box::new(move |seed, drill, for_corpus, stop| {
             let (with_goals, options) = self.prepared(drill, for_corpus);
             let booted = match self.crash_points {
-                Some(_) => first_influence(drill, drill.steps.len() - 2).unwrap_or_default(),
+                Some(_) => first_influence(drill, power_loss(drill).unwrap_or_default()).unwrap_or_default(),
                 None => {
                     shared_boot(drill).unwrap_or_default().min(first_influence(drill, 0).unwrap_or_default())
                 }
@@ -240,6 +252,18 @@ impl<S: Driver> Draws for RandomDrills<S> {
                 self.tested(seed, drill, for_corpus, judged)
             })?)
         })
+    }
+
+    fn options(&self) -> &FuzzOptions {
+        &self.tuning
+    }
+
+    fn without(&self, drill: &DrillSpec, faults: &FaultSet) -> Option<DrillSpec> {
+        let mut edited = drill.clone();
+        let kept = classifier::<S>(drill).remove(&mut edited.steps, faults);
+        let fewer = without_steps(&edited, |step| kept.contains(&step));
+
+        Some(recovery(&self.system, drill).complete(&fewer)).filter(|drill| self.can_be_a_file(drill))
     }
 
     fn seeds_of_file(&self) -> Option<u64> {

@@ -7,21 +7,21 @@ use std::time::Duration;
 use firedrill_world::{Instant, micros};
 
 use super::cause::Cause;
+use super::faults::classifier;
 use super::kinder::with_kinder_setting;
 use super::outcome::{head, outcome};
 use super::{needs, story};
 use crate::backend::{
-    Drill, Ended, Halt, Head, Inspected, Outcome, Play, Shrink, Shrunk, Size, Story, Traced,
+    Drill, Ended, Halt, Head, Inspected, Outcome, Play, Shrink, Shrunk, Size, Story, Traced, Trial, Trials,
 };
-use crate::basis::Basis;
 use crate::clients::{self, Call, Operation};
 use crate::drill::{self, Branch, Driver, Judged, Options, Player, Unplayed, Unseen, words};
 use crate::inspect::{Evidence, Look};
 use crate::page::trace::Trace;
 use crate::page::{self, Drawing, Legend};
 use crate::say::seconds;
-use crate::scenario::{Demands, DrillSpec, StepIx, without_steps};
-use crate::shrink::{ShrinkLimits, search};
+use crate::scenario::{Demands, DrillSpec, FaultSet, JITTER, StepIx, Variant, without_steps};
+use crate::shrink::{ShrinkLimits, Task, Wanted, anchor, search};
 use crate::stop::Stop;
 use crate::system::Apart;
 use crate::why::{Event, EventKind, Needs, Replay, Run, Why};
@@ -61,25 +61,25 @@ impl<S: Driver> Drill for Loaded<S> {
         self.scenario.to_toml("")
     }
 
-    fn skip_passing(
-        &self,
-        mut seeds: std::ops::Range<u64>,
-        stop: &Stop,
-        passed: &mut dyn FnMut(Basis),
-    ) -> u64 {
-        if !self.scenario.has_setup() || self.scenario.fails.is_some() {
-            return seeds.start;
-        }
-        let mut player = Player::new(&self.system);
-        let mut passes = |seed| {
-            let options = Options { seed: Some(seed), ..Options::default() };
-            player
-                .play(&self.scenario, (options, stop), Duration::ZERO, |judged| {
-                    judged.outcome.failure().is_none().then_some(judged.basis)
-                })
-                .is_ok_and(|basis| basis.map(&mut *passed).is_some())
-        };
-        seeds.find(|seed| !passes(*seed)).unwrap_or(seeds.end)
+    fn faults(&self) -> FaultSet {
+        classifier::<S>(&self.scenario).faults(&self.scenario.steps)
+    }
+
+    fn variant(&self, variant: Variant) -> Arc<dyn Drill> {
+        Arc::new(Self::new(self.system.clone(), self.scenario.variant(variant)))
+    }
+
+    fn trials<'a>(&'a self, stop: &'a Stop) -> Trials<'a> {
+        let head = self.head();
+        let demands = self.demands();
+        let mut player = Player::new(&self.system).with_slack(JITTER);
+
+        Box::new(move |variant| {
+            let drill = self.scenario.variant(variant);
+            let trial =
+                |judged| Trial::of(outcome(&drill, S::ENGINE, judged), &head.hosts, head.steps, &demands);
+            Ok(player.play(&drill, (Options::default(), stop), Duration::ZERO, trial)?)
+        })
     }
 
     fn without_unfired_steps(&self) -> Option<Arc<dyn Drill>> {
@@ -126,41 +126,38 @@ impl<S: Driver> Drill for Loaded<S> {
         let mut progress = |runs, least: &DrillSpec| {
             (shrink.progress)(runs, Size { steps: least.steps.len(), hosts: least.hosts.len() })
         };
-        let Some(shrunk) =
-            search(&self.system, &self.scenario, None, (options, limits), shrink.stop, &mut progress)?
-        else {
+        let task = Task { known: None, options, limits, stop: shrink.stop, abort: shrink.abort };
+        let Some(mut shrunk) = search(&self.system, &self.scenario, &task, &mut progress)? else {
             return Ok(None);
         };
-        let (name, about) = (shrink.name.to_owned(), format!("Shrunk from {}.", shrink.origin));
-        let small = DrillSpec { name, about, ..shrunk.scenario };
-        let mut comment = shrunk.outcome.violation.map_or_else(String::new, |broken| {
-            let but = if broken.contradiction == broken.invariant {
-                String::new()
-            } else {
-                format!(", but {}", broken.contradiction)
-            };
-            format!(
-                "Breaks {}: {}.\nAt {} s: {}{but}.\n",
-                broken.oracle,
-                broken.invariant,
-                seconds(broken.at_us),
-                broken.fact
-            )
-        });
-        // Only programs have such settings.
-        let again =
-            S::isolation().and_then(|_| self.system.judge(&small, Options::default(), &Stop::default()).ok());
-        if let Some(kinder) =
-            again.and_then(|judged| with_kinder_setting(&self.system, &small, &judged, &Stop::default()))
-        {
-            comment.push_str(&format!("With {kinder}.\n"));
-        }
-        comment.push_str(&format!("Run: {}", shrink.command));
         let ended = match (shrunk.finished, shrink.stop.is_due()) {
             (true, _) => Ended::Minimal,
             (false, true) => Ended::Stopped,
             (false, false) => Ended::RunsMax,
         };
+
+        let anchored =
+            shrink.anchor_until.and_then(|stop| anchor(&self.system, &shrunk.scenario, &self.scenario, stop));
+        if let Some(anchored) = anchored {
+            let judged = self.system.judge(&anchored, Options::default(), shrink.abort)?;
+            if Wanted::of(&shrunk.scenario, &shrunk.judged)
+                .is_some_and(|wanted| wanted.is(&anchored, &judged))
+            {
+                shrunk.scenario = anchored;
+                shrunk.judged = judged;
+            }
+        }
+
+        let about = format!("Shrunk from {}.", shrink.origin);
+        let small = DrillSpec { name: shrink.name.to_owned(), about, ..shrunk.scenario };
+        let mut comment = shrunk.judged.outcome.violation.as_ref().map_or_else(String::new, |broken| {
+            format!("Breaks {} at {} s.\n{}.\n", broken.oracle, seconds(broken.at_us), broken.headline())
+        });
+        if let Some(kinder) = with_kinder_setting(&self.system, &small, &shrunk.judged, shrink.abort) {
+            comment.push_str(&format!("With {kinder}.\n"));
+        }
+        comment.push_str(&format!("Run: {}", shrink.command));
+
         let text = small.to_finding(&comment);
         let drill = Arc::new(Self::new(self.system.clone(), small));
         Ok(Some(Shrunk { drill, text, flags: String::new(), runs: shrunk.runs, ended }))

@@ -4,6 +4,7 @@ mod backend;
 mod cause;
 mod draws;
 mod drill;
+mod faults;
 mod kinder;
 mod list;
 mod log;

@@ -20,6 +20,7 @@ pub enum Cause {
     BlockedCheck,
     IdleFaults,
     KilledWriter,
+    MissedTrigger,
 }
 
 /// In which drills a rule excuses a missing check.
@@ -47,7 +48,7 @@ pub struct Rule {
 }
 
 /// Every excuse.
-pub const RULES: [Rule; 13] = [
+pub const RULES: [Rule; 14] = [
     Rule {
         cause: Cause::DiskError,
         name: "disk_error",
@@ -151,6 +152,14 @@ pub const RULES: [Rule; 13] = [
         excuses: "that this record is unfinished, unless the written part points to a failure",
         excuses_exits: false,
         missing_checks: Scope::Always,
+    },
+    Rule {
+        cause: Cause::MissedTrigger,
+        name: "missed_trigger",
+        condition: "with one seed of a finding, a step waited for its event in vain",
+        excuses: "that another seed has to fire it",
+        excuses_exits: false,
+        missing_checks: Scope::RandomDrills,
     },
 ];
 

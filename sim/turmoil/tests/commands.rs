@@ -19,10 +19,10 @@ fn subject() {
 }
 
 /// A copy of the binary in a folder of its own, so that its findings are there, too.
-struct Package(PathBuf);
+pub(crate) struct Package(pub(crate) PathBuf);
 
 impl Package {
-    fn new(name: &str) -> Self {
+    pub(crate) fn new(name: &str) -> Self {
         let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("turmoil-{name}"));
         let _absent = fs::remove_dir_all(&folder);
         fs::create_dir_all(&folder).unwrap();
@@ -32,7 +32,7 @@ impl Package {
 
     /// Runs a line in a shell, as a user would who has not started it by cargo.
     #[track_caller]
-    fn shell(&self, line: &str, code: i32) -> String {
+    pub(crate) fn shell(&self, line: &str, code: i32) -> String {
         let mut shell = Command::new("sh");
         shell.args(["-c", line]).current_dir(&self.0).env("IS_DEFECTIVE", "1");
         let output = shell.env_remove("CARGO_PKG_NAME").env_remove("GITHUB_STEP_SUMMARY").output().unwrap();

@@ -3,6 +3,7 @@
 
 mod commands;
 mod faults;
+mod kept;
 mod settings;
 #[path = "../../examples/shop/on_turmoil.rs"]
 mod shop;

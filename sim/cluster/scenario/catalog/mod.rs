@@ -72,6 +72,7 @@ pub const TOP: &[Key] = &[
     LIVENESS_TABLE,
     firedrill::scenario::FAILS,
     Header::FUZZ,
+    Header::FINDING,
 ];
 
 pub(super) const LIVENESS_TABLE: Key = Key { kind: Kind::table(LIVENESS), ..Header::LIVENESS };

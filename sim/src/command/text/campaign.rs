@@ -6,16 +6,16 @@ use std::time::Duration;
 
 use super::page::publish;
 use crate::campaign::{Failed, Found, Gap, Report};
-use crate::command::called::name;
+use crate::command::called::{is_test, name};
 use crate::command::cases::{Judged, first_and_more, noun, reached};
 use crate::command::json;
 use crate::command::shell::quoted;
 use crate::exit::Exit;
 use crate::results::Format;
-use crate::terminal::style::{BAD, FAINT, GOOD, STRONG, count, moment, paint, plural, span};
+use crate::terminal::style::{BAD, FAINT, GOOD, STRONG, count, paint, plural, span};
 use crate::terminal::{
     self,
-    wrap::{hanging, labelled, width},
+    wrap::{INDENT, hanging, labelled, width},
 };
 
 /// Writes a campaign in any format.
@@ -85,10 +85,11 @@ impl Display for Page<'_> {
         }
         if let Some(busiest) = report.busiest.first().filter(|_| report.follows_seeds()) {
             let times = format!("{}.{} times", busiest.tenths / 10, busiest.tenths % 10);
-            line("busiest", &format!("seed {}: {times} the inputs of its pushes alone", busiest.seed))?;
+            line("busiest", &format!("seed {}: {times} the events of an idle cluster", busiest.seed))?;
         }
         for failed in &report.failures {
-            self.failed(f, failed)?;
+            failed.by_cause().iter().try_for_each(|cause| self.failed(f, cause))?;
+            self.unexplained(f, failed)?;
         }
         report.gaps().try_for_each(|(_, gap)| self.gap(f, gap))?;
         if !report.missed.is_empty() {
@@ -102,53 +103,77 @@ impl Display for Page<'_> {
 }
 
 impl Page<'_> {
+    /// One cause: the violation, the evidence, the faults that it needs, and what to do next.
     fn failed(&self, f: &mut fmt::Formatter<'_>, failed: &Failed) -> fmt::Result {
         let cells = self.cells;
-        writeln!(f)?;
-        let unit = if self.judged.report.crash_points().is_some() { "run" } else { "seed" };
-        let many = plural(failed.seeds.len(), unit);
-        writeln!(f, "  {} {}  {}", paint(BAD, "✗"), paint(BAD, &failed.failure), paint(FAINT, many))?;
-        writeln!(f, "    {}", paint(FAINT, hanging(&first_and_more(&failed.seeds), 4, cells)))?;
-        if failed.identity.contains(':') {
-            writeln!(
-                f,
-                "    {}",
-                paint(FAINT, hanging(&format!("identity: {}", failed.identity), 4, cells))
-            )?;
+        let headline =
+            failed.found.as_ref().map_or(failed.failure.to_string(), |found| found.headline(&failed.failure));
+        writeln!(f, "\n  {}", paint(BAD, format!("✗ {}", hanging(&headline, 4, cells))))?;
+
+        let mut line = |label: &str, value: &str| {
+            let label = paint(FAINT, format!("{label:<width$}", width = INDENT - 4));
+            writeln!(f, "    {label}{}", hanging(value, INDENT, cells))
+        };
+        if let Some(needs) = failed.found.as_ref().and_then(|found| found.needs.as_ref()) {
+            line("needs", &needs.to_string())?;
         }
-        for path in failed.paths() {
-            writeln!(f, "    in the corpus: {path}")?;
-        }
+        let unit = if self.judged.report.crash_points().is_some() { "runs" } else { "seeds" };
+        line(unit, &failed_seeds(failed))?;
+        failed.paths().into_iter().try_for_each(|path| line("corpus", path))?;
         if !failed.hung.is_empty() {
             let hung = first_and_more(&failed.hung);
-            let told = format!("the drill of seed {hung} never ended: play it alone, under a debugger");
-            writeln!(f, "    {}", hanging(&told, 4, cells))?;
+            line("hangs", &format!("the drill of seed {hung} never ended: play it alone, under a debugger"))?;
         }
+        if let Some(found) = &failed.found {
+            let venue = Some(self.judged.venue(&found.venue).0).filter(|_| !self.judged.is_foreign);
+            line("drill", &shrunk(found, venue))?;
+        }
+
+        // It is there to be copied into `known`, so it stays on one line.
+        if !failed.identity.is_empty() {
+            writeln!(f, "    {}{}", paint(FAINT, "identity  "), failed.identity)?;
+        }
+        self.next_commands(f, failed)
+    }
+
+    fn next_commands(&self, f: &mut fmt::Formatter<'_>, failed: &Failed) -> fmt::Result {
         let Some(found) = &failed.found else { return self.again(f, failed) };
-        let sentence = format!("{} must hold: {}", failed.failure, found.invariant);
-        writeln!(f, "    {}", paint(FAINT, hanging(&sentence, 4, cells)))?;
-        writeln!(f, "    {}", hanging(&format!("at {}: {}", moment(found.at_us), found.fact), 4, cells))?;
-        if found.contradiction != found.invariant {
-            writeln!(f, "    {}", hanging(&format!("but {}", found.contradiction), 4, cells))?;
-        }
-        let (venue, flags) = self.judged.venue(&found.venue);
-        writeln!(f, "    {}", paint(FAINT, hanging(&shrunk(found, venue), 4, cells)))?;
-        let path = |ending| self.judged.lost.and_then(|_| self.judged.path(found, ending));
+        let path = |extension| self.judged.lost.and_then(|_| self.judged.path(found, extension));
         let (Some(drill), Some(artifact)) = (path("toml"), path("json")) else {
             return self.again(f, failed);
         };
-        let sabotage = self
-            .judged
-            .report
-            .sabotage
-            .as_ref()
-            .map_or_else(String::new, |guard| format!(" --sabotage {guard}"));
-        let (name, drill) = (name(), quoted(&drill));
+
+        let mut flags = self.judged.venue(&found.venue).1.to_owned();
+        flags.extend(self.judged.report.sabotage.as_ref().map(|guard| format!(" --sabotage {guard}")));
+        let name = name();
+        let drill = quoted(&drill);
+
         if found.cut_short {
-            writeln!(f, "    {name} shrink {drill}{flags}{sabotage}")?;
+            writeln!(f, "    {name} shrink {drill}{flags}")?;
         }
-        writeln!(f, "    {name} explain {drill}{flags}{sabotage}")?;
-        writeln!(f, "    {name} replay {}", quoted(&artifact))
+        writeln!(f, "    {name} explain {drill}{flags}")?;
+        if !found.unrecorded {
+            writeln!(f, "    {name} replay {}", quoted(&artifact))?;
+        }
+        // A test says below where its findings belong.
+        if !is_test() {
+            writeln!(f, "    {name} keep {drill}")?;
+        }
+        Ok(())
+    }
+
+    fn unexplained(&self, f: &mut fmt::Formatter<'_>, failed: &Failed) -> fmt::Result {
+        let seeds = failed.unexplained();
+        let Some(first) = seeds.first() else { return Ok(()) };
+
+        let text = format!(
+            "Not analysed, and perhaps of another cause: {} in {} {}",
+            failed.failure,
+            noun(seeds.len(), "seed"),
+            first_and_more(&seeds)
+        );
+        writeln!(f, "\n  {} {}", paint(BAD, "✗"), hanging(&text, 4, self.cells))?;
+        self.judged.command_of_seed(*first).iter().try_for_each(|command| writeln!(f, "    {command}"))
     }
 
     fn gap(&self, f: &mut fmt::Formatter<'_>, gap: &Gap) -> fmt::Result {
@@ -231,8 +256,8 @@ impl Page<'_> {
             }
             Exit::Liveness | Exit::Violated | Exit::NotDeterministic | Exit::Internal => {
                 let failing: usize = report.failures.iter().map(|failed| failed.seeds.len()).sum();
-                let kinds = plural(report.failures.len(), "kind");
-                ("FAIL", format!("{} of {drills} failed, of {kinds}", count(failing as u64)))
+                let findings = plural(report.findings().len(), "finding");
+                ("FAIL", format!("{} of {drills} failed: {findings}", count(failing as u64)))
             }
         }
     }
@@ -270,26 +295,26 @@ fn played(judged: &Judged<'_>) -> String {
         .map(|(venue, seeds)| format!("{} on {}", count(*seeds), judged.venue(venue).0))
         .collect();
     let drills = plural_count(report.totals.seeds, "drill");
-    if venues.is_empty() { drills } else { format!("{drills}: {}", venues.join("; ")) }
+    match report.venues.keys().next().filter(|_| !judged.is_foreign) {
+        None => drills,
+        Some(only) if venues.len() == 1 => format!("{drills} on {}", judged.venue(only).0),
+        Some(_) => format!("{drills}: {}", venues.join("; ")),
+    }
 }
 
 fn simulated(report: &Report) -> String {
     let simulated = Duration::from_micros(report.totals.simulated_us);
-    format!("{} of simulated time, {} inputs", span(simulated), count(report.totals.events))
+    format!("{}, {} events", span(simulated), count(report.totals.events))
 }
 
 fn coverage(report: &Report) -> String {
     let coverage = &report.coverage;
     format!(
-        "{} kinds of event, {} verbs with an effect, {}",
-        reached(&coverage.events),
+        "{} step types with an effect, {} event types, {} of faults close together",
         reached(&coverage.effective),
-        pairs(coverage.pairs.len())
+        reached(&coverage.events),
+        plural(coverage.pairs.len(), "pair")
     )
-}
-
-fn pairs(number: usize) -> String {
-    format!("{} of verbs", plural(number, "pair"))
 }
 
 /// Why it is no problem that nobody noticed that a guard is off.
@@ -307,16 +332,35 @@ fn goals(Judged { report, terms, .. }: &Judged<'_>) -> &'static str {
     if are_demanded { ", every goal was reached" } else { "" }
 }
 
-fn shrunk(found: &Found, venue: &str) -> String {
-    let size = |steps: usize, hosts: usize| format!("{}, {}", plural(steps, "step"), plural(hosts, "host"));
-    format!(
-        "seed {} on {}: shrunk to {} from {}{}",
-        found.seed,
-        venue,
-        size(found.steps.1, found.hosts.1),
-        size(found.steps.0, found.hosts.0),
-        if found.cut_short { "; the search was cut short" } else { "" }
-    )
+fn failed_seeds(failed: &Failed) -> String {
+    match failed.causes.first().filter(|group| !group.likely.is_empty()) {
+        Some(group) => {
+            format!("{}; probably also {}", first_and_more(&group.seeds), first_and_more(&group.likely))
+        }
+        None => first_and_more(&failed.seeds),
+    }
+}
+
+fn shrunk(found: &Found, venue: Option<&str>) -> String {
+    let mut text = format!("seed {}", found.seed);
+    text.extend(venue.map(|venue| format!(" on {venue}")));
+
+    if found.steps.1 < found.steps.0 {
+        text.push_str(&format!(", shrunk from {} to {}", plural(found.steps.0, "step"), found.steps.1));
+    } else {
+        text.push_str(&format!(", {}", plural(found.steps.1, "step")));
+    }
+    if found.hosts.1 < found.hosts.0 {
+        text.push_str(&format!(", on {} of its {} hosts", found.hosts.1, found.hosts.0));
+    }
+    if found.cut_short {
+        text.push_str("; the search was cut short");
+    }
+
+    text.extend(
+        found.rate.map(|rate| format!("; it fails with {} of {} other seeds", rate.failed, rate.played)),
+    );
+    text
 }
 
 fn plural_count(number: u64, thing: &str) -> String {

@@ -9,7 +9,7 @@ use crate::basis::Tally;
 use crate::command::played::Played;
 use crate::exit::Exit;
 use crate::results::{self, Format, Results};
-use crate::terminal::style::{BAD, FAINT, GOOD, STRONG, count, paint, plural, ratio, span};
+use crate::terminal::style::{BAD, FAINT, GOOD, STRONG, count, paint, plural, span};
 use crate::terminal::timeline::{self, Fold};
 use crate::terminal::wrap::{hanging, labelled, padded};
 
@@ -92,6 +92,16 @@ impl Display for Page<'_> {
         if matches!(detail, Detail::Basis | Detail::Reasons) || played.exit() == Exit::Pass {
             return Ok(());
         }
+        if let Some(renew) = played.renew.as_ref().filter(|_| played.is_stale()) {
+            let advice =
+                "look for the failure again, and replace this file; if it is not found, delete the file:";
+            return writeln!(f, "\n  {}\n{renew}", paint(STRONG, hanging(advice, 2, cells)));
+        }
+        if let Some(explain) =
+            played.explain.as_ref().filter(|_| verdict::mark(played) == "FAIL" && outcome.failure.is_some())
+        {
+            write!(f, "\n  {}\n{explain}", paint(STRONG, "find the cause:"))?;
+        }
         writeln!(f, "\n  {}\n{}", paint(STRONG, "see it again:"), played.reproduce)
     }
 }
@@ -109,16 +119,26 @@ impl Display for Line<'_> {
         let (outcome, passed) = (&played.outcome, played.exit() == Exit::Pass);
         let (mark, style) = if passed { ("✓", GOOD) } else { ("✗", BAD) };
         let venue = ["engine", "wire"].into_iter().filter_map(|name| outcome.settings.get(name)?.as_str());
-        let engine = venue.collect::<Vec<_>>().join("/");
-        let converged =
-            outcome.numbers.convergence_us.map_or("-".to_owned(), |taken| span(Duration::from_micros(taken)));
-        write!(f, "  {} {}", paint(style, mark), padded(&played.head.name, name_cells))?;
-        let facts = format!(
-            "  {engine:<10}  seed {:<6}  converged {converged:>8}  {:>9} events  {:>8}",
-            outcome.seed,
-            count(outcome.numbers.events),
+        let mut facts = String::new();
+        // Only our cluster has a choice of engines.
+        if played.backend == "cluster" {
+            facts = format!("  {:<10}", venue.collect::<Vec<_>>().join("/"));
+        }
+
+        let seed = if passed && played.seeds > 1 && !played.is_known() {
+            format!("{} seeds", played.seeds)
+        } else {
+            format!("seed {}", outcome.seed)
+        };
+        let recovered = outcome.numbers.convergence_us.map(|taken| span(Duration::from_micros(taken)));
+        let recovered = recovered.map(|taken| format!("recovered {taken:>8}")).unwrap_or_default();
+        let events = count(outcome.numbers.events);
+        facts.push_str(&format!(
+            "  {seed:<11}  {recovered:<18}  {events:>9} events  {:>8}",
             span(played.real)
-        );
+        ));
+
+        write!(f, "  {} {}", paint(style, mark), padded(&played.head.name, name_cells))?;
         write!(f, "{}", paint(FAINT, facts))?;
         match &played.fails {
             _ if !passed => writeln!(f, "  {}", paint(style, played.verdict())),
@@ -177,13 +197,7 @@ impl Display for Summary {
         let drills = plural(drills, "drill");
         write!(f, "  {}", paint(style, format!("{drills}: {}", parts.join(", "))))?;
         if self.passed + self.failed > 0 {
-            let speed = format!(
-                "  {} simulated in {}, {} × real time",
-                span(self.simulated),
-                span(self.real),
-                ratio(self.simulated, self.real)
-            );
-            write!(f, "{}", paint(FAINT, speed))?;
+            write!(f, "  {}", paint(FAINT, verdict::speed(self.simulated, self.real)))?;
         }
         writeln!(f)
     }

@@ -9,13 +9,16 @@ use crate::basis::Skipped;
 use crate::command::called::{is_test, unseeded};
 use crate::command::played::Played;
 use crate::exit::Exit;
-use crate::outcome::{ExpectationResult, Numbers, Violation};
+use crate::outcome::{EntryKind, ExpectationResult, Violation};
 use crate::scenario::stack::SETUP;
 use crate::terminal::style::{BAD, FAINT, GOOD, STRONG, bytes, count, moment, paint, plural, ratio, span};
 use crate::terminal::wrap::{INDENT, hanging, labelled};
 
 /// Width of the bar that compares convergence with its bound.
 const BAR_CELLS: u64 = 24;
+/// The faults that a verdict lists.
+const FAULTS_MAX: usize = 4;
+
 /// Writes each expectation with its verdict.
 pub(super) fn expectations(
     f: &mut fmt::Formatter<'_>,
@@ -44,14 +47,17 @@ pub(super) fn numbers(f: &mut fmt::Formatter<'_>, played: &Played, cells: usize)
     let mut line = |label: &str, value: String| {
         writeln!(f, "{}{value}", paint(FAINT, format!("  {label:<width$}", width = INDENT - 2)))
     };
-    // A test is over when its clients end.
-    if !is_test() {
-        line("converged", convergence(numbers))?;
+    // A test is over when its clients end, and a run that failed early never got to recover.
+    if let Some(taken) = numbers.convergence_us.filter(|_| !is_test()) {
+        line("recovered", recovery(taken, numbers.convergence_bound_us))?;
     }
-    line(
-        "frames",
-        format!("{} delivered, {} lost", count(numbers.frames_delivered), count(numbers.frames_lost)),
-    )?;
+    // The packets of programs say nothing to those who wrote them.
+    if numbers.frames_delivered + numbers.frames_lost > 0 && played.backend != "programs" {
+        line(
+            "messages",
+            format!("{} delivered, {} lost", count(numbers.frames_delivered), count(numbers.frames_lost)),
+        )?;
+    }
     // A system may not say how long its messages are.
     if numbers.bytes_sent > 0 {
         line("sent", bytes(numbers.bytes_sent))?;
@@ -60,28 +66,26 @@ pub(super) fn numbers(f: &mut fmt::Formatter<'_>, played: &Played, cells: usize)
         line("increments", count(numbers.increments))?;
     }
     let simulated = Duration::from_micros(numbers.simulated_us);
-    let speed = format!(
-        "{} simulated in {}: {} × real time, {} events",
-        span(simulated),
-        span(played.real),
-        ratio(simulated, played.real),
-        count(numbers.events)
-    );
+    let speed = format!("{}, {} events", speed(simulated, played.real), count(numbers.events));
     line("speed", hanging(&speed, INDENT, cells))?;
     line("digest", played.outcome.digest.clone())
 }
 
-fn convergence(numbers: &Numbers) -> String {
-    let bound = numbers.convergence_bound_us;
+pub(super) fn speed(simulated: Duration, real: Duration) -> String {
+    let mut text = format!("{} simulated in {}", span(simulated), span(real));
+    if simulated >= real * 2 {
+        text.push_str(&format!(", {} × real time", ratio(simulated, real)));
+    }
+    text
+}
+
+fn recovery(taken: u64, bound: u64) -> String {
     let bound_text = span(Duration::from_micros(bound));
-    let Some(taken) = numbers.convergence_us else {
-        return format!("{}, bound {bound_text}", paint(BAD, "not"));
-    };
     let filled = taken.saturating_mul(BAR_CELLS).div_ceil(bound.max(1)).min(BAR_CELLS);
     let cells = |number: u64, cell: &str| (0..number).map(|_| cell).collect::<String>();
     let style = if taken <= bound { GOOD } else { BAD };
     format!(
-        "{}  {}{}  bound {bound_text}",
+        "{}  {}{}  limit {bound_text}",
         if taken == 0 { "at once".to_owned() } else { format!("in {}", span(Duration::from_micros(taken))) },
         paint(style, cells(filled, "━")),
         paint(FAINT, cells(BAR_CELLS - filled, "─")),
@@ -117,6 +121,7 @@ pub(in crate::command) fn mark(played: &Played) -> &'static str {
     match played.exit() {
         Exit::Pass if played.is_known() => "KNOWN",
         Exit::Pass => "PASS",
+        Exit::NothingRan if played.is_stale() => "STALE",
         Exit::NothingRan => "INCOMPLETE",
         Exit::Invalid => "NO VERDICT",
         Exit::NotDeterministic => "NOT DETERMINISTIC",
@@ -135,29 +140,22 @@ pub(super) fn verdict(f: &mut fmt::Formatter<'_>, played: &Played, cells: usize)
             0 => format!("every invariant{off} held"),
             number => format!("{} and every invariant{off} held", plural(number, "expectation")),
         };
-        let twice = if played.twice.is_some() { ", twice, with identical events" } else { "" };
+        let twice =
+            if played.twice.is_some() && played.seeds == 1 { ", twice, with identical events" } else { "" };
+        let seeds = played.with_seeds();
         let warnings = match outcome.basis.warnings().count() {
             0 => String::new(),
             number => format!("; {}", plural(number, "warning")),
         };
-        return writeln!(f, "  {}  {held}{twice}{warnings}", paint(GOOD.bold(), mark));
+        return writeln!(f, "  {}  {held}{seeds}{twice}{warnings}", paint(GOOD.bold(), mark));
     }
     let why = match played.exit() {
         Exit::Pass => "it fails as its file says".to_owned(),
+        Exit::NothingRan if played.is_stale() => played.why_stale(),
         Exit::NothingRan => "nothing failed, but a check that the file asks for did not run".to_owned(),
         Exit::Invalid => "it failed after the simulation could not do something".to_owned(),
         Exit::NotDeterministic => "two runs of one seed differ".to_owned(),
-        Exit::Liveness if is_test() => "the test did not end in time once faults were over".to_owned(),
-        Exit::Liveness
-            if outcome.violation.as_ref().is_some_and(|broken| broken.invariant == SETUP.demands) =>
-        {
-            "the stack did not come up".to_owned()
-        }
-        Exit::Liveness => "the cluster did not converge within its bound".to_owned(),
-        Exit::Violated if outcome.violation.is_some() => "an invariant broke".to_owned(),
-        Exit::Violated | Exit::Internal | Exit::Interrupted => {
-            played.fixed().unwrap_or_else(|| "the drill did not go as its file requires".to_owned())
-        }
+        Exit::Liveness | Exit::Violated | Exit::Internal | Exit::Interrupted => headline(played),
     };
     writeln!(
         f,
@@ -174,7 +172,7 @@ pub(super) fn verdict(f: &mut fmt::Formatter<'_>, played: &Played, cells: usize)
         return writeln!(f, "  {}", hanging(advice, 2, cells));
     }
     if let Some(violation) = &outcome.violation {
-        broken(f, violation, cells)?;
+        broken(f, played, violation, cells)?;
         outcome.identity.iter().try_for_each(|identity| labelled(f, "identity", identity, cells))?;
         if let Some(fails) = played.fails.as_ref().filter(|_| !played.is_known()) {
             labelled(f, "fails", &format!("the file expects only `{fails}`"), cells)?;
@@ -187,28 +185,57 @@ pub(super) fn verdict(f: &mut fmt::Formatter<'_>, played: &Played, cells: usize)
     missed.try_for_each(|result| caret::write(f, &played.head.files, result, cells))
 }
 
-fn broken(f: &mut fmt::Formatter<'_>, violation: &Violation, cells: usize) -> fmt::Result {
-    writeln!(f)?;
-    let nodes =
-        if violation.nodes.is_empty() { "the cluster".to_owned() } else { violation.nodes.join(", ") };
-    let moment = format!("{} ({} µs)", moment(violation.at_us), violation.at_us);
-    let lines = [
-        ("oracle", violation.oracle),
-        ("invariant", violation.invariant),
-        ("source", violation.source),
-        ("when", &moment),
-        ("nodes", &nodes),
-        ("fact", &violation.fact),
-        ("but", &violation.contradiction),
-    ];
-    // A rule of somebody else's system has no page, and may say all that speaks against a fact.
-    let says_more = |(label, value): &(&str, &str)| {
-        !value.is_empty() && (*label != "but" || *value != violation.invariant)
-    };
-    for (label, value) in lines.into_iter().filter(says_more) {
-        let style = if matches!(label, "fact" | "but") { STRONG } else { anstyle::Style::new() };
-        let label = paint(FAINT, format!("  {label:<width$}", width = INDENT - 2));
-        writeln!(f, "{label}{}", paint(style, hanging(value, INDENT, cells)))?;
+/// What went wrong in a run that failed.
+fn headline(played: &Played) -> String {
+    let outcome = &played.outcome;
+    if let Some(violation) = outcome.conclusion().violation {
+        return violation.headline();
     }
-    Ok(())
+
+    if let Some(missed) = outcome.expectations.iter().find(|result| !result.held) {
+        format!("an expectation was not met: {}", missed.text)
+    } else if let Some((step, _)) = outcome.unfired.first() {
+        format!("a step never fired: {step}")
+    } else {
+        played.fixed().unwrap_or_else(|| "the drill did not go as its file requires".to_owned())
+    }
+}
+
+/// The evidence of a violation, and the faults that came before it.
+fn broken(f: &mut fmt::Formatter<'_>, played: &Played, violation: &Violation, cells: usize) -> fmt::Result {
+    let outcome = &played.outcome;
+    let mut lines = Vec::new();
+
+    if mark(played) != "FAIL" || outcome.conclusion().violation.is_none() {
+        lines.push(("violation", violation.headline()));
+    }
+
+    let mut when = moment(violation.at_us);
+    let limit_us = outcome.numbers.convergence_bound_us;
+    if violation.liveness && violation.oracle != SETUP.name && violation.at_us >= limit_us && limit_us > 0 {
+        when.push_str(&format!(": did not recover within {}", span(Duration::from_micros(limit_us))));
+    }
+    lines.push(("when", when));
+    lines.push(("nodes", violation.nodes.join(", ")));
+    lines.push(("faults", faults(outcome, violation.at_us)));
+    lines.push(("rule", format!("{} ({})", violation.oracle, violation.invariant)));
+    lines.push(("source", violation.source.to_owned()));
+
+    writeln!(f)?;
+    lines.retain(|(_, value)| !value.is_empty());
+    lines.iter().try_for_each(|(label, value)| labelled(f, label, value, cells))
+}
+
+/// The last steps up to a moment.
+fn faults(outcome: &Outcome, until_us: u64) -> String {
+    let entries =
+        outcome.timeline.iter().filter(|entry| entry.kind == EntryKind::Fault && entry.at_us <= until_us);
+    let mut faults: Vec<String> =
+        entries.map(|entry| format!("{} at {}", entry.text, moment(entry.at_us))).collect();
+
+    let earlier = faults.len().saturating_sub(FAULTS_MAX);
+    if earlier > 1 {
+        faults.splice(..earlier, [format!("{earlier} earlier ones")]);
+    }
+    faults.join("; ")
 }

@@ -32,7 +32,7 @@ impl<S: System> Simulated<'_, S> {
         let mut waivers = self.scenario.waivers();
         waivers.names = self.basis.properties.names();
         if waivers.known.is_empty() {
-            waivers.known.extend(self.scenario.fuzz.known.iter().map(String::as_str));
+            waivers.known.extend(self.scenario.fuzz.known.iter().map(|known| known.pattern.as_str()));
         }
 
         let (_, kind) = self.culprit(violation);

@@ -1,0 +1,90 @@
+//! Which seed `run` reports, if it plays several: those of `--seeds`, those of a finding, or further ones for `fails`.
+
+use super::context::Case;
+use crate::backend::{Halt, TrialResult};
+use crate::basis::Basis;
+use crate::outcome::Failure;
+use crate::scenario::SEEDS_UNMEASURED;
+use crate::seeds::Seeds;
+use crate::stop::Stop;
+
+/// A finding gets this many seeds before it is called stale, and `fails` before its defect is called fixed.
+const TRIES_MIN: u64 = SEEDS_UNMEASURED;
+
+/// The seed to report in full.
+#[derive(Default)]
+pub(super) struct Choice {
+    pub(super) seed: u64,
+    /// How it failed, unless that is known.
+    pub(super) failure: Option<Failure>,
+    /// How many were played.
+    pub(super) played: u64,
+    /// The warnings of the others.
+    pub(super) warnings: Basis,
+}
+
+/// Of a range of seeds: the first that does not go as its file says, or the last.
+pub(super) fn in_range(case: &Case<'_>, seeds: Seeds, stop: &Stop) -> Result<Choice, Halt> {
+    let wanted = if case.demands.fails.is_some() { TrialResult::Known } else { TrialResult::Passed };
+    let mut play = case.drill.trials(stop);
+    let mut choice = Choice { seed: seeds.from, played: 1, ..Choice::default() };
+
+    while choice.seed + 1 < seeds.to {
+        let trial = play(case.variant(choice.seed))?;
+        if trial.result != wanted {
+            return Ok(Choice { failure: trial.failure, ..choice });
+        }
+
+        choice.warnings.take_warnings(trial.basis);
+        choice.seed += 1;
+        choice.played += 1;
+    }
+    Ok(choice)
+}
+
+/// Of a finding: the first seed that fails, else the first that tested something, else the first of all.
+pub(super) fn of_finding(
+    case: &Case<'_>,
+    planned: u64,
+    asked: Option<Seeds>,
+    stop: &Stop,
+) -> Result<Choice, Halt> {
+    let first = asked.map_or(case.drill.head().seed, |seeds| seeds.from);
+    let least = asked.map_or(planned, |seeds| seeds.count());
+    let most = if asked.is_some() { least } else { least.max(TRIES_MIN) };
+
+    let mut play = case.drill.trials(stop);
+    let mut choice = Choice { seed: first, ..Choice::default() };
+    let mut has_passed = false;
+
+    while choice.played < if has_passed && case.demands.fails.is_none() { least } else { most } {
+        let seed = first.wrapping_add(choice.played);
+        let trial = play(case.variant(seed))?;
+        choice.played += 1;
+
+        match trial.result {
+            TrialResult::Failed => return Ok(Choice { seed, failure: trial.failure, ..choice }),
+            TrialResult::Known => return Ok(Choice { seed, ..choice }),
+            TrialResult::Passed if !has_passed => {
+                has_passed = true;
+                choice.seed = seed;
+            }
+            TrialResult::Passed | TrialResult::Inconclusive => choice.warnings.take_warnings(trial.basis),
+        }
+    }
+    Ok(choice)
+}
+
+/// Of a file whose own seed does not show the defect of `fails`: a seed that does, or its own.
+pub(super) fn with_known_defect(case: &Case<'_>, stop: &Stop) -> Result<Choice, Halt> {
+    let own = case.drill.head().seed;
+    let mut play = case.drill.trials(stop);
+
+    for offset in 1..TRIES_MIN {
+        let seed = own.wrapping_add(offset);
+        if play(case.variant(seed))?.result == TrialResult::Known {
+            return Ok(Choice { seed, played: offset + 1, ..Choice::default() });
+        }
+    }
+    Ok(Choice { seed: own, played: TRIES_MIN, ..Choice::default() })
+}

@@ -1,0 +1,192 @@
+//! The faults of a drill without their times and values. Failures that need the same ones count as one cause.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use firedrill_world::HostIx;
+use serde::{Deserialize, Serialize};
+
+use super::args::Target;
+use super::model::Step;
+
+/// The keys of `restart` that are faults of their own, and the names of those.
+const RESTART_KEYS: [(&str, &str); 2] = [("wall", "clock_step"), ("lose_disk", LOSE_DISK)];
+pub(super) const LOSE_DISK: &str = "lose_disk";
+
+/// One kind of fault on one kind of host, such as `kill db`.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct FaultClass {
+    pub(crate) verb: String,
+    /// A service. Empty if all hosts are alike, or if any will do.
+    pub(crate) target: String,
+}
+
+impl FaultClass {
+    fn new(verb: &str, target: &str) -> Self {
+        let verb = match verb {
+            "restart" => "kill",
+            "isolate" | "cut" | "hold" => "partition",
+            other => other,
+        };
+        Self { verb: verb.to_owned(), target: target.to_owned() }
+    }
+
+    fn covers(&self, other: &Self) -> bool {
+        self.verb == other.verb && (self.target.is_empty() || self.target == other.target)
+    }
+}
+
+/// A set of faults, written `kill db and partition web`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct FaultSet(pub(crate) BTreeSet<FaultClass>);
+
+impl FaultSet {
+    /// The caller checks the verbs and targets.
+    pub(super) fn parse(text: &str) -> Self {
+        let class = |text: &str| {
+            let (verb, target) = text.split_once(' ').unwrap_or((text, ""));
+            FaultClass::new(verb, target.trim())
+        };
+        Self(text.split(" and ").map(str::trim).map(class).collect())
+    }
+
+    /// Whether it has no fault.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Whether `other` has each of these faults.
+    pub(crate) fn is_within(&self, other: &Self) -> bool {
+        self.0.iter().all(|own| other.0.iter().any(|class| own.covers(class)))
+    }
+
+    fn covers(&self, class: &FaultClass) -> bool {
+        self.0.iter().any(|own| own.covers(class))
+    }
+}
+
+impl fmt::Display for FaultSet {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.is_empty() {
+            return f.write_str("no fault");
+        }
+
+        let text =
+            |FaultClass { verb, target }: &FaultClass| format!("{verb} {target}").trim_end().to_owned();
+        f.write_str(&self.0.iter().map(text).collect::<Vec<_>>().join(" and "))
+    }
+}
+
+type Resolver<'a, E> = Box<dyn Fn(&Step<E>, &Target) -> Vec<HostIx> + 'a>;
+
+/// Sorts the steps of a back end into classes of faults.
+pub struct Classifier<'a, E> {
+    pub(crate) is_fault: fn(&str) -> bool,
+    /// The kind of each host. Empty if all are alike.
+    pub(crate) kinds: Vec<&'a str>,
+    /// The hosts that a target may mean.
+    pub(crate) resolve: Resolver<'a, E>,
+}
+
+impl<E> Classifier<'_, E> {
+    /// For hosts that are all alike.
+    pub fn new(is_fault: fn(&str) -> bool) -> Self {
+        Self { is_fault, kinds: Vec::new(), resolve: Box::new(|_, target| target.hosts().to_vec()) }
+    }
+
+    /// The faults of these steps.
+    pub fn faults(&self, steps: &[Step<E>]) -> FaultSet {
+        let mut faults = BTreeSet::new();
+        for (step, ended) in steps.iter().zip(outages_ended(steps)) {
+            if ended.is_none() && (self.is_fault)(step.action.verb.name) {
+                faults.extend(self.classes(step.action.verb.name, step));
+            }
+            for (_, verb) in restart_keys(step) {
+                faults.extend(self.classes(verb, step));
+            }
+        }
+        FaultSet(faults)
+    }
+
+    /// Takes faults out of the steps that have others too. Returns the indices of the steps to keep.
+    pub fn remove(&self, steps: &mut [Step<E>], gone: &FaultSet) -> Vec<usize> {
+        let mut kept = Vec::new();
+        for (index, ended) in outages_ended(steps).into_iter().enumerate() {
+            let step = &mut steps[index];
+            let verb = step.action.verb.name;
+            let is_gone =
+                |verb, step: &Step<E>| self.classes(verb, step).iter().any(|class| gone.covers(class));
+
+            for (key, verb) in restart_keys(step) {
+                if is_gone(verb, step) {
+                    step.action.args.0.remove(key);
+                }
+            }
+
+            let stays = match ended {
+                // Without its outage, a restart would be a power loss.
+                Some(outages) => outages.is_empty() || outages.iter().any(|outage| kept.contains(outage)),
+                None => !is_gone(verb, step) || self.spare(step, gone),
+            };
+            kept.extend(stays.then_some(index));
+        }
+        kept
+    }
+
+    /// Removes the hosts of these faults from a step that names several. Returns whether any is left.
+    fn spare(&self, step: &mut Step<E>, gone: &FaultSet) -> bool {
+        let mut hosts = step.action.args.hosts("target").to_vec();
+        hosts.retain(|host| !gone.covers(&FaultClass::new(step.action.verb.name, self.kind(*host))));
+        if hosts.is_empty() {
+            return false;
+        }
+
+        step.action.args.0.insert("target", Target::Hosts(hosts).into());
+        true
+    }
+
+    fn classes(&self, verb: &str, step: &Step<E>) -> Vec<FaultClass> {
+        // A link between one host and all others is a fault of that host.
+        let has_named_end = step.action.args.targets().any(|target| *target != Target::ALL);
+        let targets = step.action.args.targets().filter(|target| !has_named_end || **target != Target::ALL);
+
+        let hosts = targets.flat_map(|target| (self.resolve)(step, target));
+        let classes: Vec<_> = hosts.map(|host| FaultClass::new(verb, self.kind(host))).collect();
+        if classes.is_empty() { vec![FaultClass::new(verb, "")] } else { classes }
+    }
+
+    fn kind(&self, host: HostIx) -> &str {
+        self.kinds.get(host.0).copied().unwrap_or_default()
+    }
+}
+
+fn restart_keys<E>(step: &Step<E>) -> Vec<(&'static str, &'static str)> {
+    let is_set = |key| step.action.is("restart") && step.action.args.0.contains_key(key);
+    RESTART_KEYS.into_iter().filter(|(key, _)| is_set(*key)).collect()
+}
+
+/// For each restart that only starts hosts which are down: the steps that took them down, as far as it names them.
+fn outages_ended<E>(steps: &[Step<E>]) -> Vec<Option<Vec<usize>>> {
+    let mut down = BTreeMap::new();
+    let mut ended = vec![None; steps.len()];
+
+    for (index, Step { action, lasts, .. }) in steps.iter().enumerate() {
+        let hosts = action.args.hosts("target");
+        match action.verb.name {
+            "kill" | "stop" | "crash" if lasts.is_none() => {
+                down.extend(hosts.iter().map(|host| (*host, index)))
+            }
+            "restart" if action.args.targets().any(|target| *target == Target::DOWN) => {
+                down.clear();
+                ended[index] = Some(Vec::new());
+            }
+            "restart" if !hosts.is_empty() => {
+                let outages: Vec<usize> = hosts.iter().filter_map(|host| down.remove(host)).collect();
+                ended[index] = (outages.len() == hosts.len()).then_some(outages);
+            }
+            _ => {}
+        }
+    }
+    ended
+}

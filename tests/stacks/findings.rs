@@ -1,0 +1,170 @@
+//! The life of a finding: it is written, told apart from others, kept, and red until its bug is fixed.
+
+use std::io::{BufRead, BufReader};
+use std::process::{Command, Stdio};
+
+use serde_json::{Value, json};
+
+use super::{IDLE, Stack, assert_has};
+
+/// Does not start while the lock of its last run is there.
+const LOCKS: &str = "[ ! -e lock ] || exit 1; : >lock; sync; exec sleep 1000";
+const FIXED: &str = "exec sleep 1000";
+
+fn locking(fuzz: &str) -> Stack {
+    let text = format!("service.db.program = 'sh db.sh'\nservice.web.{IDLE}\n[fuzz]\n{fuzz}");
+    Stack::new(&text).with("db.sh", LOCKS)
+}
+
+/// The arguments of the printed command with this verb.
+#[track_caller]
+fn printed(output: &str, verb: &str) -> String {
+    let (_, rest) = output.split_once(&format!("firedrill {verb} ")).unwrap_or_else(|| panic!("{output}"));
+    format!("{verb} {}", rest.lines().next().unwrap())
+}
+
+#[track_caller]
+fn call(stack: &Stack, arguments: &str, exit_code: i32) -> String {
+    let (code, out, err) = stack.call(arguments);
+    assert_eq!(code, exit_code, "{arguments}\n{out}{err}");
+    out
+}
+
+fn causes(report: &Value) -> Vec<Value> {
+    let groups =
+        report["failures"].as_array().unwrap().iter().flat_map(|it| it["causes"].as_array().unwrap());
+    let mut needs: Vec<Value> = groups.map(|group| group["found"]["needs"].clone()).collect();
+    needs.sort_by_key(Value::to_string);
+    needs
+}
+
+#[test]
+fn the_printed_commands_lead_from_a_campaign_to_a_green_regression() {
+    let stack = locking("faults = ['power', 'pause']");
+    let campaign = call(&stack, "fuzz stack.toml --fail-fast", 1);
+    assert!(
+        campaign.contains("✗ db exits with code 1") && campaign.contains("needs     kill db\n"),
+        "{campaign}"
+    );
+
+    call(&stack, &printed(&campaign, "explain"), 1);
+    call(&stack, &printed(&campaign, "replay"), 0);
+    let run = printed(&call(&stack, &printed(&campaign, "keep"), 0), "run");
+    assert!(call(&stack, &run, 1).contains("FAIL: db exits with code 1"));
+
+    let stack = stack.with("db.sh", FIXED);
+    assert!(stack.json(&run, 0)["seeds_played"].as_u64() > Some(1));
+}
+
+#[test]
+fn causes_are_told_apart_and_known_hides_only_its_own() {
+    let [crash, kill] = ["crash", "kill"].map(|verb| json!([{ "verb": verb, "target": "db" }]));
+    let fuzz = |known: &str, exit_code| {
+        let stack = locking(&format!("faults = ['crash', 'kill']\nintensity = 2\nknown = [{known}]"));
+        stack.json("fuzz stack.toml --seeds 0..12", exit_code)
+    };
+
+    assert_eq!(causes(&fuzz("'stays_up after kill web'", 1)), [crash.clone(), kill]);
+    assert_eq!(causes(&fuzz("'stays_up on db after kill db: exits'", 1)), [crash]);
+
+    let both = fuzz("'stays_up after kill db', 'stays_up after crash'", 0);
+    assert_eq!(both["basis"]["known"].as_object().unwrap().len(), 2);
+
+    for (known, error) in [("kil db", "unknown fault `kil`"), ("kill cache", "unknown service `cache`")] {
+        let stack = locking(&format!("known = ['stays_up after {known}']"));
+        assert_has(&stack.run(2)["problems"], error);
+    }
+}
+
+#[test]
+fn a_missing_trigger_makes_a_finding_stale_unless_it_can_do_without() {
+    let finding = |steps: &str, options: &str| {
+        let waits = "{ when = { call = 'sync', file = 'gone' }, restart = 'db' }";
+        let text = format!("stack = 'stack.toml'\nstep = [{steps}{waits}]\n[finding]\nseeds = 2\n{options}");
+        locking("faults = ['power']").with("finding.toml", &text)
+    };
+    let other = "{ at = '1s', restart = 'web' }, ";
+
+    let stack = finding(other, "all_steps = true\nrenew = ['stack.toml', '--fail-fast', '--shrink-for=0s']");
+    let stale = call(&stack, "run finding.toml", 4);
+    assert!(stale.contains("STALE") && stale.contains("with 20 seeds"), "{stale}");
+    call(&stack, &printed(&stale, "fuzz"), 1);
+    call(&stack, "shrink finding.toml", 4);
+
+    assert_eq!(finding("", "").json("run finding.toml", 4)["verdict"], "stale");
+    assert_has(&finding(other, "").json("run finding.toml", 0)["warnings"], "never fired");
+}
+
+#[test]
+fn jitter_finds_a_window_that_has_moved() {
+    let finding = |top: &str, jitter| {
+        let step = "step = [{ at = '1s', restart = 'db' }]";
+        let text = format!("stack = 'stack.toml'\n{top}\n{step}\n[finding]\njitter = '{jitter}'");
+        let brief = "[ ! -e lock ] || exit 1; sleep 1.3; : >lock; sync; exec sleep 1000";
+        locking("").with("db.sh", brief).with("finding.toml", &text)
+    };
+
+    assert_eq!(finding("", "0s").json("run finding.toml", 0)["seeds_played"], 20);
+    assert!(call(&finding("fails = 'stays_up'", "500ms"), "run finding.toml", 0).contains("KNOWN"));
+
+    let stack = finding("", "500ms");
+    let failure = call(&stack, "run finding.toml", 1);
+    call(&stack, &printed(&failure, "run"), 1);
+    call(&stack, &printed(&failure, "explain"), 1);
+}
+
+#[test]
+fn fails_tries_further_seeds_before_it_calls_a_defect_fixed() {
+    let text = "stack = 'stack.toml'\nfails = 'stays_up'\nstep = [{ at = '1s', restart = 'any' }]";
+    let stack = locking("").with("known.toml", text);
+    let lucky = (0..20).find(|seed| stack.call(&format!("run known.toml --seed {seed}")).0 == 1).unwrap();
+
+    let stack = stack.with("known.toml", &format!("seed = {lucky}\n{text}"));
+    assert!(stack.json("run known.toml", 0)["seed"].as_u64() > Some(lucky));
+    assert!(call(&stack.with("db.sh", FIXED), "run known.toml", 1).contains("none of 19"));
+}
+
+#[test]
+fn no_finding_replaces_another() {
+    let stack = locking("faults = ['power']");
+    let fuzz = |stack: &Stack| {
+        let report = stack.json("fuzz stack.toml --fail-fast --shrink-for 0s", 1);
+        report["failures"][0]["file"].as_str().unwrap().to_owned()
+    };
+    let keep = |stack: &Stack, file| printed(&call(stack, &format!("keep {file} kept"), 0), "run");
+
+    let file = fuzz(&stack);
+    let kept = keep(&stack, &file);
+    assert_eq!(fuzz(&stack), file, "the same finding is kept once");
+    assert_eq!(keep(&stack, &file), kept);
+
+    let edited = stack.read(&file) + "# Ticket 17\n";
+    let stack = stack.with(&file, &edited);
+    assert_ne!(fuzz(&stack), file);
+    assert_eq!(stack.read(&file), edited);
+    assert_ne!(keep(&stack, &file), kept);
+
+    call(&stack.with("db.sh", FIXED), "run findings", 0);
+}
+
+#[test]
+fn a_finding_is_on_disk_while_the_campaign_goes_on_and_ctrl_c_reports_it() {
+    let stack = locking("faults = ['power']");
+    let mut command = Command::new(env!("CARGO_BIN_EXE_firedrill"));
+    command.args(["fuzz", "stack.toml", "--budget", "1min", "--jobs", "1"]).current_dir(&stack.0);
+    let mut campaign = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+
+    let mut progress = BufReader::new(campaign.stderr.take().unwrap()).lines().map(Result::unwrap);
+    let line = progress.find(|line| line.contains("(findings/")).unwrap();
+    let file = line.rsplit('(').next().unwrap().trim_end_matches(')');
+    let (code, ..) = stack.call(&format!("run {file}"));
+
+    Command::new("kill").args(["-INT", &campaign.id().to_string()]).status().unwrap();
+    let report = String::from_utf8(campaign.wait_with_output().unwrap().stdout).unwrap();
+    assert_eq!(code, 1);
+    assert!(
+        report.contains("db exits with code 1") && report.contains(&format!("explain {file}")),
+        "{report}"
+    );
+    assert!(!report.contains("replay"), "no run follows Ctrl-C: {report}");
+}
