@@ -97,6 +97,11 @@ impl Basis {
         self.add(Skipped { warning: true, cause: Some(cause), ..Skipped::new(check, why) });
     }
 
+    /// Notes what could not be checked on nodes that a step has taken away.
+    pub fn excuse_for_outage(&mut self, check: &str, why: String) {
+        self.excused(check, why, Cause::NodeDown);
+    }
+
     /// Notes a check that the file asks for, and that did not run.
     pub fn miss(&mut self, check: &str, why: String) {
         self.miss_by(check, why, None);

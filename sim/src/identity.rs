@@ -4,6 +4,7 @@
 
 use crate::outcome::{ExpectationResult, Failure, Violation};
 use crate::scenario::stack::{ASSERTION, CHECK};
+use crate::scenario::{CONVERGES, LINEARIZABLE, WORKLOAD};
 pub(crate) use crate::verdict::parts;
 use crate::verdict::{self, Breach, Evidence, WILDCARD, varies};
 
@@ -44,6 +45,11 @@ pub(crate) fn is_named_by_user(broken: &Violation) -> bool {
 pub(crate) fn reason_of_check(violation: Option<&Violation>, hosts: &[&str]) -> Option<String> {
     let broken = violation.filter(|broken| broken.oracle == CHECK.name)?;
     Some(words(broken.fact.split_once("`, which ")?.1, hosts))
+}
+
+/// Whether a failure is a wrong history. One bug gives many messages there, by the values that it happens to lose.
+pub(crate) fn is_of_history(failure: &Failure) -> bool {
+    [LINEARIZABLE.name, WORKLOAD.name, CONVERGES.name].contains(&rule(failure))
 }
 
 /// The name of the rule that a failure breaks.

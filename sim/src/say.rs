@@ -115,6 +115,11 @@ pub fn phrase(words: &str, value: impl Fn(&str) -> Option<String>) -> String {
     words.split(['[', ']']).filter_map(filled).collect()
 }
 
+/// Whether a line has this text, as it was printed or without its colours.
+pub fn line_has(line: &str, text: &str) -> bool {
+    line.contains(text) || line.contains('\x1b') && crate::inert::line(line).contains(text)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

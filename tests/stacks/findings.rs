@@ -93,6 +93,11 @@ fn a_missing_trigger_makes_a_finding_stale_unless_it_can_do_without() {
 
     assert_eq!(finding("", "").json("run finding.toml", 4)["verdict"], "stale");
     assert_has(&finding(other, "").json("run finding.toml", 0)["warnings"], "never fired");
+
+    let full = "{ at = '0s', disk = { target = 'db', state = 'full' }, for = '2s' }, { at = '3s', restart = 'down' }, ";
+    let gives_up =
+        finding(full, "all_steps = true").with("db.sh", "sleep 1.5; echo >notes && exec sleep 1000");
+    assert_has(&gives_up.json("run finding.toml", 0)["warnings"], "gave up");
 }
 
 #[test]

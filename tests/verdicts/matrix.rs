@@ -21,6 +21,8 @@ enum Defect {
     MissingProgram,
     /// A line that an expectation forbids, without a line break.
     ForbiddenText,
+    /// The same line with a colour code inside the forbidden text.
+    ColouredText,
     /// A false assertion whose name includes that of a known one.
     BesideKnown,
 }
@@ -91,6 +93,7 @@ fn all_cases() -> Vec<Case> {
         Exit,
         MissingProgram,
         Defect::ForbiddenText,
+        Defect::ColouredText,
         Defect::BesideKnown,
     ];
 
@@ -114,7 +117,7 @@ impl Case {
         let is_shutdown = self.phase == Phase::Shutdown;
 
         // `never` looks at the drill, and only a campaign has `known`.
-        if self.defect == Defect::ForbiddenText && self.phase != Phase::Drill
+        if matches!(self.defect, Defect::ForbiddenText | Defect::ColouredText) && self.phase != Phase::Drill
             || self.defect == Defect::BesideKnown && self.route == Route::Run
         {
             return false;
@@ -146,6 +149,7 @@ impl Case {
                 format!("printf '%s\\n' '{known}' '{other}' >>$ANTITHESIS_SDK_LOCAL_OUTPUT")
             }
             Defect::ForbiddenText => "printf mismatch".to_owned(),
+            Defect::ColouredText => r"printf 'mis\033[0mmatch\n'".to_owned(),
             Defect::Exit => "exit 1".to_owned(),
             Defect::MissingProgram => "exec no-such-program".to_owned(),
         }
@@ -203,7 +207,7 @@ step = [{steps}]
     /// The exit code, and all output.
     fn play(&self, defect: &str) -> (i32, String) {
         let mut stack = Stack::new(&self.scenario()).with("act.sh", &self.script(defect));
-        let fuzz = "fuzz stack.toml --seeds 0..6 --jobs 1 --fail-fast --quiet";
+        let fuzz = "fuzz stack.toml --seeds 0..6 --jobs 1 --fail-fast --quiet --shrink-for 0s";
 
         let command = match self.route {
             Route::Run => "run stack.toml",

@@ -1,6 +1,7 @@
 //! The edges of the verdict, which the [`matrix`] does not reach: what is no crash, what is excused, and what is shown.
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
+mod blind_spots;
 mod matrix;
 
 use std::process::Command;
@@ -17,6 +18,8 @@ static const char *mode;
 static void handle(int number) {
     if (!strcmp(mode, \"recovers\")) siglongjmp(safe, 1);
     if (!strcmp(mode, \"exits\")) _exit(1);
+    if (!strcmp(mode, \"kills\")) raise(SIGKILL);
+    if (!strcmp(mode, \"executes\")) execlp(\"true\", \"true\", NULL);
     signal(number, SIG_DFL);
     raise(number);
 }
@@ -82,6 +85,8 @@ fn a_crash_is_a_fatal_signal_that_a_process_brings_on_itself() {
         ("./faulty", Some("no_crash on db: runs faulty which crashes segmentation fault")),
         ("./faulty exits", Some("no_crash on db: runs faulty which exits")),
         ("exec ./faulty raises", Some("stays_up on db: is ended by signal")),
+        ("./faulty kills", Some("no_crash on db: runs faulty")),
+        ("./faulty executes", Some("no_crash on db")),
         ("./faulty recovers", None),
         ("timeout -s SEGV 1 ./faulty raises; timeout 1 sleep 2; yes | head -1", None),
     ] {

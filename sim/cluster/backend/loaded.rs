@@ -244,7 +244,15 @@ pub(crate) fn basis(scenario: &Scenario, run: &Outcome) -> Basis {
     let applies = |source: &str| {
         (issues || !source.contains("issuance.md")) && (nets || !source.contains("netting.md"))
     };
-    let is_cut_off = run.violation.as_ref().is_some_and(|broken| !broken.liveness);
+    let is_dead = run.reach.traces.contains(drill::reach::NOBODY_LEFT);
+    if is_dead {
+        basis.excuse_for_outage(
+            "recovery",
+            "no node runs at the end, so no invariant of a recovered cluster was checked".to_owned(),
+        );
+    }
+
+    let is_cut_off = is_dead || run.violation.as_ref().is_some_and(|broken| !broken.liveness);
     let asked = RULES.iter().filter(|rule| applies(rule.source) && !(rule.liveness && is_cut_off));
     basis.checked = asked
         .filter(|rule| !scenario.oracles_off.contains_key(rule.name))

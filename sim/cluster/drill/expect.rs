@@ -65,6 +65,7 @@ pub(super) struct Expectations<'s> {
 /// What is known so far, and the results.
 #[derive(Debug)]
 struct Verdicts<'s> {
+    scenario: &'s Scenario,
     all: drill::Expectations<'s, Fact>,
     says: Vec<Says>,
     open: Open,
@@ -86,6 +87,7 @@ impl<'s> Expectations<'s> {
             audited: vec![vec![None; hosts]; expects],
             truth: Truth::new(),
             verdicts: Verdicts {
+                scenario,
                 all: drill::Expectations::new(&scenario.expects),
                 says: vec![Says::new(); expects],
                 open: Open {
@@ -244,7 +246,13 @@ impl<'s> Expectations<'s> {
     /// After the liveness phase: everything else is decided.
     pub(super) fn end_run(&mut self, at: Instant, engine: &dyn Engine) {
         let Self { scenario, truth, verdicts, .. } = self;
-        verdicts.all.end_run(clocks::world_instant(at), &Everybody { scenario, truth, engine });
+        let everybody = Everybody { scenario, truth, engine };
+        let open: Vec<_> = verdicts.all.open_ones().collect();
+
+        verdicts.all.end_run(clocks::world_instant(at), &everybody);
+        for (ix, fact) in open {
+            verdicts.all.note_unasked(ix, || unasked(scenario, fact, &everybody.survey(fact)));
+        }
         verdicts.close_decided();
     }
 
@@ -291,14 +299,21 @@ impl<'s> Expectations<'s> {
 impl Verdicts<'_> {
     /// Decides an expectation about nodes if what they say now does so.
     fn weigh(&mut self, ix: usize, at: Instant, testify: impl FnOnce() -> Vec<String>) {
-        self.all.weigh(ix, clocks::world_instant(at), verdict(&self.says[ix]), testify);
+        let expect = &self.scenario.expects[ix];
+        let says = &self.says[ix];
+
+        // What must never be so must not be so on any node.
+        let holds =
+            if expect.window == Window::Never { says.iter().copied().max().flatten() } else { verdict(says) };
+        self.all.weigh(ix, clocks::world_instant(at), holds, testify);
+        self.all.note_unasked(ix, || unasked(self.scenario, &expect.fact, says));
         if !self.all.is_open(ix) {
             self.open.close(ix);
         }
     }
 
     fn close_decided(&mut self) {
-        let Self { all, says, open } = self;
+        let Self { all, says, open, .. } = self;
         (0..says.len()).filter(|ix| !all.is_open(*ix)).for_each(|ix| open.close(ix));
     }
 }
@@ -360,6 +375,12 @@ fn asked(scenario: &Scenario, fact: &Fact) -> Vec<HostIx> {
         [] => (0..scenario.hosts.len()).map(HostIx).collect(),
         named => named.to_vec(),
     }
+}
+
+/// The hosts that a fact names, and that say nothing.
+fn unasked<'s>(scenario: &'s Scenario, fact: &Fact, says: &[Option<bool>]) -> Vec<&'s str> {
+    let silent = fact.on().iter().filter(|host| says.get(host.0) == Some(&None));
+    silent.map(|host| words::host_name(scenario, *host)).collect()
 }
 
 /// The value of a fact, given what each host says.

@@ -84,7 +84,8 @@ impl Reach {
     /// Records that this many nodes agreed for a whole push interval.
     pub(super) fn settled(&mut self, nodes: usize) {
         match nodes {
-            0 | 1 => {}
+            0 => self.traces.extend([NOBODY_LEFT]),
+            1 => {}
             2 => self.traces.extend([SETTLED, SETTLED_TWO]),
             3..=CROWD => self.traces.extend([SETTLED]),
             _ => self.traces.extend([SETTLED, SETTLED_CROWD]),
@@ -92,6 +93,8 @@ impl Reach {
     }
 }
 
+/// No node ran at the end of the drill.
+pub(crate) const NOBODY_LEFT: &str = "nobody_left";
 /// A refutation kept the counter cell (the "new counter cell" rule).
 const CELL_KEPT: &str = "cell_kept";
 /// A refutation of the incarnation that its boot began with started a new cell (the "new counter cell" rule).

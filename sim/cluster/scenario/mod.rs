@@ -53,6 +53,7 @@ pub mod schema;
 mod scope;
 mod sense;
 mod terms;
+pub(crate) mod unobserved;
 mod write;
 
 use std::path::Path;

@@ -19,6 +19,7 @@ use super::options::LoadOptions;
 use super::rollout;
 use super::scope::Scope;
 use super::sense;
+use super::unobserved;
 use super::write::put_in_order;
 use crate::engine::{EngineKind, WALL_AT_START, Wire};
 
@@ -79,6 +80,11 @@ fn read(
         if let Some(limit) = time_limit.filter(|_| steps.steps.len() == tables.len()) {
             before_genesis(&top, &nodes, &hosts, &steps.steps, limit, problems);
             for expect in &expects {
+                if let Some(currency) = unobserved::unused_currency(expect, &hosts, &steps.steps) {
+                    problems
+                        .add(expect.span, format!("nothing is booked in the currency `{currency}`"), "here")
+                        .help("write \"EUR\", which transfers use, or the currency of `netting.credit`");
+                }
                 let found = sense::impossible(expect, &hosts, &steps.steps, &steps.earliest, limit);
                 if let Some((why, help)) = found {
                     problems
@@ -106,7 +112,8 @@ fn read(
         seed: header.seed,
         time_limit: time_limit?,
         needs_full: steps.steps.iter().any(|step| catalog::needs_bytes(step.action.verb))
-            || !hosts::alike(&hosts),
+            || !hosts::alike(&hosts)
+            || unobserved::watches_connections(&steps.steps, &expects),
         hosts,
         net,
         workloads,

@@ -16,6 +16,7 @@ use crate::scenario::model::{
     Action, Bound, EventPattern, Expect, Fact, HOLDER, Host, HostIx, Moment, SUCCESSOR, Scenario, Start,
     Step, StepIx, Target, Transfers, Window, Work, Workload, owned,
 };
+use crate::scenario::unobserved::watches_connections;
 use crate::scenario::{before_genesis, impossible, reread_issuance, rollout, strangers};
 
 /// The scenario without what nothing speaks of any more; `None` when no file could say it.
@@ -35,8 +36,9 @@ pub(crate) fn settled(mut scenario: Scenario) -> Option<Scenario> {
         | Fact::Balance { .. }
         | Fact::Session { .. } => true,
     });
-    scenario.needs_full =
-        scenario.steps.iter().any(|step| needs_bytes(step.action.verb)) || !alike(&scenario.hosts);
+    scenario.needs_full = scenario.steps.iter().any(|step| needs_bytes(step.action.verb))
+        || !alike(&scenario.hosts)
+        || watches_connections(&scenario.steps, &scenario.expects);
     is_valid(&scenario).then_some(scenario)
 }
 

@@ -10,7 +10,7 @@ use crate::outcome::{Applied, Entry, ExpectationResult, Failure, Happening, Numb
 use crate::page::trace::Trace;
 use crate::page::{Drawing, Legend};
 use crate::results::Fact;
-use crate::scenario::{CHECKED, FindingOptions};
+use crate::scenario::{CHECKED, FindingOptions, STAYS_UP};
 use crate::stop::Stop;
 use crate::verdict::{Cause, Waivers};
 use crate::why::{Replay, Run, Why};
@@ -132,9 +132,14 @@ impl Outcome {
         self.verdict = Verdict::Pass;
         self.identity = None;
         self.void = None;
+        self.basis.with_setting = None;
 
+        // A usual fix is to stop at the first fault, and so never to make the call that the second one waits for.
+        let has_given_up = self.basis.skipped.iter().any(|it| {
+            it.warning && it.check == STAYS_UP.name && it.cause.is_some_and(|cause| cause != Cause::Stopped)
+        });
         let has_no_effect = self.unfired.len() + self.ineffective.len() >= steps;
-        if finding.all_steps || has_no_effect {
+        if finding.all_steps && !has_given_up || has_no_effect {
             self.basis.miss_by("steps", "a step never fired".to_owned(), Some(Cause::MissedTrigger));
         } else {
             self.basis.warn("steps", "some of them never fired".to_owned());

@@ -191,7 +191,9 @@ impl Failed {
             part.found = Some(group.found.clone());
 
             if let Some(needs) = &group.found.needs {
-                part.identity = KnownFailure::text_for(&self.identity, needs);
+                let without_message =
+                    self.identity.split(':').next().filter(|_| identity::is_of_history(&self.failure));
+                part.identity = KnownFailure::text_for(without_message.unwrap_or(&self.identity), needs);
             }
             part
         };

@@ -15,7 +15,7 @@ const FAILURES_MAX: u64 = 6;
 /// Fewer seeds say nothing about the steps that fire.
 const SAMPLES_MIN: u64 = 3;
 /// Anchoring has chosen the drill by the seeds that follow its own, so they would flatter it.
-const FIRST_OFFSET: u64 = 13;
+const FIRST_OFFSET: u64 = 37;
 
 const SEEDS_MIN: u64 = 3;
 const SEEDS_MAX: u64 = 200;

@@ -268,7 +268,20 @@ impl Report {
 
     /// The failures, one for each cause.
     pub(crate) fn findings(&self) -> Vec<Failed> {
-        self.failures.iter().flat_map(Failed::by_cause).collect()
+        let mut findings: Vec<Failed> = Vec::new();
+        for part in self.failures.iter().flat_map(Failed::by_cause) {
+            let is_same =
+                |other: &&mut Failed| other.failure == part.failure && other.identity == part.identity;
+            match findings.iter_mut().find(is_same) {
+                Some(same) => {
+                    same.take_in(&part.seeds, part.found);
+                    same.merge_causes(part.causes);
+                    same.files.extend(part.files);
+                }
+                None => findings.push(part),
+            }
+        }
+        findings
     }
 
     /// Whether this is the report of all shards.

@@ -43,6 +43,32 @@ pub(super) fn converged(
     Ok(())
 }
 
+/// Whether every value that was ever read is one that a client has sent. A read may be stale, but not made up.
+pub(super) fn nothing_invented(
+    history: &[Entry],
+    name: &dyn Fn(HostIx) -> String,
+) -> Result<(), Box<Contradiction>> {
+    let sent: BTreeSet<(u64, u64)> =
+        history.iter().filter_map(|it| Some((it.op.key(), it.op.written()?))).collect();
+
+    for read in history {
+        let key = read.op.key();
+        let is_invented = |value: &&u64| !sent.contains(&(key, **value));
+        let invented = match read.served() {
+            Some(Reply::Value(value)) => value.iter().find(is_invented),
+            Some(Reply::Values(values)) => values.iter().find(is_invented),
+            Some(Reply::List(values)) => values.iter().find(is_invented),
+            _ => None,
+        };
+
+        if let Some(value) = invented {
+            let fact = format!("a client reads {value} from key {key} {}", read.place(name));
+            return Err(found(&[read], fact, "no client wrote it".to_owned()));
+        }
+    }
+    Ok(())
+}
+
 /// Whether no register is back at a value that was overwritten.
 ///
 /// Nodes may order two writes either way if neither knew of the other. But a node that had acknowledged or shown a value knew it,

@@ -30,7 +30,10 @@ pub(crate) fn judge(
         Workload::Register | Workload::Set => linearizable::check(history, name)?,
         Workload::CasRegister => cas_registers(history, search::STEPS_MAX, name)?,
         Workload::Log => log::check(history, name)?,
-        Workload::ListAppend => log::check(&log::split(history), name)?,
+        Workload::ListAppend => {
+            log::check(&log::split(history), name)?;
+            log::check_order_within(history, name)?;
+        }
         Workload::Queue => queue::check(history, name)?,
         Workload::Bank => bank::check(history, last, name)?,
         Workload::Lock => lock::check(history, name)?,
@@ -50,12 +53,20 @@ pub(crate) fn judge_eventual(
     match workload {
         Workload::Register | Workload::Set => {
             convergence::converged(history, last, name)?;
+            convergence::nothing_invented(history, name)?;
             if has_right_clocks {
                 convergence::kept_order(history, last, name)?;
             }
         }
-        Workload::Log => log::converged(history, last, name)?,
-        Workload::ListAppend => log::converged(&log::split(history), &log::split(last), name)?,
+        Workload::Log => {
+            log::converged(history, last, name)?;
+            convergence::nothing_invented(history, name)?;
+        }
+        Workload::ListAppend => {
+            let steps = log::split(history);
+            log::converged(&steps, &log::split(last), name)?;
+            convergence::nothing_invented(&steps, name)?;
+        }
         Workload::Queue => queue::at_least_once(history, name)?,
         Workload::Bank => bank::converged(history, last, name)?,
         Workload::CasRegister | Workload::Lock => {

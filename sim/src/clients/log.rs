@@ -71,6 +71,48 @@ pub(super) fn split(transactions: &[Entry]) -> Vec<Entry> {
     parts
 }
 
+/// Whether the steps of each transaction on one list took effect in their order. Every isolation level promises that.
+pub(super) fn check_order_within(transactions: &[Entry], name: Names<'_>) -> Checked {
+    let all = split(transactions);
+    let by_key = by_key(&all);
+    let longest: BTreeMap<u64, Read<'_>> = by_key
+        .iter()
+        .filter_map(|(key, entries)| Some((*key, reads(entries).max_by_key(|(_, list)| list.len())?)))
+        .collect();
+
+    for txn in transactions.iter().filter(|txn| txn.served().is_some()) {
+        let steps = split(std::slice::from_ref(txn));
+        for (index, first) in steps.iter().enumerate() {
+            let Some(longest) = longest.get(&first.op.key()) else { continue };
+            let mut later = steps[index + 1..].iter().filter(|step| step.op.key() == first.op.key());
+            later.try_for_each(|second| check_pair(first, second, *longest, name))?;
+        }
+    }
+    Ok(())
+}
+
+fn check_pair(first: &Entry, second: &Entry, (longest, log): Read<'_>, name: Names<'_>) -> Checked {
+    let has = |read, value| reads(&[read]).any(|(_, list)| list.contains(&value));
+    let position = |value| log.iter().position(|other| *other == value).unwrap_or(usize::MAX);
+
+    let (fact, but) = match (first.op.written(), second.op.written()) {
+        (Some(value), None) if !has(second, value) => (
+            format!("{value} is missing from {}", said(second, name)),
+            "the same transaction had appended it",
+        ),
+        (None, Some(value)) if has(first, value) => (
+            format!("{value} appears in {}", said(first, name)),
+            "the same transaction appends it only later",
+        ),
+        (Some(one), Some(other)) if position(other) < position(one) => (
+            format!("{other} comes before {one} in {}", said(longest, name)),
+            "one transaction appended them in the other order",
+        ),
+        _ => return Ok(()),
+    };
+    Err(found(&[first], fact, but.to_owned()))
+}
+
 type Read<'h> = (&'h Entry, &'h [u64]);
 /// The appends that may have taken effect, by value.
 type Appends<'h> = BTreeMap<u64, &'h Entry>;

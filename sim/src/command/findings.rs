@@ -16,6 +16,7 @@ use crate::campaign::{
     self, CauseGroup, Causes, Draft, Failed, Found, Generator, KeptDrill, Report, Suspect, Symptoms,
 };
 use crate::file::refusal;
+use crate::identity;
 use crate::scenario::{FaultSet, FindingOptions};
 use crate::stop::{Stop, now};
 use crate::terminal::style::{FAINT, paint};
@@ -107,7 +108,7 @@ impl<'a> Findings<'a> {
         let seeds = causes.seeds(&stop);
 
         let identities = report.failures.iter().filter(|other| other.failure == failed.failure).count();
-        let most = (SEEDS_PER_RULE / identities).max(1);
+        let most = SEEDS_PER_RULE.div_ceil(identities);
         let each_for = (self.backend.is_foreign() && budget.0.is_none()).then_some(SEED_TAKES);
         let suspects = causes.group(seeds.clone(), most, each_for, &stop);
 
@@ -119,6 +120,18 @@ impl<'a> Findings<'a> {
             }
 
             let seed = suspect.seeds[0];
+            let group_with = |found| {
+                (
+                    CauseGroup { seeds: suspect.seeds.clone(), likely: Vec::new(), found },
+                    suspect.symptoms.clone(),
+                )
+            };
+            if let Some(found) = in_other_words(report, failed, &suspect.needs) {
+                self.early.remove(&seed).iter().for_each(|name| self.folder.release(name));
+                groups.push(group_with(found));
+                continue;
+            }
+
             let line = format!("shrinking seed {seed}: {} after {}", failed.failure, suspect.needs);
             writeln!(progress, "{}", paint(FAINT, line))?;
 
@@ -135,10 +148,14 @@ impl<'a> Findings<'a> {
                 continue;
             }
 
+            if let Some(found) = in_other_words(report, failed, &needs) {
+                self.folder.release(&draft.found.name);
+                groups.push(group_with(found));
+                continue;
+            }
+
             draft.found.needs = Some(needs);
-            let found = self.finish(report, failed, draft, &stop)?;
-            let group = CauseGroup { seeds: suspect.seeds.clone(), likely: Vec::new(), found };
-            groups.push((group, suspect.symptoms.clone()));
+            groups.push(group_with(self.finish(report, failed, draft, &stop)?));
         }
 
         let mut groups: Vec<CauseGroup> = groups.into_iter().map(|(group, _)| group).collect();
@@ -268,6 +285,18 @@ impl<'a> Findings<'a> {
 /// When the shrinking, the anchoring and the measuring of one finding end.
 pub(super) fn stages(interrupt: &Stop, time: Option<Duration>) -> [Stop; 3] {
     [35, 80, 100].map(|percent| interrupt.within(time.map(|time| time / 100 * percent)))
+}
+
+/// The finding of another wrong history of the same service that needs these faults.
+fn in_other_words(report: &Report, failed: &Failed, needs: &FaultSet) -> Option<Found> {
+    let is_alike = |other: &&Failed| {
+        other.failure == failed.failure
+            && identity::is_of_history(&failed.failure)
+            && identity::parts(&other.identity).1 == identity::parts(&failed.identity).1
+    };
+
+    let mut groups = report.failures.iter().filter(is_alike).flat_map(|other| &other.causes);
+    groups.find(|group| group.found.needs.as_ref() == Some(needs)).map(|group| group.found.clone())
 }
 
 /// The group that needs these faults. Unless they are minimal, a part of them will do if the symptoms are the same.

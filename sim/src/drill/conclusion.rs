@@ -5,6 +5,7 @@ use crate::basis::Basis;
 use crate::identity;
 use crate::outcome::{ExpectationResult, Violation};
 use crate::scenario::CHECKED;
+use crate::scenario::stack::CHECK;
 use crate::verdict::{Evidence, Ruling, Waivers, judge};
 
 /// The parts of an outcome that bear on its verdict.
@@ -30,8 +31,13 @@ impl<'a> Conclusion<'a> {
         (!self.has_missed_before()).then(|| waivers.known[position])
     }
 
+    /// A known check after the recovery lets the run go on to its end, so it excuses nothing else.
+    fn is_by_check(&self) -> bool {
+        self.violation.is_some_and(|broken| broken.oracle == CHECK.name)
+    }
+
     fn has_missed_before(&self) -> bool {
-        let end_us = self.violation.map_or(u64::MAX, |broken| broken.at_us);
+        let end_us = self.violation.filter(|_| !self.is_by_check()).map_or(u64::MAX, |broken| broken.at_us);
         let mut missed = self.expectations.iter().filter(|result| !result.held);
         missed.any(|result| result.at_us < end_us && result.seen.as_deref() != Some(ENDED_EARLY))
     }
@@ -55,7 +61,7 @@ impl<'a> Conclusion<'a> {
 
         // A violation ends the run, so what was still to come says nothing.
         let deviates = if self.violation.is_some() {
-            is_named && self.has_missed_before()
+            is_named && (self.has_missed_before() || self.is_by_check() && self.has_unfired_steps)
         } else {
             let has_missed = self.expectations.iter().any(|result| !result.held);
             has_missed || self.has_unfired_steps || !waivers.known.is_empty()

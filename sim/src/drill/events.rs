@@ -9,7 +9,7 @@ use super::outcome::{BOOTS, HAS_LEFT, IS_DOWN, entry};
 use super::words;
 use crate::inert;
 use crate::outcome::{Entry, EntryKind, ExpectationResult, Violation};
-use crate::say::untimed;
+use crate::say::{line_has, untimed};
 use crate::scenario::{self, DrillSpec, Fact, Pattern, Start, StepIx, Subject, Trigger};
 use crate::system::About;
 
@@ -92,7 +92,7 @@ impl<'s> Events<'s> {
             (Subject::Any, _) => true,
             (Subject::Host(wanted), About::Itself) => *wanted == on,
             (Subject::Host(wanted), About::Host(host)) => wanted == host,
-            (Subject::Text(part), About::Line(line)) => line.contains(part),
+            (Subject::Text(part), About::Line(line)) => line_has(line, part),
             (Subject::Host(_), About::Line(_)) | (Subject::Text(_), About::Itself | About::Host(_)) => false,
         };
         let is = |wanted: &Pattern| {

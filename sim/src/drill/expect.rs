@@ -173,6 +173,15 @@ impl<'s, F: Demand> Expectations<'s, F> {
         }
     }
 
+    /// If an expectation has just been met: notes the hosts that it names, and that could not be asked.
+    #[doc(hidden)]
+    pub fn note_unasked<'n>(&mut self, ix: usize, hosts: impl FnOnce() -> Vec<&'n str>) {
+        if let Some(decision) = self.tracks[ix].decided.as_mut().filter(|decision| decision.held) {
+            let hosts = hosts();
+            decision.seen = (!hosts.is_empty()).then(|| format!("{} could not be asked", hosts.join(", ")));
+        }
+    }
+
     /// An event happened: some expectations begin or end with it, others are about it. `is` tells whether it is the one that is
     /// meant, and `seen` what happened, where that breaks one.
     pub fn event(&mut self, at: Instant, is: impl Fn(&F::Event) -> bool, seen: impl Fn() -> String) {

@@ -44,6 +44,25 @@ impl<S: System> Nodes<'_, S> {
 }
 
 impl<S: System> Nodes<'_, S> {
+    /// Whether a fact is true on all who can answer now.
+    pub(super) fn is_shown(&self, fact: &Fact) -> Option<bool> {
+        let Fact::Claim(claim) = fact else { return None };
+        let answers = self.answers(claim).filter(|(host, _)| !self.is_mute(*host));
+        answers.map(|(_, belief)| claim.is_met_by(&belief)).reduce(|all, one| all && one)
+    }
+
+    /// The hosts that a fact names, and that cannot answer.
+    pub(super) fn unasked(&self, fact: &Fact) -> Vec<&str> {
+        let Fact::Claim(claim) = fact else { return Vec::new() };
+        let is_away = |host: &HostIx| self.sim.state(*host) == HostState::Down || self.is_mute(*host);
+        claim.on.iter().copied().filter(is_away).map(|host| self.scenario.name_of(host)).collect()
+    }
+
+    /// A paused state machine still has its state. Of a paused program there is only an old answer.
+    fn is_mute(&self, host: HostIx) -> bool {
+        self.words.dialect().capabilities.programs && self.sim.state(host) == HostState::Paused
+    }
+
     /// Whether a fact is true on any of those who are asked.
     pub(super) fn holds_anywhere(&self, fact: &Fact) -> Option<bool> {
         let Fact::Claim(claim) = fact else { return None };
@@ -61,6 +80,9 @@ impl<S: System> Witnesses<Fact> for Nodes<'_, S> {
         let Fact::Claim(claim) = fact else { return Vec::new() };
         let name = |host| self.scenario.name_of(host);
         let say = |(host, belief): (_, Belief)| {
+            if self.is_mute(host) {
+                return format!("{} is paused", name(host));
+            }
             format!("{} has {} {}", name(host), claim.subject, crate::inert::line(&belief.say(name)))
         };
         self.answers(claim).map(say).collect()

@@ -402,13 +402,14 @@ impl<'s, S: System> Simulated<'s, S> {
 
     /// The run is over: the last expectations are decided.
     pub(super) fn end_run(&mut self) {
-        if let Some(violation) = self.known_check.take() {
-            return self.break_off(violation);
-        }
         let now = self.now();
         let Self { events: Events { expectations, .. }, scenario, words, sim, .. } = self;
         expectations.end_run(now, &Nodes { scenario, words, sim });
         self.events.tell_decisions(self.now());
+
+        if let Some(violation) = self.known_check.take() {
+            self.break_off(violation);
+        }
     }
 
     /// The drill is over: what had to hold all the time did, or not.
@@ -442,13 +443,14 @@ impl<'s, S: System> Simulated<'s, S> {
         let open: Vec<(usize, &Fact)> =
             expectations.open_ones().filter(|(_, fact)| !fact.is_event()).collect();
         for (ix, fact) in open {
-            // What must never be so must not be so on any node.
-            let holds = if scenario.expects[ix].window == Window::Never {
-                nodes.holds_anywhere(fact)
-            } else {
-                nodes.holds(fact)
+            let holds = match scenario.expects[ix].window {
+                // What must never be so must not be so on any node.
+                Window::Never => nodes.holds_anywhere(fact),
+                Window::By(_) | Window::Within(_) | Window::Sometimes => nodes.is_shown(fact),
+                Window::Always | Window::Every(_) | Window::AtEnd => nodes.holds(fact),
             };
             expectations.weigh(ix, now, holds, || nodes.testify(fact));
+            expectations.note_unasked(ix, || nodes.unasked(fact));
         }
         self.events.tell_decisions(self.now());
     }

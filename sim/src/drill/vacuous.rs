@@ -23,7 +23,7 @@ impl Judged {
     }
 }
 
-/// Warns of each expectation that seems to be about a fault, and was met before the first one.
+/// Warns of each expectation that seems to be about a fault, and was met before the first one, or without a host that it names.
 pub fn warn_of_early_expectations<F, E, T>(
     expects: &[Expect<F, E>],
     results: &[ExpectationResult],
@@ -31,6 +31,12 @@ pub fn warn_of_early_expectations<F, E, T>(
     firings: &[Firing],
     basis: &mut Basis,
 ) {
+    for result in results.iter().filter(|result| result.held) {
+        if let Some(unasked) = &result.seen {
+            basis.excuse_for_outage("expectation", format!("\"{}\" was met, but {unasked}", result.text));
+        }
+    }
+
     let is_fault = |firing: &&Firing| Faults::is_fault(steps[firing.step.0].action.verb.name);
     let Some(fault) = firings.iter().find(is_fault).map(|firing| firing.at) else { return };
     let fault_after = fault.since(Instant::ZERO);

@@ -44,6 +44,20 @@ pub enum Report {
     /// The program has ended, or another process has crashed.
     #[serde(skip)]
     Terminated(Terminated),
+    /// Something may have gone wrong that the drill cannot see.
+    #[serde(skip)]
+    BlindSpot(BlindSpot),
+}
+
+/// See [`Report::BlindSpot`].
+#[derive(Debug, Clone)]
+pub enum BlindSpot {
+    /// The program has exited with 0 long after it started the process of this name, which now keeps the node up.
+    LateSuccessor(String),
+    /// A program that `ends` has exited with 0 before its child of this name, which is killed.
+    UnfinishedChild(String),
+    /// `env` sends assertions to a place where nobody reads them.
+    RedirectedAssertions,
 }
 
 /// The start of a record in the file of assertions.

@@ -177,7 +177,7 @@ impl Breakpoint {
     /// Whether it is about this path, port or line.
     pub(crate) fn matches(&self, object: &str) -> bool {
         if self.operation == Operation::Log {
-            return object.contains(&self.object);
+            return say::line_has(object, &self.object);
         }
         if self.operation.is_on_network() {
             return self.object.is_empty() || self.object == object;

@@ -18,10 +18,8 @@ use crate::scenario::{
 };
 use crate::stop::Stop;
 
-/// The variants that a drill is scored with.
-const SAMPLES: u64 = 12;
-/// If this many end alike at first, the others are assumed to.
-const FIRST_SAMPLES: u64 = 4;
+/// The variants that a drill is scored with, in each pass. The second is for failures that are too rare to show a gain in the first.
+const SAMPLES: [u64; 2] = [12, 36];
 /// A smaller gain may be chance.
 const GAIN_MIN: u64 = 3;
 /// The anchors that are tried for one step.
@@ -50,6 +48,7 @@ pub(crate) fn anchor<S: Driver>(
         time_limit_max: original.time_limit,
         stop,
         best: small.clone(),
+        samples: 0,
         score: 0,
     };
 
@@ -57,12 +56,20 @@ pub(crate) fn anchor<S: Driver>(
     if search.fails(&search.finished(&plain)) {
         search.best = plain;
     }
-    search.score = search.sample(&search.finished(&search.best), 0).0;
 
-    search.loosen_breakpoints();
-    search.lengthen_faults();
-    search.anchor_steps(small, &traced);
-    search.drop_steps();
+    for samples in SAMPLES {
+        search.samples = samples;
+        search.score = search.sample(&search.finished(&search.best), 0).0;
+
+        search.count_from_start();
+        search.lengthen_faults();
+        search.anchor_steps(small, &traced);
+        search.drop_steps();
+        if search.score * 4 >= samples {
+            break;
+        }
+    }
+    search.forget_file_names();
 
     let best = search.finished(&search.best);
     (best.to_toml("") != small.to_toml("")).then_some(best)
@@ -76,22 +83,34 @@ struct Search<'a, S> {
     stop: &'a Stop,
     /// It has yet to be [finished](Self::finished).
     best: DrillSpec,
+    samples: u64,
     /// How many of its samples fail.
     score: u64,
 }
 
 impl<S: Driver> Search<'_, S> {
-    /// A breakpoint without the name of a file survives a rename.
-    fn loosen_breakpoints(&mut self) {
+    /// A call that comes once is missed by a breakpoint that begins to count too late.
+    fn count_from_start(&mut self) {
         for index in 0..self.best.steps.len() {
-            let Some(point) = Breakpoint::of_step(&self.best.steps[index]).cloned() else { continue };
-
-            if point.names_file() {
-                self.try_edit(0, |drill| Breakpoint::edit(&mut drill.steps[index], |it| it.object.clear()));
-            }
-            if point.from.is_some_and(|from| !from.is_zero()) {
+            if Breakpoint::of_step(&self.best.steps[index])
+                .is_some_and(|point| point.from > Some(Duration::ZERO))
+            {
                 let from_start = |point: &mut Breakpoint| point.from = Some(Duration::ZERO);
-                self.try_edit(GAIN_MIN, |drill| Breakpoint::edit(&mut drill.steps[index], from_start));
+                self.try_edit(self.score + GAIN_MIN, |drill| {
+                    Breakpoint::edit(&mut drill.steps[index], from_start)
+                });
+            }
+        }
+    }
+
+    /// A breakpoint without the name of a file survives a rename, which is worth some more seeds.
+    fn forget_file_names(&mut self) {
+        for index in 0..self.best.steps.len() {
+            if Breakpoint::of_step(&self.best.steps[index]).is_some_and(Breakpoint::names_file) {
+                let needed = self.score.min(self.samples / 3);
+                self.try_edit(needed, |drill| {
+                    Breakpoint::edit(&mut drill.steps[index], |it| it.object.clear())
+                });
             }
         }
     }
@@ -104,7 +123,7 @@ impl<S: Driver> Search<'_, S> {
             return;
         }
 
-        self.try_edit(GAIN_MIN, |drill| {
+        self.try_edit(self.score + GAIN_MIN, |drill| {
             drill.time_limit += more;
             for lasts in drill.steps.iter_mut().filter_map(|step| step.lasts.as_mut()) {
                 *lasts += more.min(*lasts);
@@ -130,9 +149,7 @@ impl<S: Driver> Search<'_, S> {
                 events(traced, &self.recovery, &step)
             };
             for trigger in triggers {
-                if self.try_edit(GAIN_MIN, |drill| wait_for(drill, index, trigger)) {
-                    self.loosen_breakpoints();
-                }
+                self.try_edit(self.score + GAIN_MIN, |drill| wait_for(drill, index, trigger));
             }
         }
     }
@@ -141,33 +158,31 @@ impl<S: Driver> Search<'_, S> {
     fn drop_steps(&mut self) {
         for index in (0..self.best.steps.len()).rev() {
             if self.best.steps.len() > 1 {
-                self.try_edit(0, |drill| *drill = without_steps(drill, |other| other != index));
+                self.try_edit(self.score, |drill| *drill = without_steps(drill, |other| other != index));
             }
         }
     }
 
-    /// Keeps an edit if at least `gain` more samples fail with it.
-    fn try_edit(&mut self, gain: u64, edit: impl FnOnce(&mut DrillSpec)) -> bool {
+    /// Keeps an edit if at least `needed` samples fail with it.
+    fn try_edit(&mut self, needed: u64, edit: impl FnOnce(&mut DrillSpec)) {
         let mut edited = self.best.clone();
         edit(&mut edited);
 
-        let needed = self.score + gain;
         let finished = self.finished(&edited);
-        let (score, Some(failing)) = self.sample(&finished, needed) else { return false };
+        let (score, Some(failing)) = self.sample(&finished, needed) else { return };
         if score < needed {
-            return false;
+            return;
         }
 
         // The file has to fail with its own seed.
         if !self.fails(&finished) {
             edited = edited.variant(failing);
             if !self.fails(&self.finished(&edited)) {
-                return false;
+                return;
             }
         }
         self.best = edited;
         self.score = score;
-        true
     }
 
     /// How many samples fail, and the first of them. Gives up once fewer than `needed` can.
@@ -175,12 +190,14 @@ impl<S: Driver> Search<'_, S> {
         let mut failed = 0;
         let mut first = None;
 
-        for played in 0..SAMPLES {
-            if failed + (SAMPLES - played) < needed || played == FIRST_SAMPLES && failed == 0 {
+        for played in 0..self.samples {
+            // If the first third all end alike, the others are assumed to.
+            let is_screened = played * 3 == self.samples;
+            if failed + (self.samples - played) < needed || is_screened && failed == 0 {
                 break;
             }
-            if played == FIRST_SAMPLES && failed == played {
-                return (SAMPLES, first);
+            if is_screened && failed == played {
+                return (self.samples, first);
             }
 
             let variant = Variant::new(drill.seed, played + 1, JITTER);
@@ -197,7 +214,7 @@ impl<S: Driver> Search<'_, S> {
             return false;
         }
 
-        let is_wanted = |judged: Judged| self.wanted.is_by_its_cause(drill, &judged);
+        let is_wanted = |judged: Judged| self.wanted.is_like(drill, &judged);
         self.player.play(drill, (Options::default(), self.stop), Duration::ZERO, is_wanted).unwrap_or(false)
     }
 

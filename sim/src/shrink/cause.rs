@@ -86,6 +86,15 @@ impl Wanted {
     pub(super) fn is_by_its_cause(&self, scenario: &DrillSpec, judged: &Judged) -> bool {
         self.is(scenario, judged) && self.symptoms.recur_in(&symptoms(scenario, judged))
     }
+
+    /// The same, but a wrong history may be wrong in other words.
+    pub(crate) fn is_like(&self, scenario: &DrillSpec, judged: &Judged) -> bool {
+        let has_wrong_history = identity::is_of_history(&self.failure)
+            && judged.outcome.failure().as_ref() == Some(&self.failure)
+            && judged.void.is_none();
+        (has_wrong_history || self.is(scenario, judged))
+            && self.symptoms.recur_in(&symptoms(scenario, judged))
+    }
 }
 
 pub(crate) fn symptoms(scenario: &DrillSpec, judged: &Judged) -> Symptoms {

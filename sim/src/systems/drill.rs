@@ -141,7 +141,7 @@ impl<S: Driver> Drill for Loaded<S> {
         if let Some(anchored) = anchored {
             let judged = self.system.judge(&anchored, Options::default(), shrink.abort)?;
             if Wanted::of(&shrunk.scenario, &shrunk.judged)
-                .is_some_and(|wanted| wanted.is(&anchored, &judged))
+                .is_some_and(|wanted| wanted.is_like(&anchored, &judged))
             {
                 shrunk.scenario = anchored;
                 shrunk.judged = judged;

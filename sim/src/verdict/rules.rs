@@ -92,8 +92,8 @@ pub const RULES: [Rule; 14] = [
     Rule {
         cause: Cause::NodeDown,
         name: "node_down",
-        condition: "a fault has left some nodes down at the end",
-        excuses: "`ready` and expectations of those nodes, and `answers_clients` without a quorum",
+        condition: "a fault keeps some nodes down or paused when they are to be asked",
+        excuses: "expectations and the recovery of those nodes, and `answers_clients` without a quorum",
         excuses_exits: false,
         missing_checks: Scope::Always,
     },

@@ -9,7 +9,7 @@ use firedrill_world::{Duration, Instant};
 use super::process::Death;
 use super::signal::bit;
 use super::{End, Kernel};
-use crate::abi::{Addr, Pid, SigInfo};
+use crate::abi::{Addr, Pid, SigInfo, Tid};
 
 const CRASH_SIGNALS: u64 = bit(libc::SIGSEGV)
     | bit(libc::SIGBUS)
@@ -27,7 +27,7 @@ const HANDLER_STACK_BYTES: u64 = 1 << 20;
 pub(super) struct CrashSignals {
     /// When another process last sent it one.
     sent_at: Option<Instant>,
-    /// The one in whose handler it called `exit`.
+    /// The one in whose handler its program ended.
     exited_in: Option<i32>,
 }
 
@@ -68,6 +68,12 @@ impl Kernel {
         if bit(info.signal) & CRASH_SIGNALS != 0 && has_sender && info.fields[0] as Pid != pid {
             self.note_signalled(pid);
         }
+
+        let is_to_itself = has_sender && info.fields[0] as Pid == pid && pid == self.current.pid;
+        if is_to_itself && [libc::SIGKILL, libc::SIGTERM, libc::SIGQUIT, libc::SIGINT].contains(&info.signal)
+        {
+            self.note_exit(false);
+        }
     }
 
     fn note_signalled(&mut self, pid: Pid) {
@@ -76,25 +82,30 @@ impl Kernel {
         }
     }
 
-    /// The current thread calls `exit_group`.
-    pub(crate) fn note_exit(&mut self) {
-        let thread = self.thread();
+    /// The current thread ends its program: it exits, kills its process, or executes another. If that is a failure, it may do so on
+    /// behalf of a thread that waits in its handler.
+    pub(crate) fn note_exit(&mut self, is_failure: bool) {
+        let handled = |tid: &Tid| {
+            let thread = self.threads.get(tid)?;
+            let handler = thread.crash_handler?;
 
-        // A handler that left by `siglongjmp` has unblocked its signal, or at least given up its stack.
-        let is_running = |handler: &Handler| {
+            // A handler that left by `siglongjmp` has unblocked its signal, or at least given up its stack.
             let depth = handler.frame.wrapping_sub(thread.context.stack());
-            thread.mask & bit(handler.signal) != 0 && depth < HANDLER_STACK_BYTES
+            (thread.mask & bit(handler.signal) != 0 && depth < HANDLER_STACK_BYTES).then_some(handler.signal)
         };
-        let signal = thread.crash_handler.filter(is_running).map(|handler| handler.signal);
-        self.process_mut().crash_signals.exited_in = signal;
+
+        let mut threads = self.process().threads.iter().filter(|tid| is_failure || **tid == self.current.tid);
+        if let Some(signal) = threads.find_map(handled) {
+            self.process_mut().crash_signals.exited_in = Some(signal);
+        }
     }
 
     /// The current process dies. Returns how, and lets its parent inherit what was done to it.
     pub(super) fn examine_death(&mut self, death: &Death) -> Circumstances {
         let process = self.process();
         let signal = match death {
-            Death::Exit(_) => process.crash_signals.exited_in,
-            Death::Signal(signal, _) => Some(*signal).filter(|signal| bit(*signal) & CRASH_SIGNALS != 0),
+            Death::Signal(signal, _) if bit(*signal) & CRASH_SIGNALS != 0 => Some(*signal),
+            Death::Exit(_) | Death::Signal(..) => process.crash_signals.exited_in,
         };
 
         let is_recent = |at| self.clock.now().since(at) <= RERAISES_WITHIN;

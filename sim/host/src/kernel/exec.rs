@@ -155,6 +155,7 @@ impl Kernel {
         let image = image.inspect_err(|_| memory.release_space(space, &mut self.fs))?;
         drop(memory);
 
+        self.note_exit(false);
         self.leave_program();
         self.current.space = space;
         let name: Vec<u8> = name

@@ -5,10 +5,12 @@
 
 use std::rc::Rc;
 
+use firedrill::orchestrator::BlindSpot;
+
 use super::crashes::{Circumstances, Crash};
 use super::process::{Death, INIT, Life};
 use super::{Captured, Channel, End, Kernel, Node};
-use crate::abi::{ANY, Pid, SigInfo, Tid};
+use crate::abi::{ANY, Nanos, Pid, SigInfo, Tid};
 
 pub(super) struct Init {
     /// 0 while the program does not run.
@@ -146,6 +148,7 @@ impl Kernel {
         let exiting = matches!(death, Death::Exit(_)).then_some(self.current.tid);
         self.interrupt_assertions(|writer| writer.pid == pid && Some(writer.tid) != exiting);
 
+        let had_open_port = pid == self.init.main && self.net.has_open_port();
         let (groups, was_orphaned) = self.groups_held_by(pid);
         self.leave_program();
         self.withdraw(pid);
@@ -183,7 +186,7 @@ impl Kernel {
         self.notify(Channel::Exit(pid), ANY);
         self.announce_death(pid);
         if pid == self.init.main {
-            self.lose_main(end);
+            self.lose_main(end, had_open_port && !self.net.has_open_port());
         }
         self.shut_down_if_over();
     }
@@ -272,12 +275,20 @@ impl Kernel {
         }
     }
 
-    fn lose_main(&mut self, end: End) {
+    /// A process that takes the last open port with it was the server, and no launcher of a daemon.
+    fn lose_main(&mut self, end: End, was_server: bool) {
         let end = self.init.failure.take().unwrap_or(end);
         let mut orphans = self.children_of(INIT);
         orphans.retain(|pid| self.processes[pid].job.is_none());
-        let has_daemonized = end == End::Exit(0) && !self.init.node.ends;
-        match orphans.iter().min_by_key(|pid| self.processes[pid].began) {
+        let has_daemonized = end == End::Exit(0) && !self.init.node.ends && !was_server;
+
+        let oldest = orphans.iter().min_by_key(|pid| self.processes[pid].began);
+        let is_voluntary = end == End::Exit(0) && self.init.end.is_none() && !self.init.is_stopping;
+        if let Some(orphan) = oldest.filter(|_| is_voluntary && !was_server) {
+            self.note_orphan(*orphan);
+        }
+
+        match oldest {
             Some(oldest) if self.init.end.is_none() && (has_daemonized || self.init.is_stopping) => {
                 self.init.main = *oldest;
                 if self.init.is_stopping {
@@ -286,6 +297,21 @@ impl Kernel {
                 }
             }
             _ => self.end_node(end),
+        }
+    }
+
+    fn note_orphan(&mut self, pid: Pid) {
+        /// A launcher may wait this long for its daemon without a remark.
+        const LAUNCH_NANOS: Nanos = 5_000_000_000;
+
+        let orphan = &self.processes[&pid];
+        let name = String::from_utf8_lossy(&orphan.name).into_owned();
+        let is_late = self.clock.uptime() - orphan.began > LAUNCH_NANOS;
+
+        if self.init.node.ends && orphan.killed.is_none() {
+            self.outbox.captured.push(Captured::BlindSpot(BlindSpot::UnfinishedChild(name)));
+        } else if is_late && !self.init.node.ends {
+            self.outbox.captured.push(Captured::BlindSpot(BlindSpot::LateSuccessor(name)));
         }
     }
 

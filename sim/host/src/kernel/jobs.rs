@@ -33,6 +33,7 @@ pub(crate) enum Captured {
     InterruptedAssertion(String),
     End(JobId, End),
     Crash(super::Crash),
+    BlindSpot(firedrill::orchestrator::BlindSpot),
 }
 
 impl Kernel {

@@ -2,6 +2,7 @@
 
 mod ending;
 mod guest;
+mod state;
 mod supervisor;
 
 use std::net::{Ipv4Addr, SocketAddr};
@@ -9,7 +10,7 @@ use std::sync::{Arc, Mutex};
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use firedrill::drill::CallWatch;
-use firedrill::orchestrator::{Ending, Report, Task};
+use firedrill::orchestrator::{BlindSpot, Ending, Report, Task};
 use firedrill::scenario::Action;
 use firedrill_world::{
     DiskHealth, Duration, Effects, FaultId, Input, Instant, Machine, Now, RequestId, Rng, WriteId,
@@ -17,8 +18,10 @@ use firedrill_world::{
 
 pub(crate) use self::guest::Awaits;
 use self::guest::Guest;
+use self::state::StateAnswer;
 pub(super) use self::supervisor::Instruction;
 use self::supervisor::{Life, Supervisor};
+use super::assertion;
 use super::commands::{Command, Commands, title};
 use super::config::{Config, Exchange, Probe, Restart, Speaks};
 use super::faults::Order;
@@ -95,7 +98,7 @@ pub struct Host {
     /// The last read that it served, and its answer.
     pub(crate) last_read: Option<String>,
     /// What the program last said of itself, in the order of its configuration.
-    state: Vec<String>,
+    state: Vec<StateAnswer>,
     next_probe: Option<Instant>,
     is_asked_to_stop: bool,
     /// Those of the last input, each with the number of events before it.
@@ -124,7 +127,7 @@ impl Host {
             next_probe: (matches!(config.ready, Some(Probe::Request(_) | Probe::Port(_)))
                 || !config.state.is_empty())
             .then_some(now.instant),
-            state: vec![String::new(); config.state.len()],
+            state: vec![StateAnswer::default(); config.state.len()],
             is_ready: config.ready.is_none(),
             probed: String::new(),
             unserved: None,
@@ -186,6 +189,13 @@ impl Host {
         if lost.is_some() && self.config.member.is_some() {
             self.report(Report::Booted, effects);
         }
+        if lost.is_some()
+            && assertion::variables().iter().any(|usual| {
+                !self.launch.environment.contains(usual) && self.config.env.contains_key(&usual.0)
+            })
+        {
+            self.report(Report::BlindSpot(BlindSpot::RedirectedAssertions), effects);
+        }
         let is_command = |(_, order): &(FaultId, Order)| matches!(order, Order::Run(_));
         // Before the faults that wait for this boot, which may be meant for its processes.
         if lost.is_some() && !self.orders.iter().any(is_command) {
@@ -219,7 +229,12 @@ impl Host {
 
     /// What the program says of itself, each answer behind the name of its request.
     pub(crate) fn state(&self) -> String {
-        let said = self.config.state.keys().zip(&self.state).filter(|(_, said)| !said.is_empty());
+        let said = self
+            .config
+            .state
+            .keys()
+            .zip(self.state.iter().map(|answer| &answer.text))
+            .filter(|(_, said)| !said.is_empty());
         said.map(|(name, said)| format!("{name} {said}")).collect::<Vec<_>>().join("; ")
     }
 
@@ -236,7 +251,9 @@ impl Host {
         match fact {
             "ready" if self.config.ready.is_none() => Some("[config] has no request `ready`; add one"),
             "state" if self.config.state.is_empty() => Some("[config] has no requests in `state`; add one"),
-            "state" if self.state.iter().all(String::is_empty) => Some("no request of `state` was answered"),
+            "state" if self.state.iter().all(|answer| !answer.has_succeeded) => {
+                Some("no request of `state` was answered")
+            }
             _ => None,
         }
     }
@@ -393,7 +410,8 @@ impl Host {
             (Purpose::Probe, Some(told)) => {
                 (self.is_ready, self.probed) = (told == Told::Done, visit.came_back());
             }
-            (Purpose::State(place), Some(Told::Says(said))) => self.state[place] = said,
+            (Purpose::State(place), Some(Told::Says(said))) => self.state[place].succeed(said),
+            (Purpose::State(place), Some(_)) => self.state[place].fail(&visit.came_back()),
             (Purpose::Role(number), Some(told)) => {
                 let (code, output) =
                     if let Told::Says(said) = told { (Some(0), said) } else { Default::default() };
@@ -402,8 +420,7 @@ impl Host {
                     effects,
                 );
             }
-            // Who does not answer says nothing new.
-            (Purpose::State(_), Some(_)) | (_, None) => {}
+            (_, None) => {}
         }
         if self.visits[place].is_over() {
             self.visits.remove(place);
@@ -443,6 +460,7 @@ impl Host {
             (self.is_ready, self.probed) = (false, NO_PORT.to_owned());
         }
         for (place, exchange) in self.config.state.clone().values().enumerate() {
+            self.state[place].ask();
             // Nobody listens yet.
             let _ = self.visit(now, Purpose::State(place), exchange);
         }

@@ -1,5 +1,6 @@
 //! Acts across the nodes of a run: by [instructions](Instruction) to them, on their [reports](Report).
 
+mod blind_spots;
 mod checks;
 mod exits;
 mod forbidden;
@@ -160,6 +161,7 @@ impl Orchestration {
             }
             Report::Restarts => {}
             Report::Terminated(terminated) => self.hear_termination(host, terminated, sim),
+            Report::BlindSpot(spot) => self.findings.push(blind_spots::finding(name, &spot)),
             Report::Unstopped => self
                 .findings
                 .push(Finding::Warning("stop", format!("{name} did not end on SIGTERM, and was killed"))),
@@ -207,10 +209,10 @@ impl Orchestration {
         }
         self.findings.extend(holds.map(|_| Finding::Checked(ASSERTION.name)));
 
-        // An `always` that holds must not count for a `sometimes` with the same message.
+        // A check or an `always` that holds must not count for a `sometimes` with the same message.
         let is_usual = *self.assertions.entry(name.clone()).or_insert(is_sometimes) == is_sometimes;
         let name = match is_sometimes {
-            _ if is_usual => name,
+            _ if is_usual && self.stack.checks.iter().all(|check| check.name != name) => name,
             true => format!("{name} (sometimes)"),
             false => format!("{name} (always)"),
         };
@@ -316,6 +318,13 @@ impl Orchestrator<Host> for Orchestration {
                 Phase::Recovery => _ = instruct(sim, host, Instruction::EndFaults),
                 Phase::Checks if is_client => _ = instruct(sim, host, Instruction::StopProgram),
                 Phase::Checks | Phase::Setup => {}
+            }
+        }
+
+        // Nodes without a stack need no orders, except to prove once more that they are ready.
+        for host in (self.stack.hosts.len()..self.names.len()).map(HostIx) {
+            if phase == Phase::Recovery && sim.machine(host).is_some_and(|node| node.has_ready_command()) {
+                instruct(sim, host, Instruction::EndFaults);
             }
         }
     }

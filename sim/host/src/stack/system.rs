@@ -83,7 +83,7 @@ impl System for Programs {
             .into_iter()
             .for_each(|row| words.invariant(row));
         words.fact("ready", "Whether the program answers `ready` with success.", Sort::Truth, |host| {
-            Belief::Truth(host.is_ready())
+            Belief::Truth(host.was_last_ready())
         });
         words.fact("state", "What the program answers to the requests of `state`.", Sort::Text, |host| {
             Belief::Text(host.state())

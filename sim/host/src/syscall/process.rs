@@ -86,7 +86,7 @@ pub(super) fn exit(k: &mut Kernel, code: i32) -> SysResult {
 }
 
 pub(super) fn exit_group(k: &mut Kernel, code: i32) -> SysResult {
-    k.note_exit();
+    k.note_exit(code != 0);
     k.kill(k.current.pid, Death::Exit(code));
     Err(Error::Gone)
 }

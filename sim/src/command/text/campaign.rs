@@ -87,10 +87,8 @@ impl Display for Page<'_> {
             let times = format!("{}.{} times", busiest.tenths / 10, busiest.tenths % 10);
             line("busiest", &format!("seed {}: {times} the events of an idle cluster", busiest.seed))?;
         }
-        for failed in &report.failures {
-            failed.by_cause().iter().try_for_each(|cause| self.failed(f, cause))?;
-            self.unexplained(f, failed)?;
-        }
+        report.findings().iter().try_for_each(|failed| self.failed(f, failed))?;
+        report.failures.iter().try_for_each(|failed| self.unexplained(f, failed))?;
         report.gaps().try_for_each(|(_, gap)| self.gap(f, gap))?;
         if !report.missed.is_empty() {
             writeln!(f)?;

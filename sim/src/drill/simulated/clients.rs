@@ -357,9 +357,12 @@ impl<S: System> Simulated<'_, S> {
         let mut compared = history.iter().filter(|entry| matches!(entry.op, Op::Cas { .. })).peekable();
         let is_never_compared = compared.peek().is_some() && compared.all(|entry| entry.served().is_none());
 
-        // Later requests may still be under way.
-        let is_due = |entry: &&Entry| entry.asked.after(self.scenario.clients.patience) < self.now();
-        let unknown = history.iter().filter(is_due).filter(|entry| entry.reply.is_none()).count();
+        // The last request of a client may still be under way.
+        let mut clients = BTreeSet::new();
+        let is_due = |entry: &&Entry| {
+            !clients.insert(entry.client) || entry.asked.after(self.scenario.clients.patience) < self.now()
+        };
+        let unknown = history.iter().rev().filter(is_due).filter(|entry| entry.reply.is_none()).count();
 
         if is_never_compared {
             let cause = has_faults.then_some(Cause::BlockedCheck);

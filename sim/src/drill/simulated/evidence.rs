@@ -9,7 +9,7 @@ use crate::drill::levers::Levers as _;
 use crate::orchestrator::Finding;
 use crate::outcome::Violation;
 use crate::scenario::STAYS_UP;
-use crate::scenario::stack::CHECK;
+use crate::scenario::stack::{ASSERTION, CHECK};
 use crate::system::System;
 use crate::verdict::{
     Cause, Contact, Evidence, Process, Ruling, Status, Strike, Termination, Verdict, judge,
@@ -37,6 +37,23 @@ impl<S: System> Simulated<'_, S> {
 
         let (_, kind) = self.culprit(violation);
         matches!(judge(identity::evidence(violation, &kind), &waivers), Ruling::Known(_))
+    }
+
+    /// The pattern of a known assertion may be the whole name of another one, which this run never reached.
+    pub(super) fn warn_of_partial_name(&mut self) {
+        let Some(broken) = self.events.violation.as_ref().filter(|it| it.oracle == ASSERTION.name) else {
+            return;
+        };
+        let known = self.scenario.fuzz.known.iter().map(|known| &known.pattern);
+        let mut names = self.scenario.fails.iter().chain(known).map(|pattern| identity::parts(pattern).2);
+
+        let whole = identity::words(broken.invariant, &[]);
+        if self.is_known(broken) && !names.any(|name| name.is_empty() || identity::words(name, &[]) == whole)
+        {
+            let why =
+                format!("{:?} counts as known by a part of its name; write the whole name", broken.invariant);
+            self.basis.warn(ASSERTION.name, why);
+        }
     }
 
     fn ruling(&self, evidence: Evidence<'_>) -> Ruling {

@@ -19,6 +19,7 @@ pub(in crate::drill) fn judged<S: System>(
     let steps = conductor.outcome(conductor.levers.options.seed.unwrap_or(scenario.seed));
     let mut cluster = conductor.levers;
     cluster.judge_history_so_far();
+    cluster.warn_of_partial_name();
     cluster.miss_commands(&steps.firings);
     cluster.close_basis(phases.has_settled);
     let blamed = cluster.events.violation.as_ref().or(cluster.unsupported.as_deref());

@@ -181,6 +181,7 @@ impl<S: System> Levers for Simulated<'_, S> {
     }
 
     fn close(&mut self, expect: usize, at: Instant) {
+        (0..self.booted.len()).for_each(|host| self.note_unfinished_lines(HostIx(host)));
         self.events.expectations.close(expect, at);
     }
 

@@ -67,6 +67,8 @@ pub(super) struct Supervisor {
     pub(super) may_start: bool,
     /// Whether a command for `ready` is run again after its success. That costs as much as many a server does.
     pub(super) keeps_probing: bool,
+    /// What the last such command said, while the one after the drill has yet to end.
+    was_ready: bool,
     pub(super) is_stopping_program: bool,
     /// Of a program that is restarted, and how it last ended.
     pub(super) printed: Printed,
@@ -83,6 +85,15 @@ impl Host {
 
     pub(in crate::stack) fn is_running(&self) -> bool {
         self.supervisor.life == Life::Running
+    }
+
+    pub(in crate::stack) const fn has_ready_command(&self) -> bool {
+        matches!(self.config.ready, Some(Probe::Run(_)))
+    }
+
+    /// The fact `ready`, which changes only with the result of a probe.
+    pub(in crate::stack) fn was_last_ready(&self) -> bool {
+        self.is_ready() || self.supervisor.was_ready && self.is_running()
     }
 
     pub(in crate::stack) fn is_checking(&self, place: usize) -> bool {
@@ -138,7 +149,9 @@ impl Host {
             }
             Instruction::EndFaults => {
                 self.kernel.fs.install_file(DRILL_OVER.as_ref(), "");
-                if !self.supervisor.keeps_probing && self.is_running() {
+                // A probe that hangs by now must not count by its last success.
+                if self.is_running() && self.has_ready_command() {
+                    self.supervisor.was_ready = self.is_ready;
                     self.probe_by_command(Duration::ZERO);
                 }
             }
@@ -224,6 +237,7 @@ impl Host {
         } else {
             self.kernel.start_program(&self.launch);
         }
+        self.supervisor.was_ready = false;
         self.is_ready = self.config.ready.is_none();
         self.probe_by_command(PROBE_EVERY);
     }
@@ -286,6 +300,7 @@ impl Host {
                 }
                 Err(why) => self.report(Report::Malformed(why), effects),
             },
+            Captured::BlindSpot(spot) => self.report(Report::BlindSpot(spot), effects),
             Captured::Crash(crash) => self.report_crash(crash, effects),
             Captured::InterruptedAssertion(start) => {
                 self.report(Report::Interrupted(assertion::fragment(&start)), effects);
@@ -322,6 +337,7 @@ impl Host {
     }
 
     fn note_probe(&mut self, ending: &Ending) {
+        self.supervisor.was_ready = false;
         self.supervisor.failed_probes += u32::from(!ending.is_success());
         if !ending.is_success() {
             self.probe_by_command((PROBE_EVERY * self.supervisor.failed_probes).min(PROBE_READY_EVERY * 2));

@@ -1,6 +1,7 @@
 //! The blind spots of expectations that forbid a line of output.
 
 use firedrill::orchestrator::{Finding, Phase};
+use firedrill::say::line_has;
 use firedrill::scenario::stack::{Section, Stack};
 use firedrill::scenario::{DrillSpec, Fact, Subject, Window};
 use firedrill_world::HostIx;
@@ -44,7 +45,7 @@ impl Orchestration {
         for forbidden in self.forbidden.iter_mut().filter(|forbidden| forbidden.host == host) {
             forbidden.is_silent = false;
 
-            if self.phase != Phase::Drill && forbidden.is_unbounded && line.contains(&forbidden.text) {
+            if self.phase != Phase::Drill && forbidden.is_unbounded && line_has(line, &forbidden.text) {
                 let when =
                     if self.phase == Phase::Setup { "during the set-up" } else { "after `time_limit`" };
                 let why = format!(
