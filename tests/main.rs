@@ -23,3 +23,4 @@ mod surroundings;
 mod teeth;
 mod verdicts;
 mod why;
+mod workflows;

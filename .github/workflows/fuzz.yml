@@ -51,9 +51,11 @@ jobs:
             "all of them") profiles='["gossip", "issuance", "fencing", "netting", "all"]' ;;
             *) profiles="[\"$PROFILE\"]" ;;
           esac
-          echo "profiles=$profiles" >> "$GITHUB_OUTPUT"
-          echo "shards=$SHARDS" >> "$GITHUB_OUTPUT"
-          echo "list=$(seq 1 "$SHARDS" | jq --compact-output --slurp .)" >> "$GITHUB_OUTPUT"
+          {
+            echo "profiles=$profiles"
+            echo "shards=$SHARDS"
+            echo "list=$(seq 1 "$SHARDS" | jq --compact-output --slurp .)"
+          } >> "$GITHUB_OUTPUT"
       - uses: actions/checkout@v4
         with:
           persist-credentials: false

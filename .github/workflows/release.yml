@@ -38,6 +38,9 @@ jobs:
         if: github.ref_type == 'tag'
         run: test "$GITHUB_REF_NAME" = "v$(cargo pkgid --package firedrill-cli | sed 's/.*[#@]//')"
       - run: cargo build --profile dist --locked --package firedrill-cli --package firedrill-daemon
+        env:
+          # The workflows that `firedrill init` writes install from there.
+          FIREDRILL_SOURCE: "${{ github.server_url }}/${{ github.repository }}#${{ github.sha }}"
       - name: Pack
         env:
           TARGET: ${{ matrix.target }}

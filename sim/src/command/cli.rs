@@ -388,6 +388,7 @@ Examples:
   firedrill init --program ./kv                       a drill of a server, in any language
   firedrill init --driver register                    a stack, and a driver for its client library
   firedrill init --system                             drills of a state machine, in its Rust package
+  firedrill init --turmoil simulation                 a workflow for the tests in tests/simulation.rs
 
 Writes a first drill and .github/workflows/drills.yml, with comments. Existing files are kept, and named.")]
 pub(crate) struct InitArgs {
@@ -403,8 +404,11 @@ pub(crate) struct InitArgs {
     /// Write a test target that drills a state machine of your own, not the cluster that comes with firedrill
     #[arg(long)]
     pub(crate) system: bool,
-    /// Where the package or its workflow gets firedrill from: the folder of a checkout, or a git URL [default: the checkout that this
-    /// command was built in if it is still there, else firedrill's repository; a workflow needs a URL]
+    /// Write a workflow for the turmoil tests of this test target
+    #[arg(long, value_name = "TARGET", conflicts_with_all = ["system", "program", "driver"])]
+    pub(crate) turmoil: Option<String>,
+    /// Where CI gets firedrill from: a git URL, or URL#COMMIT; for a Rust package also the folder of a checkout [default: where this
+    /// binary came from]
     #[arg(long, value_name = "FOLDER|URL")]
     pub(crate) from: Option<String>,
     /// Replace files that already exist

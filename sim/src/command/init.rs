@@ -4,15 +4,17 @@
 //! command ends with the error; files written until then stay, and are reported.
 
 mod driver;
+mod package;
+mod source;
+mod workflow;
 
-use std::collections::BTreeMap;
 use std::fs::{self, OpenOptions};
 use std::io::{self, ErrorKind, Write};
 use std::path::Path;
 
-use serde::Deserialize;
-use serde::de::IgnoredAny;
-
+use self::package::Package;
+use self::source::{Git, Source};
+use self::workflow::{Subject, workflow};
 use super::cli::InitArgs;
 use super::context::Context;
 use super::shell::quoted;
@@ -22,8 +24,6 @@ use crate::file::refusal;
 use crate::starter;
 use crate::terminal::style::{ASKED, BAD, FAINT, GOOD, STRONG, paint};
 use crate::terminal::wrap::padded;
-
-const REPOSITORY: &str = env!("CARGO_PKG_REPOSITORY");
 
 /// Drills of a system of the reader's own.
 fn of_a_system() -> Starter {
@@ -64,50 +64,18 @@ fn of_a_program(command: &str) -> Starter {
     }
 }
 
-/// The workflow that plays the drills of a system, a program, or a back end's folder `scenarios`.
-fn workflow(args: &InitArgs) -> Template {
-    let url = args.from.as_deref().filter(|from| is_url(from)).unwrap_or(REPOSITORY);
-    let install = include_str!("init/install.yml").replace("REPOSITORY", url);
-    let steps = match &args.program {
-        _ if args.driver.is_some() => {
-            install + &include_str!("init/program.yml").replace("first-drill", "stack")
-        }
-        Some(_) => install + include_str!("init/program.yml"),
-        None if args.system => include_str!("init/system.yml").to_owned(),
-        None => install + include_str!("init/scenarios.yml"),
-    };
-    let text = include_str!("init/drills.yml").to_owned() + &steps;
-    Template::new(".github/workflows/drills.yml", "every drill on every push, for GitHub Actions", text)
-}
-
-fn is_url(from: &str) -> bool {
-    from.contains("://")
-}
-
-/// The key of a dependency on firedrill, and its value: `path` or `git`.
-fn dependency(from: Option<&str>) -> Result<(&'static str, String), String> {
-    let own = Path::new(env!("CARGO_MANIFEST_DIR"));
-    // Cargo may delete the checkouts that it made for `cargo install --git`.
-    let is_lasting = own.exists() && !own.ancestors().any(|folder| folder.ends_with("git/checkouts"));
-    let package = match from {
-        Some(url) if is_url(url) => return Ok(("git", url.to_owned())),
-        Some(checkout) => Path::new(checkout).join("sim"),
-        None if is_lasting => own.to_owned(),
-        None => return Ok(("git", REPOSITORY.to_owned())),
-    };
-    let found = package.canonicalize().ok().filter(|package| package.join("Cargo.toml").exists());
-    let found = found.ok_or_else(|| {
-        let from = from.unwrap_or_default();
-        format!("--from {from} is no checkout of firedrill, as it has no sim/Cargo.toml; name such a folder, or a git URL with its scheme")
-    })?;
-    Ok(("path", found.display().to_string()))
+/// The tests are the user's own, so there is only the workflow to write.
+const fn of_turmoil_tests() -> Starter {
+    Starter {
+        templates: Vec::new(),
+        next: &[("test", "plays the random drills of each test, and the findings that you kept")],
+        program: Some("cargo"),
+        advice: "In each test, replace turmoil's builder with `firedrill_turmoil::drill(|sim| …)`, and `sim.run()` with `.fuzz(0..200)`.",
+    }
 }
 
 /// How the command of a system is called.
 const ALIAS: &str = "[alias]\ndrill = \"test --quiet --test drills -- --drill\"\n";
-
-/// What a package needs for its drills: a test target, and firedrill.
-const TARGET: &str = "\n[[test]]\nname = \"drills\"\nharness = false\n";
 
 /// What happened to a file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -121,27 +89,102 @@ enum Became {
 
 /// Writes the files and prints what to do next.
 pub(super) fn init(context: &mut Context<'_>, args: &InitArgs) -> Result<Exit, Halt> {
-    let Starter { mut templates, next, program, advice } = match (&args.driver, &args.program) {
-        (Some(workload), program) => driver::starter(workload, program.as_deref()),
-        (None, Some(command)) => of_a_program(command),
-        (None, None) => {
-            context.default_backend().starter().filter(|_| !args.system).unwrap_or_else(of_a_system)
-        }
-    };
-    if let Some(from) = args.from.as_deref().filter(|from| !is_url(from) && !args.system) {
+    let (Starter { mut templates, next, program, advice }, subject) = choose(context, args);
+    let folder = args.folder.as_deref().unwrap_or(Path::new(""));
+    let out = &mut *context.out;
+
+    let is_package = args.system || args.turmoil.is_some();
+    if let Some(from) = args.from.as_deref().filter(|from| !from.contains("://") && !is_package) {
         let why = "the workflow installs firedrill from it, so it has to be a git URL with its scheme, such as ssh://git@host/repo";
         return Err(format!("--from {from}: {why}").into());
     }
-    templates.push(workflow(args));
-    let cells = templates.iter().map(|template| template.path.len()).max().unwrap_or(0);
-    let (folder, out) = (args.folder.as_deref().unwrap_or(Path::new("")), &mut *context.out);
-    if args.system {
-        add_target(&folder.join("Cargo.toml"), dependency(args.from.as_deref())?, out)?;
+    let source = args.from.as_deref().map_or_else(|| Ok(Source::of_this_binary()), Source::named)?;
+
+    // First, so that nothing is written beside a package that cannot use it.
+    let package = match &args.turmoil {
+        Some(target) => Some(Package::for_turmoil(folder, target, &source)?),
+        None if args.system => Some(Package::for_state_machine(folder, &source)?),
+        None => None,
+    };
+    if let Some(Package { path, added, .. }) = package.as_ref().filter(|package| !package.added.is_empty()) {
+        writeln!(
+            out,
+            "  {}  {}: {}",
+            paint(GOOD, padded("changed", 8)),
+            path.display(),
+            added.join(", and ")
+        )?;
     }
+
+    templates.push(workflow(subject, source.git()));
+    write_all(&templates, folder, args.force, out)?;
+
+    let program = program.unwrap_or(&context.program);
+    let drill = quoted(&folder.join(templates[0].path).to_string_lossy());
+    writeln!(out, "\nNext:")?;
+    for (command, about) in next {
+        let command = format!("{program} {}", command.replace("DRILL", &drill));
+        writeln!(out, "  {}\n      {about}", paint(ASKED, command))?;
+    }
+    if !advice.is_empty() {
+        writeln!(out, "\n{advice}")?;
+    }
+
+    writeln!(out, "\nThe workflow plays the findings that you keep in {}.", subject.regressions())?;
+    if let Some(note) = note_on_source(source.git(), package.as_ref()) {
+        writeln!(out, "{note}")?;
+    }
+    Ok(Exit::Pass)
+}
+
+fn choose<'a>(context: &Context<'_>, args: &'a InitArgs) -> (Starter, Subject<'a>) {
+    let with_first_drill = |starter: Starter, subject: fn(&'a str) -> Subject<'a>| {
+        let drill = starter.templates[0].path;
+        (starter, subject(drill))
+    };
+
+    if let Some(target) = &args.turmoil {
+        (of_turmoil_tests(), Subject::Turmoil(target))
+    } else if let Some(workload) = &args.driver {
+        with_first_drill(driver::starter(workload, args.program.as_deref()), Subject::Programs)
+    } else if let Some(command) = &args.program {
+        with_first_drill(of_a_program(command), Subject::Programs)
+    } else if let Some(starter) = context.default_backend().starter().filter(|_| !args.system) {
+        with_first_drill(starter, Subject::Cluster)
+    } else {
+        (of_a_system(), Subject::StateMachine)
+    }
+}
+
+/// Where CI gets firedrill from, or what the user has to do so that it can.
+fn note_on_source(git: Option<&Git>, package: Option<&Package>) -> Option<String> {
+    let to_do = paint(STRONG, "Before you push:");
+
+    Some(match (package, git) {
+        (Some(package), _) => format!(
+            "{to_do} CI cannot read the folder that firedrill comes from. Name a repository that has it:\n  cargo add --dev {} --git {}",
+            package.local_dependency?,
+            git.map_or("URL", |git| &git.url)
+        ),
+        (None, Some(Git { url, rev })) => {
+            let rev = rev.as_ref().map(|rev| format!(" at {rev}")).unwrap_or_default();
+            format!("It installs firedrill from {url}{rev}.")
+        }
+        (None, None) => format!(
+            "{to_do} it needs a git URL to install firedrill from, and this binary knows none. Set the variable\n\
+             FIREDRILL_GIT of your repository on GitHub, or delete the workflow and repeat this command with --from URL."
+        ),
+    })
+}
+
+/// Writes the files, and lists what became of each.
+fn write_all(templates: &[Template], folder: &Path, force: bool, out: &mut dyn Write) -> Result<(), Halt> {
+    let cells = templates.iter().map(|template| template.path.len()).max().unwrap_or(0);
     let mut is_kept = false;
-    for Template { path, about, text } in &templates {
+
+    for Template { path, about, text } in templates {
         let file = folder.join(path);
-        let became = write(&file, text, args.force).map_err(|error| refusal::writing(&file, &error))?;
+        let became = write(&file, text, force).map_err(|error| refusal::writing(&file, &error))?;
         is_kept |= became == Became::Kept;
         let (style, word) = match became {
             Became::Written => (GOOD, "wrote"),
@@ -151,76 +194,11 @@ pub(super) fn init(context: &mut Context<'_>, args: &InitArgs) -> Result<Exit, H
         };
         writeln!(out, "  {}  {}  {about}", paint(style, padded(word, 8)), padded(path, cells))?;
     }
+
     if is_kept {
         writeln!(out, "\nThe kept files differ from what this command would write; --force replaces them.")?;
     }
-    let (program, drill) =
-        (program.unwrap_or(&context.program), quoted(&folder.join(templates[0].path).to_string_lossy()));
-    writeln!(out, "\nNext:")?;
-    for (command, about) in next {
-        writeln!(
-            out,
-            "  {}\n      {about}",
-            paint(ASKED, format!("{program} {}", command.replace("DRILL", &drill)))
-        )?;
-    }
-    if !advice.is_empty() {
-        writeln!(out, "\n{advice}")?;
-    }
-    if args.from.is_none() && !args.system {
-        writeln!(out, "\nThe workflow installs firedrill from {REPOSITORY}; --from names another git URL.")?;
-    }
-    Ok(Exit::Pass)
-}
-
-/// Adds the test target `drills` and its dependency to a package, as far as they are missing.
-fn add_target(manifest: &Path, (key, from): (&str, String), out: &mut dyn Write) -> Result<(), String> {
-    let shown = manifest.display();
-    let text = fs::read_to_string(manifest).map_err(|error| {
-        format!("{shown} cannot be read: {error}. The drills of a system are a test of its package: run `cargo init` first")
-    })?;
-    let package: Package = toml::from_str(&text).map_err(|error| format!("{shown} is not valid: {error}"))?;
-    if package.package.is_none() {
-        return Err(format!(
-            "{shown} has no [package]: run this in the folder of the package that you want to drill"
-        ));
-    }
-    let mut changed = text.trim_end().to_owned() + "\n";
-    let before = changed.len();
-    if !package.test.iter().any(|test| test.name.as_deref() == Some("drills")) {
-        changed += TARGET;
-    }
-    if !package.dev_dependencies.contains_key("firedrill") {
-        changed +=
-            &format!("\n[dev-dependencies.firedrill]\n{key} = {}\n", toml::Value::String(from.clone()));
-    }
-    if changed.len() == before {
-        return Ok(());
-    }
-    fs::write(manifest, changed).map_err(|error| format!("{shown} cannot be written: {error}"))?;
-    let _ = writeln!(
-        out,
-        "  {}  {shown}: the test target `drills`, and firedrill from {from}\n{:12}--from names another folder or a git URL, which CI needs",
-        paint(GOOD, padded("changed", 8)),
-        ""
-    );
     Ok(())
-}
-
-/// What a manifest says about drills.
-#[derive(Deserialize)]
-#[serde(rename_all = "kebab-case")]
-struct Package {
-    package: Option<IgnoredAny>,
-    #[serde(default)]
-    test: Vec<Target>,
-    #[serde(default)]
-    dev_dependencies: BTreeMap<String, IgnoredAny>,
-}
-
-#[derive(Deserialize)]
-struct Target {
-    name: Option<String>,
 }
 
 /// Writes a file if there is none, or if it may be replaced.

@@ -1,11 +1,20 @@
-      # Built once, then kept. Change the key to build the newest version.
-      - uses: actions/cache@v4
-        id: kept
-        with:
-          path: ~/.cargo/bin/firedrill
-          key: firedrill-${{ runner.os }}-1
-      - name: Install firedrill
-        if: ${{ steps.kept.outputs.cache-hit != 'true' }}
-        run: |
-          rustup toolchain install stable --profile minimal
-          cargo +stable install --locked --git REPOSITORY firedrill-cli
+# firedrill is built once, and then taken from the cache. Change the key to build it again.
+- uses: actions/cache/restore@v4
+  id: cache
+  with:
+    path: ~/.cargo/bin/firedrill
+    key: firedrill-${{ runner.os }}-@KEY@
+- name: Install firedrill
+  if: ${{ steps.cache.outputs.cache-hit != 'true' }}
+  env:
+    FIREDRILL_GIT: @URL@
+  run: |
+    : "${FIREDRILL_GIT:?set this repository variable to the git URL of firedrill}"
+    rustup toolchain install stable --profile minimal
+    cargo +stable install --locked --git "$FIREDRILL_GIT"@REV@ firedrill-cli
+# Saved at once, so that a job with a finding fills the cache too.
+- uses: actions/cache/save@v4
+  if: ${{ steps.cache.outputs.cache-hit != 'true' }}
+  with:
+    path: ~/.cargo/bin/firedrill
+    key: ${{ steps.cache.outputs.cache-primary-key }}
