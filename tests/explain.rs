@@ -256,3 +256,15 @@ fn a_file_that_is_no_artifact_is_refused_with_the_remedy() {
         assert!(text.contains("none.json is not an artifact") && text.contains(".toml"), "{text}");
     }
 }
+
+#[test]
+fn the_dials_of_a_failover_are_one_line_for_each_node() {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_firedrill"));
+    command.args(["run", "scenarios/issuance/failover-drill.toml", "--wire", "full"]);
+    let output = command.env_remove("GITHUB_STEP_SUMMARY").output().expect("the command starts");
+    let story = String::from_utf8_lossy(&output.stdout);
+
+    let dials: Vec<&str> = story.lines().filter(|line| line.contains("the dial took too long")).collect();
+    assert!(dials.len() == 2 && dials.iter().all(|line| line.contains("times until")), "{story}");
+    assert_eq!(story.matches("drops drill-a from its view").count(), 2, "{story}");
+}

@@ -3,6 +3,7 @@
 //! This serves the package that plays programs, and may change.
 
 use std::io::Write;
+use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use firedrill_world::{HostIx, Instant, Machine, Sim};
@@ -47,6 +48,26 @@ pub struct Look {
     pub aim: Aim,
     /// What to look for in the traffic.
     pub ids: Vec<String>,
+    /// What to change in the run, to test a suspected cause.
+    pub repair: Option<Repair>,
+}
+
+/// Takes a suspected cause out of a run, and leaves the rest as it was.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub enum Repair {
+    /// Disks lose no unsynced data. The exceptions are listed, because a file that lost its name hides what else it would lose.
+    KeepData {
+        /// The node and the path of each [`Loss`] that still happens.
+        except: Vec<(String, String)>,
+    },
+    /// Connections are reset once they are half-open.
+    ResetConnections {
+        /// The earliest time for that.
+        from_us: u64,
+        /// The ends that are left, with their hosts.
+        connections: Vec<(HostIx, ConnectionId)>,
+    },
 }
 
 /// A run at the moment of a look.
@@ -66,10 +87,13 @@ pub struct Held<'a, M: Machine> {
     pub err: &'a mut dyn Write,
 }
 
-/// Follows one run from its start, without changing it.
+/// Follows one run from its start, and changes it only for a [`Repair`].
 pub trait Inspector<M: Machine> {
     /// What nodes have done since the last call happened at this time.
     fn tick(&mut self, now: Instant);
+
+    /// Makes the repairs that are due, before the simulator goes on.
+    fn repair(&mut self, now: Instant, sim: &mut Sim<M>);
 
     /// The set-up of a stack is over, and time counts from zero again.
     fn begin_drill(&mut self);
@@ -90,6 +114,9 @@ pub struct Evidence {
     pub crashes: Vec<Process>,
     /// Those that run.
     pub processes: Vec<Process>,
+    /// The half-open connections on which processes have waited.
+    #[serde(skip)]
+    pub half_open: Vec<HalfOpen>,
     /// What programs were waiting for when they were killed.
     #[serde(skip)]
     pub interrupted: Vec<Entry>,
@@ -128,8 +155,73 @@ pub struct Loss {
     pub answers: usize,
     /// Whether older data may be gone with it, as with a truncation or a rename.
     pub affects_older: bool,
+    /// Whether the disk kept a truncation, and not the data that was to follow it.
+    pub is_truncation: bool,
     /// The write, its sync, the first answer and the loss.
     pub story: Vec<Entry>,
+}
+
+/// One end of a TCP connection.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct ConnectionId {
+    /// The address of this end.
+    pub local: SocketAddr,
+    /// The address of the other end.
+    pub peer: SocketAddr,
+    /// Tells it from earlier connections between the same ports.
+    pub stream: u32,
+}
+
+/// A TCP connection on which a process waited for data after the peer had forgotten it.
+#[derive(Debug, Clone, Serialize)]
+pub struct HalfOpen {
+    /// The end that is left.
+    #[serde(skip)]
+    pub id: ConnectionId,
+    /// The host that has this end.
+    #[serde(skip)]
+    pub host: HostIx,
+    /// The name of that host.
+    pub node: String,
+    /// The process that waited.
+    pub pid: i32,
+    /// Its command line, or its name if it has ended.
+    pub command: String,
+    /// The system call in which it waited last.
+    pub call: &'static str,
+    /// The local port.
+    pub port: u16,
+    /// The host that forgot the connection.
+    pub peer: String,
+    /// The port on that host.
+    pub peer_port: u16,
+    /// Whether the peer had opened the connection.
+    pub is_server: bool,
+    /// The start of the last data that the process sent, if that is readable.
+    pub last_sent: Option<String>,
+    /// When the wait began.
+    pub since_us: u64,
+    /// When the connection was closed or reset, if it was.
+    pub until_us: Option<u64>,
+    /// When the peer forgot it.
+    pub forgotten_us: u64,
+    /// What made the peer forget it.
+    pub forgotten_by: ForgottenBy,
+    /// `TCP_KEEPIDLE`, or `None` if keepalive is off.
+    pub keepalive_us: Option<u64>,
+}
+
+/// Why a machine no longer knows a connection.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum ForgottenBy {
+    /// The machine lost power.
+    PowerLoss,
+    /// The fault `half_open` struck it.
+    Fault,
+    /// The connection was closed or timed out.
+    Close,
 }
 
 /// A sync of a file or a directory.

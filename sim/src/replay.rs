@@ -154,10 +154,20 @@ fn compare_without_digests(one: Run<'_>, other: Run<'_>, names: &[String]) -> Op
     Some(Difference { digests: (one.digest.to_owned(), other.digest.to_owned()), ..difference })
 }
 
+/// The artifacts of releases say "restart nobody" for a step that found no host.
+fn is_same_fault(recorded: Option<&Applied>, now: Option<&Applied>) -> bool {
+    let is_reworded = |(recorded, now): (&Applied, &Applied)| {
+        recorded.at_us == now.at_us
+            && recorded.fault.contains("nobody")
+            && now.fault.contains(crate::drill::NO_NODE)
+    };
+    recorded == now || recorded.zip(now).is_some_and(is_reworded)
+}
+
 /// Where two runs of one scenario part; `None` when they are one and the same.
 fn compare(one: Run<'_>, other: Run<'_>, names: &[String]) -> Option<Difference> {
     let longer = one.schedule.len().max(other.schedule.len());
-    let fault = (0..longer).find(|&index| one.schedule.get(index) != other.schedule.get(index));
+    let fault = (0..longer).find(|&index| !is_same_fault(one.schedule.get(index), other.schedule.get(index)));
     let fault = fault.map(|index| FaultDifference {
         index,
         one: one.schedule.get(index).cloned(),
@@ -179,4 +189,19 @@ fn compare(one: Run<'_>, other: Run<'_>, names: &[String]) -> Option<Difference>
         failures: (one.failure.clone(), other.failure.clone()),
         digests: (one.digest.to_owned(), other.digest.to_owned()),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_released_artifact_may_say_restart_nobody() {
+        let applied = |fault: &str| Applied { at_us: 1, by: "the drill".to_owned(), fault: fault.to_owned() };
+        let is_same = |recorded, now| is_same_fault(Some(&applied(recorded)), Some(&applied(now)));
+
+        assert!(is_same("restart nobody", "restart (no node is down)"));
+        assert!(!is_same("restart a", "restart (no node is down)"));
+        assert!(!is_same("restart nobody", "restart a"));
+    }
 }

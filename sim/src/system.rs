@@ -533,6 +533,12 @@ impl<S: System> Cluster<'_, S> {
         self.events
     }
 
+    /// The services, in a drill of programs that has any.
+    #[doc(hidden)]
+    pub const fn stack(&self) -> Option<&Stack> {
+        self.scenario.stack.as_ref()
+    }
+
     /// The name of a host, for messages.
     pub fn name(&self, host: HostIx) -> &str {
         self.scenario.name_of(host)

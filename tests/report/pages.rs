@@ -94,8 +94,10 @@ fn a_broken_invariant_is_marked_with_its_two_facts() {
     let refutation = sabotage::find("refutation").expect("the guard exists");
     let options = RunOptions { sabotage: Some(refutation), ..RunOptions::default() };
     browser.open("broken", &drawn("gossip/clock-back-restart.toml", &options), "");
-    let facts = browser.ask("[...document.querySelectorAll('.broken .two p')].map((fact) => fact.innerText)");
-    assert_eq!(facts, json!(["the view of a is [a, c]; it lacks: [b]", "the nodes that run are [a, b, c]"]));
+    assert_eq!(
+        text(&mut browser, ".broken h2"),
+        "the view of a is [a, c]; it lacks: [b], but the nodes that run are [a, b, c]"
+    );
     let at = place(&mut browser, "violation", "true");
     browser.hover(at);
     assert!(text(&mut browser, "#tip").contains("it lacks: [b]"));
@@ -179,6 +181,7 @@ fn a_campaign_is_drawn_with_what_failed_and_what_was_reached() {
     browser.open("campaign", &std::fs::read_to_string(&page).expect("a page was written"), "");
     assert!(text(&mut browser, ".verdict").contains("1 CAUSE"));
     assert!(text(&mut browser, ".broken").contains("views_agree"));
+    assert!(text(&mut browser, ".broken h2").contains("it lacks"));
     assert!(browser.ask("document.querySelectorAll('.meter').length").as_u64() > Some(20));
     assert_eq!(browser.errors, [""; 0]);
 }

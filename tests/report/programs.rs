@@ -5,7 +5,7 @@ use serde_json::json;
 
 use super::browser::Browser;
 use super::pages::{place, seconds_seen, text};
-use crate::stacks::{Stack, answers_before_it_syncs, charges_twice, has_python};
+use crate::stacks::{Stack, answers_before_it_syncs, charges_twice, has_python, waits_for_a_job};
 
 fn open(browser: &mut Browser, stack: &Stack, command: &str) {
     let (_, _, err) = stack.call(command);
@@ -18,6 +18,8 @@ fn a_lost_write_is_on_its_lane_with_its_sync_and_the_operations_that_contradict_
     let Some(mut browser) = Browser::start("lost-write").filter(|_| has_python()) else { return };
     open(&mut browser, &answers_before_it_syncs(), "report stack.toml -o page.html");
     assert!(text(&mut browser, "#cause").contains("answers at port 9000 while that is not durable"));
+    let headline = text(&mut browser, ".broken h2");
+    assert!(headline.contains(", but ") && !headline.contains("is linearizable"), "{headline}");
     for (kind, condition, tells) in [
         ("fault", "item.verb === 'kill' && item.lanes[0] === 0", "kill kv"),
         ("loss", "true", "loses it with the power"),
@@ -46,6 +48,19 @@ fn the_messages_about_what_the_verdict_names_are_among_the_causes() {
     let Some(mut browser) = Browser::start("messages").filter(|_| has_python()) else { return };
     open(&mut browser, &charges_twice(), "report stack.toml -o page.html");
     assert!(text(&mut browser, "#cause").contains("to bank: charge ann-7 key=3"));
+    assert_eq!(browser.errors, [""; 0]);
+}
+
+#[test]
+fn the_page_of_an_app_states_its_failure_and_its_cause_in_the_words_of_an_app() {
+    let Some(mut browser) = Browser::start("half-open").filter(|_| has_python()) else { return };
+    open(&mut browser, &waits_for_a_job("epoll", "restart = 'broker'"), "report stack.toml -o page.html");
+
+    assert!(text(&mut browser, ".broken h2").ends_with("which exits with code 1"));
+    assert!(text(&mut browser, "#cause").contains("Cause: worker waits on a half-open connection"));
+
+    let page = text(&mut browser, "main");
+    assert!(page.contains("packets") && !page.contains("frames") && !page.contains("engine"), "{page}");
     assert_eq!(browser.errors, [""; 0]);
 }
 

@@ -40,7 +40,7 @@ while True:
         except (OSError, ValueError): pass
 "#;
 
-fn store(mode: &str, replicas: usize, steps: &str) -> Stack {
+pub(super) fn store(mode: &str, replicas: usize, steps: &str) -> Stack {
     let service = format!(
         "[service.kv]\nprogram = '/usr/bin/python3 -S store.py {mode}'\nreplicas = {replicas}\nready = 'GET :9000/health'\n\
          write = 'TCP :9000 set {{key}} {{value}}'\nread = 'TCP :9000 get {{key}}'\n"
@@ -60,14 +60,14 @@ pub(crate) fn answers_before_it_syncs() -> Stack {
 
 /// What a command prints, without its line breaks.
 #[track_caller]
-fn said(stack: &Stack, line: &str, exit_code: i32) -> String {
+pub(super) fn said(stack: &Stack, line: &str, exit_code: i32) -> String {
     let (code, out, err) = stack.call(line);
     assert_eq!(code, exit_code, "{out}{err}");
     out.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
 #[track_caller]
-fn assert_in_order(text: &str, parts: &[&str]) {
+pub(super) fn assert_in_order(text: &str, parts: &[&str]) {
     let mut rest = text;
     for part in parts {
         rest =
@@ -83,7 +83,7 @@ fn a_lost_write_is_told_with_its_bytes_its_sync_and_the_answer_before_it() {
     let stack = answers_before_it_syncs();
     let story = said(&stack, "explain stack.toml", 1);
     let lost = [
-        "What kv lost of log 2.",
+        "Cause: kv lost unsynced changes to log 2.",
         "writes bytes",
         "begins a sync of it, which never ends",
         "answers at port 9000 while",
@@ -195,7 +195,7 @@ fn a_crash_shows_its_stack_and_the_line_that_a_passing_run_lacks() {
         &story,
         &[
             &stack_trace[..],
-            &["passes without its 1 step", "then 1.000 s · kv found a stale lock How it came"],
+            &["passes without its 1 step", ") 1.000 s · kv found a stale lock Events before"],
         ]
         .concat(),
     );
@@ -245,9 +245,16 @@ fn a_truncation_and_a_write_that_never_left_memory_are_told_as_such() {
         "explain stack.toml",
         1,
     );
-    assert_in_order(&story, &["The write was sent at", "kv went down at 2.000 s, with no sync completed"]);
+    assert_in_order(
+        &story,
+        &[
+            "Possible cause (a guess)",
+            "The write was sent at",
+            "kv went down at 2.000 s, with no sync completed",
+        ],
+    );
     // The restart alone would cut the power too.
-    assert_in_order(&story, &["without kill kv at 2 s: it does not fail"]);
+    assert_in_order(&story, &["without kill kv at 2 s: this failure does not occur"]);
 }
 
 #[test]

@@ -4,6 +4,7 @@
 
 mod aiming;
 mod assertions;
+mod blame;
 mod campaigns;
 mod causes;
 mod checks;
@@ -14,6 +15,7 @@ mod language;
 mod look;
 mod services;
 mod shorthand;
+mod suspects;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -22,6 +24,7 @@ use std::process::Command;
 use serde_json::Value;
 
 pub(crate) use self::causes::{answers_before_it_syncs, charges_twice};
+pub(crate) use self::suspects::waits_for_a_job;
 
 /// A service that does nothing.
 pub(crate) const IDLE: &str = "program = 'sleep 1000'";

@@ -61,7 +61,7 @@ impl Page<'_> {
             believed(f, beliefs, cells)?;
         }
         if !story.chain.is_empty() {
-            title(f, "How it came to this")?;
+            title(f, "Events before the failure")?;
             timeline::lines(f, &story.chain, timeline::Fold::Never, cells)?;
         }
         Ok(())
@@ -126,7 +126,7 @@ fn cast(f: &mut fmt::Formatter<'_>, cast: &Cast, cells: usize) -> fmt::Result {
 
 /// What was done, and how nodes noticed it.
 fn acts(f: &mut fmt::Formatter<'_>, acts: &[Act], cells: usize) -> fmt::Result {
-    title(f, "What was done to it")?;
+    title(f, "Faults injected")?;
     if acts.is_empty() {
         return writeln!(f, "  {}", paint(FAINT, "nothing: the nodes were left alone"));
     }
@@ -241,7 +241,7 @@ fn due(f: &mut fmt::Formatter<'_>, deadline: &Deadline, cells: usize) -> fmt::Re
 
 /// Who believed what, by subject.
 fn believed(f: &mut fmt::Formatter<'_>, beliefs: &Beliefs, cells: usize) -> fmt::Result {
-    title(f, &format!("What each node believed at {}", moment(beliefs.at_us)))?;
+    title(f, &format!("State of the nodes at {}", moment(beliefs.at_us)))?;
     let labels = beliefs.topics.iter().map(|topic| width(&topic.label)).max().unwrap_or(0);
     let labels = labels.clamp(INDENT - 4, LABEL_CELLS_MAX);
     let says = || beliefs.topics.iter().flat_map(|topic| &topic.says);

@@ -1,8 +1,9 @@
 //! The story of a run, line by line.
 //!
 //! Drill steps in the file's words, node events in plain ones. Frames do not get lines; refusals are grouped, one line
-//! for each host, kind and second. Rows are grouped too: those that a node seals while nothing else happens are one
-//! line, and a row that gives up windows gets its own. When the timeline is off, it costs a comparison per event.
+//! for each host, kind and second, and the links that a host gives up during an outage are one line. Rows are grouped too:
+//! those that a node seals while nothing else happens are one line, and a row that gives up windows gets its own. When the
+//! timeline is off, it costs a comparison per event.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -26,12 +27,15 @@ use crate::scenario::model::{HostIx, Scenario};
 
 /// Refusals of one kind within this time are one line.
 const BURST: Duration = Duration::from_secs(1);
+/// A node dials a dead peer every few seconds. Attempts with shorter gaps than this are one line.
+const RETRY_GAP: Duration = Duration::from_secs(15);
 
 /// Things of one kind that happened many times.
 #[derive(Debug)]
 struct Burst {
     entry: usize,
     since: Instant,
+    last: Instant,
     count: u64,
 }
 
@@ -51,6 +55,8 @@ pub(super) struct Timeline<'s> {
     on: bool,
     entries: Vec<Entry>,
     bursts: BTreeMap<(HostIx, &'static str), Burst>,
+    /// When a host last dropped a silent member.
+    last_drop: Option<(Instant, HostIx)>,
     seals: Vec<Seals>,
     /// By host: where in `seals` its rows are counted, since the last other line.
     sealing: BTreeMap<HostIx, usize>,
@@ -63,6 +69,7 @@ impl<'s> Timeline<'s> {
             on,
             entries: Vec::new(),
             bursts: BTreeMap::new(),
+            last_drop: None,
             seals: Vec::new(),
             sealing: BTreeMap::new(),
         }
@@ -98,6 +105,16 @@ impl<'s> Timeline<'s> {
         if !self.on {
             return;
         }
+
+        // The line about a dropped member implies that its link is given up.
+        if matches!(event, Event::MemberDown { .. }) {
+            self.last_drop = Some((at, host));
+        } else if matches!(event, Event::LinkReset { reason: ResetReason::PeerSilent, .. })
+            && self.last_drop == Some((at, host))
+        {
+            return;
+        }
+
         if let Event::Issuance(IssuanceEvent::Sealed {
             window, from_window, elapsed, duplicate: false, ..
         }) = event
@@ -105,8 +122,9 @@ impl<'s> Timeline<'s> {
         {
             return self.sealed(at, host, *window);
         }
+
         match repeated(event) {
-            Some(what) => self.burst(at, host, what),
+            Some(what) => self.burst(at, host, what, matches!(event, Event::LinkReset { .. })),
             None => {
                 if let Some(text) = sentence(self.scenario, host, event) {
                     self.push(at, Some(host), EntryKind::Event, text);
@@ -156,15 +174,16 @@ impl<'s> Timeline<'s> {
         self.entries.push(Entry { at_us: at.as_micros(), node, kind, text });
     }
 
-    /// Adds to the line of this kind that began less than a second ago, or begins a new one.
-    fn burst(&mut self, at: Instant, host: HostIx, what: &'static str) {
+    /// Adds to the line of this kind that is still open, or begins a new one.
+    fn burst(&mut self, at: Instant, host: HostIx, what: &'static str, is_retry: bool) {
         if let Some(burst) = self.bursts.get_mut(&(host, what))
-            && at.since(burst.since) < BURST
+            && (at.since(burst.since) < BURST || is_retry && at.since(burst.last) < RETRY_GAP)
         {
             burst.count += 1;
+            burst.last = at;
             return;
         }
-        let fresh = Burst { entry: self.entries.len(), since: at, count: 1 };
+        let fresh = Burst { entry: self.entries.len(), since: at, last: at, count: 1 };
         self.push_beside(at, Some(host), EntryKind::Event, String::new());
         if let Some(over) = self.bursts.insert((host, what), fresh) {
             self.close(what, &over);
@@ -175,7 +194,13 @@ impl<'s> Timeline<'s> {
         if let Some(entry) = self.entries.get_mut(burst.entry) {
             entry.text = match burst.count {
                 1 => what.to_owned(),
-                count => format!("{what} ({count} times within a second)"),
+                count if burst.last.since(burst.since) < BURST => {
+                    format!("{what} ({count} times within a second)")
+                }
+                count => format!(
+                    "{what} ({count} times until {} s)",
+                    firedrill::say::seconds(burst.last.as_micros())
+                ),
             };
         }
     }

@@ -33,9 +33,8 @@ function failureCard({ failed, headline, needs }, index) {
   if (!found) return make("section", { class: "broken" }, name, files, make("small", {}, `seeds ${seeds}`));
   const path = `${folder}/${found.name}.toml`;
   const guard = report.sabotage ? ` --sabotage ${report.sabotage}` : "";
-  return make("section", { class: "broken" }, name, make("p", {}, headline), needs ? make("p", {}, `Needs: ${needs}`) : null,
-    failed.identity ? make("small", {}, failed.identity) : null,
-    contradiction(found),
+  return make("section", { class: "broken" }, name, statement(headline), needs ? make("p", {}, `Needs: ${needs}`) : null,
+    failed.identity ? make("p", {}, make("small", {}, failed.identity)) : null,
     make("small", {}, `at ${moment(found.at_us)} of seed ${found.seed} · ${many(found.steps[0], "step")} shrunk to ${found.steps[1]}, ${many(found.hosts[0], "host")} to ${found.hosts[1]} · ${found.source ? `${found.source} · ` : ""}seeds ${seeds}`),
     files, make("details", {}, make("summary", {}, "The smallest drill that shows it"), make("pre", {}, found.scenario)),
     make("p", { class: "again" }, make("code", {}, `${program} report ${path}${guard}`)));

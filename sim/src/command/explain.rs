@@ -62,15 +62,13 @@ fn tell(context: &mut Context<'_>, args: &ExplainArgs) -> Result<Exit, Halt> {
     out.flush()?;
     story.more.into_iter().try_for_each(|more| write!(out, "{}", more(stop).0))?;
     let has_failed = played.exit() != Exit::Pass && case.recorded.is_none();
-    let next = if has_failed && super::called::is_test() {
-        "See it again. With --verbose it shows every line; `report` in place of `run` draws it:"
-    } else if has_failed && case.drill.inspected().is_some() {
-        "See it again. In place of `run`, `report` draws it, `look` opens a shell or writes a core file at any moment, and \
-         `explain --on NODE --from TIME` tells every line:"
+    let next = if has_failed && !super::called::is_test() && case.drill.inspected().is_some() {
+        "This reproduces it. Replace `run` with `report` for a page, with `look` for a shell or a core file, or with \
+         `explain --on NODE --from TIME` for every line:"
     } else if has_failed {
-        "See it again. With --verbose it shows every line; `firedrill report` with the same options draws it:"
+        "This reproduces it. Add --verbose for every line, or replace `run` with `report` for a page:"
     } else {
-        "See it again:"
+        "This reproduces it:"
     };
     writeln!(
         out,

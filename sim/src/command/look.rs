@@ -123,7 +123,7 @@ pub(super) fn look(context: &mut Context<'_>, args: &LookArgs) -> Result<Exit, H
             format!("--at {time} is no moment; write a time such as 3.5s, step:N, step:ID, failure or end")
         })?)),
     };
-    let look = Look { moment, nodes, aim, ids: Vec::new() };
+    let look = Look { moment, nodes, aim, ids: Vec::new(), repair: None };
     let evidence = inspected.look(&how, &look, context.out, context.err)?;
     let at = format!("at {} s, with digest {:016x}", seconds(evidence.at_us), evidence.digest);
     match look.aim {

@@ -16,6 +16,7 @@ use super::expect::Demand as _;
 use super::levers::{Levers, Run, Trace};
 use super::outcome::{Firing, Outcome};
 use super::standing::{Standing, Token};
+use super::targets::without_target;
 use crate::say::time;
 use crate::scenario::{
     Act, Action, Cast, DrillSpec, Expect, Fact, Moment, Pattern, Setting, Start, Step, StepIx, Target,
@@ -386,6 +387,9 @@ impl<'s, L: Levers, T> Conductor<'s, L, T> {
             self.variation.leave_out(ix, &action, self.cast(now));
         } else {
             let text = || {
+                if let Some(text) = without_target(&step.action, &action, &self.script.hosts) {
+                    return text;
+                }
                 let text = self.script.say(&action);
                 step.lasts.map_or_else(|| text.clone(), |lasts| format!("{text} for {}", time(lasts)))
             };
@@ -530,7 +534,10 @@ impl<'s, L: Levers, T> Conductor<'s, L, T> {
         let Some(Lasting { action, .. }) = self.lasting.remove(&token) else { return };
         // Something like `heal` may have ended it already.
         if self.standing.stands(token) {
-            let text = || format!("end of {}", self.script.say(&action));
+            let text = || {
+                let idle = without_target(&self.script.steps[step.0].action, &action, &self.script.hosts);
+                format!("end of {}", idle.unwrap_or_else(|| self.script.say(&action)))
+            };
             self.levers.ends(step, &text);
             self.end(token);
         }

@@ -11,12 +11,12 @@ use firedrill_world::HostIx;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::outcome::{Judged, Options};
-use super::play::{Unplayed, Unseen, check_drill, inspect, judge, roles};
+use super::outcome::{Judged, Options, Outcome};
+use super::play::{Unplayed, Unseen, check_drill, inspect, judge, play_repaired, roles};
 use super::snapshot::{self, Snapshot};
 use crate::file::{Report, Resolver};
 use crate::fuzz::{Recovery, Survey, drawn, possible_faults, spare};
-use crate::inspect::{Evidence, Look};
+use crate::inspect::{Evidence, Look, Repair};
 use crate::scenario::stack::FaultVerb;
 use crate::scenario::{Dialect, DrillSpec, FuzzOptions};
 use crate::stop::Stop;
@@ -85,6 +85,11 @@ pub trait Driver: Clone + Send + Sync + 'static {
         _streams: (&mut dyn Write, &mut dyn Write),
     ) -> Result<Evidence, Unseen> {
         Err(Unseen::Refused("only programs can be looked into".to_owned()))
+    }
+
+    /// Plays a scenario with a seed, and with a suspected cause repaired. `None` if that gives no verdict.
+    fn play_repaired(&self, _scenario: &DrillSpec, _run: (u64, &Stop), _repair: Repair) -> Option<Outcome> {
+        None
     }
 
     /// The hosts that random drills must not end.
@@ -181,6 +186,10 @@ impl<S: System> Driver for S {
         streams: (&mut dyn Write, &mut dyn Write),
     ) -> Result<Evidence, Unseen> {
         inspect(self, scenario, run, look, streams)
+    }
+
+    fn play_repaired(&self, scenario: &DrillSpec, run: (u64, &Stop), repair: Repair) -> Option<Outcome> {
+        play_repaired(self, scenario, run, repair)
     }
 
     fn spared(&self, scenario: &DrillSpec) -> Vec<HostIx> {

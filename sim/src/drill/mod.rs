@@ -69,6 +69,7 @@ pub use snapshot::Snapshot;
 pub(crate) use snapshot::{alike_until, first_influence};
 pub use standing::{Standing, Token};
 pub use targets::Hosts;
+pub(crate) use targets::NO_NODE;
 pub use trail::Mark;
 #[doc(hidden)]
 pub use watchdog::Pulse;

@@ -16,7 +16,7 @@ use super::settings::Settings;
 use super::shared_boot::shared_luck;
 use super::simulated::{DISK, Simulated, judged};
 use crate::file::{Problems, Report};
-use crate::inspect::{Evidence, Inspector, Look, Moment};
+use crate::inspect::{Aim, Evidence, Inspector, Look, Moment, Repair};
 use crate::orchestrator::Phase;
 use crate::outcome::{EntryKind, Violation};
 use crate::say::time;
@@ -123,6 +123,29 @@ pub(super) fn inspect<S: System>(
         return Err(Unseen::Unplayed(Unplayed::Stopped(cluster.now())));
     }
     cluster.inspect(out, err).map_err(Unseen::Refused)
+}
+
+/// Plays a scenario to its end with a repair. `None` if that gives no verdict.
+pub(super) fn play_repaired<S: System>(
+    system: &S,
+    scenario: &DrillSpec,
+    (seed, stop): (u64, &Stop),
+    repair: Repair,
+) -> Option<Outcome> {
+    let look = Look {
+        moment: Moment::End,
+        nodes: Vec::new(),
+        aim: Aim::Threads,
+        ids: Vec::new(),
+        repair: Some(repair),
+    };
+    let purpose = Purpose::Look(S::inspector(scenario, &look).ok()?);
+    let options = Options { seed: Some(seed), ..Options::default() };
+    let words = Words::of_system();
+
+    let playing = Playing::begin(system, scenario, &words, options, stop, purpose).ok()?.ok()?;
+    let judged = playing.finish().ok()?;
+    judged.void.is_none().then_some(judged.outcome)
 }
 
 /// What a run is played for.

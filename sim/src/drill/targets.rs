@@ -113,6 +113,31 @@ impl Hosts<'_> {
     }
 }
 
+/// Follows the verb of a step that found no host to act on.
+pub(crate) const NO_NODE: &str = " (no node ";
+
+/// The line of the timeline for a step whose targets have all come to nothing.
+pub(super) fn without_target(written: &Action, settled: &Action, names: &[&str]) -> Option<String> {
+    let target = written.args.targets().next().filter(|_| settled.args.named().next().is_none())?;
+
+    let reason = match target {
+        _ if *target == Target::DOWN => "is down".to_owned(),
+        Target::Symbol(symbol) => format!("matches `{symbol}`"),
+        Target::Hosts(hosts) => {
+            let state = match written.verb.need {
+                Need::Nothing | Need::Running => "down",
+                Need::Up => "down or paused",
+                Need::Paused => "not paused",
+                Need::Booted => "not started yet",
+                Need::New => "started already",
+            };
+            let who = crate::say::names(hosts.iter().filter_map(|host| names.get(host.0).copied()));
+            format!("to act on: {who} {} {state}", if hosts.len() == 1 { "is" } else { "are" })
+        }
+    };
+    Some(format!("{}{NO_NODE}{reason})", written.verb.name))
+}
+
 /// `count` of the urn (all of it, if it holds fewer), in the order of the file.
 fn draw(mut urn: Vec<HostIx>, count: usize, rng: &mut Rng) -> Vec<HostIx> {
     let count = count.min(urn.len());

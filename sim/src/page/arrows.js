@@ -1,9 +1,11 @@
 // Messages: which are drawn at this distance, which one is pointed at, and what follows from which.
 
+/** What nodes send each other. Only a system with a wire format of its own has frames. */
+const TRAFFIC = data.programs ? "packets" : legend.frames.length ? "frames" : "messages";
 /** Frames by what they are for; those in front are drawn first when there is not room for all. */
-const CLASSES = legend.frames.length ? legend.frames : [{ id: "frames", name: "frames", kinds: messages.kinds, colour: "--soft", about: "What nodes say to each other" }];
+const CLASSES = legend.frames.length ? legend.frames : [{ id: "frames", name: TRAFFIC, kinds: messages.kinds, colour: "--soft", about: "What nodes say to each other" }];
 /** What did not arrive as it should have, in a colour of its own. */
-const AMISS = { id: "amiss", name: "lost, held, refused", colour: "--bad", about: "Frames that did not arrive, came late, or were not taken" };
+const AMISS = { id: "amiss", name: "lost, held, refused", colour: "--bad", about: `The ${TRAFFIC} that did not arrive, came late, or were refused` };
 
 const classOf = messages.kinds.map((kind) => CLASSES.findIndex((group) => group.kinds.includes(kind)));
 const isAmiss = (index) => (messages.flags[index] & (LOST | HELD | REFUSED)) !== 0;

@@ -29,6 +29,8 @@ pub(super) struct Data<'a> {
     charts: Vec<Chart<'a>>,
     expectations: Vec<Expectation<'a>>,
     violation: Option<&'a Violation>,
+    /// The violation in one sentence.
+    headline: Option<String>,
     /// What the numbers of `marks` and `beliefs` stand for.
     texts: Vec<String>,
     /// Where frames are complete; everywhere when empty.
@@ -189,6 +191,7 @@ impl<'a> Data<'a> {
                 })
                 .collect(),
             violation: run.violation,
+            headline: run.violation.map(Violation::headline),
             texts: texts.all,
             complete: &thinned.windows,
             left_out: LeftOut { messages: thinned.messages - trace.messages.len(), marks: thinned.marks },

@@ -57,10 +57,14 @@ function size(bytes) {
   return `${(bytes / 1e9).toFixed(1)} GB`;
 }
 
-/** The two facts of a failure. A rule that is its own contradiction stands above them already. */
-function contradiction({ invariant, fact, contradiction: but }) {
-  if (but === invariant || but.includes(`"${invariant}"`)) return make("p", { class: "one" }, fact);
-  return make("div", { class: "two" }, make("p", {}, fact), make("span", {}, "but"), make("p", {}, but));
+/** A failure: the first clause of its headline as a heading, and the circumstances below it. */
+function statement(headline) {
+  // A semicolon in a quoted command or message does not end the clause.
+  const [first] = headline.match(/^(?:`[^`]*`|"[^"]*"|\[[^\]]*\]|(?!; )[^\n])*/);
+  const rest = headline.slice(first.length).replace(/^(; |\n)/, "");
+  // Two facts that contradict each other only make sense together.
+  if (!rest || (rest.includes(", but ") && !headline.includes("\n"))) return [make("h2", {}, headline)];
+  return [make("h2", {}, first), make("p", { class: "one" }, rest)];
 }
 
 /** The switch between light and dark; until it is used, the page follows the system. Who draws listens for changes. */

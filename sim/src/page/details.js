@@ -71,8 +71,7 @@ const TOLD = {
     reign.holders.length === 0 ? `Nobody ${LEADS.did} for ${span(reign.until - reign.from)}`
       : `${reign.holders.map((holder) => holder.lane.name).join(" and ")} ${LEADS.did} for ${span(reign.until - reign.from)}`],
   check: (check) => [check.at, `${check.held ? "Holds" : "Does not hold"}: ${check.text}`, check.seen ? make("p", {}, check.seen) : null],
-  violation: (broken) => [broken.at_us, broken.invariant, make("dl", {},
-    make("dt", {}, "fact"), make("dd", {}, broken.fact), make("dt", {}, "but"), make("dd", {}, broken.contradiction))],
+  violation: (broken) => [broken.at_us, data.headline],
   clock: ({ at, lane, ahead }) => [at, `The wall clock of ${lane.name} is ${span(Math.abs(ahead))} ${ahead < 0 ? "behind" : "ahead"}`],
   lane: ({ lane, at }) => {
     const band = bandAt(lane, at);

@@ -123,14 +123,12 @@ function processCard(title, processes) {
 /** What points at the cause, as `explain` tells it. */
 function causeCards() {
   if (!programs) return null;
-  const { losses, crashes, waits, unsynced, silence, messages, unusual, compared_with: comparedWith } = programs.cause;
+  const { suspects, crashes, waits, messages, unusual, compared_with: comparedWith } = programs.cause;
   return make("div", { class: "cards", id: "cause" },
     processCard("Where it crashed", crashes),
-    losses.length || unsynced ? make("section", {}, make("h2", {}, "The data that was lost"),
-      losses.flatMap((loss) => [make("small", {}, loss.path), timed(loss.story)]), losses.length ? null : unsynced) : null,
-    silence ? make("section", {}, make("h2", {}, "Who answered"), silence) : null,
-    messages.length ? make("section", {}, make("h2", {}, "What the verdict names, in the traffic"), timed(messages)) : null,
+    suspects.map(({ title, events, notes }) => make("section", {}, make("h2", {}, title), timed(events), notes.map((note) => make("small", {}, note)))),
+    messages.length ? make("section", {}, make("h2", {}, "Network messages with an id that the failure names"), timed(messages)) : null,
     unusual.length ? make("section", {}, make("h2", {}, `${many(unusual.length, "line")} that a passing run does not print`), timed(unusual),
       make("small", {}, `The drill passes ${comparedWith}.`)) : null,
-    processCard("What threads wait for", waits));
+    processCard("Threads that are waiting (they may be unrelated)", waits));
 }

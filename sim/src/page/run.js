@@ -33,11 +33,11 @@ function drawDiagram() {
 function tellCrowded() {
   const texts = [];
   if (drawn.crowded.length) {
-    texts.push(`Zoom in to see frames: ${drawn.crowded.map(([name, number]) => `${count(number)} ${name}`).join(" · ")}`);
+    texts.push(`Zoom in to see ${TRAFFIC}: ${drawn.crowded.map(([name, number]) => `${count(number)} ${name}`).join(" · ")}`);
   }
   if (data.left_out.messages) {
     const near = data.complete.some(([from, until]) => from <= view.until && until >= view.from);
-    texts.push(`A long run: ${count(messages.length)} of ${count(data.left_out.messages + messages.length)} frames are kept, those around faults and changes of role${near ? "" : "; none is here"}`);
+    texts.push(`A long run: ${count(messages.length)} of ${count(data.left_out.messages + messages.length)} ${TRAFFIC} are kept, those around faults and changes of role${near ? "" : "; none is here"}`);
   }
   if (data.left_out.marks) texts.push(`${many(data.left_out.marks, "repeated event")} left out`);
   const keys = make("span", { class: "keys" }, make("kbd", {}, "point"), " what it is  ", make("kbd", {}, "scroll"), " zoom  ", make("kbd", {}, "drag"), " move  ", make("kbd", {}, "N"), " next event  ", make("kbd", {}, "0"), " everything");
@@ -179,20 +179,21 @@ function filters() {
     return found ? [chip(`${group === "rows" ? "rows" : group}`, name, found, `Events: ${name}`)] : [];
   });
   const titled = (title, chips) => (chips.length ? [make("small", {}, title), ...chips] : []);
-  return make("div", { class: "bar" }, titled("frames", kinds), titled("events", events), programs ? null : make("div", { class: "search" }, searchBox, results));
+  return make("div", { class: "bar" }, titled("network", kinds), titled("events", events), programs ? null : make("div", { class: "search" }, searchBox, results));
 }
 
 function broken() {
   const violation = data.violation;
   if (!violation) return null;
+  // A check or an assertion has its name in the headline.
+  const demand = data.headline.includes(violation.invariant) ? "" : ` (${violation.invariant})`;
   return make("section", { class: "broken" },
-    make("h2", {}, `${violation.invariant}`),
-    contradiction(violation),
-    make("small", {}, `${violation.oracle}, at `, make("button", { click: () => goTo(violation.at_us, end / 8) }, moment(violation.at_us)),
+    statement(data.headline),
+    make("small", {}, `Rule ${violation.oracle}${demand}, violated at `, make("button", { click: () => goTo(violation.at_us, end / 8) }, moment(violation.at_us)),
       violation.nodes.length ? `, ${violation.nodes.join(", ")}` : "", violation.source ? ` · ${violation.source}` : ""));
 }
 
-const VERDICTS = { pass: "PASS", liveness: "DID NOT SETTLE", expectation: "NOT AS EXPECTED", safety: "INVARIANT BROKEN" };
+const VERDICTS = { pass: "PASS", liveness: "DID NOT RECOVER", expectation: "NOT AS EXPECTED", safety: "INVARIANT BROKEN" };
 
 function header() {
   const passed = run.verdict === "pass";
@@ -208,11 +209,11 @@ function header() {
 function facts() {
   const fact = (name, value) => make("span", {}, `${name} `, make("b", {}, value));
   return make("div", { class: "facts" },
-    fact("seed", String(run.seed)), fact("engine", [run.engine, run.wire].filter(Boolean).join(", ")),
+    fact("seed", String(run.seed)), programs ? null : fact("engine", [run.engine, run.wire].filter(Boolean).join(", ")),
     run.sabotage ? fact("guard off", run.sabotage) : null,
     fact("nodes", String(nodes.length)), fact("simulated", span(end)),
-    fact("frames", `${count(run.delivered)} delivered, ${count(run.lost)} lost`), fact("sent", size(run.bytes)),
-    run.convergence === null ? null : fact("recovered", run.convergence ? `after ${span(run.convergence)} (bound ${span(run.convergence_bound)})` : "at once after the last fault"));
+    run.delivered + run.lost ? [fact(TRAFFIC, `${count(run.delivered)} delivered, ${count(run.lost)} lost`), fact("sent", size(run.bytes))] : null,
+    run.convergence === null ? null : fact("recovered", run.convergence ? `after ${span(run.convergence)} (limit ${span(run.convergence_bound)})` : "at once after the last fault"));
 }
 
 function checks() {
@@ -221,7 +222,7 @@ function checks() {
     make("span", {}, check.held ? "✓" : "✗"), make("time", {}, moment(check.at)),
     make("div", {}, check.text, check.seen ? make("em", {}, ` — ${check.seen}`) : null));
   return make("section", { class: "checks" }, make("h2", {}, "What was expected"),
-    make("ul", {}, data.expectations.map(item), run.unfired.map((text) => make("li", { class: "bad" }, make("span", {}, "✗"), make("time"), `never came: ${text}`))));
+    make("ul", {}, data.expectations.map(item), run.unfired.map((text) => make("li", { class: "bad" }, make("span", {}, "✗"), make("time"), `never fired: ${text}`))));
 }
 
 document.body.append(make("main", {}, header(), facts(), broken(), causeCards(), whySummary(), filters(),

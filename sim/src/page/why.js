@@ -92,7 +92,7 @@ const whySummary = () => (why ? make("section", { class: "why" }, make("h2", {},
   why.summary.map((sentence) => make("p", {}, sentence)),
   make("small", {}, "A future is this run up to some moment, with other delays, losses and orders from then on. ",
     "Under “steps varied”, the remaining steps are also left out, moved or shortened. Click a letter to see what made the curve jump. ",
-    "How it came to this is below the lanes.")) : null);
+    "The events before the failure are below the lanes.")) : null);
 
 /** Every jump with its events, and what the futures that survived did differently. */
 function jumpList() {
@@ -150,8 +150,8 @@ function story() {
   const belief = ({ subject, nodes: who, text }, index) => make("tr", {},
     make("th", {}, subject === why.beliefs[index - 1]?.subject ? "" : subject), make("td", {}, who.join(", ")), make("td", {}, text));
   return make("div", { class: "cards" },
-    make("section", { id: "chain" }, make("h2", {}, "How it came to this"),
+    make("section", { id: "chain" }, make("h2", {}, "Events before the failure"),
       make("small", {}, "The last steps and events that concern the failure. Click a time to see it in the lanes."), make("ul", {}, chainRows().map(link))),
-    why.beliefs.length ? make("section", { id: "beliefs" }, make("h2", {}, `What each node believed at ${moment(why.believed_us - (why.believed_us % 1000))}`),
-      make("table", {}, make("tr", {}, ["about", "node", "belief"].map((head) => make("th", {}, head))), why.beliefs.map(belief))) : null);
+    why.beliefs.length ? make("section", { id: "beliefs" }, make("h2", {}, `State of the nodes at ${moment(why.believed_us - (why.believed_us % 1000))}`),
+      make("table", {}, make("tr", {}, ["about", "node", "state"].map((head) => make("th", {}, head))), why.beliefs.map(belief))) : null);
 }

@@ -1,4 +1,4 @@
-//! What points at the cause of a failure of programs: lost data, crashes, waits, silence, and lines that a passing run lacks.
+//! What points at the cause of a failure of programs: lost data, dead connections, crashes, waits and unusual lines.
 
 use std::collections::BTreeSet;
 use std::io::sink;
@@ -8,17 +8,16 @@ use firedrill_world::HostIx;
 use serde::Serialize;
 
 use super::log;
+use super::suspects::{Certainty, Experiment, Suspect, Symptoms};
 use crate::clients;
 use crate::drill::{Driver, IS_DOWN, Judged, Options, Outcome, Player, words};
-use crate::inspect::{Aim, Evidence, Look, Loss, Moment, Process};
+use crate::inspect::{Aim, Evidence, HalfOpen, Look, Loss, Moment, Process, Sync};
 use crate::outcome::{Entry, EntryKind, Violation};
 use crate::page::{Line, LineKind, Programs};
 use crate::say::{counted, seconds, time};
 use crate::scenario::{CHECKED, CONVERGES, DrillSpec, without_steps};
 use crate::stop::Stop;
 
-/// Losses that are told. A power loss takes many pages that a database restores from its log.
-const LOSSES_MAX: usize = 3;
 const CRASHES_MAX: usize = 2;
 /// How many other seeds, and drills with a step less, are tried for a run that passes.
 const SEEDS_TRIED: u64 = 2;
@@ -29,7 +28,11 @@ const SILENCE_US: u64 = 250_000;
 /// What is known of one run beyond its verdict.
 #[derive(Debug, Default, Serialize)]
 pub(super) struct Cause {
-    /// The losses that are most likely to matter.
+    /// What may have caused the failure, the surest first.
+    pub(super) suspects: Vec<Suspect>,
+    /// The connections that processes waited on in vain.
+    half_open: Vec<HalfOpen>,
+    /// The likeliest losses that no replay has shown to be harmless.
     pub(super) losses: Vec<Loss>,
     pub(super) crashes: Vec<Process>,
     /// Who went down without a sync after a write that is lost.
@@ -66,7 +69,7 @@ impl Cause {
         let broken = outcome.violation.as_ref();
         let nodes = (0..scenario.hosts.len()).map(HostIx).filter(|_| outcome.failure().is_some()).collect();
         let ids = broken.map(|broken| log::ids(broken, &scenario.host_names())).unwrap_or_default();
-        let look = Look { moment: Moment::End, nodes, aim: Aim::Threads, ids };
+        let look = Look { moment: Moment::End, nodes, aim: Aim::Threads, ids, repair: None };
         let streams = (&mut sink() as _, &mut sink() as _);
         let mut evidence = system.inspect(scenario, (outcome.seed, stop), &look, streams).ok()?;
         let Some(failed_us) = failed_us(outcome) else { return Some(Self { evidence, ..Self::default() }) };
@@ -77,12 +80,38 @@ impl Cause {
             usual.as_ref().map(|usual| log::unusual(scenario, &outcome.story, usual, &evidence.probes));
         let mut crashes = std::mem::take(&mut evidence.crashes);
         crashes.retain(|crash| crash.crashed_us <= Some(failed_us));
+
+        let replay =
+            |repair| Some(Symptoms::of(&system.play_repaired(scenario, (outcome.seed, stop), repair)?));
+        let syncs_of_write = syncs_of_write(&evidence.syncs, &operations);
+        let experiment = Experiment { outcome, failed_us, syncs_of_write, replay: &replay };
+        let mut losses = ranked(&evidence.losses, failed_us, broken, &operations);
+        let mut half_open = std::mem::take(&mut evidence.half_open);
+        let unsynced = unsynced(scenario, outcome, &evidence, &operations);
+        let silence = silence(scenario, outcome, history, &operations);
+
+        let guess =
+            |what, note: &String| Suspect::new(Certainty::Guess, what, Vec::new(), vec![note.clone()]);
+        let mut suspects = experiment.test_losses(&mut losses);
+        suspects
+            .extend(unsynced.iter().map(|note| guess("a write was acknowledged before it was synced", note)));
+        suspects.extend(silence.iter().map(|note| guess("a node that was cut off answered a read", note)));
+        suspects.extend(experiment.test_connections(&mut half_open));
+
+        // Beside a confirmed cause, guesses only distract.
+        suspects.sort_by_key(|suspect| suspect.certainty);
+        if suspects.first().is_some_and(|first| first.certainty == Certainty::Confirmed) {
+            suspects.retain(|suspect| suspect.certainty <= Certainty::Trigger);
+        }
+
         Some(Self {
-            losses: likely(&evidence.losses, failed_us, broken, &operations),
+            suspects,
+            half_open,
+            losses,
             crashes: crashes.split_off(crashes.len().saturating_sub(CRASHES_MAX)),
             waits: waiting(std::mem::take(&mut evidence.processes), broken),
-            unsynced: unsynced(scenario, outcome, &evidence, &operations),
-            silence: silence(scenario, outcome, history, &operations),
+            unsynced,
+            silence,
             messages: (evidence.messages.iter().filter(|message| message.at_us <= failed_us))
                 .map(|message| Entry { text: crate::inert::line(&message.text), ..message.clone() })
                 .collect(),
@@ -183,6 +212,16 @@ fn unsynced(
     (!told.is_empty()).then(|| format!("The write was sent at {asked} s, and acknowledged at {answered} s. {}, with no sync completed since it was sent.", told.join(", and ")))
 }
 
+/// The syncs between the request and the reply of the write that a failure names, on the node that took it.
+fn syncs_of_write<'a>(syncs: &'a [Sync], named: &[&clients::Entry]) -> Option<Vec<&'a Sync>> {
+    let write = named.iter().find(|entry| entry.has_written())?;
+    let asked_us = write.asked.as_micros();
+    let answered_us = write.reply.as_ref()?.0.as_micros();
+
+    let completed = syncs.iter().filter(|sync| sync.host == write.host.0 && sync.flaw.is_none());
+    Some(completed.filter(|sync| asked_us <= sync.from_us && sync.until_us <= answered_us).collect())
+}
+
 /// Every checker names operations by their nodes and their exact times.
 fn named(scenario: &DrillSpec, broken: &Violation, history: &[clients::Entry]) -> Vec<usize> {
     let text = format!("{} {} ", broken.fact, broken.contradiction).replace([',', ';'], " ");
@@ -199,7 +238,7 @@ fn named(scenario: &DrillSpec, broken: &Violation, history: &[clients::Entry]) -
 }
 
 /// First the losses of what a named write stored, then of files that the verdict names, then the last ones.
-fn likely(all: &[Loss], failed_us: u64, broken: Option<&Violation>, named: &[&clients::Entry]) -> Vec<Loss> {
+fn ranked(all: &[Loss], failed_us: u64, broken: Option<&Violation>, named: &[&clients::Entry]) -> Vec<Loss> {
     let rank = |loss: &Loss| {
         let (_, last_us) = loss.written_us;
         let has_stored = named.iter().filter(|entry| entry.has_written()).any(|write| {
@@ -212,12 +251,7 @@ fn likely(all: &[Loss], failed_us: u64, broken: Option<&Violation>, named: &[&cl
         (has_stored, is_told, is_on_node, loss.lost_us, last_us)
     };
     let mut losses: Vec<Loss> = all.iter().filter(|loss| loss.lost_us <= failed_us).cloned().collect();
-    // Data from before a lost write is not what the client misses.
-    let has_write = named.iter().any(|entry| entry.has_written());
-    losses.retain(|loss| !has_write || loss.affects_older || rank(loss).0);
     losses.sort_by_key(|loss| std::cmp::Reverse(rank(loss)));
-    losses.truncate(LOSSES_MAX);
-    losses.sort_by_key(|loss| (loss.lost_us, loss.written_us));
     losses
 }
 

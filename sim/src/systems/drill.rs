@@ -204,7 +204,7 @@ impl<S: Driver> Traced for Seen<S> {
 
     fn page(&self, reproduce: &str, why: Option<Why>) -> String {
         let (scenario, run) = (&*self.drill.scenario, &self.run);
-        let why = why.map(|why| story::explanation(scenario, run, why));
+        let why = why.map(|why| story::explanation::<S>(scenario, run, why));
         let cause = Cause::of(&self.drill.system, scenario, (run, &self.history), &Stop::default());
         let story = cause.as_ref().map(|cause| cause.story(run)).unwrap_or_default();
         let programs = cause.as_ref().map(|cause| cause.page(scenario, &story, &self.history));

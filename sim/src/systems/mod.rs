@@ -11,6 +11,7 @@ mod log;
 mod needs;
 mod outcome;
 mod story;
+mod suspects;
 
 pub use self::backend::{NoPrograms, Systems, programs};
 pub(crate) use self::backend::{of_test, state_machines};

@@ -20,7 +20,7 @@ use crate::inspect::Process;
 use crate::outcome::{Entry, EntryKind};
 use crate::page::{Believed, Explanation};
 use crate::say::{counted, seconds};
-use crate::scenario::{Action, DrillSpec, Host, Start, Target, VERBS};
+use crate::scenario::{Action, Belief, DrillSpec, Host, Start, Target, VERBS};
 use crate::shrink::Wanted;
 use crate::stop::Stop;
 use crate::terminal::{self, processes, timeline, wrap};
@@ -107,7 +107,8 @@ pub(super) fn story<S: Driver>(system: S, scenario: Arc<DrillSpec>, judged: &Jud
         let mut lines = matters(&outcome.story, nodes, *times_us.end());
         lines.retain(|entry| times_us.contains(&entry.at_us));
         fields.insert("timeline".to_owned(), json!(lines));
-        let title = if lines.is_empty() { "Nothing happened there and then" } else { "What happened" };
+        let title =
+            if lines.is_empty() { "No events on these nodes in this period" } else { "What happened" };
         return Story { text: section(title, &lines), has_verdict: false, fields, more: None };
     }
     let cause = Cause::of(&system, &scenario, (outcome, &judged.history.entries), &play.stop);
@@ -130,9 +131,10 @@ pub(super) fn story<S: Driver>(system: S, scenario: Arc<DrillSpec>, judged: &Jud
     chain.retain(|entry| {
         entry.kind != EntryKind::Event || surplus.checked_sub(1).inspect(|left| surplus = *left).is_none()
     });
-    text += &section(&format!("How it came to this{earlier}"), &chain);
+    let title = if outcome.failure().is_some() { "Events before the failure" } else { "Events" };
+    text += &section(&format!("{title}{earlier}"), &chain);
     text.extend(cause.iter().map(|cause| tell_waits(&cause.waits)));
-    tell_beliefs(&beliefs, at_us, &mut text);
+    tell_beliefs(&worth_showing::<S>(beliefs), at_us, &mut text);
     tell_calls(key, &calls, &mut text);
     let restarts = if cause.is_some() { Restarts::of(&scenario, outcome) } else { Restarts::default() };
     fields.extend(cause.map(|cause| ("cause".to_owned(), json!(cause))));
@@ -152,20 +154,19 @@ fn section(title: &str, entries: &[Entry]) -> String {
     format!("\n  {}\n{lines}", wrap::hanging(title, 2, terminal::cells()))
 }
 
-fn tell_cause(
-    Cause { losses, crashes, unsynced, silence, messages, compared_with, unusual, .. }: &Cause,
-) -> String {
+fn tell_cause(Cause { suspects, crashes, messages, compared_with, unusual, .. }: &Cause) -> String {
     let cells = terminal::cells();
     let mut text = processes::told(crashes, usize::MAX, cells);
-    for loss in losses {
-        text +=
-            &section(&format!("What {} lost of {}", loss.node, crate::inert::line(&loss.path)), &loss.story);
+
+    for suspect in suspects {
+        text += &section(&suspect.title, &suspect.events);
+        text.extend(suspect.notes.iter().map(|note| format!("    {}\n", wrap::hanging(note, 4, cells))));
     }
-    text.extend(unsynced.iter().chain(silence).map(|sentence| section(sentence, &[])));
-    text += &both_ends("What the verdict names, in the traffic", messages);
+
+    text += &both_ends("Network messages with an id that the failure names", messages);
     if let Some(passing) = compared_with {
         text +=
-            &both_ends(&format!("The drill passes {passing}, and does not print these lines then"), unusual);
+            &both_ends(&format!("Log lines that a passing run lacks (the drill passes {passing})"), unusual);
     }
     text
 }
@@ -176,13 +177,21 @@ fn both_ends(title: &str, lines: &[Entry]) -> String {
         0 => section(title, lines),
         middle => {
             let (first, later) = lines.split_at(LINES_MAX / 2);
-            section(&format!("{title} ({middle} more in the middle)"), &[first, &later[middle..]].concat())
+            section(
+                &format!("{title}; {middle} in the middle are left out"),
+                &[first, &later[middle..]].concat(),
+            )
         }
     }
 }
 
 fn tell_waits(waits: &[Process]) -> String {
-    let mut text = processes::told(waits.iter().take(PROCESSES_MAX), FRAMES_MAX, terminal::cells());
+    if waits.is_empty() {
+        return String::new();
+    }
+
+    let mut text = section("Threads that are waiting (they may be unrelated)", &[]);
+    text += &processes::told(waits.iter().take(PROCESSES_MAX), FRAMES_MAX, terminal::cells());
     if waits.len() > PROCESSES_MAX {
         text +=
             &section(&format!("`look` shows these and {} more in full.", waits.len() - PROCESSES_MAX), &[]);
@@ -191,7 +200,7 @@ fn tell_waits(waits: &[Process]) -> String {
 }
 
 /// An answer of `why`, with the end of the story for its page.
-pub(super) fn explanation(scenario: &DrillSpec, outcome: &Outcome, why: Why) -> Explanation {
+pub(super) fn explanation<S: Driver>(scenario: &DrillSpec, outcome: &Outcome, why: Why) -> Explanation {
     let at_us = why.failed_us;
     let (story, (_, calls)) = (happened(outcome, at_us), calls(scenario, outcome));
     let last = |kind| story.iter().rev().filter(move |entry| entry.kind == kind).take(LINKS_MAX).cloned();
@@ -206,7 +215,7 @@ pub(super) fn explanation(scenario: &DrillSpec, outcome: &Outcome, why: Why) -> 
     // What was done at a moment comes before what was seen of it.
     chain.reverse();
     chain.sort_by_key(|link| link.at_us);
-    let mut held = beliefs(scenario, outcome, at_us);
+    let mut held = worth_showing::<S>(beliefs(scenario, outcome, at_us));
     held.sort_by_key(|held| held.subject);
     let row = |held: &Held<'_>| Believed {
         subject: held.subject.to_owned(),
@@ -296,6 +305,15 @@ fn beliefs<'a>(scenario: &'a DrillSpec, outcome: &'a Outcome, at_us: u64) -> Vec
     scenario.hosts.iter().zip(&outcome.beliefs).flat_map(of_host).collect()
 }
 
+/// That a program is ready goes without saying, so most stacks have no state to show.
+fn worth_showing<S: Driver>(mut beliefs: Vec<Held<'_>>) -> Vec<Held<'_>> {
+    if S::isolation().is_some() {
+        let ready = Belief::Truth(true).say(|_| "");
+        beliefs.retain(|held| held.subject != "ready" || held.belief != ready);
+    }
+    beliefs
+}
+
 /// Since when a host's process has been down, if it is at that moment.
 fn down_since(host: &Host, outcome: &Outcome, at_us: u64) -> Option<u64> {
     let of_process = |entry: &&Entry| {
@@ -312,7 +330,7 @@ fn tell_beliefs(beliefs: &[Held<'_>], at_us: u64, text: &mut String) {
         return;
     }
     // Writing to a string never fails.
-    let _ = writeln!(text, "\n  What nodes believed at {} s", seconds(at_us));
+    let _ = writeln!(text, "\n  State of the nodes at {} s", seconds(at_us));
     let width = beliefs.iter().map(|held| held.node.chars().count()).fold(6, usize::max);
     for of_node in beliefs.chunk_by(|one, next| one.node == next.node) {
         for (ix, Held { node, subject, belief, since_us }) in of_node.iter().enumerate() {
@@ -380,18 +398,18 @@ fn what_it_takes<S: Driver>(
 
 impl Takes {
     fn told(&self) -> String {
-        let mut text = "\n  What it takes\n".to_owned();
+        let mut text = "\n  What the failure needs\n".to_owned();
         // Writing to a string never fails.
         for Needed { step, without } in &self.steps {
             let comes = match without {
-                Without::Fails => "it fails all the same",
-                Without::FailsLater => "it fails all the same, if the next step still waits for this moment",
-                Without::Passes => "it does not fail",
+                Without::Fails => "it still fails",
+                Without::FailsLater => "it still fails, if the next step waits for this moment",
+                Without::Passes => "this failure does not occur",
             };
             let _ = writeln!(text, "    without {step}: {comes}");
         }
         let (seeds, same) = (counted(self.other_seeds, "other seed"), self.other_seeds_that_fail);
-        let _ = writeln!(text, "    with {seeds}: {same} fail so");
+        let _ = writeln!(text, "    with {seeds}: the same failure in {same}");
         text
     }
 }

@@ -91,6 +91,11 @@ impl Epoll {
             || files.any(|file| file.as_kind::<Self>().is_some_and(|inner| inner.reaches(other)))
     }
 
+    /// The channels that it watches, each with the events that are wanted.
+    pub(crate) fn watched(&self) -> Vec<(Channel, u32)> {
+        self.interests.borrow().values().map(|interest| (interest.channel, interest.events)).collect()
+    }
+
     /// `epoll_ctl`
     pub(crate) fn control(
         self: &Rc<Self>,

@@ -4,9 +4,10 @@ use rustix::io::Errno;
 
 use super::{File, OpenFile, Style};
 use crate::abi::SigInfo;
+use crate::inspect::connections::{note_receive, note_send};
 use crate::inspect::recording::record;
 use crate::kernel::{Channel, Effect, Kernel};
-use crate::net::{Address, Control, SocketId, Target};
+use crate::net::{Address, Control, Received, SocketId, Target};
 
 #[derive(Clone, Copy)]
 pub(crate) struct SocketFile {
@@ -28,6 +29,7 @@ impl SocketFile {
             let to = if let Some(Target::Inet(to)) = target { Some(*to) } else { None };
             k.breakpoints.effect = Some(Effect::Sent(self.id, to));
             record(|recording| {
+                note_send(recording, &k.net, self.id, data);
                 let peer = to.map(Address::Inet).or_else(|| k.net.peer_address(self.id, true));
                 if let (Address::Inet(own), Some(Address::Inet(peer))) = (k.net.local_address(self.id), peer)
                 {
@@ -42,6 +44,15 @@ impl SocketFile {
     }
 }
 
+impl Kernel {
+    /// The current thread reads from a socket.
+    pub(crate) fn receive(&mut self, id: SocketId, room: usize, peeks: bool) -> Result<Received, Errno> {
+        let result = self.net.receive(id, room, peeks);
+        note_receive(self, id, &result);
+        result
+    }
+}
+
 impl File for SocketFile {
     fn style(&self) -> Style {
         if self.is_stream { Style::Stream } else { Style::Messages }
@@ -52,7 +63,7 @@ impl File for SocketFile {
     }
 
     fn read(&self, k: &mut Kernel, _: &OpenFile, room: usize, _: Option<u64>) -> Result<Vec<u8>, Errno> {
-        k.net.receive(self.id, room, false).map(|received| received.data)
+        k.receive(self.id, room, false).map(|received| received.data)
     }
 
     fn write(&self, k: &mut Kernel, _: &OpenFile, data: &[u8], _: Option<u64>) -> Result<usize, Errno> {

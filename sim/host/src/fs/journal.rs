@@ -11,7 +11,7 @@ use std::ops::Range;
 
 use firedrill_world::{Duration, Instant};
 
-pub(crate) use self::loss::{Fate, Loss, Lost, LostKind, Promises};
+pub(crate) use self::loss::{Fate, Loss, Lost, LostKind, Promises, Protection};
 use super::data::Pages;
 use super::{FileSystem, Ino, Name, Pin};
 use crate::abi::{Nanos, PAGE};

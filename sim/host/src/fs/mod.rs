@@ -27,7 +27,7 @@ pub(crate) use self::base::{forget_opened, hash_opened};
 pub(crate) use self::data::{Data, Page};
 pub(crate) use self::inode::{Body, Device, Directory, Ino, Inode, Name, Pin};
 use self::journal::Journal;
-pub(crate) use self::journal::{Fate, Loss, Lost, LostKind, Promises, Sync};
+pub(crate) use self::journal::{Fate, Loss, Lost, LostKind, Promises, Protection, Sync};
 pub(crate) use self::layout::{ALIASES, ASSERTIONS, USER, working_directory};
 use self::records::Records;
 pub(crate) use self::records::Writer;
@@ -78,6 +78,7 @@ pub(crate) struct FileSystem {
     inodes: Vec<Option<Box<Inode>>>,
     base: Base,
     journal: Journal,
+    pub(crate) protection: Protection,
     /// Inodes without a link, which end with their last pin.
     orphans: BTreeSet<Ino>,
     /// How many there were after the last sweep.

@@ -105,6 +105,7 @@ fn told(recording: &Recording, (host, node): (usize, &str), lost: &Lost, failed:
         lost_us,
         answers: count,
         affects_older: lost.kind != LostKind::Writes,
+        is_truncation: lost.kind == LostKind::Truncated,
         story,
     }
 }

@@ -1,6 +1,7 @@
 //! `firedrill look`, and the evidence for `explain`: what is done with the nodes of a run that is held at a moment.
 
 mod command;
+pub(crate) mod connections;
 mod core;
 mod export;
 mod losses;
@@ -10,7 +11,7 @@ mod processes;
 pub(crate) mod recording;
 mod stacks;
 
-use firedrill::inspect::{Aim, Evidence, Held, Inspector, Look};
+use firedrill::inspect::{Aim, Evidence, Held, Inspector, Look, Repair};
 use firedrill::scenario::DrillSpec;
 use firedrill_world::{Fault, HostIx, Instant, Observer, Sim};
 
@@ -33,7 +34,7 @@ impl Inspection {
             None
         };
         let dumps = look.nodes.first().copied().filter(|_| matches!(look.aim, Aim::Core(..)));
-        let _recorder = Recorder::start(Recording::new(export.is_some(), dumps, &look.ids));
+        let _recorder = Recorder::start(Recording::new(export.is_some(), dumps, look));
         Ok(Self { look: look.clone(), export, _recorder })
     }
 }
@@ -44,6 +45,14 @@ impl Inspector<Host> for Inspection {
             recording.times_us.push(now.as_micros());
             self.export.iter_mut().for_each(|export| export.take(recording, now));
         });
+    }
+
+    fn repair(&mut self, now: Instant, sim: &mut Sim<Host>) {
+        if let Some(Repair::ResetConnections { from_us, connections }) = &mut self.look.repair
+            && now.as_micros() >= *from_us
+        {
+            connections::reset_half_open(connections, sim);
+        }
     }
 
     fn begin_drill(&mut self) {
@@ -67,6 +76,7 @@ impl Inspector<Host> for Inspection {
                     evidence.messages = messages::told(recording);
                     evidence.probes = recording.probes.iter().cloned().collect();
                 });
+                evidence.half_open = connections::half_open(held.sim);
                 evidence.processes = processes::running(held.sim, &nodes);
             }
             Aim::Command(args) => evidence.failure = command::run(&mut held, nodes[0], args)?,

@@ -4,14 +4,15 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-use firedrill::inspect::Process;
+use firedrill::inspect::{Look, Process, Repair};
 use firedrill_world::HostIx;
 
+use super::connections::Endpoints;
 use super::core::Core;
 use super::messages::{self, Mentions};
 use super::stacks::Binaries;
 use crate::abi::Tid;
-use crate::fs::{Ino, Lost};
+use crate::fs::{Ino, Lost, Protection};
 use crate::net::packet::{Hosts, Packet};
 
 thread_local! {
@@ -39,6 +40,8 @@ pub(crate) struct Recording {
     pub(crate) calls: Vec<(usize, String)>,
     pub(super) packets: Vec<Packet>,
     pub(super) mentions: Mentions,
+    pub(super) endpoints: Endpoints,
+    repair: Option<Repair>,
     /// Each with its host, and the moment if that is a failed sync.
     pub(crate) losses: Vec<(usize, Lost, Option<Stamp>)>,
     pub(crate) syncs: Vec<Sync>,
@@ -81,8 +84,22 @@ pub(crate) enum Synced {
 }
 
 impl Recording {
-    pub(super) fn new(exports: bool, dumps: Option<HostIx>, ids: &[String]) -> Self {
-        Self { exports, dumps, mentions: Mentions::of(ids), ..Self::default() }
+    pub(super) fn new(exports: bool, dumps: Option<HostIx>, look: &Look) -> Self {
+        Self {
+            exports,
+            dumps,
+            mentions: Mentions::of(&look.ids),
+            repair: look.repair.clone(),
+            ..Self::default()
+        }
+    }
+
+    /// What the disk of a node must not lose in this run.
+    pub(crate) fn protection(&self, node: &str) -> Protection {
+        let Some(Repair::KeepData { except }) = &self.repair else { return Protection::Nothing };
+        Protection::AllExcept(
+            except.iter().filter(|(own, _)| own == node).map(|(_, path)| path.clone()).collect(),
+        )
     }
 
     pub(crate) fn now(&self) -> Stamp {

@@ -218,6 +218,7 @@ impl Kernel {
         let clock = Clock::new(now, &mut rng);
         fs.now = clock.wall();
         let host = launch.hosts.own_index();
+        fs.protection = record(|recording| recording.protection(launch.hosts.own_name())).unwrap_or_default();
         let mut lost = fs.start(node.promises, node.power_loss, &mut rng);
         record(|recording| recording.losses.extend(lost.details.drain(..).map(|lost| (host, lost, None))));
         record(|recording| recording.hosts = Some(launch.hosts.clone()));
@@ -381,6 +382,7 @@ impl Drop for Kernel {
     fn drop(&mut self) {
         if !std::thread::panicking() {
             self.processes.keys().for_each(|pid| crate::inspect::note_interruption(self, *pid));
+            self.net.note_power_off();
             record(|recording| recording.ends.push((self.net.hosts.own_index(), recording.now())));
             for process in self.processes.values().filter(|process| !process.is_zombie()) {
                 self.memory.borrow_mut().release_space(process.space, &mut self.fs);

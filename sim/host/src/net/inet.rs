@@ -3,6 +3,7 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::ops::Range;
 
+use firedrill::inspect::{ConnectionId, ForgottenBy};
 use firedrill_world::Instant;
 use rustix::io::Errno;
 
@@ -10,6 +11,7 @@ use super::packet::{Body, Flag, Packet, Segment, is_for_many};
 use super::tcp::Stream;
 use super::{Listener, Network, Protocol, Received, Socket, SocketId, Target};
 use crate::abi::{ANY, ERR, HUP, IN, OUT, RDHUP, require, when};
+use crate::inspect::connections::{note_forgotten, note_state};
 
 /// `net.ipv4.ip_local_port_range`
 pub(super) const EPHEMERAL: Range<u16> = 32_768..61_000;
@@ -303,6 +305,7 @@ impl Network {
         let Protocol::Tcp(tcp) = &mut self[id].protocol else { return None };
         let (stream, from, to) = (tcp.stream.as_mut()?, tcp.ends.local?, tcp.ends.peer?);
         let result = action(stream, now, &mut out);
+        note_state(from, to, stream);
         let is_over = stream.is_over();
         let due = stream.due().filter(|_| !is_over);
         let before = std::mem::replace(&mut tcp.timer, due);
@@ -404,8 +407,26 @@ impl Network {
         })
     }
 
-    /// Resets one of them, as a firewall would.
+    pub(crate) fn connection_id(&self, id: SocketId) -> Option<ConnectionId> {
+        let Protocol::Tcp(tcp) = &self.sockets.get(&id)?.protocol else { return None };
+        Some(ConnectionId { local: tcp.ends.local?, peer: tcp.ends.peer?, stream: tcp.stream.as_ref()?.id() })
+    }
+
+    /// The machine goes down, and its connections vanish.
+    pub(crate) fn note_power_off(&self) {
+        for &id in self.streams.values() {
+            let Some(connection) = self.connection_id(id) else { continue };
+            let is_closed = matches!(&self[id].protocol, Protocol::Tcp(tcp) if tcp.is_orphan);
+            note_forgotten(connection, if is_closed { ForgottenBy::Close } else { ForgottenBy::PowerLoss });
+        }
+    }
+
+    /// Resets one of the open connections, as a firewall would.
     pub(crate) fn break_off(&mut self, ends: (SocketAddr, SocketAddr), tells_peer: bool) {
+        if let Some(connection) = self.connection_id(self.streams[&ends]).filter(|_| !tells_peer) {
+            note_forgotten(connection, ForgottenBy::Fault);
+        }
+
         self.change_stream(self.streams[&ends], |stream, now, out| {
             // Otherwise the peer would soon send again what has arrived, and find out.
             stream.say(out);

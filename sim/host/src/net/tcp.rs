@@ -175,6 +175,16 @@ impl Stream {
         self.id
     }
 
+    /// Whether no program has it any more.
+    pub(crate) const fn is_closed(&self) -> bool {
+        self.is_closed
+    }
+
+    /// `TCP_KEEPIDLE`, if keepalive is on.
+    pub(crate) fn keepalive_idle(&self) -> Option<Duration> {
+        self.tuning.keep_alive.map(|keep_alive| keep_alive.idle)
+    }
+
     pub(crate) const fn has_opened(&self) -> bool {
         self.has_opened
     }

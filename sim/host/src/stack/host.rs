@@ -306,6 +306,7 @@ impl Host {
                 if packet.to.ip() == CLIENTS {
                     to_clients.push(packet)
                 } else {
+                    self.supervisor.has_used_network = true;
                     send(packet, &self.addresses, effects)
                 }
             }

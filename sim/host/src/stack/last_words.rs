@@ -45,20 +45,60 @@ impl LastWords {
         };
         let alarmed = |(words, last): (&[&str], usize)| {
             let own = lines.iter().enumerate().rev().filter(|(place, _)| !is_frame(*place));
-            own.take(last).find_map(|(place, (_, line))| {
+            own.take(last).filter(|(_, (_, line))| !is_routine(line)).find_map(|(place, (_, line))| {
                 let line = line.to_lowercase();
                 let first = words.iter().filter_map(|word| line.find(word)).min()?;
                 // A warning tells of what may fail.
                 (!line[..first].contains("warn")).then_some(place)
             })
         };
-        let place =
-            ALARMS.into_iter().find_map(alarmed).or_else(|| lines.iter().rposition(|(at, _)| *at == now))?;
+        let last_line = || {
+            // "INFO shutting down" often follows the reason.
+            let last = lines.iter().rposition(|(at, _)| *at == now)?;
+            let is_reason = |place: &usize| lines[*place].0 == now && !is_routine(&lines[*place].1);
+            Some((last.saturating_sub(1)..=last).rfind(is_reason).unwrap_or(last))
+        };
+
+        let place = ALARMS.into_iter().find_map(alarmed).or_else(last_line)?;
         let line = firedrill::say::untimed(lines[place].1.trim());
         // Rust prints the message of a panic below its place.
         let next = lines.get(place + 1).filter(|_| line.ends_with(':'));
         Some(next.map_or_else(|| line.to_owned(), |(_, next)| format!("{line} {}", next.trim())))
     }
+}
+
+/// Whether a line is logged below the level of a warning, or reports a setting as `assertions enabled` does.
+pub(super) fn is_routine(line: &str) -> bool {
+    const ROUTINE_LEVELS: [&str; 5] = ["trace", "debug", "info", "notice", "inf"];
+    const OTHER_LEVELS: [&str; 8] =
+        ["warn", "warning", "err", "error", "severe", "critical", "fatal", "panic"];
+    const SETTINGS: [&str; 6] = ["on", "off", "enabled", "disabled", "installed", "registered"];
+
+    let is_among = |word: &str, all: &[&str]| all.iter().any(|known| word.eq_ignore_ascii_case(known));
+    let words: Vec<&str> =
+        line.split(|char: char| !char.is_alphabetic()).filter(|word| !word.is_empty()).collect();
+
+    // The level comes before the message, so "cannot run INFO" has none.
+    for (place, word) in words.iter().enumerate() {
+        let is_marked = word.chars().all(char::is_uppercase)
+            || place > 0 && is_among(words[place - 1], &["level", "lvl", "severity"])
+            || line.contains(&format!("[{word}]"))
+            || line.starts_with(&format!("{word}:"));
+        if is_marked && is_among(word, &ROUTINE_LEVELS) {
+            return true;
+        }
+        if is_marked && is_among(word, &OTHER_LEVELS) {
+            return false;
+        }
+
+        let word = word.to_lowercase();
+        if ALARMS.iter().flat_map(|(alarms, _)| *alarms).any(|alarm| word.contains(alarm)) {
+            let is_complaint = line.contains(": ")
+                || words.iter().any(|word| is_among(word, &["not", "no", "cannot", "unable", "failed"]));
+            return !is_complaint && words.last().is_some_and(|last| is_among(last, &SETTINGS));
+        }
+    }
+    false
 }
 
 /// Whether a line says only that the program ends, as `[ERROR] Aborting` does.

@@ -4,6 +4,7 @@ mod abridged;
 mod assertion;
 mod commands;
 pub(crate) mod config;
+mod dependencies;
 mod environment;
 mod faults;
 pub(crate) mod host;

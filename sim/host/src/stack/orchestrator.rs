@@ -6,7 +6,7 @@ mod exits;
 mod forbidden;
 mod setup;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use firedrill::clients::{parse_reply, request_line};
 use firedrill::orchestrator::{Assertion, Ending, Finding, Fragment, Orchestrator, Phase, Report, Task};
@@ -61,6 +61,8 @@ pub(super) struct Orchestration {
     last_number: u64,
     /// Who has ended after a fault had struck it.
     gave_up: Vec<HostIx>,
+    /// Whose program has done its work, as a migration does.
+    finished: BTreeSet<HostIx>,
     last_words: LastWords,
     forbidden: Vec<Forbidden>,
     /// Whether the first assertion of each name was a `sometimes`.
@@ -95,6 +97,7 @@ impl Orchestration {
             requests: BTreeMap::new(),
             last_number: 0,
             gave_up: Vec::new(),
+            finished: BTreeSet::new(),
             last_words: LastWords::default(),
             forbidden: Forbidden::all(scenario, &stack),
             assertions: BTreeMap::new(),

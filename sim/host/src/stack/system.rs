@@ -16,6 +16,7 @@ use firedrill::{About, Answer, Apart, Belief, Boot, Clients, Invariants, Note, R
 use firedrill_world::{FaultId, HostIx};
 
 use super::config::{Config, Place, folder};
+use super::dependencies::{all_are_ready, all_have_ended};
 use super::environment::environment;
 use super::host::{Ask, Host, Seen, SharedDisk, UNSYNCED_LOST};
 use super::orchestrator::{COMMAND, DRIVER, NO_CRASH, Orchestration, STAYS_UP};
@@ -99,27 +100,9 @@ impl System for Programs {
             }
             Ok(())
         });
-        invariants.settled("ends", "every program that `ends` has done so", |cluster| {
-            match cluster.running().find(|(_, program)| program.has_work()) {
-                Some((host, program)) if program.is_client() => Err(format!(
-                    "{} has not ended; let it end once /run/drill-over exists, or write ends = false",
-                    cluster.name(host)
-                )),
-                Some((host, _)) => Err(format!("{} has not ended", cluster.name(host))),
-                None => Ok(()),
-            }
-        });
+        invariants.settled("ends", "every program that `ends` has done so", all_have_ended);
         invariants.only_for(|config| config.ends);
-        invariants.settled("ready", "every program can serve again", |cluster| {
-            match cluster.running().find(|(_, program)| !program.is_ready()) {
-                Some((host, program)) => Err(format!(
-                    "{} does not answer `ready` with success, {}",
-                    cluster.name(host),
-                    program.probed()
-                )),
-                None => Ok(()),
-            }
-        });
+        invariants.settled("ready", "every program can serve again", all_are_ready);
         // Nobody knows whether a program can serve without the others.
         invariants.only_for(|config| config.ready.is_some()).needs_every_node();
     }

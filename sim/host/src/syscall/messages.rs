@@ -178,7 +178,7 @@ fn receive(k: &mut Kernel, fd: Fd, iovecs: &[Iovec], flags: i32) -> Result<(u64,
         let moved = k.call.progress;
         let received = match k
             .room(iovecs, moved, CHUNK.min(wanted - moved))
-            .and_then(|room| k.net.receive(id, room, peeks))
+            .and_then(|room| k.receive(id, room, peeks))
         {
             Ok(received) => received,
             // A datagram socket that is shut down ends only for a reader who would wait.

@@ -10,6 +10,8 @@ use crate::abi::{
     ANY, Addr, ERR, EpollEvent, Fd, HUP, IN, OUT, PRI, PollFd, Timespec, Timeval, only, require,
 };
 use crate::file::epoll::Epoll;
+use crate::inspect::connections::note_wait;
+use crate::inspect::recording::record;
 use crate::kernel::{Channel, Kernel, OnSignal, SysResult, Wait};
 
 /// How a call says how long it waits. A null pointer and a negative number mean for ever.
@@ -56,6 +58,8 @@ fn or_wait(
     timeout: Timeout,
     until: Option<Instant>,
 ) -> SysResult {
+    record(|recording| note_wait(recording, k, channels.iter().copied()));
+
     // A signal that the call's own mask lets in comes even if it would not wait.
     let returns = ready > 0 || k.has_passed(until) && (k.call.is_retry || !k.is_interrupted());
     if returns || k.is_interrupted() {
@@ -137,7 +141,10 @@ pub(super) fn epoll_wait(
     let until = timeout.deadline(k)?;
     require(most > 0, Errno::INVAL)?;
     let file = k.file(fd)?;
-    let events = file.as_kind::<Epoll>().ok_or(Errno::INVAL)?.collect(k, most as usize);
+    let epoll = file.as_kind::<Epoll>().ok_or(Errno::INVAL)?;
+    record(|recording| note_wait(recording, k, epoll.watched()));
+
+    let events = epoll.collect(k, most as usize);
     if !events.is_empty() || k.has_passed(until) {
         return Ok(k.write(into, &events[..]).map(|()| events.len() as u64)?);
     }

@@ -26,6 +26,11 @@ impl<S: System> Levers for Simulated<'_, S> {
         let until = self.calls.advance(self.now()).map_or(until, |from| from.min(until));
         self.hold.pass_time(self.now());
         if !self.hold.is_reached {
+            let now = self.now();
+            if let Some(inspector) = &mut self.hold.inspector {
+                inspector.repair(now, &mut self.sim);
+            }
+
             self.sim
                 .run_until(self.origin.after(self.hold.limit(until).since(Instant::ZERO)), &mut self.watch);
             self.hold.pass_time(self.now());

@@ -12,7 +12,8 @@ pub(crate) const WORKLOADS: [&str; 8] =
 
 /// The key of `[config]` that turns the set-up phase on or off.
 pub(super) const WAIT_FOR_SETUP: &str = "wait_for_setup";
-pub(super) const START_WITHIN: Duration = Duration::from_secs(120);
+/// The default of `start_within`.
+pub const START_WITHIN: Duration = Duration::from_secs(120);
 
 const REPLICAS: Key = key(
     "replicas",

@@ -13,6 +13,8 @@ use std::time::Duration;
 use firedrill_world::HostIx;
 
 pub use self::faults::{FaultVerb, Faults};
+#[doc(hidden)]
+pub use self::keys::START_WITHIN;
 pub(crate) use self::keys::{TOP_OF_PROGRAMS, WORKLOADS};
 pub(crate) use self::nodes::{Surroundings, refuse_misplaced_setup};
 pub(crate) use self::read::{read, sections};

@@ -43,6 +43,24 @@ pub(crate) enum Fate {
     Mixed,
 }
 
+/// The files and directories that lose nothing, in a replay that tests whether a loss caused a failure.
+#[derive(Debug, Default)]
+pub(crate) enum Protection {
+    #[default]
+    Nothing,
+    /// By [`Lost::path`].
+    AllExcept(Vec<String>),
+}
+
+impl Protection {
+    fn covers(&self, path: impl FnOnce() -> String) -> bool {
+        match self {
+            Self::Nothing => false,
+            Self::AllExcept(paths) => !paths.contains(&path()),
+        }
+    }
+}
+
 /// What a power loss took back, in words.
 #[derive(Debug, Default)]
 pub(crate) struct Loss {
@@ -88,7 +106,7 @@ impl Lost {
         let told: Vec<&str> = changes.iter().take(TOLD).map(|change| &*change.told).collect();
         let more =
             if changes.len() > TOLD { format!(" and {} more", changes.len() - TOLD) } else { String::new() };
-        let (what, path) = (format!("has {}{more}", told.join(", ")), format!("the directory {path}"));
+        let what = format!("has {}{more}", told.join(", "));
         Self {
             ino,
             path,
@@ -203,6 +221,10 @@ fn reached(changes: usize, fate: Fate, rng: &mut Rng) -> usize {
 }
 
 impl FileSystem {
+    fn shown_directory(&self, ino: Ino) -> String {
+        format!("the directory {}", self.shown_path(ino))
+    }
+
     /// Undoes some of what is not durable.
     pub(crate) fn lose_power(&mut self, promises: Promises, fate: Option<Fate>, rng: &mut Rng) -> Loss {
         // The crash points of a drill share its seed, and must not all draw alike.
@@ -211,7 +233,13 @@ impl FileSystem {
         let fate = fate.unwrap_or(Fate::Mixed);
 
         let Journal { files, names, committed, .. } = std::mem::take(&mut self.journal);
-        let mut lost = lost_names(&names, fate, &mut seed.fork("names").rng());
+        let is_protected = |change: &NameChange| {
+            change
+                .directories()
+                .last()
+                .is_some_and(|ino| self.protection.covers(|| self.shown_directory(ino)))
+        };
+        let mut lost = lost_names(&names, fate, is_protected, &mut seed.fork("names").rng());
         if promises == Promises::Ext4 {
             let first = lost.range(committed..).next().copied().unwrap_or(Moment::MAX);
             lost = names.iter().map(|change| change.moment).filter(|moment| *moment >= first).collect();
@@ -222,6 +250,11 @@ impl FileSystem {
             let flushed = file.replaced_at.filter(is_flushed).unwrap_or(0);
             // Not by its inode, which depends on how deep the working directory lies, and on what else is in it.
             let path = if self[ino].links > 0 { self.shown_path(ino) } else { String::new() };
+            if self.protection.covers(|| path.clone()) {
+                self.keep_intact(ino, file);
+                continue;
+            }
+
             let mut rng = seed.fork("file").fork(&path).rng();
             damaged.extend(self.lose_data((ino, path), file, (promises, flushed), fate, &mut rng));
         }
@@ -247,7 +280,9 @@ impl FileSystem {
             loss.names.push(change.told.clone());
         }
         loss.details.extend(
-            directories.into_iter().map(|(ino, changes)| Lost::of_names(ino, self.shown_path(ino), &changes)),
+            directories
+                .into_iter()
+                .map(|(ino, changes)| Lost::of_names(ino, self.shown_directory(ino), &changes)),
         );
         // Nor of one that has no name, or has just lost it.
         for (told, lost) in
@@ -257,6 +292,13 @@ impl FileSystem {
             loss.details.push(lost);
         }
         loss
+    }
+
+    /// Keeps every change of a file, except for a truncation that nothing has followed yet.
+    fn keep_intact(&mut self, ino: Ino, mut file: Unsynced) {
+        if let Some(truncation) = file.changes.back_mut().filter(|change| change.shortens()) {
+            self.edit(ino, |data, base| truncation.undo(data, base));
+        }
     }
 
     /// The changes before `flushed` stay. Returns what became of the file, if anything did.
@@ -328,6 +370,11 @@ impl FileSystem {
     /// A sync has failed. Linux marks its pages as clean, so no later sync writes them, and here they are evicted at once. Returns
     /// how many sectors that changes, and what was in them.
     pub(super) fn drop_pages(&mut self, ino: Ino, began: Moment) -> (usize, Option<Lost>) {
+        if self.protection.covers(|| self.shown_path(ino)) {
+            self.journal.keep_file(ino, began);
+            return (0, None);
+        }
+
         let Some(mut file) = self.journal.files.remove(&ino) else { return (0, None) };
         let changes = file.changes.make_contiguous();
         let (failed, later) = changes.split_at(changes.partition_point(|change| change.moment < began));
@@ -344,13 +391,23 @@ impl FileSystem {
 }
 
 /// The changes of names that do not reach the disk: in each directory the last ones, and what builds on those.
-fn lost_names(names: &VecDeque<NameChange>, fate: Fate, rng: &mut Rng) -> BTreeSet<Moment> {
+fn lost_names(
+    names: &VecDeque<NameChange>,
+    fate: Fate,
+    is_protected: impl Fn(&NameChange) -> bool,
+    rng: &mut Rng,
+) -> BTreeSet<Moment> {
     let mut left: BTreeMap<Ino, usize> = BTreeMap::new();
     names
         .iter()
         .flat_map(NameChange::directories)
         .for_each(|directory| *left.entry(directory).or_default() += 1);
     left.values_mut().for_each(|changes| *changes = reached(*changes, fate, rng));
+
+    // After the draws, so that the other directories lose what they would have lost.
+    let protected = names.iter().filter(|change| is_protected(change)).flat_map(NameChange::directories);
+    left.extend(protected.map(|directory| (directory, usize::MAX)));
+
     let mut lost = BTreeSet::new();
     for change in names {
         let is_lost = change.directories().any(|directory| left[&directory] == 0)

@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 
 use firedrill::orchestrator::{Ending, Fragment, Report, Task};
+use firedrill::say::without_numbers;
 use firedrill::scenario::stack::Section;
 use firedrill_world::{Duration, Effects, Instant, Now};
 
@@ -73,12 +74,32 @@ pub(super) struct Supervisor {
     /// Of a program that is restarted, and how it last ended.
     pub(super) printed: Printed,
     pub(super) last_end: String,
+    /// How often in a row it has ended like that.
+    identical_ends: u32,
+    /// Whether the node has sent a packet to another host.
+    pub(super) has_used_network: bool,
     pub(super) kills_at: Option<Instant>,
     clients: usize,
     failed_probes: u32,
 }
 
+/// A program that ends in the same way after each restart.
+pub(in crate::stack) struct CrashLoop<'a> {
+    pub(in crate::stack) exits: u32,
+    /// How it ended last, with its last words.
+    pub(in crate::stack) how: &'a str,
+    pub(in crate::stack) has_used_network: bool,
+}
+
 impl Host {
+    /// `None` unless the program is waiting for its restart.
+    pub(in crate::stack) fn crash_loop(&self) -> Option<CrashLoop<'_>> {
+        let Supervisor { life, last_end, identical_ends, has_used_network, .. } = &self.supervisor;
+        let crash_loop =
+            CrashLoop { exits: *identical_ends, how: last_end, has_used_network: *has_used_network };
+        matches!(life, Life::RestartsAt(_)).then_some(crash_loop)
+    }
+
     pub(in crate::stack) fn instruct(&mut self, instruction: Instruction) {
         self.supervisor.instructions.push(instruction);
     }
@@ -266,8 +287,14 @@ impl Host {
             (true, _) => Life::RestartsAt(now.after(RESTART_AFTER)),
         };
         self.commands.cancel(Task::Ready, &mut self.kernel);
-        self.supervisor.last_end =
-            std::mem::take(&mut self.supervisor.printed).ending(&end.to_string(), end.code(), now).how;
+
+        // Times and process ids differ from one attempt to the next.
+        let supervisor = &mut self.supervisor;
+        let how = std::mem::take(&mut supervisor.printed).ending(&end.to_string(), end.code(), now).how;
+        let is_identical = without_numbers(&how) == without_numbers(&supervisor.last_end);
+        supervisor.identical_ends = if is_identical { supervisor.identical_ends + 1 } else { 1 };
+        supervisor.last_end = how;
+
         restarts
     }
 

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use firedrill::orchestrator::{Ending, Finding, Phase, Task};
+use firedrill::say::time;
 use firedrill::scenario::stack::{CHECK, Check, Section};
 use firedrill::verdict::Cause;
 use firedrill_world::{Duration, HostIx, Instant};
@@ -97,7 +98,15 @@ impl Orchestration {
                 false => Finding::Warning(CHECK.name, format!("{name:?} could not tell during the drill")),
             });
         }
-        let failure = ending.failure();
+
+        let mut failure = ending.failure();
+        if cannot_tell || ending.is_late {
+            failure += &format!(
+                "; the check is still undecided after {}: if the system only needs more time, raise `settle_within` in [liveness]",
+                time(self.timeout)
+            );
+        }
+
         if !is_last && !ending.is_success() {
             return self.findings.push(Finding::FailedCheck {
                 violation: self.violation_of(CHECK, &name, host, &failure),

@@ -8,6 +8,8 @@ use firedrill_world::{HostIx, Instant};
 use super::{Orchestration, Sim};
 use crate::kernel::KERNEL_SAYS;
 use crate::stack::commands::{ADD_TO_PATH, NOT_FOUND};
+use crate::stack::dependencies::dependencies;
+use crate::stack::last_words::is_routine;
 
 pub(in crate::stack) const STAYS_UP: InvariantRow = InvariantRow {
     name: "stays_up",
@@ -27,11 +29,25 @@ impl Orchestration {
         }
     }
 
+    /// A clause that names the deepest dependency of a host of which no replica runs.
+    pub(super) fn dependency_that_is_down(&self, host: HostIx, sim: &Sim) -> Option<String> {
+        let is_down = |host: &HostIx| {
+            !self.finished.contains(host) && sim.machine(*host).is_none_or(|node| !node.is_running())
+        };
+
+        let down =
+            dependencies(&self.stack, host).into_iter().find(|service| service.hosts.iter().all(is_down))?;
+        Some(format!("; it depends on {}, which is down", down.name))
+    }
+
     pub(super) fn hear_termination(&mut self, host: HostIx, terminated: Terminated, sim: &Sim) {
         let Terminated { termination, how, code, has_last_words, substitutions } = terminated;
         let is_main = termination.process != Process::Other;
         if is_main && termination.status != Status::Expected && !termination.is_restarted {
             self.gave_up.extend(termination.strike.map(|_| host));
+        }
+        if is_main && termination.status == Status::Expected && code == Some(0) && !termination.is_stopped {
+            self.finished.insert(host);
         }
 
         let uptime = sim.clock(host).unwrap_or_default().instant.since(Instant::ZERO);
@@ -43,11 +59,15 @@ impl Orchestration {
             if code == Some(NOT_FOUND) && last_words.contains("/usr/bin/env") {
                 fact.push_str(ADD_TO_PATH);
             }
+            if is_routine(last_words) {
+                fact.push_str("; that is only its last line, and may not be the reason");
+            }
         }
         if code.is_some() && matches!(termination.status, Status::Abort | Status::Crash) {
             fact.push_str("; it exits from the handler of a fatal signal, so it has crashed");
         }
         fact.push_str(&substitutions);
+        fact.extend(self.dependency_that_is_down(host, sim));
 
         let violation = self.violation(if is_main { STAYS_UP } else { NO_CRASH }, host, &fact);
         self.findings.push(Finding::Terminated { host, termination, violation, how, last_words });

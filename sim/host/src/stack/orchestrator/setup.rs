@@ -2,7 +2,7 @@
 
 use firedrill::orchestrator::Task;
 use firedrill::say::time;
-use firedrill::scenario::stack::{SETUP, Section, Service, Stack};
+use firedrill::scenario::stack::{SETUP, START_WITHIN, Section, Service, Stack};
 use firedrill_world::{Duration, HostIx, Instant};
 
 use super::{Orchestration, Sim, instruct};
@@ -11,6 +11,10 @@ use crate::stack::host::Instruction;
 
 /// How long a program without `ready` gets to start.
 const SETTLES: Duration = Duration::from_secs(1);
+/// After so many identical exits a program is taken never to start. One that has used the network gets more attempts: many exit
+/// until a server answers, and leave the retry to their supervisor.
+const IDENTICAL_EXITS_MAX: u32 = 5;
+const IDENTICAL_EXITS_WITH_NETWORK_MAX: u32 = 30;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Stage {
@@ -58,10 +62,39 @@ impl Orchestration {
         for place in 0..self.stack.services.len() {
             match self.next_stage(place, sim) {
                 Ok(stage) => self.setup.0[place] = stage,
-                Err((host, why)) => self.fail(SETUP, host, &why),
+                Err((host, mut why)) => {
+                    why.extend(self.dependency_that_is_down(host, sim));
+                    self.fail(SETUP, host, &why);
+                }
             }
         }
         self.setup.0.iter().all(|stage| *stage == Stage::Done)
+    }
+
+    /// A clause about the exits of a host, if more restarts are pointless.
+    fn hopeless_crash_loop(&self, place: usize, host: HostIx, sim: &Sim) -> Option<String> {
+        let node = sim.machine(host)?;
+        let crash_loop =
+            node.crash_loop().filter(|_| self.stack.services[place].start_within <= START_WITHIN)?;
+
+        let is_hopeless = if crash_loop.has_used_network {
+            // It may be waiting for a service that `depends_on` does not name.
+            let mut others = self.setup.0.iter().enumerate().filter(|(other, _)| *other != place);
+            crash_loop.exits >= IDENTICAL_EXITS_WITH_NETWORK_MAX
+                && others.all(|(_, stage)| matches!(stage, Stage::Waits | Stage::Done))
+        } else {
+            crash_loop.exits >= IDENTICAL_EXITS_MAX
+        };
+
+        // For any other program, the reason why it is not ready already quotes the exit.
+        let how = if node.has_work() { format!(", in which it {}", crash_loop.how) } else { String::new() };
+        is_hopeless.then(|| {
+            format!(
+                "the set-up was stopped after {} identical exits{how}; to allow more, set `start_within` above {}",
+                crash_loop.exits,
+                time(START_WITHIN)
+            )
+        })
     }
 
     fn next_stage(&self, place: usize, sim: &mut Sim) -> Result<Stage, (HostIx, String)> {
@@ -88,7 +121,15 @@ impl Orchestration {
                         ),
                     ));
                 }
-                (Some(_), _) => Stage::Starts(began, now),
+                (Some((host, why)), _) => {
+                    if let Some(exits) = self.hopeless_crash_loop(place, host, sim) {
+                        return Err((
+                            host,
+                            format!("is not ready within {}: {why}; {exits}", time(now.since(began))),
+                        ));
+                    }
+                    Stage::Starts(began, now)
+                }
                 (None, _) if now.since(lagged) < SETTLES => stage,
                 (None, Some(text)) => {
                     let command = Command::new(Task::Bootstrap, text, service.start_within);
