@@ -106,17 +106,18 @@ impl Repository {
         uploaded.lines().map(str::to_owned).collect()
     }
 
-    /// A push finds the defect, and uploads it with its page. Once it is kept in this folder, playing the drills fails, too.
+    /// A push finds the defect, and uploads it with its page. Once this command has kept it, playing the drills fails, too.
     #[track_caller]
-    fn finds_and_keeps(&self, folder: &str) -> String {
+    fn finds_and_keeps(&self, command: &str) -> String {
         let uploaded = self.job("push", &[FUZZ]);
         let finding = uploaded.iter().find(|file| file.ends_with(".toml")).expect("a finding is uploaded");
         assert!(uploaded.contains(&finding.replace(".toml", ".html")), "{uploaded:?}");
 
-        let text = self.sh(&format!("mkdir -p {folder} && cp {finding} {folder} && cat {finding}"));
+        let text = self.sh(&format!("{command} keep {finding} >/dev/null && cat {finding}"));
         let play = self.steps().into_iter().find(|step| step["name"] == PLAY).unwrap();
         let output = self.shell(play["run"].as_str().unwrap()).output().unwrap();
-        assert!(!output.status.success() && printed(&output).contains(folder), "{}", printed(&output));
+        let name = finding.rsplit('/').next().unwrap();
+        assert!(!output.status.success() && printed(&output).contains(name), "{}", printed(&output));
         text
     }
 
@@ -192,7 +193,7 @@ fn the_workflow_of_the_cluster_fuzzes_partitions_on_turmoil() {
 
     let too_strict = "time_limit = '10s'\nnodes.count = 3\n[[expect]]\nnever = { event.suspect = 'any' }\nin_fuzz = 'every'\n";
     repository.write("scenarios/first-drill.toml", too_strict);
-    let finding = repository.finds_and_keeps("scenarios/regressions");
+    let finding = repository.finds_and_keeps("firedrill");
     assert!(finding.contains("turmoil"), "{finding}");
 }
 
@@ -204,7 +205,7 @@ fn the_workflow_of_a_program_is_red_until_the_fix() {
     repository.write("server.sh", "mkdir lock || exit 1\nsync\nexec sleep 1000\n");
     repository.sh("firedrill init --program 'sh server.sh'");
     repository.replace("first-drill.toml", "kill = ", "pause = ");
-    repository.finds_and_keeps("regressions");
+    repository.finds_and_keeps("firedrill");
 
     repository.write("server.sh", "mkdir -p lock\nsync\nexec sleep 1000\n");
     repository.job("schedule", &[]);
@@ -222,7 +223,7 @@ fn the_workflow_of_a_state_machine_is_red_until_the_fix() {
     let forgets = "registers: boot.recovered[..0].iter()";
     repository.write("scenarios/power-loss.toml", "time_limit = '2s'\nnodes.count = 3\n");
     repository.replace("tests/drills.rs", recovers, forgets);
-    repository.finds_and_keeps("scenarios/regressions");
+    repository.finds_and_keeps("cargo drill");
 
     repository.replace("tests/drills.rs", forgets, recovers);
     repository.job("schedule", &[]);
@@ -262,7 +263,7 @@ fn the_workflow_of_turmoil_tests_is_red_until_the_fix() {
     repository.write("tests/shop/main.rs", TURMOIL_TEST);
     repository.write("tests/shop/services.rs", include_str!("../sim/examples/shop/services.rs"));
     repository.sh(&format!("firedrill init --turmoil shop --from '{ROOT}'"));
-    repository.finds_and_keeps("tests/drills/shop/orders.buys_once");
+    repository.finds_and_keeps("cargo test -q --test shop -- --exact orders::buys_once -- --drill");
 
     repository.replace("tests/shop/main.rs", "shop(false)", "shop(true)");
     repository.job("schedule", &[]);

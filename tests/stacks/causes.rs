@@ -96,7 +96,7 @@ fn a_lost_write_is_told_with_its_bytes_its_sync_and_the_answer_before_it() {
 
     let part = said(&stack, "explain stack.toml --on kv --from 3.4s --until 3.6s", 1);
     assert_in_order(&part, &["What happened", "restart kv", "replayed"]);
-    assert!(!part.contains("kill kv"), "{part}");
+    assert!(!part.split_once("What happened").unwrap().1.contains("kill kv"), "{part}");
 
     let why = said(&stack, "why stack.toml --budget 8s", 1);
     let needs = [

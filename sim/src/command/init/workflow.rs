@@ -16,11 +16,10 @@ pub(super) enum Subject<'a> {
 }
 
 impl Subject<'_> {
-    /// The folder whose findings the workflow plays.
+    /// The folder whose findings the workflow plays. It is where `keep` puts them.
     pub(super) fn regressions(self) -> String {
         match self {
-            Self::Cluster(_) | Self::StateMachine => "scenarios/regressions".to_owned(),
-            Self::Programs(_) => "regressions".to_owned(),
+            Self::Cluster(_) | Self::Programs(_) | Self::StateMachine => "scenarios/regressions".to_owned(),
             Self::Turmoil(target) => format!("tests/drills/{}/TEST", target.replace('-', "_")),
         }
     }
