@@ -204,7 +204,9 @@ fn every_command_and_format_works_on_every_back_end() {
         drills.says("report @fails.toml --out @report.html", 1, "report.html");
         drills.says("why @fails.toml --moments 2 --futures 20 --report @why.html", 1, "Chance of failure");
         drills.call("why @passes.toml", 4);
-        assert_eq!(drills.call("shrink @fails.toml", 0).matches("[[step]]").count(), 1, "{name}");
+        // A foreign system may need the node back, so the restart stays.
+        let steps = if name == "cluster" { 1 } else { 2 };
+        assert_eq!(drills.call("shrink @fails.toml", 0).matches("[[step]]").count(), steps, "{name}");
         drills.json("replay @fails.toml", 0, REPLAY);
 
         drills.says("fuzz @passes.toml", 0, "PASS 3 drills, every invariant held, every goal was reached");

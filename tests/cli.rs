@@ -89,7 +89,7 @@ fn who_has_a_server_is_led_to_its_drills() {
 #[test]
 fn help_explains_topics_and_commands_and_suggests_for_what_is_neither() {
     for (name, word) in
-        [("output", "the digest"), ("exit-codes", "did not converge"), ("run", "Usage: firedrill run")]
+        [("output", "the digest"), ("exit-codes", "did not recover"), ("run", "Usage: firedrill run")]
     {
         let output = firedrill(&["help", name]);
         ended(&output, 0);
@@ -194,7 +194,7 @@ fn a_passing_drill_is_told_in_full() {
     let output = firedrill(&["run", DRILL]);
     ended(&output, 0);
     let text = out(&output);
-    for word in ["partition-heal", "seed", "engine", "converged", "bound", "digest", "PASS", "▲", "✓"] {
+    for word in ["partition-heal", "seed", "engine", "recovered", "limit", "digest", "PASS", "▲", "✓"] {
         assert!(text.contains(word), "{word} is missing from\n{text}");
     }
     assert!(!text.contains('\u{1b}'), "colours were written to something that is no terminal:\n{text}");
@@ -373,7 +373,7 @@ fn a_cluster_that_cannot_agree_fails_its_liveness() {
     let path = scenario("liveness", "fails", &format!("{text}[net]\nloss = \"100%\"\n"));
     let output = firedrill(&["run", &path]);
     ended(&output, 3);
-    assert!(out(&output).contains("did not converge"), "{}", out(&output));
+    assert!(out(&output).contains("did not recover within"), "{}", out(&output));
 }
 
 #[test]

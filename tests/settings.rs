@@ -72,7 +72,7 @@ const KEYS: &[Case] = &[
     ("run --engine event --format json", "engine = 'turmoil'", [(0, "\"engine\":\"event\""), NO_FLAG, CLUSTER_ONLY]),
     ("run --wire full", "engine = 'turmoil'", [(2, "this file names turmoil"), NO_FLAG, CLUSTER_ONLY]),
     ("run", "tick = '5ms'", [(2, "a setting of turmoil"), CLUSTER_ONLY, CLUSTER_ONLY]),
-    ("fuzz --seeds 0", "engine = 'turmoil'", [(0, "1 on turmoil"), CLUSTER_ONLY, CLUSTER_ONLY]),
+    ("fuzz --seeds 0", "engine = 'turmoil'", [(0, "1 drill on turmoil"), CLUSTER_ONLY, CLUSTER_ONLY]),
     ("validate", "clients.count = 0", [NO_KEY, (2, "how clients use it"), VALID]),
     ("validate", "workload = [{ increment = 'n', every = '1s' }]", [VALID, NO_KEY, NO_KEY]),
     ("validate", "config_restarted.a = {}", [VALID, NO_KEY, NO_KEY]),

@@ -283,12 +283,12 @@ fn ctrl_c_ends_a_campaign_with_what_it_has_found() {
         process.kill().expect("it runs");
     }
     assert!(ends, "Ctrl-C ends it");
-    let shrinks = err.any(|line| line.is_ok_and(|line| line.contains("shrinking seed ")));
-    assert!(shrinks, "whoever waits for that is told");
+    let shrinks = err.any(|line| line.is_ok_and(|line| line.contains("shrinking")));
+    assert!(!shrinks, "Ctrl-C skips the shrinking");
     let ended = process.wait_with_output().expect("it has ended");
     let out = String::from_utf8_lossy(&ended.stdout);
     assert_eq!(ended.status.code(), Some(Exit::Violated.code().into()), "{out}");
-    assert!(out.contains("✗ no_panic") && out.contains("FAIL"), "{out}");
+    assert!(out.contains("identity  no_panic") && out.contains("FAIL"), "{out}");
     assert!(fs::read_dir(folder.0.join("found")).is_ok_and(|mut files| files.next().is_some()), "{out}");
 }
 
@@ -445,8 +445,9 @@ fn every_file_of_a_corpus_that_fails_is_named() {
             .drill("second", "none", HAS_MANY_KEYS);
         let line = "fuzz FOLDER/good.toml --corpus FOLDER --seeds 10..14 --keep FOLDER/found -q --format";
         let (_, out, err) = folder.call(&format!("{line} {format}"));
-        // JSON also says what the drills are like.
+        // JSON also says what the drills are like, and how to renew a finding.
         let out = out.replace("\"like\":\"FOLDER/good.toml\"", "");
+        let out = out.replace(r#"renew = [\"FOLDER/good.toml\"]"#, "");
         let named = ["first", "good", "second"].map(|name| out.contains(&format!("/{name}.toml")));
         assert_eq!(named, [true, false, true], "{out}{err}");
     }

@@ -152,7 +152,7 @@ fn typed(command: &str) -> Result<Option<String>, String> {
 /// The first part of a picture that is not in what was printed, behind the part before it.
 fn not_in<'a>(told: &str, picture: &'a str) -> Option<&'a str> {
     // One line shows how fast the machine was, and differs.
-    let is_speed = |line: &&str| !line.contains("× real time");
+    let is_speed = |line: &&str| !line.contains(" simulated in ");
     let told = told.lines().filter(is_speed).fold(String::new(), |text, line| text + line + "\n");
     let mut rest = told.as_str();
     picture.split("…\n").find(|part| {

@@ -105,7 +105,7 @@ fn jitter_finds_a_window_that_has_moved() {
     let finding = |top: &str, jitter| {
         let step = "step = [{ at = '1s', restart = 'db' }]";
         let text = format!("stack = 'stack.toml'\n{top}\n{step}\n[finding]\njitter = '{jitter}'");
-        let brief = "[ ! -e lock ] || exit 1; sleep 1.3; : >lock; sync; exec sleep 1000";
+        let brief = "[ ! -e lock ] || exit 1; sleep 2.35; : >lock; sync; exec sleep 1000";
         locking("").with("db.sh", brief).with("finding.toml", &text)
     };
 

@@ -17,10 +17,8 @@ fn finds_what_the_page_shows(page: &str, name: &str, program: &str, server: &str
 
     let outcome = play(&parse(&drill).expect("the drill is valid"), 1);
     let found = outcome.violation.expect("the drill fails, as the page says");
-    let told = format!(
-        "  FAIL: an invariant broke\n…\n  invariant   {}\n…\n  fact        {}\n  but         {}\n",
-        found.invariant, found.fact, found.contradiction
-    );
+    let told = format!("FAIL: {}", found.headline());
+    let shown = shown.split_whitespace().collect::<Vec<_>>().join(" ");
     assert_eq!(shown, told, "{}: the output below the drill \"{name}\" is out of date", page.display());
 }
 

@@ -80,6 +80,11 @@ impl<'a> Findings<'a> {
             self.write_early(report, failed);
         }
 
+        if !report.failures.is_empty() && !self.interrupt.within(budget).is_due() {
+            let line = "grouping and shrinking the failures; Ctrl-C keeps them as they are, and --shrink-for sets a limit";
+            writeln!(progress, "{}", paint(FAINT, line))?;
+        }
+
         let budget = Budget::of(budget);
         for index in 0..report.failures.len() {
             let share = Budget::of(budget.share(report.failures.len() - index));

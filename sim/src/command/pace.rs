@@ -88,7 +88,8 @@ impl Meter {
 
     /// The result in one line.
     pub(super) fn summary(&self, done: u64) -> String {
-        format!("{} {} in {}: {}", count(done), self.what, span(self.elapsed()), rate(done, self.elapsed()))
+        let what = if done == 1 { self.what.trim_end_matches('s') } else { self.what };
+        format!("{} {what} in {}: {}", count(done), span(self.elapsed()), rate(done, self.elapsed()))
     }
 }
 

@@ -29,9 +29,10 @@ const TOPICS: [Topic; 4] = [
 
 /// What `help` explains besides topics. A constant, because the arguments cannot be queried while they are being
 /// built.
-const COMMANDS: [&str; 16] = [
+const COMMANDS: [&str; 17] = [
     "run",
     "fuzz",
+    "keep",
     "shrink",
     "explain",
     "why",

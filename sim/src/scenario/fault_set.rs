@@ -7,7 +7,7 @@ use firedrill_world::HostIx;
 use serde::{Deserialize, Serialize};
 
 use super::args::Target;
-use super::model::Step;
+use super::model::{Start, Step};
 
 /// The keys of `restart` that are faults of their own, and the names of those.
 const RESTART_KEYS: [(&str, &str); 2] = [("wall", "clock_step"), ("lose_disk", LOSE_DISK)];
@@ -124,7 +124,10 @@ impl<E> Classifier<'_, E> {
                 }
             }
 
+            let follows_removed =
+                matches!(step.start, Start::AfterStep(before, _) if !kept.contains(&before.0));
             let stays = match ended {
+                Some(_) if follows_removed => false,
                 // Without its outage, a restart would be a power loss.
                 Some(outages) => outages.is_empty() || outages.iter().any(|outage| kept.contains(outage)),
                 None => !is_gone(verb, step) || self.spare(step, gone),

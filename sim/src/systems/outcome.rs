@@ -93,6 +93,7 @@ fn last_lines(scenario: &DrillSpec, run: &drill::Outcome, host: HostIx) -> Vec<S
     // What a client printed before it ended well says nothing of a check that ran on its host later.
     let own = own.take_while(|line| *line != "exits with code 0");
     let mut lines: Vec<String> = own.take(LAST_LINES).map(str::to_owned).collect();
+    lines.dedup();
     lines.reverse();
     lines
 }

@@ -138,7 +138,7 @@ def main() -> None:
     parser.add_argument("--ways", default="aimed,plain,fixed", help=f"some of {','.join(WAYS)}")
     parser.add_argument("--minutes", type=float, default=10, help="of CPU, after which a bug counts as missed")
     parser.add_argument("--starts", type=int, default=STARTS, help="of a hunt that takes less than two minutes")
-    parser.add_argument("--no-shrinking", action="store_true", help="saves up to a minute for each failure")
+    parser.add_argument("--no-shrinking", action="store_true", help="saves minutes for each failure")
     parser.add_argument("--first-seed", type=int, default=0)
     parser.add_argument("--jobs", type=int, default=os.cpu_count())
     parser.add_argument("--folder", type=lambda path: Path(path).resolve(), default=HERE / "../../../../target/bugs")

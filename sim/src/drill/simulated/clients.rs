@@ -360,7 +360,9 @@ impl<S: System> Simulated<'_, S> {
         // The last request of a client may still be under way.
         let mut clients = BTreeSet::new();
         let is_due = |entry: &&Entry| {
-            !clients.insert(entry.client) || entry.asked.after(self.scenario.clients.patience) < self.now()
+            // A client takes a new number after an unknown result.
+            let client = entry.client % self.scenario.clients.count.max(1);
+            !clients.insert(client) || entry.asked.after(self.scenario.clients.patience) < self.now()
         };
         let unknown = history.iter().rev().filter(is_due).filter(|entry| entry.reply.is_none()).count();
 
