@@ -126,7 +126,12 @@ fn what_a_drill_of_our_cluster_would_overlook_is_reported() {
         ("kill = 'c'", "never.event.link_reset = 'a'", 1, "it happened on a"),
         ("kill = 'c'", "at_end.view = { on = ['a', 'c'], members = ['a', 'b'] }", 0, "c could not be asked"),
         ("kill = 'all'", "sometimes.event.boots = 'a'", 0, "no node runs at the end"),
-        ("kill = 'c'", "at_end.balance = { account = 'wallet:0', currency = 'eur', equals = 0 }", 2, "`eur`"),
+        (
+            "kill = 'c'",
+            "at_end.balance = { account = 'wallet:0', currency = 'eur', equals = 0 }",
+            0,
+            "currency `eur`",
+        ),
     ] {
         let text =
             format!("nodes.count = 3\n{money}\nstep = [{{ at = '1s', {fault} }}]\nexpect = [{{ {expect} }}]");

@@ -25,6 +25,7 @@ use crate::outcome::{Failure, Outcome};
 use crate::report::kinds::LEGEND;
 use crate::report::page::{self, About};
 use crate::report::trace::Trace;
+use crate::scenario::unobserved::unused_currency;
 use crate::scenario::{Document, LoadOptions, Scenario, faults};
 use crate::shrink::{self, Origin, ShrinkError, ShrinkLimits};
 use crate::why::Failing;
@@ -250,6 +251,15 @@ pub(crate) fn basis(scenario: &Scenario, run: &Outcome) -> Basis {
             "recovery",
             "no node runs at the end, so no invariant of a recovered cluster was checked".to_owned(),
         );
+    }
+
+    for expect in &scenario.expects {
+        if let Some(currency) = unused_currency(expect, &scenario.hosts, &scenario.steps) {
+            let why = format!(
+                "nothing is booked in the currency `{currency}`, so its balances are always 0; transfers use `EUR`"
+            );
+            basis.warn("expectation", why);
+        }
     }
 
     let is_cut_off = is_dead || run.violation.as_ref().is_some_and(|broken| !broken.liveness);

@@ -80,11 +80,6 @@ fn read(
         if let Some(limit) = time_limit.filter(|_| steps.steps.len() == tables.len()) {
             before_genesis(&top, &nodes, &hosts, &steps.steps, limit, problems);
             for expect in &expects {
-                if let Some(currency) = unobserved::unused_currency(expect, &hosts, &steps.steps) {
-                    problems
-                        .add(expect.span, format!("nothing is booked in the currency `{currency}`"), "here")
-                        .help("write \"EUR\", which transfers use, or the currency of `netting.credit`");
-                }
                 let found = sense::impossible(expect, &hosts, &steps.steps, &steps.earliest, limit);
                 if let Some((why, help)) = found {
                     problems

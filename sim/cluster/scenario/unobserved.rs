@@ -19,7 +19,7 @@ pub(crate) fn watches_connections(steps: &[Step], expects: &[Expect]) -> bool {
 }
 
 /// The currency of an expected balance, if nothing can be booked in it.
-pub(super) fn unused_currency<'e>(expect: &'e Expect, hosts: &[Host], steps: &[Step]) -> Option<&'e str> {
+pub(crate) fn unused_currency<'e>(expect: &'e Expect, hosts: &[Host], steps: &[Step]) -> Option<&'e str> {
     let Fact::Balance { currency, .. } = &expect.fact else { return None };
     let mut credits = hosts.iter().filter_map(|host| host.netting.as_ref()?.credit.as_ref());
     let may_change = steps.iter().any(|step| step.action.args.config("config").is_some());

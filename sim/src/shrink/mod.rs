@@ -225,7 +225,9 @@ pub(crate) fn search<S: Driver>(
                 return ControlFlow::Break(());
             }
 
-            let is_kept = ending(candidate, least) == Ending::FailsAlike
+            // A simpler step is no gain if it takes a further restart.
+            let is_kept = completed(candidate).steps.len() <= completed(least).steps.len()
+                && ending(candidate, least) == Ending::FailsAlike
                 && plainer::is_valid(&completed(candidate), &recovery.dialect)
                 && (without_faults == Ending::FailsAlike
                     || ending(&calm(candidate), candidate) <= without_faults);

@@ -39,7 +39,7 @@ fn an_error_names_who_returned_it() {
     fails(&["stays_up", "server fails: no disk"], || beside(|| async { Err("no disk".into()) }).run());
     let client = || drill(|sim| sim.client("10.0.0.1", async { Err("sold out".into()) }));
     fails(&["succeeds", "host-10.0.0.1 fails: sold out"], || client().run());
-    fails(&["succeeds", "needs     no fault"], || client().fuzz(0..3));
+    fails(&["succeeds", "needs no fault"], || client().fuzz(0..3));
 }
 
 #[test]
@@ -52,7 +52,7 @@ fn a_client_that_never_ends_fails_unless_a_host_was_left_down() {
         .builder(|builder| builder.tick_duration(std::time::Duration::from_millis(100)))
         .scenario(steps)
     };
-    fails(&["FAIL: the test did not end", "client has not ended"], || waits("").run());
+    fails(&["FAIL: client has not ended"], || waits("").run());
     fails(&["INCOMPLETE", "server is down"], || waits("[[step]]\nat = '1s'\nkill = 'all'").run());
 }
 
@@ -80,7 +80,7 @@ fn shrinking_a_hang_hardly_waits_for_it() {
         });
     });
     let hangs = hangs.builder(|builder| builder.tick_duration(std::time::Duration::from_millis(10)));
-    fails(&["client has not ended", "needs     kill"], || hangs.faults(&["kill"]).fuzz(0..3));
+    fails(&["client has not ended", "needs kill"], || hangs.faults(&["kill"]).fuzz(0..3));
     let (seconds, runs) = (SECONDS.load(Ordering::Relaxed), RUNS.load(Ordering::Relaxed));
     assert!(runs > 20 && seconds < 15 * runs, "{runs} runs waited {seconds} s");
 }
