@@ -439,7 +439,7 @@ fn a_corpus_keeps_what_was_reached_drops_copies_and_grows() {
     fs::write(&copy, fails).unwrap();
     let next = night("200..240");
     ended(&next, 1);
-    assert!(text(&next.stdout).contains("fails expects by 1 s"));
+    assert!(text(&next.stdout).contains("the file expects by 1 s"));
     assert!(number(&next, "reached") > number(&again, "reached") && copy.exists(), "a file that fails stays");
 }
 

@@ -190,6 +190,9 @@ pub struct Role {
     /// Whether `stop` ends it within a bounded time, so that `restart = "down"` can wait for that.
     #[doc(hidden)]
     pub has_stop_grace: bool,
+    /// Whether it starts again by itself after a `crash`.
+    #[doc(hidden)]
+    pub is_supervised: bool,
 }
 
 /// See [`System::note`].

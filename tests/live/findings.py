@@ -61,7 +61,8 @@ class System:
         return stack
 
     def call(self, *arguments: str) -> subprocess.CompletedProcess[str]:
-        return subprocess.run([self.firedrill, *arguments], cwd=self.folder, capture_output=True, text=True, check=False)
+        command: list[str | Path] = [self.firedrill, *arguments]
+        return subprocess.run(command, cwd=self.folder, capture_output=True, text=True, check=False)
 
     def find(self, first_seed: int, *flags: str) -> str:
         seeds = f"--seeds={first_seed}..{first_seed + 1000}"

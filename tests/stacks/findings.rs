@@ -70,7 +70,7 @@ fn causes_are_told_apart_and_known_hides_only_its_own() {
     let both = fuzz("'stays_up after kill db', 'stays_up after crash'", 0);
     assert_eq!(both["basis"]["known"].as_object().unwrap().len(), 2);
 
-    for (known, error) in [("kil db", "unknown fault `kil`"), ("kill cache", "unknown service `cache`")] {
+    for (known, error) in [("kil db", "unknown fault `kil`"), ("kill we", "unknown service `we`")] {
         let stack = locking(&format!("known = ['stays_up after {known}']"));
         assert_has(&stack.run(2)["problems"], error);
     }
@@ -116,6 +116,39 @@ fn jitter_finds_a_window_that_has_moved() {
     let failure = call(&stack, "run finding.toml", 1);
     call(&stack, &printed(&failure, "run"), 1);
     call(&stack, &printed(&failure, "explain"), 1);
+
+    let seed = &stack.json("run finding.toml", 1)["seed"];
+    assert_eq!(&stack.json("explain finding.toml", 1)["seed"], seed);
+    call(&stack, "report finding.toml", 1);
+    call(&stack, "explain finding.toml --seed 1", 0);
+}
+
+#[test]
+fn a_restart_after_a_crash_is_a_power_loss_only_under_a_supervisor() {
+    let needs = |restart: &str, program: &str| {
+        let text = format!(
+            "service.db = {{ program = 'sh db.sh', restart = '{restart}' }}\nservice.web.{IDLE}\n\
+             step = [{{ at = '1s', crash = ['db', 'web'] }}, {{ at = '4s', restart = ['db'] }}, {{ at = '4s', restart = 'down' }}]\n\
+             expect = [{{ never.event.log = 'wrong' }}]"
+        );
+        let stack = Stack::new(&text).with("db.sh", program);
+        causes(&stack.json("fuzz stack.toml --corpus . --seeds 0..2 --fail-fast --jobs 1", 1))
+    };
+    let starts =
+        |number: u8| format!("echo >>starts; sync; [ $(wc -l <starts) != {number} ] || echo wrong; {FIXED}");
+    let [crash, kill] = ["crash", "kill"].map(|verb| json!({ "verb": verb, "target": "db" }));
+
+    assert_eq!(needs("no", &starts(2)), [json!([crash])]);
+    assert_eq!(needs("always", &starts(3)), [json!([crash, kill])]);
+}
+
+#[test]
+fn known_failures_that_match_nothing_are_reported() {
+    let stack = locking("faults = ['pause']\nknown = ['stays_up on bd']");
+    let (_, _, err) = stack.call("fuzz stack.toml --seeds 0..2");
+    assert!(err.contains("no drill ended in the known failure `stays_up on bd`"), "{err}");
+
+    assert_has(&locking("[finding]\nknown = ['chek']").run(2)["problems"], "unknown invariant `chek`");
 }
 
 #[test]

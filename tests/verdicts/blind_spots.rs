@@ -138,3 +138,18 @@ fn what_a_drill_of_our_cluster_would_overlook_is_reported() {
         assert_ends(&Stack::new(&text), exit_code, says);
     }
 }
+
+#[test]
+fn the_exit_after_a_known_assertion_is_no_second_failure() {
+    let known = "fails = 'assertion: it holds'";
+    let asserts = "sh say.sh 'it holds'; exit 1";
+
+    for rest in [
+        format!("step = [{{ at = '1s', run = {{ on = 'db', command = \"{asserts}\" }} }}]"),
+        format!("check = [{{ name = 'audit', after_recovery = \"{asserts}\" }}]"),
+        "client.user.program = 'sh user.sh'".to_owned(),
+    ] {
+        assert_ends(&service("", &format!("{known}\n{rest}")).with("user.sh", asserts), 0, "it holds");
+    }
+    assert_ends(&service(&format!("sleep 2; {asserts}"), known), 0, "it holds");
+}

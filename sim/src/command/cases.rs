@@ -129,8 +129,12 @@ impl<'a> Judged<'a> {
     pub(super) fn unnoticed(&self) -> Option<&str> {
         let report = self.report;
         let asked = self.demand != Demand::Interrupted && report.is_whole() && report.totals.seeds > 0;
-        let is_unnoticed = asked && report.failures.is_empty() && self.terms.beyond_any_drill.is_none();
+        let is_unnoticed = asked && !self.has_noticed() && self.terms.beyond_any_drill.is_none();
         report.sabotage.as_deref().filter(|_| is_unnoticed)
+    }
+
+    fn has_noticed(&self) -> bool {
+        !self.report.failures.is_empty() || !self.report.basis.known.is_empty()
     }
 
     /// What is unknown because shards are missing that are demanded.
@@ -367,7 +371,7 @@ impl<'a> Judged<'a> {
                 "play more seeds; if nothing ever notices, the guard is not needed or the oracles are blind";
             return self.failed("sabotage", guard, Finding::error("sabotage_unnoticed", message), advice);
         }
-        match (report.failures.is_empty(), self.terms.beyond_any_drill) {
+        match (!self.has_noticed(), self.terms.beyond_any_drill) {
             (false, _) => case(Verdict::Passed),
             (true, Some(why)) => case(Verdict::Skipped(format!("no drill can show it: {why}"))),
             (true, None) => case(Verdict::Skipped("this is required of all seeds together".to_owned())),

@@ -30,7 +30,7 @@ fn focus(args: &ExplainArgs, head: &Head) -> Result<Option<Focus>, String> {
 }
 
 fn tell(context: &mut Context<'_>, args: &ExplainArgs) -> Result<Exit, Halt> {
-    let case = context.case(&args.case.file)?.with_seed(args.case.seed);
+    let case = context.single_run(&args.case.file, args.case.seed)?;
     let how = Play { focus: focus(args, &case.drill.head())?, ..context.how(&case, args.case.seed) };
     if how.focus.is_some() && !case.backend.is_foreign() {
         let advice = "`run --verbose` shows every line of our cluster";
@@ -83,7 +83,7 @@ fn tell(context: &mut Context<'_>, args: &ExplainArgs) -> Result<Exit, Halt> {
 
 /// Runs the drill that the arguments name and writes its page.
 pub(super) fn report(context: &mut Context<'_>, args: &ReportArgs) -> Result<Exit, Halt> {
-    let case = context.case(&args.case.file)?.with_seed(args.case.seed);
+    let case = context.single_run(&args.case.file, args.case.seed)?;
     let to = args.out.clone().unwrap_or_else(|| PathBuf::from(format!("{}.html", case.drill.head().name)));
     files::writable(&to)?;
     let how = Play { trace: true, ..context.how(&case, args.case.seed) };

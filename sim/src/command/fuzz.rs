@@ -20,6 +20,7 @@ use crate::backend::{Backend, Halt, Outcome, Play, Request, Source};
 use crate::campaign::{self, Generator, Plan, Progress, Report, Wish};
 use crate::exit::Exit;
 use crate::replay::{self, Finding};
+use crate::scenario::KnownFailure;
 use crate::scenario::USUAL_SEEDS;
 use crate::scenario::stack::SETUP;
 use crate::seeds::Seeds;
@@ -83,6 +84,15 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
         let budget =
             args.shrink_for.or(options.budget).or(super::called::is_test().then_some(TEST_SHRINKS_FOR));
         let progress: &mut dyn Write = if options.quiet { &mut io::sink() } else { context.err };
+        for KnownFailure { text, .. } in &generator.options().known {
+            if !report.basis.known.contains_key(text) {
+                writeln!(
+                    progress,
+                    "note: no drill ended in the known failure `{text}`; remove it if it is fixed"
+                )?;
+            }
+        }
+
         findings.analyse(&mut report, budget, progress)?;
         findings.keep_unchecked(&mut report);
         Ok((report, demand, findings.close(context.err)?))

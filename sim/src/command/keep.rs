@@ -8,6 +8,7 @@ use super::context::Context;
 use super::files;
 use super::folder::Folder;
 use super::shell::quoted;
+use super::shrink::sabotage_in_comment;
 use crate::backend::{Halt, Source};
 use crate::exit::Exit;
 use crate::file::{has_extension, refusal};
@@ -52,7 +53,13 @@ pub(super) fn keep(context: &mut Context<'_>, args: &KeepArgs) -> Result<Exit, H
 
     // The files that it includes may not be found from there.
     let case = context.scenario(&kept)?;
-    writeln!(context.out, "Kept as {}. It fails until the bug is fixed:", quoted(&kept.to_string_lossy()))?;
+    writeln!(context.out, "Kept as {}. This plays it:", quoted(&kept.to_string_lossy()))?;
     writeln!(context.out, "{} run {}", context.program, case.file)?;
+    if let Some(guard) = sabotage_in_comment(&kept) {
+        writeln!(
+            context.out,
+            "It was found with a guard turned off. To see it fail, add --sabotage {guard}"
+        )?;
+    }
     Ok(Exit::Pass)
 }

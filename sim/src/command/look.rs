@@ -96,7 +96,7 @@ pub(super) fn hosts(head: &Head, on: &[String]) -> Result<Vec<HostIx>, String> {
 }
 
 pub(super) fn look(context: &mut Context<'_>, args: &LookArgs) -> Result<Exit, Halt> {
-    let case = context.case(&args.case.file)?.with_seed(args.case.seed);
+    let case = context.single_run(&args.case.file, args.case.seed)?;
     let (head, how) = (case.drill.head(), context.how(&case, args.case.seed));
     let Some(inspected) = case.drill.inspected() else {
         let path = head.path();

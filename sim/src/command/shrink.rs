@@ -30,7 +30,7 @@ pub(super) fn shrink(context: &mut Context<'_>, args: &ShrinkArgs) -> Result<Exi
         return Err(format!("{} is the drill itself; choose another file with --out", to.display()).into());
     }
     args.out.iter().try_for_each(|to| files::writable(to))?;
-    let case = context.case(path)?.with_seed(args.case.seed);
+    let case = context.single_run(path, args.case.seed)?;
     let (head, seed) = (case.drill.head(), context.how(&case, args.case.seed).seed);
     let small = quoted(&args.out.as_deref().map_or("FILE".into(), Path::to_string_lossy));
     // The steps of a finding need not fire, so one that does not is no failure to shrink.
@@ -121,7 +121,7 @@ fn many_runs(runs: u64) -> String {
 }
 
 /// The guard that the comment at the top of a scenario turns off, if that comment says how to run it.
-fn sabotage_in_comment(path: &Path) -> Option<String> {
+pub(super) fn sabotage_in_comment(path: &Path) -> Option<String> {
     let text = fs::read_to_string(path).ok()?;
     let comment = text.lines().take_while(|line| line.starts_with('#'));
     let mut words = comment.filter(|line| line.starts_with("# Run: ")).flat_map(str::split_whitespace);

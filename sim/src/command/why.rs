@@ -127,7 +127,7 @@ pub(super) fn why(
     args: &SearchArgs,
     budget: Option<Duration>,
 ) -> Result<Exit, Halt> {
-    let case = context.case(file)?.with_seed(seed);
+    let case = context.single_run(file, seed)?;
     args.report.iter().try_for_each(|to| files::writable(to))?;
     // Whoever names an effort wants the same answer on every machine.
     let usual = if case.drill.inspected().is_some() { BUDGET_OF_PROGRAMS } else { PATIENCE * 2 };

@@ -92,6 +92,11 @@ pub trait Driver: Clone + Send + Sync + 'static {
         None
     }
 
+    /// The hosts whose program starts again by itself after a `crash`.
+    fn supervised(_scenario: &DrillSpec) -> Vec<HostIx> {
+        Vec::new()
+    }
+
     /// The hosts that random drills must not end.
     fn spared(&self, scenario: &DrillSpec) -> Vec<HostIx>;
 
@@ -190,6 +195,14 @@ impl<S: System> Driver for S {
 
     fn play_repaired(&self, scenario: &DrillSpec, run: (u64, &Stop), repair: Repair) -> Option<Outcome> {
         play_repaired(self, scenario, run, repair)
+    }
+
+    fn supervised(scenario: &DrillSpec) -> Vec<HostIx> {
+        roles::<S>(scenario)
+            .into_iter()
+            .filter(|(_, role)| role.is_supervised)
+            .map(|(host, _)| host)
+            .collect()
     }
 
     fn spared(&self, scenario: &DrillSpec) -> Vec<HostIx> {

@@ -90,8 +90,12 @@ impl Demands {
 }
 
 /// Reads `[finding]`, if the file has it.
-pub(super) fn finding(top: &Fields<'_>, problems: &mut Problems) -> Option<FindingOptions> {
-    section(top, FINDING, problems).map(|fields| FindingOptions::read(&fields, problems))
+pub(super) fn finding(
+    top: &Fields<'_>,
+    invariants: &[&str],
+    problems: &mut Problems,
+) -> Option<FindingOptions> {
+    section(top, FINDING, problems).map(|fields| FindingOptions::read(&fields, invariants, problems))
 }
 
 /// Opens a table at the top of a file, if the file has it.

@@ -85,6 +85,8 @@ pub struct Classifier<'a, E> {
     pub(crate) is_fault: fn(&str) -> bool,
     /// The kind of each host. Empty if all are alike.
     pub(crate) kinds: Vec<&'a str>,
+    /// The hosts that are soon up again after a `crash`, so that a later `restart` is a power loss.
+    pub(crate) supervised: Vec<HostIx>,
     /// The hosts that a target may mean.
     pub(crate) resolve: Resolver<'a, E>,
 }
@@ -92,13 +94,18 @@ pub struct Classifier<'a, E> {
 impl<E> Classifier<'_, E> {
     /// For hosts that are all alike.
     pub fn new(is_fault: fn(&str) -> bool) -> Self {
-        Self { is_fault, kinds: Vec::new(), resolve: Box::new(|_, target| target.hosts().to_vec()) }
+        Self {
+            is_fault,
+            kinds: Vec::new(),
+            supervised: Vec::new(),
+            resolve: Box::new(|_, target| target.hosts().to_vec()),
+        }
     }
 
     /// The faults of these steps.
     pub fn faults(&self, steps: &[Step<E>]) -> FaultSet {
         let mut faults = BTreeSet::new();
-        for (step, ended) in steps.iter().zip(outages_ended(steps)) {
+        for (step, ended) in steps.iter().zip(outages_ended(steps, &self.supervised)) {
             if ended.is_none() && (self.is_fault)(step.action.verb.name) {
                 faults.extend(self.classes(step.action.verb.name, step));
             }
@@ -111,8 +118,11 @@ impl<E> Classifier<'_, E> {
 
     /// Takes faults out of the steps that have others too. Returns the indices of the steps to keep.
     pub fn remove(&self, steps: &mut [Step<E>], gone: &FaultSet) -> Vec<usize> {
-        let mut kept = Vec::new();
-        for (index, ended) in outages_ended(steps).into_iter().enumerate() {
+        let mut kept: Vec<usize> = Vec::new();
+        for (index, ended) in outages_ended(steps, &self.supervised).into_iter().enumerate() {
+            let outages = ended.iter().flatten().filter(|outage| kept.contains(*outage));
+            let down: Vec<HostIx> = outages.flat_map(|outage| steps[*outage].action.args.named()).collect();
+
             let step = &mut steps[index];
             let verb = step.action.verb.name;
             let is_gone =
@@ -126,27 +136,16 @@ impl<E> Classifier<'_, E> {
 
             let follows_removed =
                 matches!(step.start, Start::AfterStep(before, _) if !kept.contains(&before.0));
+            let is_still_struck = |host: &HostIx| !gone.covers(&FaultClass::new(verb, self.kind(*host)));
             let stays = match ended {
                 Some(_) if follows_removed => false,
                 // Without its outage, a restart would be a power loss.
-                Some(outages) => outages.is_empty() || outages.iter().any(|outage| kept.contains(outage)),
-                None => !is_gone(verb, step) || self.spare(step, gone),
+                Some(outages) => outages.is_empty() || retain_hosts(step, |host| down.contains(host)),
+                None => !is_gone(verb, step) || retain_hosts(step, is_still_struck),
             };
             kept.extend(stays.then_some(index));
         }
         kept
-    }
-
-    /// Removes the hosts of these faults from a step that names several. Returns whether any is left.
-    fn spare(&self, step: &mut Step<E>, gone: &FaultSet) -> bool {
-        let mut hosts = step.action.args.hosts("target").to_vec();
-        hosts.retain(|host| !gone.covers(&FaultClass::new(step.action.verb.name, self.kind(*host))));
-        if hosts.is_empty() {
-            return false;
-        }
-
-        step.action.args.0.insert("target", Target::Hosts(hosts).into());
-        true
     }
 
     fn classes(&self, verb: &str, step: &Step<E>) -> Vec<FaultClass> {
@@ -164,13 +163,25 @@ impl<E> Classifier<'_, E> {
     }
 }
 
+/// Narrows the hosts that a step names. Returns whether any is left.
+fn retain_hosts<E>(step: &mut Step<E>, keeps: impl Fn(&HostIx) -> bool) -> bool {
+    let mut hosts = step.action.args.hosts("target").to_vec();
+    hosts.retain(keeps);
+    if hosts.is_empty() {
+        return false;
+    }
+
+    step.action.args.0.insert("target", Target::Hosts(hosts).into());
+    true
+}
+
 fn restart_keys<E>(step: &Step<E>) -> Vec<(&'static str, &'static str)> {
     let is_set = |key| step.action.is("restart") && step.action.args.0.contains_key(key);
     RESTART_KEYS.into_iter().filter(|(key, _)| is_set(*key)).collect()
 }
 
 /// For each restart that only starts hosts which are down: the steps that took them down, as far as it names them.
-fn outages_ended<E>(steps: &[Step<E>]) -> Vec<Option<Vec<usize>>> {
+fn outages_ended<E>(steps: &[Step<E>], supervised: &[HostIx]) -> Vec<Option<Vec<usize>>> {
     let mut down = BTreeMap::new();
     let mut ended = vec![None; steps.len()];
 
@@ -178,7 +189,8 @@ fn outages_ended<E>(steps: &[Step<E>]) -> Vec<Option<Vec<usize>>> {
         let hosts = action.args.hosts("target");
         match action.verb.name {
             "kill" | "stop" | "crash" if lasts.is_none() => {
-                down.extend(hosts.iter().map(|host| (*host, index)))
+                let stays_down = |host: &&HostIx| !action.is("crash") || !supervised.contains(host);
+                down.extend(hosts.iter().filter(stays_down).map(|host| (*host, index)));
             }
             "restart" if action.args.targets().any(|target| *target == Target::DOWN) => {
                 down.clear();

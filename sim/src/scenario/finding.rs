@@ -5,7 +5,9 @@
 
 use std::time::Duration;
 
+use super::demands::check_invariant;
 use crate::file::{Fields, Key, Kind, Page, Problems, Written, key, texts};
+use crate::identity;
 
 pub(super) const FINDING: Key =
     key("finding", Kind::table(KEYS), "Written by `fuzz`: how `run` plays this file as a regression test.");
@@ -54,15 +56,20 @@ impl FindingOptions {
         Self { seeds: SEEDS_UNMEASURED, jitter: JITTER, all_steps: false, known, renew }
     }
 
-    pub(super) fn read(fields: &Fields<'_>, problems: &mut Problems) -> Self {
-        let mut list = |name| {
-            let items = fields.entry(name).and_then(|entry| texts(entry, Kind::TEXTS, false, problems));
-            items.into_iter().flatten().map(|(text, _)| text.to_owned()).collect()
-        };
+    pub(super) fn read(fields: &Fields<'_>, invariants: &[&str], problems: &mut Problems) -> Self {
+        let [known, renew] = ["known", "renew"].map(|name| {
+            fields
+                .entry(name)
+                .and_then(|entry| texts(entry, Kind::TEXTS, false, problems))
+                .unwrap_or_default()
+        });
+        for (text, span) in &known {
+            check_invariant(identity::parts(text).0, *span, invariants, problems);
+        }
 
         Self {
-            known: list("known"),
-            renew: list("renew"),
+            known: known.into_iter().map(|(text, _)| text.to_owned()).collect(),
+            renew: renew.into_iter().map(|(text, _)| text.to_owned()).collect(),
             seeds: fields.count("seeds", problems).unwrap_or(SEEDS_UNMEASURED),
             jitter: fields.duration("jitter", problems).unwrap_or_default(),
             all_steps: fields.bool("all_steps", problems).unwrap_or_default(),

@@ -119,7 +119,7 @@ impl Header {
             settle_within: liveness.and_then(|fields| fields.period("settle_within", problems)),
         };
 
-        header.demands.finding = finding(top, problems);
+        header.demands.finding = finding(top, scope.invariants, problems);
         // As in its campaign, a known failure must not keep the other checks from running.
         let known = header.demands.finding.iter().flat_map(|finding| &finding.known);
         header.fuzz.known.extend(known.map(|text| KnownFailure::parse(text)));

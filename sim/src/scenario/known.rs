@@ -49,13 +49,19 @@ impl KnownFailure {
                 problems
                     .add(span, format!("unknown fault `{}`", class.verb), "after `after`")
                     .help(suggestion(&class.verb, verbs, "the faults"));
-            } else if !hosts.iter().any(|host| host.starts_with(&class.target)) {
+            } else if !class.target.is_empty() && !hosts.iter().any(|host| is_of_service(host, &class.target))
+            {
                 problems
                     .add(span, format!("unknown service `{}`", class.target), "after `after`")
                     .help("copy the `identity` that `fuzz` prints for the finding");
             }
         }
     }
+}
+
+/// Replicas have a number after the name of their service.
+fn is_of_service(host: &str, service: &str) -> bool {
+    host.strip_prefix(service).is_some_and(|rest| !rest.starts_with(char::is_alphabetic))
 }
 
 fn split_at_message(text: &str) -> (&str, &str) {

@@ -20,6 +20,7 @@ pub(super) fn classifier<S: Driver>(drill: &DrillSpec) -> Classifier<'_, Trigger
     Classifier {
         is_fault: Faults::is_fault,
         kinds: (0..drill.hosts.len()).map(HostIx).map(kind).collect(),
+        supervised: S::supervised(drill),
         resolve: Box::new(|step, target| possible_hosts(drill, step, target)),
     }
 }

@@ -48,7 +48,9 @@ pub(super) fn with_kinder_setting<S: Driver>(
     let ends = match again.outcome.failure() {
         _ if wanted.is(&kinder, &again) => "fails in the same way",
         Some(_) => "fails in another way",
-        None if again.outcome.idle.len() > judged.outcome.idle.len() => "passes, but a fault has no effect",
+        None if again.outcome.idle.len() > judged.outcome.idle.len() => {
+            "passes, perhaps only because a fault then has no effect"
+        }
         None if scenario.is_stack() => "passes, perhaps only because its timing differs",
         None => "passes",
     };

@@ -20,7 +20,7 @@ use crate::inspect::Process;
 use crate::outcome::{Entry, EntryKind};
 use crate::page::{Believed, Explanation};
 use crate::say::{counted, seconds};
-use crate::scenario::{Action, Belief, DrillSpec, Host, Start, Target, VERBS};
+use crate::scenario::{Action, Belief, DrillSpec, Host, Start, Target, VERBS, Variant};
 use crate::shrink::Wanted;
 use crate::stop::Stop;
 use crate::terminal::{self, processes, timeline, wrap};
@@ -359,7 +359,8 @@ fn what_it_takes<S: Driver>(
     (wanted, seed): (&Wanted, u64),
     stop: &Stop,
 ) -> Takes {
-    let mut player = Player::new(system);
+    let jitter = scenario.finding.as_ref().map(|finding| finding.jitter).unwrap_or_default();
+    let mut player = Player::new(system).with_slack(jitter);
     let mut fails = |scenario: &DrillSpec, seed, stop: &Stop| {
         let options = Options { seed: Some(seed), ..Options::default() };
         // What cannot be played does not fail.
@@ -386,7 +387,8 @@ fn what_it_takes<S: Driver>(
     let mut takes = Takes { steps, other_seeds: 0, other_seeds_that_fail: 0 };
     let stop = stop.within(Some(OTHER_SEEDS_FOR));
     for other in (0..).filter(|other| *other != seed).take(OTHER_SEEDS) {
-        let fails = fails(scenario, other, &stop);
+        let variant = Variant::new(seed, other.wrapping_sub(seed), jitter);
+        let fails = fails(&scenario.variant(variant), other, &stop);
         if stop.is_due() {
             break;
         }

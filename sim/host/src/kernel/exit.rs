@@ -16,6 +16,8 @@ pub(super) struct Init {
     /// 0 while the program does not run.
     pub(super) main: Pid,
     pub(super) node: Node,
+    /// The last main process that accepted a connection while a port was open.
+    server: Option<Pid>,
     is_stopping: bool,
     /// How a main process failed while it was being stopped. The end of its orphans must not hide that.
     failure: Option<End>,
@@ -31,6 +33,7 @@ impl Init {
         Self {
             main: 0,
             node,
+            server: None,
             is_stopping: false,
             failure: None,
             end: None,
@@ -148,7 +151,8 @@ impl Kernel {
         let exiting = matches!(death, Death::Exit(_)).then_some(self.current.tid);
         self.interrupt_assertions(|writer| writer.pid == pid && Some(writer.tid) != exiting);
 
-        let had_open_port = pid == self.init.main && self.net.has_open_port();
+        let had_open_port =
+            pid == self.init.main && (self.init.server == Some(pid) || self.net.has_open_port());
         let (groups, was_orphaned) = self.groups_held_by(pid);
         self.leave_program();
         self.withdraw(pid);
@@ -272,6 +276,14 @@ impl Kernel {
             [libc::SIGHUP, libc::SIGCONT]
                 .into_iter()
                 .for_each(|signal| self.signal_process(member, SigInfo::of_kernel(signal)));
+        }
+    }
+
+    /// The current process has accepted a connection. A server may well close its port before it exits.
+    pub(crate) fn note_accept(&mut self) {
+        let pid = self.current.pid;
+        if pid == self.init.main && self.init.server != Some(pid) && self.net.has_open_port() {
+            self.init.server = Some(pid);
         }
     }
 

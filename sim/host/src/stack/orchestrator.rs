@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use firedrill::clients::{parse_reply, request_line};
 use firedrill::orchestrator::{Assertion, Ending, Finding, Fragment, Orchestrator, Phase, Report, Task};
 use firedrill::outcome::Violation;
-use firedrill::scenario::stack::{ASSERTION, Role, SETUP, Section, Stack};
+use firedrill::scenario::stack::{ASSERTION, COMMAND, Role, SETUP, Section, Stack};
 use firedrill::scenario::{DrillSpec, Expect, Fact, InvariantRow};
 use firedrill::verdict::{Cause, Process};
 use firedrill::{Op, Reply};
@@ -26,8 +26,6 @@ use super::last_words::LastWords;
 
 type Sim = firedrill_world::Sim<Host>;
 
-pub(super) const COMMAND: InvariantRow =
-    InvariantRow { name: "command", demands: "the command of a step succeeds, unless it `may_fail`" };
 pub(super) const DRIVER: InvariantRow =
     InvariantRow { name: "driver", demands: "the driver answers each operation as its workload says" };
 

@@ -9,7 +9,7 @@ use firedrill::drill::CallWatch;
 use firedrill::file::{Problems, Table};
 use firedrill::inspect::{Inspector, Look};
 use firedrill::orchestrator::{ASSERTS, Orchestrator, RAN, Report};
-use firedrill::scenario::stack::{ASSERTION, CHECK, SETUP, Stack};
+use firedrill::scenario::stack::{ASSERTION, CHECK, COMMAND, SETUP, Stack};
 use firedrill::scenario::{Action, Capabilities, DrillSpec};
 use firedrill::system::InACopy;
 use firedrill::{About, Answer, Apart, Belief, Boot, Clients, Invariants, Note, Role, Sort, System, Words};
@@ -19,7 +19,7 @@ use super::config::{Config, Place, folder};
 use super::dependencies::{all_are_ready, all_have_ended};
 use super::environment::environment;
 use super::host::{Ask, Host, Seen, SharedDisk, UNSYNCED_LOST};
-use super::orchestrator::{COMMAND, DRIVER, NO_CRASH, Orchestration, STAYS_UP};
+use super::orchestrator::{DRIVER, NO_CRASH, Orchestration, STAYS_UP};
 use super::visit::Told;
 use crate::fs::Disk;
 use crate::inspect::Inspection;
@@ -128,6 +128,7 @@ impl System for Programs {
         if let Some(member) = config.member.as_ref().filter(|_| !config.is_shorthand()) {
             role.kind.clone_from(&member.service);
         }
+        role.is_supervised = config.restart != super::config::Restart::No;
         role.has_stop_grace = config.stop_grace().is_some();
         let has_driver = config.member.as_ref().is_some_and(|member| member.has_driver);
         role.lacks = match (&config.write, &config.read) {

@@ -132,6 +132,7 @@ pub(super) fn accept(k: &mut Kernel, fd: Fd, address: Addr, length: Addr, flags:
         }
         accepted => accepted?,
     };
+    k.note_accept();
     let accepted = open(k, id, flags);
     if address != 0 {
         write_address(k, id, k.net.peer_address(id, true), address, length)?;

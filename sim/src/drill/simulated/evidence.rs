@@ -9,7 +9,7 @@ use crate::drill::levers::Levers as _;
 use crate::orchestrator::Finding;
 use crate::outcome::Violation;
 use crate::scenario::STAYS_UP;
-use crate::scenario::stack::{ASSERTION, CHECK};
+use crate::scenario::stack::{ASSERTION, CHECK, COMMAND};
 use crate::system::System;
 use crate::verdict::{
     Cause, Contact, Evidence, Process, Ruling, Status, Strike, Termination, Verdict, judge,
@@ -19,12 +19,23 @@ use crate::{identity, inert};
 impl<S: System> Simulated<'_, S> {
     /// Something broke: the run is over. Of several violations at once, the first one counts that is not a known defect.
     pub(in crate::drill) fn break_off(&mut self, violation: Violation) {
-        if self.events.violation.as_ref().is_some_and(|first| self.is_known(first))
-            && !self.is_known(&violation)
-        {
+        let gives_way = |first: &Violation| self.is_known(first) && !self.follows_from(&violation, first);
+        if self.events.violation.as_ref().is_some_and(gives_way) && !self.is_known(&violation) {
             self.events.violation = None;
         }
         self.events.violated(self.now(), violation);
+    }
+
+    /// Programs often exit with an error right after a failed assertion, and that is no second failure.
+    fn follows_from(&self, later: &Violation, first: &Violation) -> bool {
+        let node = |broken: &Violation| {
+            let culprit = self.culprit(broken).0.map(|host| self.scenario.name_of(host).to_owned());
+            broken.nodes.first().cloned().or(culprit)
+        };
+
+        first.oracle == ASSERTION.name
+            && [CHECK.name, COMMAND.name, STAYS_UP.name].contains(&later.oracle)
+            && node(first).is_some_and(|name| Some(name) == node(later))
     }
 
     /// Whether `fails` names a violation, or else `known` does.

@@ -34,6 +34,9 @@ pub const CHECK: InvariantRow = InvariantRow { name: "check", demands: "every [[
 /// An assertion of a program, likewise.
 pub const ASSERTION: InvariantRow =
     InvariantRow { name: "assertion", demands: "no assertion of a program fails" };
+/// The invariant of steps with `run`.
+pub const COMMAND: InvariantRow =
+    InvariantRow { name: "command", demands: "the command of a step succeeds, unless it `may_fail`" };
 
 /// The services of a file, and what uses and checks them.
 #[derive(Debug, Clone, Default)]
