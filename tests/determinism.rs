@@ -104,7 +104,7 @@ fn some_stories_read_as_they_always_did() {
             .expect("the command starts");
         let text = String::from_utf8_lossy(&output.stdout);
         // The one line that differs from machine to machine.
-        insta::with_settings!({ filters => [(r"simulated in .*", "simulated in [real time]")] }, {
+        insta::with_settings!({ filters => [(r"simulated in [^,]*(, .* real time)?", "simulated in [real time]")] }, {
             let name = story.rsplit('/').next().unwrap_or(story);
             insta::assert_snapshot!(name, text);
         });

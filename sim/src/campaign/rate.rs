@@ -24,6 +24,8 @@ const MISS_MAX: f64 = 0.001;
 
 /// What all seeds of a finding may cost.
 const TIME_MAX: Duration = Duration::from_secs(10);
+/// The same together with the set-up of a stack, which `run` plays once for the seeds and once for the one that it reports.
+const TIME_WITH_SETUP_MAX: Duration = Duration::from_secs(18);
 /// The same for our cluster, whose findings do not depend on the machine.
 const EFFORT_MAX: u64 = 400_000;
 
@@ -41,6 +43,7 @@ pub(crate) fn measure(
     let mut complete = 0;
     let mut costs = Vec::new();
     let mut affordable = SEEDS_MAX;
+    let mut first_took = None;
 
     while rate.played < SAMPLES_MAX.min(affordable) && rate.failed < FAILURES_MAX && !stop.is_due() {
         let began = now();
@@ -54,12 +57,15 @@ pub(crate) fn measure(
         // The median leaves out the set-up of a stack, which all seeds share.
         costs.push(if is_foreign { firedrill_world::micros(began.elapsed()) } else { trial.effort });
         costs.sort_unstable();
-        let budget = if is_foreign { firedrill_world::micros(TIME_MAX) } else { EFFORT_MAX };
+        let with_setup: Duration = *first_took.get_or_insert(began.elapsed());
+        let time = TIME_WITH_SETUP_MAX.saturating_sub(with_setup * 2).min(TIME_MAX);
+        let budget = if is_foreign { firedrill_world::micros(time) } else { EFFORT_MAX };
         affordable = (budget / costs[(costs.len() - 1) / 2].max(1)).clamp(SEEDS_MIN, SEEDS_MAX);
     }
 
     if rate.played < SAMPLES_MIN {
-        return (options.to_toml(""), None);
+        let bounded = FindingOptions { seeds: options.seeds.min(affordable), ..options.clone() };
+        return (bounded.to_toml(""), None);
     }
 
     let needed = seeds_needed(rate);

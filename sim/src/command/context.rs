@@ -11,7 +11,6 @@ use super::called::name;
 use super::files;
 use super::options::StoryFormat;
 use super::played::Played;
-use super::seeds;
 use super::shell::quoted;
 use super::text;
 use crate::artifact::{self, Artifact, ArtifactError};
@@ -99,25 +98,6 @@ impl<'a> Context<'a> {
     pub(super) fn case(&self, path: &Path) -> Result<Case<'a>, Halt> {
         files::exists(path)?;
         if has_extension(path, "json") { self.artifact(path) } else { self.scenario(path) }
-    }
-
-    /// Reads a file for a command that looks into one run. Without a `seed`, that of a finding is the one in which `run` fails.
-    pub(super) fn single_run(&mut self, path: &Path, seed: Option<u64>) -> Result<Case<'a>, Halt> {
-        let case = self.case(path)?;
-        let is_open = seed.is_none() && case.recorded.is_none();
-        let Some(finding) = case.demands.finding.as_ref().filter(|_| is_open) else {
-            return Ok(case.with_seed(seed));
-        };
-
-        let how = self.how(&case, None);
-        let choice =
-            self.guarded(&case, "run", &how, || seeds::of_finding(&case, finding.seeds, None, &how.stop))?;
-        if choice.seed == case.drill.head().seed {
-            return Ok(case);
-        }
-
-        writeln!(self.err, "note: this is seed {}, which decides the verdict of the finding", choice.seed)?;
-        Ok(case.with_seed(Some(choice.seed)))
     }
 
     /// How a case is played with this seed from the command line.

@@ -8,6 +8,7 @@ use serde_json::Value;
 use super::cli::{ExplainArgs, ReportArgs};
 use super::context::Context;
 use super::options::StoryFormat;
+use super::seeds::single_run;
 use super::text::{self, Detail, Page};
 use super::{files, json, look};
 use crate::backend::{Focus, Halt, Head, Play};
@@ -30,7 +31,7 @@ fn focus(args: &ExplainArgs, head: &Head) -> Result<Option<Focus>, String> {
 }
 
 fn tell(context: &mut Context<'_>, args: &ExplainArgs) -> Result<Exit, Halt> {
-    let case = context.single_run(&args.case.file, args.case.seed)?;
+    let case = single_run(context, &args.case.file, args.case.seed)?;
     let how = Play { focus: focus(args, &case.drill.head())?, ..context.how(&case, args.case.seed) };
     if how.focus.is_some() && !case.backend.is_foreign() {
         let advice = "`run --verbose` shows every line of our cluster";
@@ -83,7 +84,7 @@ fn tell(context: &mut Context<'_>, args: &ExplainArgs) -> Result<Exit, Halt> {
 
 /// Runs the drill that the arguments name and writes its page.
 pub(super) fn report(context: &mut Context<'_>, args: &ReportArgs) -> Result<Exit, Halt> {
-    let case = context.single_run(&args.case.file, args.case.seed)?;
+    let case = single_run(context, &args.case.file, args.case.seed)?;
     let to = args.out.clone().unwrap_or_else(|| PathBuf::from(format!("{}.html", case.drill.head().name)));
     files::writable(&to)?;
     let how = Play { trace: true, ..context.how(&case, args.case.seed) };

@@ -1,5 +1,6 @@
 //! From arguments to scenario files, and what to print when there are none.
 
+use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -120,4 +121,13 @@ pub(crate) fn writable(path: &Path) -> Result<(), String> {
 /// Why it cannot be written.
 pub fn put(path: &Path, text: &str) -> Result<(), String> {
     std::fs::write(path, text).map_err(|error| refusal::writing(path, &error))
+}
+
+/// The guard that the comment at the top of a scenario turns off, if that comment says how to run it.
+pub(super) fn sabotage_in_comment(path: &Path) -> Option<String> {
+    let text = fs::read_to_string(path).ok()?;
+    let comment = text.lines().take_while(|line| line.starts_with('#'));
+    let mut words = comment.filter(|line| line.starts_with("# Run: ")).flat_map(str::split_whitespace);
+    words.find(|word| *word == "--sabotage")?;
+    words.next().map(str::to_owned)
 }

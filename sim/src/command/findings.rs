@@ -202,14 +202,16 @@ impl<'a> Findings<'a> {
     }
 
     /// Shrinks and anchors a drill. Returns the end of its time, of which a part is left to measure it.
-    fn shrink(&self, draft: &mut Draft, time: Option<Duration>) -> Result<Stop, Halt> {
-        let time = time.or(self.backend.is_foreign().then_some(CAUSE_TAKES));
+    fn shrink(&self, draft: &mut Draft, budget: Option<Duration>) -> Result<Stop, Halt> {
+        let time = budget.or(self.backend.is_foreign().then_some(CAUSE_TAKES));
         let [shrinking, anchoring, all] = stages(&self.interrupt, time);
 
         if !shrinking.is_due() {
             draft.shrink(&called::name(), &shrinking, Some(&anchoring), &self.interrupt)?;
         }
-        Ok(all)
+
+        // The slowest systems run out of time, and need the measurement most: it bounds what their findings cost to play.
+        Ok(if budget.is_some() { all } else { self.interrupt.clone() })
     }
 
     /// Measures and records a finding, and writes its files.

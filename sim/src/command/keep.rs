@@ -8,7 +8,6 @@ use super::context::Context;
 use super::files;
 use super::folder::Folder;
 use super::shell::quoted;
-use super::shrink::sabotage_in_comment;
 use crate::backend::{Halt, Source};
 use crate::exit::Exit;
 use crate::file::{has_extension, refusal};
@@ -55,7 +54,7 @@ pub(super) fn keep(context: &mut Context<'_>, args: &KeepArgs) -> Result<Exit, H
     let case = context.scenario(&kept)?;
     writeln!(context.out, "Kept as {}. This plays it:", quoted(&kept.to_string_lossy()))?;
     writeln!(context.out, "{} run {}", context.program, case.file)?;
-    if let Some(guard) = sabotage_in_comment(&kept) {
+    if let Some(guard) = files::sabotage_in_comment(&kept) {
         writeln!(
             context.out,
             "It was found with a guard turned off. To see it fail, add --sabotage {guard}"

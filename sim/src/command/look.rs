@@ -10,6 +10,7 @@ use firedrill_world::{HostIx, Instant};
 use super::context::{Case, Context};
 use super::files;
 use super::options::{self, CaseArgs};
+use super::seeds::single_run;
 use crate::backend::{Halt, Head, Play};
 use crate::exit::Exit;
 use crate::inspect::{Aim, Look, Moment};
@@ -96,7 +97,7 @@ pub(super) fn hosts(head: &Head, on: &[String]) -> Result<Vec<HostIx>, String> {
 }
 
 pub(super) fn look(context: &mut Context<'_>, args: &LookArgs) -> Result<Exit, Halt> {
-    let case = context.single_run(&args.case.file, args.case.seed)?;
+    let case = single_run(context, &args.case.file, args.case.seed)?;
     let (head, how) = (case.drill.head(), context.how(&case, args.case.seed));
     let Some(inspected) = case.drill.inspected() else {
         let path = head.path();

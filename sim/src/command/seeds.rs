@@ -1,6 +1,8 @@
 //! Which seed `run` reports, if it plays several: those of `--seeds`, those of a finding, or further ones for `fails`.
 
-use super::context::Case;
+use std::path::Path;
+
+use super::context::{Case, Context};
 use crate::backend::{Halt, TrialResult};
 use crate::basis::Basis;
 use crate::outcome::Failure;
@@ -87,4 +89,26 @@ pub(super) fn with_known_defect(case: &Case<'_>, stop: &Stop) -> Result<Choice, 
         }
     }
     Ok(Choice { seed: own, played: TRIES_MIN, ..Choice::default() })
+}
+
+/// Reads a file for a command that looks into one run. Without a `seed`, that of a finding is the one in which `run` fails.
+pub(super) fn single_run<'a>(
+    context: &mut Context<'a>,
+    path: &Path,
+    seed: Option<u64>,
+) -> Result<Case<'a>, Halt> {
+    let case = context.case(path)?;
+    let is_open = seed.is_none() && case.recorded.is_none();
+    let Some(finding) = case.demands.finding.as_ref().filter(|_| is_open) else {
+        return Ok(case.with_seed(seed));
+    };
+
+    let how = context.how(&case, None);
+    let choice = context.guarded(&case, "run", &how, || of_finding(&case, finding.seeds, None, &how.stop))?;
+    if choice.seed == case.drill.head().seed {
+        return Ok(case);
+    }
+
+    writeln!(context.err, "note: this is seed {}, which decides the verdict of the finding", choice.seed)?;
+    Ok(case.with_seed(Some(choice.seed)))
 }

@@ -2,7 +2,6 @@
 //!
 //! The small drill goes to the requested file or to standard output, everything about the search to standard error.
 
-use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
@@ -12,6 +11,7 @@ use super::context::Context;
 use super::files;
 use super::findings::stages;
 use super::pace::LINE_EVERY;
+use super::seeds::single_run;
 use super::shell::quoted;
 use crate::backend::{Ended, Halt, Play, Shrink, Shrunk, Size};
 use crate::campaign::measure;
@@ -30,7 +30,7 @@ pub(super) fn shrink(context: &mut Context<'_>, args: &ShrinkArgs) -> Result<Exi
         return Err(format!("{} is the drill itself; choose another file with --out", to.display()).into());
     }
     args.out.iter().try_for_each(|to| files::writable(to))?;
-    let case = context.single_run(path, args.case.seed)?;
+    let case = single_run(context, path, args.case.seed)?;
     let (head, seed) = (case.drill.head(), context.how(&case, args.case.seed).seed);
     let small = quoted(&args.out.as_deref().map_or("FILE".into(), Path::to_string_lossy));
     // The steps of a finding need not fire, so one that does not is no failure to shrink.
@@ -104,7 +104,9 @@ fn nothing_to_shrink(context: &mut Context<'_>, path: &Path, name: &str, seed: u
         context.err,
         "nothing to shrink: scenario {name:?} passes with seed {seed}: there is no failure to shrink"
     )?;
-    if let Some(guard) = sabotage_in_comment(path).filter(|_| !context.settings.contains_key("sabotage")) {
+    if let Some(guard) =
+        files::sabotage_in_comment(path).filter(|_| !context.settings.contains_key("sabotage"))
+    {
         writeln!(context.err, "its comment runs it with a guard turned off; add --sabotage {guard}")?;
     }
     Ok(Exit::NothingRan)
@@ -118,15 +120,6 @@ fn too_slow(context: &mut Context<'_>, budget: Duration) -> Result<Exit, Halt> {
 
 fn many_runs(runs: u64) -> String {
     counted(usize::try_from(runs).unwrap_or(usize::MAX), "run")
-}
-
-/// The guard that the comment at the top of a scenario turns off, if that comment says how to run it.
-pub(super) fn sabotage_in_comment(path: &Path) -> Option<String> {
-    let text = fs::read_to_string(path).ok()?;
-    let comment = text.lines().take_while(|line| line.starts_with('#'));
-    let mut words = comment.filter(|line| line.starts_with("# Run: ")).flat_map(str::split_whitespace);
-    words.find(|word| *word == "--sabotage")?;
-    words.next().map(str::to_owned)
 }
 
 /// The name of the small drill: names are unique in a folder.

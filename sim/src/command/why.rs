@@ -12,6 +12,7 @@ use serde_json::json;
 use super::context::Context;
 use super::options::{StoryFormat, cores, jobs};
 use super::pace::Meter;
+use super::seeds::single_run;
 use super::{files, text};
 use crate::backend::{Halt, Play};
 use crate::drill::Branch;
@@ -127,7 +128,7 @@ pub(super) fn why(
     args: &SearchArgs,
     budget: Option<Duration>,
 ) -> Result<Exit, Halt> {
-    let case = context.single_run(file, seed)?;
+    let case = single_run(context, file, seed)?;
     args.report.iter().try_for_each(|to| files::writable(to))?;
     // Whoever names an effort wants the same answer on every machine.
     let usual = if case.drill.inspected().is_some() { BUDGET_OF_PROGRAMS } else { PATIENCE * 2 };

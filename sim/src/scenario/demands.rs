@@ -95,7 +95,9 @@ pub(super) fn finding(
     invariants: &[&str],
     problems: &mut Problems,
 ) -> Option<FindingOptions> {
-    section(top, FINDING, problems).map(|fields| FindingOptions::read(&fields, invariants, problems))
+    let check_rule =
+        |name: &str, span, problems: &mut Problems| check_invariant(name, span, invariants, problems);
+    section(top, FINDING, problems).map(|fields| FindingOptions::read(&fields, check_rule, problems))
 }
 
 /// Opens a table at the top of a file, if the file has it.

@@ -5,8 +5,7 @@
 
 use std::time::Duration;
 
-use super::demands::check_invariant;
-use crate::file::{Fields, Key, Kind, Page, Problems, Written, key, texts};
+use crate::file::{Fields, Key, Kind, Page, Problems, Span, Written, key, texts};
 use crate::identity;
 
 pub(super) const FINDING: Key =
@@ -56,7 +55,11 @@ impl FindingOptions {
         Self { seeds: SEEDS_UNMEASURED, jitter: JITTER, all_steps: false, known, renew }
     }
 
-    pub(super) fn read(fields: &Fields<'_>, invariants: &[&str], problems: &mut Problems) -> Self {
+    pub(super) fn read(
+        fields: &Fields<'_>,
+        check_rule: impl Fn(&str, Span, &mut Problems),
+        problems: &mut Problems,
+    ) -> Self {
         let [known, renew] = ["known", "renew"].map(|name| {
             fields
                 .entry(name)
@@ -64,7 +67,7 @@ impl FindingOptions {
                 .unwrap_or_default()
         });
         for (text, span) in &known {
-            check_invariant(identity::parts(text).0, *span, invariants, problems);
+            check_rule(identity::parts(text).0, *span, problems);
         }
 
         Self {

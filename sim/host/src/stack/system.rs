@@ -15,7 +15,7 @@ use firedrill::system::InACopy;
 use firedrill::{About, Answer, Apart, Belief, Boot, Clients, Invariants, Note, Role, Sort, System, Words};
 use firedrill_world::{FaultId, HostIx};
 
-use super::config::{Config, Place, folder};
+use super::config::{Config, Place, Restart, folder};
 use super::dependencies::{all_are_ready, all_have_ended};
 use super::environment::environment;
 use super::host::{Ask, Host, Seen, SharedDisk, UNSYNCED_LOST};
@@ -128,7 +128,7 @@ impl System for Programs {
         if let Some(member) = config.member.as_ref().filter(|_| !config.is_shorthand()) {
             role.kind.clone_from(&member.service);
         }
-        role.is_supervised = config.restart != super::config::Restart::No;
+        role.is_supervised = config.restart != Restart::No;
         role.has_stop_grace = config.stop_grace().is_some();
         let has_driver = config.member.as_ref().is_some_and(|member| member.has_driver);
         role.lacks = match (&config.write, &config.read) {
