@@ -11,7 +11,7 @@ use super::generator::{Generator, Prober};
 use super::report::Report;
 use super::tested::{Symptoms, Tested};
 use crate::scenario::FaultSet;
-use crate::stop::Stop;
+use crate::stop::{Stop, now};
 
 /// The failed seeds of an identity whose drills are drawn again to compare their faults.
 const COMPARED_MAX: usize = 1_000;
@@ -27,6 +27,8 @@ pub(crate) struct Suspect {
     pub(crate) symptoms: Symptoms,
     /// Whether every class of faults was tried.
     pub(crate) is_minimal: bool,
+    /// The real time of one run, without a set-up.
+    pub(crate) run_takes: Duration,
 }
 
 /// The failed seeds of one identity.
@@ -44,14 +46,8 @@ impl Causes<'_> {
         seeds.map(|seed| (*seed, self.faults(*seed, &self.known_faults(*seed)))).collect()
     }
 
-    /// Groups up to `most` of these seeds, each of which may take `each_for`. The first seed is in the first group.
-    pub(crate) fn group(
-        &self,
-        mut seeds: Vec<(u64, FaultSet)>,
-        most: usize,
-        each_for: Option<Duration>,
-        stop: &Stop,
-    ) -> Vec<Suspect> {
+    /// Groups up to `most` of these seeds. The first seed is in the first group.
+    pub(crate) fn group(&self, mut seeds: Vec<(u64, FaultSet)>, most: usize, stop: &Stop) -> Vec<Suspect> {
         let mut probe = self.generator.prober();
         let mut groups: Vec<Suspect> = Vec::new();
 
@@ -60,7 +56,7 @@ impl Causes<'_> {
             let is_new = |faults: &FaultSet| groups.iter().all(|group| !group.needs.is_within(faults));
             let next = seeds.iter().position(|(_, faults)| is_new(faults)).unwrap_or_default();
             let (seed, _) = seeds.remove(next);
-            let Some(suspect) = self.reduce(seed, &mut probe, &stop.within(each_for)) else { break };
+            let Some(suspect) = self.reduce(seed, &mut probe, stop) else { break };
 
             let is_explained = groups.iter().any(|group| group.needs.is_within(&suspect.needs));
             match groups.iter_mut().find(|group| group.needs == suspect.needs) {
@@ -88,6 +84,8 @@ impl Causes<'_> {
         let mut classes = Vec::from_iter(self.faults(seed, &left_out).0);
         classes.sort_by_key(|class| class.verb != "kill");
 
+        let began = now();
+        let runs = u32::try_from(classes.len().max(1)).unwrap_or(u32::MAX);
         for class in classes {
             let mut more = left_out.clone();
             more.0.insert(class);
@@ -106,6 +104,7 @@ impl Causes<'_> {
             facts: *least.facts.unwrap_or_default(),
             symptoms: least.symptoms,
             is_minimal: !stop.is_due(),
+            run_takes: began.elapsed() / runs,
         })
     }
 

@@ -23,9 +23,11 @@ use crate::terminal::style::{FAINT, paint};
 
 /// The seeds of one rule whose causes are looked for. Each identity gets at least one.
 const SEEDS_PER_RULE: usize = 5;
-/// Without a budget: how long a foreign system may take to show the faults that a seed needs, and for all else of one cause.
-const SEED_TAKES: Duration = Duration::from_secs(30);
-const CAUSE_TAKES: Duration = Duration::from_secs(90);
+/// Without a budget: the runs that one cause of a foreign system may take, and the bounds on their time. A fixed time would leave
+/// the findings of a slow stack without an anchor.
+const RUNS_PER_CAUSE: u32 = 100;
+const CAUSE_TAKES_MIN: Duration = Duration::from_secs(90);
+const CAUSE_TAKES_MAX: Duration = Duration::from_secs(600);
 
 /// Real time that is shared out among the work that is left.
 #[derive(Clone, Copy)]
@@ -114,8 +116,7 @@ impl<'a> Findings<'a> {
 
         let identities = report.failures.iter().filter(|other| other.failure == failed.failure).count();
         let most = SEEDS_PER_RULE.div_ceil(identities);
-        let each_for = (self.backend.is_foreign() && budget.0.is_none()).then_some(SEED_TAKES);
-        let suspects = causes.group(seeds.clone(), most, each_for, &stop);
+        let suspects = causes.group(seeds.clone(), most, &stop);
 
         let mut groups: Vec<(CauseGroup, Symptoms)> = Vec::new();
         for (done, suspect) in suspects.iter().enumerate() {
@@ -142,7 +143,7 @@ impl<'a> Findings<'a> {
 
             let mut draft = self.draft(report, failed, seed, &suspect.left_out);
             draft.set_facts(suspect.facts.clone());
-            let stop = self.shrink(&mut draft, budget.share(suspects.len() - done))?;
+            let stop = self.shrink(&mut draft, budget.share(suspects.len() - done), suspect.run_takes)?;
 
             // Shrinking may also replace a fault by a milder one, which other seeds of this cause do not have.
             let left = draft.drill.faults();
@@ -176,7 +177,7 @@ impl<'a> Findings<'a> {
         budget: Budget,
     ) -> Result<Option<Found>, Halt> {
         let Some(mut draft) = self.first_draft(report, failed) else { return Ok(None) };
-        let stop = self.shrink(&mut draft, budget.share(1))?;
+        let stop = self.shrink(&mut draft, budget.share(1), Duration::ZERO)?;
         self.finish(report, failed, draft, &stop).map(Some)
     }
 
@@ -202,8 +203,9 @@ impl<'a> Findings<'a> {
     }
 
     /// Shrinks and anchors a drill. Returns the end of its time, of which a part is left to measure it.
-    fn shrink(&self, draft: &mut Draft, budget: Option<Duration>) -> Result<Stop, Halt> {
-        let time = budget.or(self.backend.is_foreign().then_some(CAUSE_TAKES));
+    fn shrink(&self, draft: &mut Draft, budget: Option<Duration>, run_takes: Duration) -> Result<Stop, Halt> {
+        let usual = (run_takes * RUNS_PER_CAUSE).clamp(CAUSE_TAKES_MIN, CAUSE_TAKES_MAX);
+        let time = budget.or(self.backend.is_foreign().then_some(usual));
         let [shrinking, anchoring, all] = stages(&self.interrupt, time);
 
         if !shrinking.is_due() {
