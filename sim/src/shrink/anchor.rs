@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::cause::Wanted;
-use super::plainer::is_valid;
+use super::plainer::{hurried, is_valid};
 use crate::drill::{Call, Driver, Judged, Options, Player, recovery};
 use crate::fuzz::{Recovery, shape};
 use crate::scenario::{
@@ -41,7 +41,13 @@ pub(crate) fn anchor<S: Driver>(
     }
     let traced = system.judge(small, Options { trace: true, ..Options::default() }, stop).ok()?;
 
+    // Turmoil pays for every tick in which a client hangs. The caller confirms the result with the whole time.
+    let hangs = S::HAS_FIXED_HOSTS && traced.outcome.violation.as_ref().is_some_and(|broken| broken.liveness);
+    let waits = Duration::from_micros(traced.outcome.recovers_within_us);
+    let settle_within = if hangs { hurried(small, waits).settle_within } else { small.settle_within };
+
     let mut search = Search {
+        settle_within,
         player: Player::new(system).with_slack(original.time_limit + JITTER * 4),
         wanted: Wanted::of(small, &traced)?,
         recovery: recovery(system, small),
@@ -80,6 +86,8 @@ struct Search<'a, S> {
     wanted: Wanted,
     recovery: Recovery,
     time_limit_max: Duration,
+    /// How long a sample may take to recover.
+    settle_within: Option<Duration>,
     stop: &'a Stop,
     /// It has yet to be [finished](Self::finished).
     best: DrillSpec,
@@ -214,6 +222,7 @@ impl<S: Driver> Search<'_, S> {
             return false;
         }
 
+        let drill = &DrillSpec { settle_within: self.settle_within, ..drill.clone() };
         let is_wanted = |judged: Judged| self.wanted.is_like(drill, &judged);
         self.player.play(drill, (Options::default(), self.stop), Duration::ZERO, is_wanted).unwrap_or(false)
     }
