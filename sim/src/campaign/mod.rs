@@ -27,7 +27,7 @@ pub use self::generator::{Draws, Generator, PlaysBatch, Prober, Steered, Stops, 
 pub use self::kept::Kept;
 pub use self::page::page;
 pub use self::play::{Job, Plan, Progress, Wish, play};
-pub(crate) use self::rate::measure;
+pub(crate) use self::rate::{measure, seeds_unmeasured};
 pub(crate) use self::report::CRASH_POINT;
 pub use self::report::{FORMAT, GOALS_FROM_SEEDS, MergeError, Report, Terms, Totals};
 pub(crate) use self::tested::Symptoms;

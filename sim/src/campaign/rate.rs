@@ -2,10 +2,12 @@
 
 use std::time::Duration;
 
+use firedrill_world::micros;
+
 use super::failed::Rate;
 use crate::backend::Drill;
 use crate::outcome::Failure;
-use crate::scenario::{FindingOptions, Variant};
+use crate::scenario::{FindingOptions, SEEDS_UNMEASURED, Variant};
 use crate::stop::{Stop, now};
 
 /// The seeds that are measured.
@@ -55,11 +57,10 @@ pub(crate) fn measure(
         complete += u64::from(!trial.has_unfired_steps);
 
         // The median leaves out the set-up of a stack, which all seeds share.
-        costs.push(if is_foreign { firedrill_world::micros(began.elapsed()) } else { trial.effort });
+        costs.push(if is_foreign { micros(began.elapsed()) } else { trial.effort });
         costs.sort_unstable();
         let with_setup: Duration = *first_took.get_or_insert(began.elapsed());
-        let time = TIME_WITH_SETUP_MAX.saturating_sub(with_setup * 2).min(TIME_MAX);
-        let budget = if is_foreign { firedrill_world::micros(time) } else { EFFORT_MAX };
+        let budget = if is_foreign { micros(time_for_seeds(with_setup)) } else { EFFORT_MAX };
         affordable = (budget / costs[(costs.len() - 1) / 2].max(1)).clamp(SEEDS_MIN, SEEDS_MAX);
     }
 
@@ -82,6 +83,16 @@ pub(crate) fn measure(
     (measured.to_toml(&comment), Some(rate))
 }
 
+/// The seeds of a finding whose rate is unknown, if a drill of its campaign takes this long with its set-up.
+pub(crate) fn seeds_unmeasured(drill_takes: Duration) -> u64 {
+    let affordable = micros(time_for_seeds(drill_takes)) / micros(drill_takes).max(1);
+    affordable.clamp(SEEDS_MIN, SEEDS_UNMEASURED)
+}
+
+fn time_for_seeds(run_with_setup: Duration) -> Duration {
+    TIME_WITH_SETUP_MAX.saturating_sub(run_with_setup * 2).min(TIME_MAX)
+}
+
 fn seeds_needed(Rate { failed, played }: Rate) -> u64 {
     // The more a failure depends on timing, the more a change of the system lowers its rate. Squaring allows for that.
     let chance = (failed as f64 / (played + 1) as f64).powi(2);
@@ -98,5 +109,11 @@ mod tests {
     fn a_rare_failure_gets_more_seeds() {
         let rates = [(6, 6), (6, 11), (6, 20), (0, 20)];
         assert_eq!(rates.map(|(failed, played)| seeds_needed(Rate { failed, played })), [6, 25, 82, 200]);
+    }
+
+    #[test]
+    fn an_unmeasured_finding_of_a_slow_stack_gets_fewer_seeds() {
+        let drills_take = [0, 500, 2_000, 60_000].map(Duration::from_millis);
+        assert_eq!(drills_take.map(seeds_unmeasured), [20, 20, 5, 3]);
     }
 }

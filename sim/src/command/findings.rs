@@ -52,6 +52,8 @@ pub(super) struct Findings<'a> {
     folder: Folder<'a>,
     /// The names of the files that were written during the campaign, by seed.
     early: BTreeMap<u64, String>,
+    /// The real time of one drill of a foreign system.
+    drill_takes: Duration,
     interrupt: Stop,
 }
 
@@ -60,9 +62,11 @@ impl<'a> Findings<'a> {
         backend: &'a dyn Backend,
         generator: &'a dyn Generator,
         path: &'a Path,
+        drill_takes: Duration,
         interrupt: Stop,
     ) -> Self {
-        Self { backend, generator, path, folder: Folder::new(path), early: BTreeMap::new(), interrupt }
+        let folder = Folder::new(path);
+        Self { backend, generator, path, folder, early: BTreeMap::new(), drill_takes, interrupt }
     }
 
     /// Writes the first seed of a failure as it was drawn. Returns its path, unless it has none.
@@ -253,7 +257,8 @@ impl<'a> Findings<'a> {
 
         // A finding has been stripped of the faults of the other entries.
         let known = self.generator.options().known.iter().filter(|known| known.needs.is_none());
-        FindingOptions::unmeasured(known.map(|known| known.text.clone()).collect(), renew)
+        let seeds = campaign::seeds_unmeasured(self.drill_takes);
+        FindingOptions::unmeasured(seeds, known.map(|known| known.text.clone()).collect(), renew)
     }
 
     /// Keeps the first drill of each reason for a missed check. It is not shrunk: leaving out a restart would only give another reason.

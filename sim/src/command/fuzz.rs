@@ -71,9 +71,10 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
         budget: options.budget,
         stop: context.stop.clone(),
     };
-    let played = repeats(backend, &*generator, &plan).and_then(|()| {
+    let played = repeats(backend, &*generator, &plan).and_then(|drill_takes| {
         plan.budget = plan.budget.map(|budget| budget.saturating_sub(began.elapsed()));
-        let mut findings = Findings::new(backend, &*generator, &options.keep, context.stop.clone());
+        let mut findings =
+            Findings::new(backend, &*generator, &options.keep, drill_takes, context.stop.clone());
         let mut report = play(context, backend, &generator, &plan, args, &mut findings)?;
         let demand =
             if context.stop.is_due() && !report.complete { Demand::Interrupted } else { Demand::ItsShards };
@@ -132,9 +133,13 @@ fn crash_points(all: Option<u64>, asked: Option<Seeds>) -> Result<Seeds, String>
     }
 }
 
-/// A campaign proves nothing unless its drills repeat.
-fn repeats(backend: &dyn Backend, generator: &dyn Generator, plan: &Plan) -> Result<(), Halt> {
-    let Some(seed) = plan.shard.nth(plan.seeds, 0).filter(|_| backend.is_foreign()) else { return Ok(()) };
+/// A campaign proves nothing unless its drills repeat. Returns the time of one play, or zero if none was needed.
+fn repeats(backend: &dyn Backend, generator: &dyn Generator, plan: &Plan) -> Result<Duration, Halt> {
+    let Some(seed) = plan.shard.nth(plan.seeds, 0).filter(|_| backend.is_foreign()) else {
+        return Ok(Duration::ZERO);
+    };
+    let began = now();
+
     // Most of a budget is for the campaign itself.
     let play = Play { stop: plan.stop.within(plan.budget.map(|budget| budget / 4)), ..Play::default() };
     match replay::replay(&*generator.drill(0, seed).0, None, &play) {
@@ -144,7 +149,7 @@ fn repeats(backend: &dyn Backend, generator: &dyn Generator, plan: &Plan) -> Res
             Err(format!("the stack does not come up: {}; `{} run` shows what it prints", broken.fact, name())
                 .into())
         }
-        Ok(_) | Err(Halt::Stopped(_)) => Ok(()),
+        Ok(_) | Err(Halt::Stopped(_)) => Ok(began.elapsed() / 2),
         Err(halt) => Err(halt),
     }
 }

@@ -51,8 +51,8 @@ pub(crate) struct FindingOptions {
 }
 
 impl FindingOptions {
-    pub(crate) const fn unmeasured(known: Vec<String>, renew: Vec<String>) -> Self {
-        Self { seeds: SEEDS_UNMEASURED, jitter: JITTER, all_steps: false, known, renew }
+    pub(crate) const fn unmeasured(seeds: u64, known: Vec<String>, renew: Vec<String>) -> Self {
+        Self { seeds, jitter: JITTER, all_steps: false, known, renew }
     }
 
     pub(super) fn read(
