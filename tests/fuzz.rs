@@ -166,7 +166,7 @@ fn what_cannot_be_kept_is_told_in_full_all_the_same() {
         failed
     };
     let told = text(&fuzz("text").stdout);
-    for part in ["needs ", "but ", "shrunk from ", "FAIL"] {
+    for part in ["needs ", "but ", "shrunk to ", "FAIL"] {
         assert!(told.contains(part), "{part}: {told}");
     }
     assert!(!told.contains(kept), "a file is named that is not there:\n{told}");

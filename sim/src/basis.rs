@@ -117,6 +117,18 @@ impl Basis {
         self.miss_by("faults", "none that the file allows had an effect".to_owned(), Some(Cause::IdleFaults));
     }
 
+    /// Notes that a step was aimed at a role that no host had.
+    #[doc(hidden)]
+    pub fn miss_role(&mut self, role: &str) {
+        self.miss_by("role", format!("no host was `{role}` when a step asked"), Some(Cause::VacantRole));
+    }
+
+    /// Notes whether an assertion held in this run, if it was reached. A campaign has to reach one that is a goal.
+    #[doc(hidden)]
+    pub fn note_assertion(&mut self, name: &str, holds: Option<bool>, is_goal: bool) {
+        self.properties.note(name, holds, is_goal);
+    }
+
     /// Adds the warnings of another seed of the same drill.
     pub(crate) fn take_warnings(&mut self, other: Self) {
         for warning in other.skipped.into_iter().filter(|skipped| skipped.warning) {

@@ -105,7 +105,7 @@ pub(crate) fn headline(rule: &str, invariant: &str, fact: &str, contradiction: &
 }
 
 /// One line of the timeline.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry {
     /// When, in microseconds of the run.
     pub at_us: u64,
@@ -118,7 +118,7 @@ pub struct Entry {
 }
 
 /// What a line of the timeline tells.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum EntryKind {
     /// A step of the drill.

@@ -67,8 +67,11 @@ impl Stop {
         let child = Self { flag: Arc::new(AtomicBool::new(self.is_due())), deadline, decided: self.decided };
         let (parent, flag) = (Self { deadline, ..self.clone() }, Arc::downgrade(&child.flag));
         std::thread::spawn(move || {
-            while flag.strong_count() > 0 && !parent.is_due() {
+            // A test may link a `clock_gettime` that stands still, as mad-turmoil does.
+            let mut slept = Duration::ZERO;
+            while flag.strong_count() > 0 && !parent.is_due() && budget.is_none_or(|budget| slept < budget) {
                 std::thread::sleep(POLL_EVERY);
+                slept += POLL_EVERY;
             }
             flag.upgrade().inspect(|flag| flag.store(true, Ordering::Relaxed));
         });

@@ -81,6 +81,13 @@ class System:
         names_the_file = edit == "renamed file" and "table" in (self.folder / finding).read_text()
         return self.play(finding, edit) in ((1, 3, 4) if names_the_file else (1, 3))
 
+    def is_green(self, finding: str) -> bool:
+        code = self.play(finding, FIX)
+        # This fix removes the call itself. The finding then has to be stale, and the campaign that would renew it has to pass.
+        if self.defect == "IN_PLACE" and 'call = "truncate"' in (self.folder / finding).read_text() and code == 4:
+            return self.call("fuzz", "stack.toml", "--seeds=0..200").returncode == 0
+        return code == 0
+
 
 def cpu_seconds() -> float:
     usage = resource.getrusage(resource.RUSAGE_CHILDREN)
@@ -106,7 +113,7 @@ def main() -> None:
             missed.update(finding for finding in findings if not system.is_red(finding, edit))
 
         system.build(FIX)
-        blamed.extend(finding for finding in findings + cut_short if system.play(finding, FIX) != 0)
+        blamed.extend(finding for finding in findings + cut_short if not system.is_green(finding))
 
     print(f"{total - len(missed)} of {total} findings stay red under every edit; the others: {sorted(missed)}")
     print(f"not green with the fix: {blamed}")

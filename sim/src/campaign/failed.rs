@@ -96,6 +96,9 @@ pub struct Found {
     /// Whether Ctrl-C came before its artifact was recorded.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) unrecorded: bool,
+    /// Whether the failure did not come again when its drill was recorded.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) unstable: bool,
 }
 
 impl Found {

@@ -118,7 +118,7 @@ pub(crate) fn operations(history: &History) -> Vec<Operation> {
     }
 }
 
-fn entries(history: &[Operation]) -> Vec<Entry> {
+pub(crate) fn entries(history: &[Operation]) -> Vec<Entry> {
     history.iter().cloned().map(Entry::from).collect()
 }
 

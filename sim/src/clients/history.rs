@@ -6,12 +6,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use firedrill_world::{HostIx, Instant};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::say::time;
 
 /// What a client asks. Each [`Workload`](crate::Workload) uses a few of these.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "op", rename_all = "lowercase")]
 #[non_exhaustive]
 pub enum Op {
@@ -47,7 +47,7 @@ pub enum Op {
         value: u64,
     },
     /// Reads the set ([`Reply::Values`]), the log ([`Reply::List`]) or all accounts ([`Reply::Balances`]).
-    #[serde(rename = "read")]
+    #[serde(rename(serialize = "read"))]
     ReadAll,
     /// Adds to the tail of the queue. The reply is [`Reply::Done`].
     Enqueue {
@@ -85,7 +85,7 @@ pub enum Op {
 }
 
 /// A part of a transaction.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "op", rename_all = "lowercase")]
 #[non_exhaustive]
 pub enum TxnStep {
@@ -167,7 +167,7 @@ impl Op {
 }
 
 /// What a response means.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Reply {
     /// It was carried out.

@@ -16,6 +16,7 @@ mod linearizable;
 mod lock;
 mod log;
 mod queue;
+mod recorder;
 mod register;
 mod search;
 mod set;
@@ -25,14 +26,16 @@ use firedrill_world::Machine;
 
 pub(crate) use self::queue::unproven_losses;
 pub use bank::{BANK_ACCOUNTS, BANK_OPENING_BALANCE};
-pub(crate) use compat::operations;
 pub use compat::{Answer, Call, Operation, check, converged, elle, porcupine};
+pub(crate) use compat::{entries, operations};
 pub(crate) use export::{edn, json};
 pub(crate) use generator::{Generator, Phase};
 pub use history::{Contradiction, Entry, Op, Reply, TxnStep};
 pub(crate) use judge::{Finding, judge, judge_eventual};
 #[doc(hidden)]
 pub use line::{parse_reply, request_line};
+#[doc(hidden)]
+pub use recorder::Recorder;
 #[doc(hidden)]
 pub use workload::History;
 pub use workload::Workload;

@@ -1,12 +1,12 @@
 //! The workloads, and which replies fit their operations.
 
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 use super::history::{Entry, Op, Reply};
 use crate::scenario::{InvariantRow, LINEARIZABLE, WORKLOAD};
 
 /// What clients do, and by which rules their history is judged.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Workload {

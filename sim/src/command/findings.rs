@@ -234,14 +234,15 @@ impl<'a> Findings<'a> {
         draft.found.scenario.push_str(&table);
         draft.found.rate = rate;
 
-        let artifact = match (!self.interrupt.is_due()).then(|| draft.record(&self.interrupt)) {
+        let unrecorded = draft.found.clone();
+        let mut artifact = match (!self.interrupt.is_due()).then(|| draft.record(&self.interrupt)) {
             None | Some(Err(Halt::Stopped(_))) => None,
             Some(recorded) => Some(recorded?),
         };
         let mut found = draft.found;
         if is_foreign && artifact.as_ref().is_some_and(|it| it.failure.as_ref() != Some(&failed.failure)) {
-            self.folder.release(&found.name);
-            return Err(text::failed_once(found.seed, &failed.failure));
+            found = Found { unstable: true, ..unrecorded };
+            artifact = None;
         }
 
         let wanted = campaign::name(self.generator, report, found.seed, &failed.failure);

@@ -17,7 +17,7 @@ use super::findings::Findings;
 use super::pace::{Hangs, Meter};
 use super::{files, text};
 use crate::backend::{Backend, Halt, Outcome, Play, Request, Source};
-use crate::campaign::{self, Generator, Plan, Progress, Report, Wish};
+use crate::campaign::{self, Failed, Generator, Plan, Progress, Report, Wish};
 use crate::exit::Exit;
 use crate::replay::{self, Finding};
 use crate::scenario::KnownFailure;
@@ -111,11 +111,18 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
     let hurry = context
         .stop
         .within(options.budget.map(|budget| budget.saturating_mul(2).saturating_sub(began.elapsed())));
-    match generator.save(report.totals.seeds, &hurry) {
-        Ok(()) => Ok(judged.exit()),
-        Err(why) => {
-            Ok(write!(context.err, "{}", text::error(why)).map(|()| judged.exit().max(Exit::Invalid))?)
+
+    let mut exit = judged.exit();
+    for failed in report.failures.iter().flat_map(Failed::by_cause) {
+        if let Some(found) = failed.found.filter(|found| found.unstable) {
+            write!(context.err, "{}", text::error(text::failed_once(found.seed, &failed.failure)))?;
+            exit = exit.max(Exit::NotDeterministic);
         }
+    }
+
+    match generator.save(report.totals.seeds, &hurry) {
+        Ok(()) => Ok(exit),
+        Err(why) => Ok(write!(context.err, "{}", text::error(why)).map(|()| exit.max(Exit::Invalid))?),
     }
 }
 

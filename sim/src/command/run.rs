@@ -155,7 +155,7 @@ impl<'b> Teller<'_, 'b> {
         if played.exit() == Exit::Pass {
             // Only a system that is not deterministic fails a seed and then passes it.
             if let Some(failure) = choice.failure {
-                return Err(text::failed_once(choice.seed, &failure));
+                return Err(Halt::NotDeterministic(text::failed_once(choice.seed, &failure)));
             }
             played.outcome.basis.take_warnings(choice.warnings);
         }

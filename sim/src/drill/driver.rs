@@ -35,6 +35,11 @@ pub trait Driver: Clone + Send + Sync + 'static {
     /// The words that its scenarios have, and its capabilities.
     fn dialect() -> Dialect;
 
+    /// The same with the words that only this driver has, such as the roles of one test.
+    fn own_dialect(&self) -> Dialect {
+        Self::dialect()
+    }
+
     /// The keys of `[config]`, with what they mean.
     fn settings() -> &'static [(&'static str, &'static str)] {
         &[]
@@ -133,7 +138,10 @@ pub trait Driver: Clone + Send + Sync + 'static {
 
 /// What the drills like this one have to restart.
 pub(crate) fn recovery<S: Driver>(system: &S, like: &DrillSpec) -> Recovery {
-    Recovery { dialect: S::dialect(), has_clients: S::HAS_FIXED_HOSTS || !system.spared(like).is_empty() }
+    Recovery {
+        dialect: system.own_dialect(),
+        has_clients: S::HAS_FIXED_HOSTS || !system.spared(like).is_empty(),
+    }
 }
 
 /// What `tell` makes of a run with its story and its calls. It has a process of its own, as that of a campaign has to stay small.

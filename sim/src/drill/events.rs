@@ -4,13 +4,14 @@ use std::collections::BTreeSet;
 
 use firedrill_world::{HostIx, Instant};
 
+use super::calls::Calls;
 use super::expect::{Decision, Expectations};
 use super::outcome::{BOOTS, HAS_LEFT, IS_DOWN, entry};
 use super::words;
 use crate::inert;
 use crate::outcome::{Entry, EntryKind, ExpectationResult, Violation};
 use crate::say::{line_has, untimed};
-use crate::scenario::{self, DrillSpec, Fact, Pattern, Start, StepIx, Subject, Trigger};
+use crate::scenario::{self, Breakpoint, DrillSpec, Fact, Pattern, Start, StepIx, Subject, Trigger};
 use crate::system::About;
 
 /// The events of one run.
@@ -18,6 +19,8 @@ use crate::system::About;
 pub struct Events<'s> {
     pub(super) scenario: &'s DrillSpec,
     keeps_story: bool,
+    /// The steps that count the lines of [`Self::logged`].
+    counting: Calls,
     /// The steps that wait for an event.
     pub armed: Vec<StepIx>,
     /// Those whose event came, when and where.
@@ -38,6 +41,7 @@ impl<'s> Events<'s> {
         Self {
             scenario,
             keeps_story,
+            counting: Calls::default(),
             armed: Vec::new(),
             triggered: Vec::new(),
             expectations: Expectations::new(&scenario.expects),
@@ -83,6 +87,32 @@ impl<'s> Events<'s> {
             About::Line(line) => untimed(&inert::line(line)).to_owned(),
         });
         self.happened(at, name, on, about);
+    }
+
+    /// A step waits for its event, or for its line of [`Self::logged`].
+    pub fn arm(&mut self, index: StepIx) {
+        let step = &self.scenario.steps[index.0];
+        match Breakpoint::of_step(step) {
+            Some(breakpoint) => self.counting.arm(index, breakpoint.clone(), step.each_time),
+            None => self.armed.push(index),
+        }
+    }
+
+    /// See [`Levers::waits_alone`](super::Levers::waits_alone).
+    pub fn waits_alone(&self, step: StepIx) -> bool {
+        Breakpoint::of_step(&self.scenario.steps[step.0]).is_some_and(|breakpoint| breakpoint.from.is_some())
+    }
+
+    /// A node without system calls has logged a line.
+    pub fn logged(&mut self, at: Instant, name: &'static str, on: HostIx, line: String) {
+        if at < Instant::ZERO.after(self.scenario.end_of_breakpoints()) {
+            self.counting.advance(at);
+            self.counting.printed(on, &line);
+            let hits = self.counting.take().into_iter().flat_map(|(_, hits)| hits);
+            self.triggered.extend(hits.map(|(step, host, _)| (step, at, host)));
+        }
+
+        self.reported(at, name, on, &About::Line(line));
     }
 
     /// Something happened that steps and expectations can name.

@@ -12,7 +12,7 @@ const MARKS_MAX: usize = 1 << 20;
 /// One input of a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Mark {
-    pub(super) at: Instant,
+    pub(crate) at: Instant,
     pub(crate) host: usize,
     pub(super) trigger: Trigger,
     pub(super) frames: u64,

@@ -1,6 +1,7 @@
 //! Fuzzing: drills drawn from seeds, and campaigns of many of them.
 
 mod aimed;
+mod aims;
 mod campaign;
 mod confine;
 mod crash_points;
@@ -14,6 +15,7 @@ mod stack;
 mod survey;
 mod timed;
 
+pub(crate) use self::aims::Aims;
 pub use self::campaign::{
     Found, Limits, Pace, Played, Progress, aimed_campaign, run_campaign, run_campaign_with,
 };

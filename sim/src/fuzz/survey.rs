@@ -156,7 +156,7 @@ pub(crate) fn shape(Call { operation, object, .. }: &Call) -> String {
 }
 
 /// The longest run of words in a line that has no number and no host in it.
-fn phrase(line: &str, hosts: &[&str]) -> Option<String> {
+pub(super) fn phrase(line: &str, hosts: &[&str]) -> Option<String> {
     let is_plain = |char: char| char.is_ascii_alphanumeric() || [' ', '_', '-'].contains(&char);
     let varies = |word: &&str| word.contains(char::is_numeric) || word.len() > 1 && hosts.contains(word);
     let runs = line.split(|char| !is_plain(char)).flat_map(|clause| {

@@ -7,10 +7,12 @@ use std::time::Duration;
 use firedrill_world::{HostIx, Passage, Seed};
 
 use super::draw::{Draw, Planned, fells, in_order, is_drawn};
-use crate::scenario::{Action, Dialect, DrillSpec, Target, Verb};
+use crate::scenario::{Action, Dialect, DrillSpec, Step, Target, Trigger, Verb};
 
 /// Fewest and most faults, not counting restarts.
 const FAULTS: (u64, u64) = (1, 4);
+/// What the restart after a fault needs of the time limit.
+const RESTART_MS: u64 = 2;
 
 /// What the drills of one campaign are drawn from.
 pub(crate) struct Timed {
@@ -27,6 +29,8 @@ pub(crate) struct Timed {
     pub(crate) traffic: Vec<Passage>,
     /// When the last client of that run ended.
     pub(crate) end: Duration,
+    /// Whether faults have to end by the time limit of `like`.
+    pub(crate) is_limited: bool,
 }
 
 impl Timed {
@@ -39,20 +43,11 @@ impl Timed {
     pub(crate) fn draw(&self, seed: u64) -> DrillSpec {
         let mut draw = Draw { rng: Seed::from_u64(seed).fork("fuzz").rng(), words: &self.words };
         let (mut planned, mut delay_ms): (Vec<Planned>, _) = (Vec::new(), 0);
-        let range = self.intensity.map_or(FAULTS, |most| (most.div_ceil(2), most));
-        let faults = if self.verbs.is_empty() { 0 } else { draw.between(range) };
-        for _ in 0..faults {
-            let kill = self.verbs.iter().copied().find(|verb| verb.name == "kill");
+        for _ in 0..self.count(&mut draw) {
+            let kill = self.verb("kill");
             let verb = kill.filter(|_| draw.one_in(4).is_some()).unwrap_or_else(|| draw.one_of(&self.verbs));
-            let packet =
-                (!self.traffic.is_empty() && draw.one_in(4).is_none()).then(|| draw.one_of(&self.traffic));
-            let at_ms = match packet {
-                Some(packet) => (packet.sent.as_micros() / 1_000 + draw.between((0, 2))).saturating_sub(1),
-                None => draw.between((0, millis(self.end))),
-            };
-            // The faults so far may have held the test up for as long as they last.
-            let at_ms = at_ms + draw.one_of(&[0, delay_ms, delay_ms / 2]);
-            let lasts_ms = millis(draw.span(10, 2));
+            let (packet, at_ms) = self.moment(delay_ms, &mut draw);
+            let (at_ms, lasts_ms) = self.fit(at_ms, millis(draw.span(10, 2)));
             delay_ms += lasts_ms;
             let action = draw.action(verb, self.like.hosts.len());
             let action = self.aim(action, packet, &mut draw);
@@ -63,12 +58,50 @@ impl Timed {
             planned.push((at_ms, verb.lasts().then_some(lasts_ms), action));
         }
         let end_ms = planned.iter().map(|(at_ms, lasts_ms, _)| at_ms + lasts_ms.unwrap_or(0) + 1).max();
+        self.drill(seed, in_order(planned), end_ms.unwrap_or(0))
+    }
+
+    pub(super) fn verb(&self, name: &str) -> Option<&'static Verb> {
+        self.verbs.iter().copied().find(|verb| verb.name == name)
+    }
+
+    /// The number of faults in a drill.
+    pub(super) fn count(&self, draw: &mut Draw<'_>) -> u64 {
+        let range = self.intensity.map_or(FAULTS, |most| (most.div_ceil(2), most));
+        let has_no_room = self.is_limited && millis(self.like.time_limit) <= RESTART_MS;
+        if self.verbs.is_empty() || has_no_room { 0 } else { draw.between(range) }
+    }
+
+    /// When a fault begins, and the packet that it aims at. The faults so far may have held the test up by `delay_ms`.
+    pub(super) fn moment(&self, delay_ms: u64, draw: &mut Draw<'_>) -> (Option<Passage>, u64) {
+        let packet =
+            (!self.traffic.is_empty() && draw.one_in(4).is_none()).then(|| draw.one_of(&self.traffic));
+        let at_ms = match packet {
+            Some(packet) => (packet.sent.as_micros() / 1_000 + draw.between((0, 2))).saturating_sub(1),
+            None => draw.between((0, millis(self.end))),
+        };
+        (packet, at_ms + draw.one_of(&[0, delay_ms, delay_ms / 2]))
+    }
+
+    /// The start and the length of a fault, moved into the time limit if that binds.
+    pub(super) fn fit(&self, at_ms: u64, lasts_ms: u64) -> (u64, u64) {
+        if !self.is_limited {
+            return (at_ms, lasts_ms);
+        }
+
+        let room_ms = millis(self.like.time_limit) - RESTART_MS;
+        let at_ms = at_ms % room_ms;
+        (at_ms, lasts_ms.min(room_ms - at_ms))
+    }
+
+    pub(super) fn drill(&self, seed: u64, steps: Vec<Step<Trigger>>, end_ms: u64) -> DrillSpec {
+        let end = if self.is_limited { Duration::ZERO } else { Duration::from_millis(end_ms) };
         DrillSpec {
             name: format!("seed-{seed}"),
             about: format!("Drawn from seed {seed}."),
             seed,
-            time_limit: self.like.time_limit.max(Duration::from_millis(end_ms.unwrap_or(0))),
-            steps: in_order(planned),
+            time_limit: self.like.time_limit.max(end),
+            steps,
             expects: Vec::new(),
             fails: None,
             campaign: None,
@@ -77,7 +110,7 @@ impl Timed {
     }
 
     /// Points a fault at the link of a packet, or at one of its ends.
-    fn aim(&self, action: Action, packet: Option<Passage>, draw: &mut Draw<'_>) -> Action {
+    pub(super) fn aim(&self, action: Action, packet: Option<Passage>, draw: &mut Draw<'_>) -> Action {
         let one = |host| Target::Hosts(vec![host]);
         if acts_on_hosts(action.verb) {
             let end = packet.map(|packet| draw.one_of(&[packet.from, packet.to]));
@@ -96,10 +129,10 @@ impl Timed {
 }
 
 /// Whether a verb acts on a process or its machine, and not on the network.
-fn acts_on_hosts(verb: &Verb) -> bool {
+pub(super) fn acts_on_hosts(verb: &Verb) -> bool {
     verb.name != "isolate" && verb.keys.iter().any(|key| key.name == "target")
 }
 
-fn millis(duration: Duration) -> u64 {
+pub(super) fn millis(duration: Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }

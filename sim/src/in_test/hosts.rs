@@ -9,11 +9,14 @@ use firedrill_world::{HostIx, Instant};
 use super::test::Test;
 use crate::drill::{Driver, HAS_LEFT, Judged, Options, Outcome, Random, Unplayed};
 use crate::file::{Problem, Problems, Report, Resolver, Table, Written, list};
-use crate::fuzz::{Timed, confine};
+use crate::fuzz::{Aims, Timed, confine};
 use crate::scenario::stack::FaultVerb;
-use crate::scenario::{Dialect, DrillSpec, FuzzOptions, Host, Verb};
+use crate::scenario::{Dialect, DrillSpec, Fact, FuzzOptions, Host, InFuzz, Pattern, Subject, Verb, Window};
 use crate::stop::Stop;
 use crate::system::Apart;
+
+/// The drills whose log lines a campaign aims at, beside the run without faults.
+const SURVEY_DRILLS: u64 = 3;
 
 /// A driver with the hosts of one test.
 #[derive(Clone)]
@@ -41,6 +44,25 @@ impl<D: Driver> OfTest<D> {
         verbs
     }
 
+    /// Collects the lines of a run without faults, and of a few with them: recovery has lines of its own.
+    fn aims(&self, timed: &Timed, calm: &Outcome) -> Aims {
+        let hosts = &timed.like.hosts;
+        let clients = (0..hosts.len()).filter(|host| self.test.clients.contains(&hosts[*host].name));
+        let mut aims = Aims::new(clients.map(HostIx).collect(), self.test.loses_power);
+        aims.learn(&timed.like, &calm.story);
+
+        for seed in 0..SURVEY_DRILLS {
+            // Its verdict does not matter, so it need not wait for a client that hangs.
+            let drill = DrillSpec { settle_within: Some(Duration::from_secs(1)), ..timed.draw(seed) };
+            if let Ok(run) =
+                self.judge(&drill, Options { story: true, ..Options::default() }, &Stop::default())
+            {
+                aims.learn(&drill, &run.outcome.story);
+            }
+        }
+        aims
+    }
+
     /// When the last client ended; the time limit if there is none.
     fn end_of(&self, scenario: &DrillSpec, run: &Outcome) -> Duration {
         let is_client = |node: &String| self.test.clients.contains(node);
@@ -58,6 +80,10 @@ impl<D: Driver> Driver for OfTest<D> {
 
     fn dialect() -> Dialect {
         D::dialect()
+    }
+
+    fn own_dialect(&self) -> Dialect {
+        self.driver.own_dialect()
     }
 
     fn isolation() -> Option<Apart> {
@@ -85,6 +111,7 @@ impl<D: Driver> Driver for OfTest<D> {
                 scenario.hosts.push(Host { name: name.to_owned(), from_start: true, wall_offset_us: 0 });
             }
         }
+        forbid_in_every_drill(&mut scenario);
         problems.finish(&scenario.files.clone(), Some(scenario))
     }
 
@@ -112,19 +139,37 @@ impl<D: Driver> Driver for OfTest<D> {
         let mut verbs = self.verbs(like);
         verbs.retain(|verb| options.draws(verb.name));
         let traffic =
-            run.passages.into_iter().filter(|packet| packet.sent <= Instant::ZERO.after(end)).collect();
+            run.passages.iter().copied().filter(|packet| packet.sent <= Instant::ZERO.after(end)).collect();
         let targets = self.targets(like);
         let intensity = options.intensity;
-        let timed = Timed { like: calm, words: D::dialect(), verbs, targets, intensity, traffic, end };
+        let is_limited = self.test.limits_random_faults;
+        let words = self.own_dialect();
+        let timed = Timed { like: calm, words, verbs, targets, intensity, traffic, end, is_limited };
+        let aims = self.test.aims.then(|| self.aims(&timed, &run));
 
         // Faults of links follow the traffic, and have yet to be moved to the targets.
         let only_targets = FuzzOptions { targets: options.targets, ..FuzzOptions::default() };
         Box::new(move |seed| {
-            let mut drill = timed.draw(seed);
+            let mut drill = aims.as_ref().map_or_else(|| timed.draw(seed), |aims| aims.draw(&timed, seed));
             if only_targets.is_confined() {
                 confine(&mut drill, &only_targets, &timed.words);
             }
             drill
         })
+    }
+}
+
+/// A scenario without steps is never played by `fuzz`, so what it forbids has to hold in the random drills.
+fn forbid_in_every_drill(scenario: &mut DrillSpec) {
+    if !scenario.steps.is_empty() {
+        return;
+    }
+
+    for (expect, in_fuzz) in scenario.expects.iter().zip(&mut scenario.in_fuzz) {
+        // Faults themselves make hosts boot and exit.
+        let is_line = matches!(expect.fact, Fact::Event(Pattern { about: Subject::Text(_), .. }));
+        if is_line && expect.window == Window::Never && *in_fuzz == InFuzz::LeftOut {
+            *in_fuzz = InFuzz::Every;
+        }
     }
 }

@@ -7,6 +7,7 @@ mod hosts;
 mod orphans;
 mod place;
 mod test;
+mod transfer;
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -22,15 +23,16 @@ use anstream::AutoStream;
 use self::hosts::OfTest;
 pub use self::place::Place;
 pub use self::test::Test;
+pub use self::transfer::{SentOptions, SentOutcome, intern};
 use crate::basis::Basis;
 use crate::campaign::{Failed, Report};
 use crate::command::{self, quoted, warnings};
-use crate::drill::{Driver, Options, Outcome, parting};
+use crate::drill::{Driver, Options, Outcome, parting, words};
 use crate::exit::Exit;
 use crate::file::{self, Written, list};
 use crate::fuzz::Timed;
 use crate::harness::{SEED_VAR, var};
-use crate::scenario::{DrillSpec, SEEDS_UNMEASURED};
+use crate::scenario::{DrillSpec, InFuzz, SEEDS_UNMEASURED};
 use crate::seeds::{SEEDS_VAR, Seeds};
 use crate::stop::Stop;
 use crate::systems;
@@ -111,6 +113,16 @@ impl<D: Engine> Player<D> {
         if !self.scenario.steps.is_empty() {
             self.play(&self.scenario, self.own_seed());
         }
+
+        let expects = self.scenario.expects.iter().zip(&self.scenario.in_fuzz);
+        for (expect, _) in expects.filter(|(_, in_fuzz)| **in_fuzz == InFuzz::LeftOut) {
+            let warning = format!(
+                "warning: random drills leave out the expectation `{}`; add in_fuzz = \"every\" or \"some\" to it",
+                words::expect(&self.scenario, expect)
+            );
+            warnings::show(self.place.test.as_deref().unwrap_or("main"), &warning);
+        }
+
         self.campaign(&["fuzz", "--quiet", "--seeds", &chosen(seeds).to_string()]);
     }
 
@@ -187,11 +199,14 @@ impl<D: Engine> Player<D> {
     fn play(&self, scenario: &DrillSpec, seed: u64) -> Outcome {
         let options = Options { seed: Some(seed), marks: true, ..Options::TOLD };
         let [one, other] = [(); 2].map(|()| self.driver.judge(scenario, options, &Stop::default()));
+        let broken = [&one, &other].into_iter().flatten().find_map(|run| run.outcome.violation.as_ref());
+        let unstable = broken.map(|broken| format!("unstable: {}\n", broken.headline())).unwrap_or_default();
+
         if let (Ok(mut one), Ok(other)) = (one, other) {
             if let Some(parting) = parting(scenario, &one, &other) {
                 let [one, other] = parting.happened;
                 panic!(
-                    "not deterministic: two runs of seed {seed} diverge\n  one    {one}\n  other  {other}\n{}",
+                    "{unstable}not deterministic: two runs of seed {seed} diverge\n  one    {one}\n  other  {other}\n{}",
                     D::UNSEEDED
                 );
             }
@@ -203,7 +218,10 @@ impl<D: Engine> Player<D> {
             }
         }
         self.demand(&["run", "--seed", &seed.to_string()]);
-        panic!("not deterministic: seed {seed} failed, and passed when it was played again. {}", D::UNSEEDED);
+        panic!(
+            "{unstable}not deterministic: seed {seed} failed, and passed when it was played again. {}",
+            D::UNSEEDED
+        );
     }
 
     /// Shows each warning for the first seed that has it.
@@ -301,6 +319,12 @@ impl<D: Engine> Player<D> {
             arguments.iter().any(|word| word.starts_with("--keep") || word.starts_with("-k"));
         if arguments.first().is_some_and(|verb| verb == "fuzz") && !names_a_folder {
             arguments.extend(["--keep".to_owned(), findings.to_string_lossy().into_owned()]);
+        }
+        if let Some(jobs) = self.driver.test.jobs
+            && arguments.first().is_some_and(|verb| verb == "fuzz")
+            && !arguments.iter().any(|word| word.starts_with("--jobs") || word.starts_with("-j"))
+        {
+            arguments.push(format!("--jobs={jobs}"));
         }
         if matches!(&arguments[..], [verb, _file] if verb == "keep") {
             arguments.push(self.place.kept().to_string_lossy().into_owned());

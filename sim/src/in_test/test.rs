@@ -16,6 +16,14 @@ pub struct Test {
     pub faults: Option<Vec<String>>,
     /// When faults are over.
     pub time_limit: Duration,
+    /// Whether random faults have to end by then too. Otherwise their drill is extended.
+    pub limits_random_faults: bool,
+    /// Whether random drills also aim at log lines and roles, and have long partitions.
+    pub aims: bool,
+    /// Whether such drills may make a `kill` a power loss, where that is a key.
+    pub loses_power: bool,
+    /// The threads of a campaign, if not one for each core.
+    pub jobs: Option<u16>,
     /// Its steps and expectations, in TOML.
     pub scenario: String,
 }
@@ -28,6 +36,10 @@ impl Default for Test {
             spared: Vec::new(),
             faults: None,
             time_limit: Duration::from_secs(10),
+            limits_random_faults: false,
+            aims: false,
+            loses_power: true,
+            jobs: None,
             scenario: String::new(),
         }
     }

@@ -162,6 +162,12 @@ impl Breakpoint {
         }
     }
 
+    /// Whether it waits for a system call, and not for a line.
+    #[doc(hidden)]
+    pub fn is_call(&self) -> bool {
+        self.operation != Operation::Log
+    }
+
     pub(crate) fn names_file(&self) -> bool {
         self.operation.key() == "file" && !self.object.is_empty()
     }

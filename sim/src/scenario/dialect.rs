@@ -24,11 +24,16 @@ pub struct Capabilities {
     pub programs: bool,
     /// Its nodes report their system calls. Steps can wait for one, and campaigns aim their faults at them.
     pub breakpoints: bool,
+    /// Steps can wait for the nth line of a log.
+    pub counts_lines: bool,
+    /// A run can go on after a panic, so a file may turn `no_panic` off.
+    pub catches_panics: bool,
 }
 
 impl Capabilities {
     /// Those of the simulated Linux.
-    pub const LINUX: Self = Self { programs: true, breakpoints: true };
+    pub const LINUX: Self =
+        Self { programs: true, breakpoints: true, counts_lines: true, catches_panics: false };
 }
 
 impl From<Vocabulary> for Dialect {

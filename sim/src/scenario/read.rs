@@ -144,7 +144,8 @@ fn refuse_engine(file: &mut Table, problems: &mut Problems) {
 
 fn header(top: &Fields<'_>, files: &Files, scope: &Scope<'_>, problems: &mut Problems) -> Header {
     let invariants: Vec<&str> = scope.words.all_invariants().map(|invariant| invariant.name).collect();
-    let mut fatal = vec![NO_PANIC.name, TIME_GOES_ON.name];
+    let mut fatal = vec![TIME_GOES_ON.name];
+    fatal.extend((!scope.words.capabilities.catches_panics).then_some(NO_PANIC.name));
     fatal.extend(scope.words.capabilities.programs.then_some(stack::SETUP.name));
 
     let scope = HeaderScope {

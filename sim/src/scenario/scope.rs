@@ -40,7 +40,7 @@ impl Scope<'_> {
         Triggers { read: Self::trigger, counts_from: |trigger| trigger.breakpoint()?.from };
 
     fn trigger(&self, table: &Table, place: Span, problems: &mut Problems) -> Option<Trigger> {
-        if self.words.capabilities.breakpoints && Breakpoint::is_in(table) {
+        if self.words.capabilities.counts_lines && Breakpoint::is_in(table) {
             return Breakpoint::read(table, place, self, problems).map(Trigger::Breakpoint);
         }
         pattern(table, place, self, problems).map(Trigger::Event)
@@ -147,7 +147,7 @@ impl Scene for Scope<'_> {
     }
 
     fn event(&self, table: &Table, place: Span, problems: &mut Problems) -> Option<Pattern> {
-        if self.words.capabilities.breakpoints && Breakpoint::is_in(table) {
+        if self.words.capabilities.counts_lines && Breakpoint::is_in(table) {
             problems
                 .add(
                     place,

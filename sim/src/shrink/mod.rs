@@ -218,7 +218,7 @@ pub(crate) fn search<S: Driver>(
 
         let calm = |scenario: &DrillSpec| without_steps(scenario, |_| false);
         let without_faults = ending(&calm(&least), &least);
-        let tree = plainer::tree(least.clone(), keep_nodes, fails_at, &S::dialect());
+        let tree = plainer::tree(least.clone(), keep_nodes, fails_at, &system.own_dialect());
         let mut allowed_runs = 0..limits.runs_max;
         let (least, cut_short) = minimize(tree, least, |candidate, least| {
             if allowed_runs.next().is_none() {

@@ -149,7 +149,7 @@ impl<S: Driver> Backend for Systems<S> {
     }
 
     fn schema(&self) -> serde_json::Value {
-        schema_of(&S::dialect())
+        schema_of(&self.system.own_dialect())
     }
 
     fn listings(&self) -> Vec<Listing> {

@@ -91,7 +91,7 @@ impl<S: Driver> RandomDrills<S> {
             .flat_map(|like| like.expects.iter().map(|expect| (expect.clone(), words::expect(like, expect))));
         let kept = Kept::new(expects, demands);
         let spared = like.as_ref().map(|like| system.spared(like)).unwrap_or_default();
-        let words = S::dialect();
+        let words = system.own_dialect();
         let tuning = like.as_ref().map(|like| like.fuzz.clone()).unwrap_or_default();
         Self { system, backend, like, kept, spared, words, tuning, random, crash_points: None }
     }

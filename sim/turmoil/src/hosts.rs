@@ -3,18 +3,21 @@
 use std::net::IpAddr;
 
 use firedrill::scenario::SYMBOLS;
+use serde::{Deserialize, Serialize};
 use turmoil::Sim;
 
 use crate::panics;
 
 /// One host or client of a test.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Host {
     /// Its name in scenarios.
     pub(crate) name: String,
     pub(crate) in_turmoil: String,
     pub(crate) ip: IpAddr,
     pub(crate) is_client: bool,
+    /// Whether it has yet to end when the setup returns.
+    pub(crate) is_running: bool,
 }
 
 /// The hosts of a simulation, in the order in which they were added. It is of no use afterwards.
@@ -32,9 +35,10 @@ pub(crate) fn of(mut sim: Sim<'_>) -> Vec<Host> {
     });
     let host = |ip: IpAddr| {
         let in_turmoil = sim.reverse_lookup(ip).unwrap_or_else(|| ip.to_string());
+        let is_running = sim.is_host_running(ip);
         let is_client =
             panics::caught(|| sim.crash(ip)).is_err_and(|panic| panic.message.contains("only crash host"));
-        Host { name: name_in_files(&in_turmoil), in_turmoil, ip, is_client }
+        Host { name: name_in_files(&in_turmoil), in_turmoil, ip, is_client, is_running }
     };
     let hosts = ips.into_iter().map(host).collect();
     // What a test does when it is dropped without having run says nothing.

@@ -20,38 +20,76 @@
 //! .fuzz(0..10);
 //! ```
 //!
-//! `docs/guides/tokio.md` goes on from here. Absent: turmoil's clock, disk and scheduler take no faults.
+//! Add [`isolate!`] to make hash maps, randomness and `std::time` repeat. `docs/guides/tokio.md` goes on from here.
+//!
+//! Absent: turmoil's timers, disk and scheduler take no faults.
+#![cfg_attr(not(target_os = "linux"), allow(dead_code, reason = "only Linux has forked runs"))]
 
+mod clock;
+mod context;
 mod driver;
 mod hosts;
+#[cfg(target_os = "linux")]
+mod isolation;
+mod link;
 mod logs;
+mod mode;
 mod network;
+#[cfg(not(target_os = "linux"))]
+mod no_isolation;
+mod own_faults;
+mod packet;
 #[doc(hidden)]
 pub mod panics;
+mod play;
 mod record;
 mod run;
+mod setup;
+mod teardown;
+mod watch;
+mod window;
 mod words;
 
 use std::ops::Range;
-use std::sync::Arc;
 use std::time::Duration;
 
 use firedrill::drill::Outcome;
 use firedrill::file::Table;
 use firedrill::in_test::{Place, Player, Test};
+pub use firedrill::{Op, Reply, Workload};
+pub use firedrill_world::Rng;
 pub use turmoil;
 use turmoil::{Builder, Sim};
 
-use self::driver::{Setup, Turmoil};
+pub use self::context::{Context, History, Invocation};
+use self::driver::Turmoil;
+#[cfg(target_os = "linux")]
+#[doc(hidden)]
+pub use self::isolation::sys;
+use self::mode::Mode;
+#[cfg(not(target_os = "linux"))]
+use self::no_isolation as isolation;
+use self::setup::Setup;
 
 /// Prepares drills of a turmoil test. `setup` adds its hosts and clients, and is called anew for every run.
 ///
 /// It may return a closure with the assertions that would follow `sim.run()`. That is called once all clients have ended.
 pub fn drill<C: Check>(setup: impl Fn(&mut Sim<'static>) -> C + Send + Sync + 'static) -> Drill {
+    drill_with(move |sim, _| setup(sim))
+}
+
+/// As [`drill`], for a setup that also adds invariants, goals, roles or a history, or that draws its workload.
+pub fn drill_with<C: Check>(
+    setup: impl Fn(&mut Sim<'static>, &mut Context) -> C + Send + Sync + 'static,
+) -> Drill {
     let setup = Setup {
-        hosts: Box::new(move |sim| setup(sim).boxed()),
+        hosts: Box::new(move |sim, context| context.end_check = setup(sim, context).boxed()),
         builder: Box::new(|builder| builder),
         compares_contents: true,
+        spared: Vec::new(),
+        tolerated_panics: Vec::new(),
+        duration: None,
+        hang_timeout: Duration::from_secs(10),
     };
     Drill { setup, test: Test::default() }
 }
@@ -101,19 +139,53 @@ impl Drill {
         self
     }
 
-    /// When faults are over; 10 s unless random faults last longer. Clients have another minute to end.
+    /// When faults are over, also random ones. Without it, that is after 10 s or with the last random fault.
     pub const fn time_limit(mut self, time_limit: Duration) -> Self {
         self.test.time_limit = time_limit;
+        self.test.limits_random_faults = true;
+        self
+    }
+
+    /// How long clients have to end, and how long a test without clients runs. It replaces the builder's option of this name.
+    ///
+    /// In a drill with faults it counts from the [time limit](Self::time_limit). The default is a minute from there.
+    pub const fn simulation_duration(mut self, duration: Duration) -> Self {
+        self.setup.duration = Some(duration);
+        self
+    }
+
+    /// A panic with this in its message only gives a warning, if tokio or the code catches it.
+    pub fn tolerate_panic(mut self, part: &str) -> Self {
+        self.setup.tolerated_panics.push(part.to_owned());
+        self
+    }
+
+    /// How many drills a campaign plays at a time; by default one for each core. With 1, no two runs of this test overlap.
+    pub const fn jobs(mut self, jobs: u16) -> Self {
+        self.test.jobs = Some(jobs);
+        self
+    }
+
+    /// With [`isolate!`]: the real time after which a task that has not yielded is killed. The default is 10 s.
+    pub const fn hang_timeout(mut self, timeout: Duration) -> Self {
+        self.setup.hang_timeout = timeout;
+        self
+    }
+
+    /// Peers see the connections of a host close in every random crash. For code that relies on TCP keepalive, which turmoil lacks.
+    pub const fn without_power_loss(mut self) -> Self {
+        self.test.loses_power = false;
         self
     }
 
     /// Random drills never crash this host, such as a mock that keeps its state in memory. Its links are still cut.
     pub fn spare(mut self, host: &str) -> Self {
-        self.test.spared.push(hosts::name_in_files(host));
+        self.setup.spared.push(hosts::name_in_files(host));
         self
     }
 
-    /// Random drills draw only these verbs, of `kill`, `partition`, `isolate`, `cut`, `hold` and `link`.
+    /// Random drills draw only these verbs, of `kill`, `partition`, `isolate`, `cut`, `hold` and `link`. [`isolate!`] adds
+    /// `clock_step` and `clock_rate`.
     pub fn faults(mut self, verbs: &[&str]) -> Self {
         self.test.faults = Some(verbs.iter().map(|verb| (*verb).to_owned()).collect());
         self
@@ -132,7 +204,11 @@ impl Drill {
     /// When a drill fails, with the file that it was shrunk to and the commands that explain it.
     #[track_caller]
     pub fn fuzz(self, seeds: Range<u64>) {
-        self.player().fuzz(seeds);
+        if isolation::serve(&self.setup).is_none() {
+            let turn = isolation::Turn::begin();
+            self.player().fuzz(seeds);
+            turn.end(&Outcome::blank(0));
+        }
     }
 
     /// Plays the [scenario](Self::scenario) twice, and returns its outcome.
@@ -141,27 +217,48 @@ impl Drill {
     /// When it fails, with its story; or when the two runs differ.
     #[track_caller]
     pub fn run(self) -> Outcome {
-        self.player().run(None)
+        if let Some(outcome) = isolation::serve(&self.setup) {
+            return outcome;
+        }
+
+        let turn = isolation::Turn::begin();
+        let outcome = self.player().run(None);
+        turn.end(&outcome);
+        outcome
     }
 
     /// Plays each seed once, as a campaign does. For the benchmark.
     #[doc(hidden)]
     pub fn play_without_faults(self, seeds: Range<u64>) {
-        self.player().play_unrecorded(seeds);
+        if isolation::serve(&self.setup).is_none() {
+            let turn = isolation::Turn::begin();
+            self.player().play_unrecorded(seeds);
+            turn.end(&Outcome::blank(0));
+        }
     }
 
     #[track_caller]
     fn player(self) -> Player<Turmoil> {
         let Self { setup, mut test } = self;
-        let driver = Turmoil::new(Arc::new(setup));
-        test.hosts = driver.hosts.iter().map(|host| host.name.clone()).collect();
-        test.clients =
-            driver.hosts.iter().filter(|host| host.is_client).map(|host| host.name.clone()).collect();
+        test.spared.clone_from(&setup.spared);
+        test.aims = Mode::current().forks();
+        let has_duration = setup.duration.is_some();
+
+        let driver = match Turmoil::new(setup, test.jobs == Some(1)) {
+            Ok(driver) => driver,
+            Err(why) => panic!("{why}"),
+        };
+        let hosts = &driver.layout.hosts;
+        test.hosts = hosts.iter().map(|host| host.name.clone()).collect();
+        test.clients = hosts.iter().filter(|host| host.is_client).map(|host| host.name.clone()).collect();
+
+        let lacks = |key| Table::parse(&test.scenario).is_ok_and(|scenario| scenario.get(key).is_none());
         assert!(
-            !test.clients.is_empty(),
-            "the test has no client, so a drill would check nothing; add one with `sim.client`"
+            !test.clients.is_empty() || driver.layout.has_checks || has_duration || !lacks("expect"),
+            "the test has no client, so a drill would check nothing; add one with `sim.client`, or an invariant. If the hosts have \
+             the assertions, say how long they run with `.simulation_duration(…)`"
         );
-        if Table::parse(&test.scenario).is_ok_and(|scenario| scenario.get("net").is_none()) {
+        if lacks("net") {
             // As turmoil has it, but never zero: the drill sees a packet only while it is on a link.
             test.scenario.push_str("\n[net]\nlatency = \"1ms..100ms\"");
         }

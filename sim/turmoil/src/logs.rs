@@ -3,7 +3,7 @@
 use std::cell::{Cell, RefCell};
 use std::fmt::{self, Write as _};
 use std::net::{IpAddr, SocketAddr};
-use std::sync::{Arc, LazyLock};
+use std::sync::LazyLock;
 
 use tracing::field::{Field, Visit};
 use tracing::level_filters::LevelFilter;
@@ -11,9 +11,8 @@ use tracing::span::{Attributes, Id, Record};
 use tracing::subscriber::Interest;
 use tracing::{Dispatch, Event, Level, Metadata, Subscriber};
 
-use crate::hosts::Host;
-
 /// What hosts and turmoil reported.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Heard {
     /// An event of a host.
     Line {
@@ -32,7 +31,8 @@ pub(crate) enum Heard {
 }
 
 struct Listener {
-    hosts: Arc<[Host]>,
+    /// Their names in turmoil.
+    hosts: Vec<String>,
     wants_lines: bool,
     heard: Vec<Heard>,
 }
@@ -61,8 +61,8 @@ static DETAILS: LazyLock<Vec<(String, LevelFilter)>> = LazyLock::new(|| {
 });
 
 /// Listens while a run is played. Without `wants_lines`, the events of hosts cost next to nothing.
-pub(crate) fn listening<T>(hosts: &Arc<[Host]>, wants_lines: bool, run: impl FnOnce() -> T) -> T {
-    LISTENER.set(Some(Listener { hosts: Arc::clone(hosts), wants_lines, heard: Vec::new() }));
+pub(crate) fn listening<T>(hosts: Vec<String>, wants_lines: bool, run: impl FnOnce() -> T) -> T {
+    LISTENER.set(Some(Listener { hosts, wants_lines, heard: Vec::new() }));
     HOST.set(None);
     let done = tracing::dispatcher::with_default(&DISPATCHES[0], run);
     LISTENER.set(None);
@@ -84,14 +84,19 @@ pub(crate) fn host() -> Option<usize> {
 /// Says whose code runs next, where turmoil enters no span.
 pub(crate) fn set_host(host: Option<usize>) {
     HOST.set(host);
+    crate::watch::set_host(host);
 }
 
 fn hear(heard: Heard) {
     LISTENER.with_borrow_mut(|listener| listener.as_mut().map(|listener| listener.heard.push(heard)));
 }
 
+/// A test in `tests/turmoil.rs` is a crate of that name too, but its targets are its module paths.
 fn is_turmoil(metadata: &Metadata<'_>) -> bool {
-    metadata.target().strip_prefix("turmoil").is_some_and(|rest| rest.is_empty() || rest.starts_with("::"))
+    if metadata.is_span() {
+        return metadata.target() == "turmoil::sim";
+    }
+    metadata.target() == "turmoil" && metadata.module_path().is_some_and(|path| path.starts_with("turmoil::"))
 }
 
 struct Logs;
@@ -149,8 +154,8 @@ struct NodeName;
 
 impl Visit for NodeName {
     fn record_str(&mut self, _: &Field, name: &str) {
-        let find = |listener: &Listener| listener.hosts.iter().position(|host| host.in_turmoil == name);
-        HOST.set(LISTENER.with_borrow(|listener| listener.as_ref().and_then(find)));
+        let find = |listener: &Listener| listener.hosts.iter().position(|host| host == name);
+        set_host(LISTENER.with_borrow(|listener| listener.as_ref().and_then(find)));
     }
 
     fn record_debug(&mut self, _: &Field, _: &dyn fmt::Debug) {}

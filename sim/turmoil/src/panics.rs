@@ -7,6 +7,8 @@ use std::cell::{Cell, RefCell};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Once;
 
+use crate::watch::{self, Death};
+
 /// A panic that the hook has seen.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
@@ -19,7 +21,33 @@ pub struct Panic {
     pub(crate) host: Option<usize>,
 }
 
+/// How a call of the user's code went wrong.
+pub(crate) enum Failure {
+    Panic(Panic),
+    Death(Death),
+}
+
+impl Failure {
+    pub(crate) const fn host(&self) -> Option<usize> {
+        let (Self::Panic(Panic { host, .. }) | Self::Death(Death { host, .. })) = self;
+        *host
+    }
+
+    /// What the code did, to follow its name.
+    pub(crate) fn describe(&self) -> String {
+        match self {
+            Self::Panic(Panic { place, message, .. }) => format!("panics at {place}: {message}"),
+            Self::Death(Death { status: Some(status), .. }) => format!("ends the process ({status})"),
+            Self::Death(_) => {
+                "does not yield, and was killed; look for an endless loop or a blocking call".to_owned()
+            }
+        }
+    }
+}
+
 thread_local! {
+    /// Parts of the messages of panics that do not fail this run, and the places of such panics.
+    static TOLERATED: RefCell<(Vec<String>, Vec<String>)> = const { RefCell::new((Vec::new(), Vec::new())) };
     /// The first panic on this thread since the step began.
     static FIRST: RefCell<Option<Panic>> = const { RefCell::new(None) };
     /// Whether a panic is a verdict, and needs no message of its own.
@@ -40,7 +68,9 @@ pub fn noted<T>(step: impl FnOnce() -> T) -> (T, Option<Panic>) {
                 host: crate::logs::host(),
             };
             // A thread that is ending has no run any more.
-            let _ = FIRST.try_with(|first| first.borrow_mut().get_or_insert_with(noted).host);
+            if !tolerate(noted()) {
+                let _ = FIRST.try_with(|first| first.borrow_mut().get_or_insert_with(noted).host);
+            }
             if !IS_QUIET.get() {
                 before(panic);
             }
@@ -49,6 +79,34 @@ pub fn noted<T>(step: impl FnOnce() -> T) -> (T, Option<Panic>) {
     FIRST.set(None);
     let stepped = step();
     (stepped, FIRST.take())
+}
+
+/// Counts a panic that is tolerated, and returns whether it is.
+fn tolerate(panic: Panic) -> bool {
+    let is_tolerated = TOLERATED.try_with(|tolerated| {
+        let (parts, places) = &mut *tolerated.borrow_mut();
+        let is_tolerated = parts.iter().any(|part| panic.message.contains(part));
+        places.extend(is_tolerated.then_some(panic.place));
+        is_tolerated
+    });
+    is_tolerated.unwrap_or(false)
+}
+
+/// Overlooks the panics that have one of these parts in their message, if something catches them. Returns their places.
+pub(crate) fn tolerating<T>(parts: Vec<String>, run: impl FnOnce() -> T) -> (T, Vec<String>) {
+    let outer = TOLERATED.replace((parts, Vec::new()));
+    let result = run();
+    (result, TOLERATED.replace(outer).1)
+}
+
+/// The first panic on this thread since the last [`noted`] began.
+pub(crate) fn take_first() -> Option<Panic> {
+    FIRST.take()
+}
+
+/// As [`caught`], for code that may also hang or end the process.
+pub(crate) fn guarded<T>(code: impl FnOnce() -> T) -> Result<T, Failure> {
+    watch::call(|| caught(code)).map_err(Failure::Death)?.map_err(Failure::Panic)
 }
 
 /// As [`noted`], for code of a user: no panic is printed, and none leaves.

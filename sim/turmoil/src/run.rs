@@ -1,27 +1,29 @@
 //! One run: steps turmoil, applies the conductor's faults, and notices what fails.
 
-use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use firedrill::About;
 use firedrill::basis::Basis;
 use firedrill::drill::{
     Agenda, Events, Hosts, Levers, Options, Place, Pulse, Run, Task, Token, Trace, Witnesses,
 };
 use firedrill::outcome::{EntryKind, Violation};
+use firedrill::scenario::stack::ASSERTION;
 use firedrill::scenario::{Action, DrillSpec, Fact, InvariantRow, NO_PANIC, Pattern, StepIx, Target};
 use firedrill::stop::Stop;
 use firedrill_world::{Fault, FaultId, HostIx, HostState, Instant, Rng, Seed};
 use turmoil::Sim;
 
-use crate::driver::EndCheck;
+use crate::context::Context;
 use crate::hosts::Host;
+use crate::link::Scan;
 use crate::logs::{self, Heard};
-use crate::network::{Network, Pair};
-use crate::panics::{self, Panic};
-use crate::record::Record;
-use crate::words::{END_STATE, ENDS, LOG, STAYS_UP, SUCCEEDS};
+use crate::mode::Mode;
+use crate::network::Network;
+use crate::panics::{self, Failure};
+use crate::watch::Death;
+use crate::words::{END_STATE, ENDS, LOG, POWER_LOSS, PROGRESS, STAYS_UP, SUCCEEDS};
+use crate::{clock, teardown, window};
 
 /// After so many ticks, the run looks whether it is asked to stop.
 const TICKS_AT_ONCE: usize = 4_096;
@@ -41,18 +43,28 @@ pub(crate) struct Cluster<'s> {
     /// In the order of the scenario.
     pub(crate) hosts: &'s [Host],
     lives: Vec<Life>,
-    network: Network,
-    pub(crate) record: Record,
+    pub(crate) network: Network,
+    pub(crate) context: Context,
+    pub(crate) basis: Basis,
     pub(crate) events: Events<'s>,
     /// How long the setup has run the simulation. The drill's time begins there.
     before: Duration,
     pub(crate) now: Instant,
     pub(crate) culprit: Option<HostIx>,
-    /// The links that have dropped or held a packet.
-    pub(crate) stopped_links: BTreeSet<Pair>,
-    pulse: Pulse,
+    /// The hosts that keep running, with a right clock, when their role is struck.
+    pub(crate) spared: &'s [String],
+    /// Who has each role that the firing step names.
+    holders: Vec<(&'static str, Vec<HostIx>)>,
+    /// Whether the firing step is a power loss.
+    is_power_loss: bool,
+    /// Such a run is given up once that window may be full too.
+    pub(crate) has_wide_window: bool,
+    /// A forked run is watched by its parent instead.
+    pulse: Option<Pulse>,
     stop: &'s Stop,
     pub(crate) is_stopped: bool,
+    /// Whether turmoil could not carry out a fault, and cannot go on.
+    is_abandoned: bool,
 }
 
 impl<'s> Cluster<'s> {
@@ -60,7 +72,7 @@ impl<'s> Cluster<'s> {
         scenario: &'s DrillSpec,
         options: Options,
         (sim, hosts): (Sim<'static>, &'s [Host]),
-        (network, record): (Network, Record),
+        (network, context): (Network, Context),
         stop: &'s Stop,
     ) -> Self {
         Self {
@@ -70,14 +82,20 @@ impl<'s> Cluster<'s> {
             hosts,
             lives: vec![Life::Ended; hosts.len()],
             network,
-            record,
+            context,
+            basis: Basis::default(),
             events: Events::new(scenario, options.story),
-            pulse: Pulse::new(&scenario.name, options.seed.unwrap_or(scenario.seed)),
+            pulse: (!Mode::current().forks())
+                .then(|| Pulse::new(&scenario.name, options.seed.unwrap_or(scenario.seed))),
             now: Instant::ZERO,
             culprit: None,
-            stopped_links: BTreeSet::new(),
+            spared: &[],
+            holders: Vec::new(),
+            is_power_loss: false,
+            has_wide_window: false,
             stop,
             is_stopped: false,
+            is_abandoned: false,
         }
     }
 
@@ -87,6 +105,9 @@ impl<'s> Cluster<'s> {
                 self.change(host, Life::Runs);
             }
         }
+
+        self.take_heard(logs::take());
+        self.network.scan(&mut self.sim, Scan::BetweenTicks, self.now);
     }
 
     fn change(&mut self, host: HostIx, life: Life) {
@@ -96,8 +117,9 @@ impl<'s> Cluster<'s> {
             Life::Crashed => "crashes",
             Life::Ended => "ends",
         };
-        self.record.stats.events += 1;
-        self.record.event(self.now, host, life as u64, &[], || format!("{} {what}", self.hosts[host.0].name));
+        let record = &mut self.network.shared.record;
+        record.stats.events += 1;
+        record.event(self.now, host, life as u64, &[], || format!("{} {what}", self.hosts[host.0].name));
         match life {
             Life::Runs => self.events.booted(self.now, host),
             Life::Crashed | Life::Ended => self.events.ended(self.now, host, life == Life::Ended),
@@ -111,36 +133,78 @@ impl<'s> Cluster<'s> {
     }
 
     fn is_over(&self) -> bool {
-        self.events.violation.is_some() || self.those(true, Life::Runs).next().is_none()
+        let has_clients = self.hosts.iter().any(|host| host.is_client);
+        self.events.violation.is_some()
+            || self.is_abandoned
+            || has_clients && self.those(true, Life::Runs).next().is_none()
+            || self.has_filled_wide_window()
+    }
+
+    fn has_filled_wide_window(&self) -> bool {
+        self.has_wide_window && self.network.shared.window.may_have_filled(window::WIDE)
     }
 
     /// One tick. Returns whether the conductor may have something to do.
     fn tick(&mut self) -> bool {
-        self.pulse.beat(self.now);
-        let stepped = panics::caught(|| self.sim.step());
-        let mut has_news = self.take_heard();
+        if let Some(pulse) = &self.pulse {
+            pulse.beat(self.now);
+        }
+        if let Some(history) = &self.context.history {
+            history.recorder().advance(self.now);
+        }
+
+        let stepped = panics::guarded(|| self.sim.step());
+        clock::advance(self.sim.elapsed());
+        let mut has_news = self.take_heard(logs::take());
         let (began, now) = (self.now, Instant::ZERO.after(self.sim.elapsed() - self.before));
         match stepped {
             Err(panic) => self.panicked(&panic),
             Ok(Err(error)) => self.failed(&*error),
             Ok(Ok(_)) => {
-                self.network.after_tick(&mut self.sim, (began, now), &mut self.record);
+                self.network.scan(&mut self.sim, Scan::AfterTick(began), now);
                 for host in (0..self.hosts.len()).map(HostIx) {
                     if self.lives[host.0] == Life::Runs && !self.sim.is_host_running(self.hosts[host.0].ip) {
                         self.change(host, Life::Ended);
                         has_news = true;
                     }
                 }
+                self.check_assertions();
                 self.now = now;
             }
         }
-        has_news || self.events.violation.is_some()
+        has_news || self.events.violation.is_some() || self.has_filled_wide_window()
+    }
+
+    /// Calls the invariants and the goals of the test.
+    fn check_assertions(&mut self) {
+        logs::set_host(None);
+
+        for invariant in &mut self.context.invariants {
+            let fact = match panics::guarded(&mut invariant.call) {
+                Ok(Ok(())) => continue,
+                Ok(Err(error)) => error.to_string(),
+                Err(failure) => format!("it {}", failure.describe()),
+            };
+            let rule = InvariantRow { demands: invariant.name, ..ASSERTION };
+            self.basis.note_assertion(invariant.name, Some(false), false);
+            return self.events.violated(self.now, rule.broken(self.now, fact));
+        }
+
+        for index in (0..self.context.goals.len()).rev() {
+            match panics::guarded(&mut self.context.goals[index].call) {
+                Ok(false) => {}
+                Ok(true) => {
+                    self.basis.note_assertion(self.context.goals.remove(index).name, Some(true), true)
+                }
+                Err(failure) => self.panicked(&failure),
+            }
+        }
     }
 
     /// Returns whether a host has logged something.
-    fn take_heard(&mut self) -> bool {
+    fn take_heard(&mut self, heard: Vec<Heard>) -> bool {
         let mut has_logged = false;
-        for heard in logs::take() {
+        for heard in heard {
             match heard {
                 Heard::Line { host, text, is_detail: true, .. } => {
                     let text = || text.escape_debug().to_string();
@@ -148,24 +212,20 @@ impl<'s> Cluster<'s> {
                 }
                 Heard::Line { host, text, line, is_detail: false } => {
                     let label = || format!("{} logs {text:?}", self.hosts[host].name);
-                    self.record.event(self.now, HostIx(host), u64::from(line) << 8, text.as_bytes(), label);
-                    self.events.reported(self.now, LOG.name, HostIx(host), &About::Line(text));
+                    let record = &mut self.network.shared.record;
+                    record.event(self.now, HostIx(host), u64::from(line) << 8, text.as_bytes(), label);
+                    self.events.logged(self.now, LOG.name, HostIx(host), text);
                     has_logged = true;
                 }
                 Heard::Unread => drop(self.events.kinds.insert(LOG.name)),
-                Heard::Stopped { from, to, is_dropped } => {
-                    self.stopped_links.insert((from.min(to), from.max(to)));
-                    if is_dropped {
-                        self.network.dropped(self.now, (from, to), &mut self.record);
-                    }
-                }
+                Heard::Stopped { from, to, is_dropped } => self.network.stopped((from, to), is_dropped),
             }
         }
         has_logged
     }
 
-    fn panicked(&mut self, Panic { place, message, host }: &Panic) {
-        self.broke(NO_PANIC, host.map(HostIx), &format!("panics at {place}: {message}"));
+    fn panicked(&mut self, failure: &Failure) {
+        self.broke(rule_of(failure), failure.host().map(HostIx), &failure.describe());
     }
 
     /// A host or a client has returned an error. turmoil does not say which, but it runs no more.
@@ -194,12 +254,75 @@ impl<'s> Cluster<'s> {
         }
     }
 
-    /// Runs code of one host outside of a tick: what drops its tasks, or the closure that starts it.
-    fn on_host(&mut self, host: HostIx, act: impl FnOnce(&mut Sim<'static>)) {
+    fn crash(&mut self, host: HostIx) {
+        let Host { ip, name, .. } = &self.hosts[host.0];
+        let is_power_loss = self.is_power_loss;
+        self.network.before_crash(&self.sim, host, is_power_loss);
         logs::set_host(Some(host.0));
-        let acted = panics::caught(|| act(&mut self.sim));
-        self.take_heard();
-        acted.unwrap_or_else(|panic| self.panicked(&panic));
+
+        // No real crash runs a destructor, so one that fails is no evidence against the system.
+        let mut crash = || self.sim.crash(*ip);
+        let crash =
+            || panics::guarded(|| if is_power_loss { teardown::without_disk(crash) } else { crash() });
+        let (crashed, mut places) = panics::tolerating(vec![String::new()], || teardown::dropping(crash));
+        places.sort();
+        for place in places.into_iter().filter(|_| !is_power_loss) {
+            self.basis.warn(NO_PANIC.name, format!("a destructor panics at {place} when {name} is crashed"));
+        }
+        if let Err(failure) = crashed {
+            self.basis
+                .miss("kill", format!("{name} cannot be crashed, since a destructor {}", failure.describe()));
+            self.is_abandoned = true;
+            return;
+        }
+
+        // Destructors run in an order that does not repeat.
+        let mut heard = logs::take();
+        heard.retain(|heard| !is_power_loss && !matches!(heard, Heard::Stopped { .. }));
+        heard.sort();
+        self.take_heard(heard);
+
+        self.network.scan(&mut self.sim, Scan::BetweenTicks, self.now);
+        self.change(host, Life::Crashed);
+    }
+
+    fn start(&mut self, host: HostIx) {
+        // A host that has ended by itself still has its tasks.
+        if self.lives[host.0] == Life::Ended {
+            self.network.before_crash(&self.sim, host, false);
+        }
+        self.change(host, Life::Runs);
+        logs::set_host(Some(host.0));
+
+        let started = teardown::dropping(|| panics::guarded(|| self.sim.bounce(self.hosts[host.0].ip)));
+        self.take_heard(logs::take());
+        self.network.scan(&mut self.sim, Scan::BetweenTicks, self.now);
+        started.unwrap_or_else(|failure| self.panicked(&failure));
+    }
+
+    /// Asks the test who has the roles that an action names.
+    fn find_holders(&mut self, action: &Action) {
+        let running: Vec<HostIx> = self.those(false, Life::Runs).collect();
+        let spares = ["kill", "restart", "clock_step", "clock_rate"].contains(&action.verb.name);
+        self.holders.clear();
+
+        for index in 0..self.context.roles.len() {
+            let role = &mut self.context.roles[index];
+            if action.args.targets().all(|target| target.symbol() != Some(role.name)) {
+                continue;
+            }
+
+            let mut holders = running.clone();
+            let asked =
+                panics::guarded(|| holders.retain(|host| (role.call)(&self.hosts[host.0].in_turmoil)));
+            if holders.is_empty() {
+                self.basis.miss_role(role.name);
+            }
+
+            holders.retain(|host| !spares || !self.spared.contains(&self.hosts[host.0].name));
+            self.holders.push((role.name, holders));
+            asked.unwrap_or_else(|failure| self.panicked(&failure));
+        }
     }
 
     /// Faults are over. Returns when that is.
@@ -211,14 +334,40 @@ impl<'s> Cluster<'s> {
         self.now
     }
 
-    /// The run is over: makes the last checks, and says what the verdict rests on.
-    pub(crate) fn finish(&mut self, check: EndCheck) -> Basis {
-        let mut basis = Basis::default();
-        basis.checked.extend([NO_PANIC, STAYS_UP, SUCCEEDS].map(|rule| rule.name.into()));
-        if self.events.violation.is_some() {
-            return basis;
+    /// The run is over: makes the last checks, and notes what the verdict rests on.
+    pub(crate) fn finish(&mut self) {
+        self.basis.checked.extend([NO_PANIC, STAYS_UP, SUCCEEDS].map(|rule| rule.name.into()));
+        if let Some(reason) = self.scenario.off.get(NO_PANIC.name) {
+            self.basis.checked.retain(|check| check != NO_PANIC.name);
+            self.basis.skip(NO_PANIC.name, format!("the file turns it off: {reason}"));
         }
-        let (waits, down) = (self.those(true, Life::Runs).next(), self.those(false, Life::Crashed).next());
+
+        for invariant in &self.context.invariants {
+            self.basis.note_assertion(invariant.name, Some(true), false);
+        }
+        for goal in &self.context.goals {
+            self.basis.note_assertion(goal.name, None, true);
+        }
+
+        // A wrong history came before whatever ended the run, and a known failure must not hide it.
+        let history = self.context.history.as_ref();
+        if let Some(broken) = history.and_then(|it| it.recorder().judge(self.scenario, &mut self.basis)) {
+            self.events.violation = None;
+            self.culprit = None;
+            self.events.violated(self.now, broken);
+        }
+
+        if self.events.violation.is_none() && !self.is_abandoned {
+            self.check_end();
+        }
+    }
+
+    fn check_end(&mut self) {
+        let check = self.context.end_check.take();
+        let waits = self.those(true, Life::Runs).next();
+        let down = self.those(false, Life::Crashed).next();
+
+        let basis = &mut self.basis;
         if let Some((client, host)) = waits.zip(down) {
             let (client, host) = (&self.hosts[client.0].name, &self.hosts[host.0].name);
             basis.miss(
@@ -232,8 +381,8 @@ impl<'s> Cluster<'s> {
             basis.checked.push(ENDS.name.into());
             basis.checked.extend(check.as_ref().map(|_| END_STATE.name.into()));
             logs::set_host(None);
-            if let Err(panic) = panics::caught(|| check.into_iter().for_each(|check| check())) {
-                self.broke(END_STATE, None, &format!("panics at {}: {}", panic.place, panic.message));
+            if let Err(failure) = panics::guarded(|| check.into_iter().for_each(|check| check())) {
+                self.broke(END_STATE, None, &failure.describe());
             }
         }
         if self.events.violation.is_none() {
@@ -241,7 +390,14 @@ impl<'s> Cluster<'s> {
             self.events.expectations.end_run(self.now, &NoFacts);
             self.events.tell_decisions(self.now);
         }
-        basis
+    }
+}
+
+pub(crate) const fn rule_of(failure: &Failure) -> InvariantRow {
+    match failure {
+        Failure::Panic(_) => NO_PANIC,
+        Failure::Death(Death { status: Some(_), .. }) => STAYS_UP,
+        Failure::Death(_) => PROGRESS,
     }
 }
 
@@ -292,14 +448,31 @@ impl Levers for Cluster<'_> {
     }
 
     fn arm(&mut self, step: StepIx) {
-        self.events.armed.push(step);
+        self.events.arm(step);
+    }
+
+    fn waits_alone(&self, step: StepIx) -> bool {
+        self.events.waits_alone(step)
     }
 
     fn take_triggered(&mut self) -> Vec<(StepIx, Instant, HostIx)> {
         std::mem::take(&mut self.events.triggered)
     }
 
+    fn knows_targets(&mut self, action: &Action) -> bool {
+        self.find_holders(action);
+        true
+    }
+
     fn settle(&self, action: &Action, rng: &mut Rng) -> Action {
+        // Other symbols leave out the hosts that the step also names. A role must not: `from = ["a", "b"], to = "leader"`.
+        let action = &mut action.clone();
+        for target in action.args.targets_mut() {
+            if let Some((_, hosts)) = self.holders.iter().find(|(role, _)| target.symbol() == Some(role)) {
+                *target = Target::Hosts(hosts.clone());
+            }
+        }
+
         let acts_on_processes = action.is("kill") || action.is("restart");
         // One that never ran is none that a symbol could mean: so clients are spared, and a host that has ended is not "down".
         let state = |(host, life): (&Host, &Life)| match life {
@@ -314,7 +487,8 @@ impl Levers for Cluster<'_> {
             .settle(action, rng)
     }
 
-    fn fires(&mut self, _: StepIx, _: &Action, text: &dyn Fn() -> String, _: &mut Agenda<NoTask>) {
+    fn fires(&mut self, _: StepIx, action: &Action, text: &dyn Fn() -> String, _: &mut Agenda<NoTask>) {
+        self.is_power_loss = action.args.truth(POWER_LOSS.name);
         self.events.tell(self.now, None, EntryKind::Fault, text);
     }
 
@@ -324,16 +498,20 @@ impl Levers for Cluster<'_> {
 
     fn apply(&mut self, fault: Fault, _: &mut Agenda<NoTask>) -> Trace {
         let (Fault::Kill(host) | Fault::Start { host, .. }) = fault else {
-            return Trace::Fault(self.network.apply(&mut self.sim, &fault));
+            let id = self.network.apply(&mut self.sim, &fault);
+            if let Fault::ClockStep { host, by_us } = fault {
+                clock::step(host, by_us, id);
+            } else if let Fault::ClockRate { host, rate_ppm } = fault {
+                clock::set_rate(host, rate_ppm, id);
+            }
+            return Trace::Fault(id);
         };
-        let ip = self.hosts[host.0].ip;
+
         if self.lives[host.0] == Life::Runs {
-            self.on_host(host, |sim| sim.crash(ip));
-            self.change(host, Life::Crashed);
+            self.crash(host);
         }
-        if matches!(fault, Fault::Start { .. }) {
-            self.change(host, Life::Runs);
-            self.on_host(host, |sim| sim.bounce(ip));
+        if matches!(fault, Fault::Start { .. }) && !self.is_abandoned {
+            self.start(host);
         }
         Trace::Acted(true)
     }
@@ -348,7 +526,7 @@ impl Levers for Cluster<'_> {
         let curve =
             u32::try_from(rng.between(2_500, 10_000)).map_or(5.0, |thousandths| f64::from(thousandths) / 1e3);
         self.sim.set_message_latency_curve(curve);
-        self.network.reseed(rng);
+        self.network.shared.rng = rng;
     }
 
     fn carry_out(&mut self, task: NoTask, _: &mut Agenda<NoTask>) {
@@ -356,7 +534,7 @@ impl Levers for Cluster<'_> {
     }
 
     fn had_effect(&self, fault: FaultId) -> bool {
-        self.network.faults.had_effect(fault)
+        self.network.shared.faults.had_effect(fault) || clock::had_effect(fault)
     }
 
     fn open(&mut self, expect: usize, at: Instant) {

@@ -2,12 +2,17 @@
 
 use std::sync::LazyLock;
 
-use firedrill::file::{Key, Problem, Problems, Span};
+use firedrill::clients::Recorder;
+use firedrill::file::{Key, Kind, Problem, Problems, Span, key};
+use firedrill::in_test::intern;
+use firedrill::scenario::stack::ASSERTION;
 use firedrill::scenario::{
-    BOOTS, CHECKED, DrillSpec, EXITS, EventRow, InvariantRow, VERBS, Verb, Vocabulary,
+    BOOTS, CHECKED, Dialect, DrillSpec, EXITS, EventRow, InvariantRow, NO_PANIC, Start, SymbolRow, Trigger,
+    VERBS, Verb, Vocabulary, WHO,
 };
 
 use crate::hosts::Host;
+use crate::mode::Mode;
 
 pub(crate) const LOG: EventRow = EventRow {
     name: "log",
@@ -23,9 +28,18 @@ pub(crate) const ENDS: InvariantRow =
     InvariantRow { name: "ends", demands: "every client ends once faults are over" };
 pub(crate) const END_STATE: InvariantRow =
     InvariantRow { name: "end_state", demands: "the test's own check holds once its clients have ended" };
+pub(crate) const PROGRESS: InvariantRow = InvariantRow { name: "progress", demands: "every task yields" };
+
+pub(crate) const POWER_LOSS: Key = key(
+    "power_loss",
+    Kind::BOOL,
+    "The host sends nothing more, not even a FIN, and what it has sent and is still on its way is lost.",
+);
+/// The verbs that need the clocks of [`isolate!`](crate::isolate).
+const CLOCK_VERBS: [&str; 2] = ["clock_step", "clock_rate"];
 
 /// The verbs that turmoil can express, and what they do there if that needs saying.
-const EXPRESSED: [(&str, Option<&str>); 9] = [
+const EXPRESSED: [(&str, Option<&str>); 11] = [
     (
         "kill",
         Some(
@@ -45,6 +59,8 @@ const EXPRESSED: [(&str, Option<&str>); 9] = [
         ),
     ),
     ("heal", None),
+    ("clock_step", None),
+    ("clock_rate", Some("Runs the wall clock fast or slow. Timers and `Instant` keep true time.")),
 ];
 /// The keys of those verbs that it cannot.
 const UNEXPRESSED: [&str; 8] =
@@ -69,19 +85,51 @@ static NARROWED: LazyLock<Vec<Verb>> = LazyLock::new(|| {
     VERBS.iter().filter_map(narrow).collect()
 });
 
-/// The words that turmoil can express.
-pub(crate) fn vocabulary() -> Vocabulary {
-    Vocabulary {
-        verbs: NARROWED.iter().collect(),
+static KILL_OR_POWER_LOSS: LazyLock<Verb> = LazyLock::new(|| {
+    let kill = NARROWED.iter().find(|verb| verb.name == "kill").expect("turmoil expresses it");
+    Verb { keys: &[WHO, POWER_LOSS], words: "kill {target}[ by a power loss{power_loss}]", ..*kill }
+});
+
+fn with_power_loss(verb: &'static Verb) -> &'static Verb {
+    if verb.name == "kill" { &KILL_OR_POWER_LOSS } else { verb }
+}
+
+fn lacks_clocks(verb: &Verb) -> bool {
+    CLOCK_VERBS.contains(&verb.name) && Mode::current() != Mode::Isolated
+}
+
+/// The words that random drills draw from.
+pub(crate) fn for_drawing() -> Dialect {
+    let verbs = NARROWED.iter().filter(|verb| !lacks_clocks(verb));
+    let mut dialect = Dialect::from(Vocabulary {
+        verbs: verbs.map(|verb| if Mode::current().forks() { with_power_loss(verb) } else { verb }).collect(),
         events: vec![LOG, BOOTS, EXITS],
-        invariants: vec![STAYS_UP, SUCCEEDS, ENDS, END_STATE, CHECKED],
+        invariants: vec![STAYS_UP, SUCCEEDS, ENDS, END_STATE, PROGRESS, ASSERTION, CHECKED],
         ..Vocabulary::default()
-    }
+    });
+
+    dialect.invariants.extend(Recorder::INVARIANTS);
+    dialect.capabilities.counts_lines = true;
+    dialect.capabilities.catches_panics = true;
+    dialect
+}
+
+/// The words of the files of a test with these roles.
+pub(crate) fn for_files(roles: &[String]) -> Dialect {
+    let mut dialect = for_drawing();
+    let symbol =
+        |role: &String| SymbolRow { name: intern(role), doc: "The hosts that have this role of the test." };
+
+    dialect.verbs.iter_mut().for_each(|verb| *verb = with_power_loss(verb));
+    dialect.symbols.extend(roles.iter().map(symbol));
+    dialect
 }
 
 /// The same with every verb, so that [`refuse`] can say why one does not work here.
-pub(crate) fn for_reading() -> Vocabulary {
-    Vocabulary { verbs: VERBS.iter().collect(), ..vocabulary() }
+pub(crate) fn for_reading(roles: &[String]) -> Dialect {
+    let mut dialect = for_files(roles);
+    dialect.verbs = VERBS.iter().map(with_power_loss).collect();
+    dialect
 }
 
 /// Reports what a scenario asks for and turmoil cannot do.
@@ -99,6 +147,9 @@ pub(crate) fn refuse(scenario: &DrillSpec, hosts: &[Host], problems: &mut Proble
         let key = step.action.args.0.keys().find(|key| UNEXPRESSED.contains(key)).copied();
         if let Some(word) = if is_expressed { key } else { Some(step.action.verb.name) } {
             unexpressed(word, Some(step.span));
+        }
+        if matches!(&step.start, Start::AfterEvent(Trigger::Breakpoint(point), _) if point.is_call()) {
+            unexpressed("call", Some(step.span));
         }
     }
     let net = &scenario.net;
@@ -119,7 +170,13 @@ pub(crate) fn refuse(scenario: &DrillSpec, hosts: &[Host], problems: &mut Proble
             problems.add(step.span, what, "here").help("name a host, or add this one with `sim.host`");
         }
     }
-    for name in scenario.off.keys().filter(|name| *name != CHECKED.name) {
+    for step in scenario.steps.iter().filter(|step| lacks_clocks(step.action.verb)) {
+        let what = format!("turmoil cannot express `{}` without simulated clocks", step.action.verb.name);
+        problems
+            .add(step.span, what, "here")
+            .help("add `firedrill_turmoil::isolate!();` to the test's file; it needs Linux");
+    }
+    for name in scenario.off.keys().filter(|name| ![CHECKED.name, NO_PANIC.name].contains(&name.as_str())) {
         let help = format!("for a defect that you know, write fails = \"{name}\" at the top of the file");
         problems
             .push(Problem::without_place(format!("`{name}` cannot be turned off: it ends the run")))

@@ -2,31 +2,15 @@
 #![expect(clippy::unwrap_used, reason = "a panic fails the test")]
 
 mod commands;
+mod common;
+mod context;
+mod crashes;
 mod faults;
 mod kept;
+mod options;
 mod settings;
 #[path = "../../examples/shop/on_turmoil.rs"]
 mod shop;
 mod verdicts;
 
-use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::time::Duration;
-
-/// What a test that has to fail says, without its line breaks.
-#[track_caller]
-fn failure<T>(test: impl FnOnce() -> T) -> String {
-    let panic = catch_unwind(AssertUnwindSafe(test)).err().expect("it fails");
-    let text = panic.downcast_ref::<String>().map(String::as_str).or(panic.downcast_ref::<&str>().copied());
-    text.unwrap().split_whitespace().collect::<Vec<_>>().join(" ")
-}
-
-#[track_caller]
-fn fails<T>(says: &[&str], test: impl FnOnce() -> T) {
-    let failure = failure(test);
-    says.iter().for_each(|says| assert!(failure.contains(says), "no {says:?} in: {failure}"));
-}
-
-async fn sleep(ms: u64) -> turmoil::Result {
-    tokio::time::sleep(Duration::from_millis(ms)).await;
-    Ok(())
-}
+use self::common::{fails, sleep};

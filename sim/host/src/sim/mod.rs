@@ -91,6 +91,7 @@ impl Sim {
     #[must_use]
     pub const fn time_limit(mut self, time_limit: Duration) -> Self {
         self.test.time_limit = time_limit;
+        self.test.limits_random_faults = true;
         self
     }
 

@@ -344,7 +344,7 @@ fn shrunk(found: &Found, venue: Option<&str>) -> String {
     text.extend(venue.map(|venue| format!(" on {venue}")));
 
     if found.steps.1 < found.steps.0 {
-        text.push_str(&format!(", shrunk from {} to {}", plural(found.steps.0, "step"), found.steps.1));
+        text.push_str(&format!(", {} shrunk to {}", plural(found.steps.0, "step"), found.steps.1));
     } else {
         text.push_str(&format!(", {}", plural(found.steps.1, "step")));
     }
@@ -353,6 +353,9 @@ fn shrunk(found: &Found, venue: Option<&str>) -> String {
     }
     if found.cut_short {
         text.push_str("; the search was cut short");
+    }
+    if found.unstable {
+        text.push_str("; unstable: the failure does not repeat");
     }
 
     text.extend(

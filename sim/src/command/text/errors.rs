@@ -86,9 +86,9 @@ pub(in crate::command) fn parted(seed: u64, difference: &Difference) -> Halt {
 }
 
 /// A seed failed once, and not again.
-pub(in crate::command) fn failed_once(seed: u64, failure: &Failure) -> Halt {
-    Halt::NotDeterministic(format!(
+pub(in crate::command) fn failed_once(seed: u64, failure: &Failure) -> String {
+    format!(
         "not deterministic: seed {seed} broke {failure}, and did not when it was played again. {}",
         unseeded()
-    ))
+    )
 }

@@ -1,0 +1,135 @@
+//! The clocks that `std::time` reads in a forked run.
+//!
+//! The monotonic clock of a host is tokio's, so that a deadline means the same to both. Its wall clock follows that, with the steps
+//! and the drift of the drill.
+
+use std::cell::{Cell, RefCell};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::time::{Duration, Instant};
+
+use firedrill_world::{FaultId, HostIx, micros};
+
+use crate::logs;
+
+/// Leaves room for code that subtracts from an `Instant`.
+const UPTIME: Duration = Duration::from_secs(400 * 86_400);
+/// turmoil lets each new runtime sleep for this long.
+const HEAD_START: Duration = Duration::from_millis(1);
+const MILLION: i128 = 1_000_000;
+
+static IS_SIMULATED: AtomicBool = AtomicBool::new(false);
+/// The latest simulated time that was seen. Code outside of hosts reads it, also on other threads.
+static ELAPSED_US: AtomicU64 = AtomicU64::new(0);
+static EPOCH_US: AtomicU64 = AtomicU64::new(0);
+
+thread_local! {
+    /// When the run began. It is set only on the thread of the run, and only while tokio may be asked for the time.
+    static ORIGIN: Cell<Option<Instant>> = const { Cell::new(None) };
+    static WALL_CLOCKS: RefCell<Vec<WallClock>> = const { RefCell::new(Vec::new()) };
+}
+
+/// How the wall clock of one host differs from true time.
+#[derive(Clone, Default)]
+struct WallClock {
+    /// The offset at `since_us`, from which it drifts.
+    offset_us: i128,
+    since_us: i128,
+    drift_ppm: i128,
+    /// Its faults, and how many of them came before its last reading.
+    faults: Vec<FaultId>,
+    faults_seen: usize,
+}
+
+impl WallClock {
+    const fn offset_at(&self, now_us: i128) -> i128 {
+        self.offset_us + (now_us - self.since_us) * self.drift_ppm / MILLION
+    }
+}
+
+/// Simulates the clocks of this process from now on. The calling thread plays the run.
+#[expect(clippy::disallowed_methods, reason = "it reads the simulated clock")]
+pub(crate) fn simulate() {
+    IS_SIMULATED.store(true, Relaxed);
+    ORIGIN.set(Some(Instant::now()));
+}
+
+pub(crate) fn is_simulated() -> bool {
+    IS_SIMULATED.load(Relaxed)
+}
+
+pub(crate) fn set_epoch(since_unix_epoch: Duration) {
+    EPOCH_US.store(micros(since_unix_epoch), Relaxed);
+}
+
+pub(crate) fn advance(elapsed: Duration) {
+    if is_simulated() {
+        ELAPSED_US.fetch_max(micros(elapsed), Relaxed);
+    }
+}
+
+/// Runs code in which the current runtime, if any, is not that of a running host.
+pub(crate) fn outside_hosts<T>(code: impl FnOnce() -> T) -> T {
+    let origin = ORIGIN.take();
+    let result = code();
+    ORIGIN.set(origin);
+    result
+}
+
+/// The time on tokio's clock, if a host is running.
+fn in_host() -> Option<Duration> {
+    let origin = ORIGIN.get()?;
+    tokio::runtime::Handle::try_current().ok()?;
+
+    let elapsed = outside_hosts(tokio::time::Instant::now).into_std().saturating_duration_since(origin);
+    advance(elapsed.saturating_sub(HEAD_START));
+    Some(elapsed)
+}
+
+pub(crate) fn monotonic() -> Duration {
+    UPTIME + in_host().unwrap_or_else(|| Duration::from_micros(ELAPSED_US.load(Relaxed)))
+}
+
+pub(crate) fn wall() -> Duration {
+    let elapsed_us = in_host().map(|elapsed| micros(elapsed.saturating_sub(HEAD_START)));
+    let elapsed_us = i128::from(elapsed_us.unwrap_or_else(|| ELAPSED_US.load(Relaxed)));
+
+    let offset_us = logs::host().and_then(|host| {
+        let read = |clocks: &RefCell<Vec<WallClock>>| {
+            let mut clocks = clocks.try_borrow_mut().ok()?;
+            let clock = clocks.get_mut(host)?;
+            clock.faults_seen = clock.faults.len();
+            Some(clock.offset_at(elapsed_us))
+        };
+        WALL_CLOCKS.try_with(read).ok()?
+    });
+
+    // Linux cannot be set to a time before 1970 either.
+    let now_us = i128::from(EPOCH_US.load(Relaxed)) + elapsed_us + offset_us.unwrap_or(0);
+    Duration::from_micros(u64::try_from(now_us).unwrap_or(0))
+}
+
+pub(crate) fn step(host: HostIx, by_us: i64, fault: FaultId) {
+    change(host, fault, |clock| clock.offset_us += i128::from(by_us));
+}
+
+pub(crate) fn set_rate(host: HostIx, rate_ppm: u32, fault: FaultId) {
+    change(host, fault, |clock| clock.drift_ppm = i128::from(rate_ppm) - MILLION);
+}
+
+fn change(HostIx(host): HostIx, fault: FaultId, edit: impl FnOnce(&mut WallClock)) {
+    WALL_CLOCKS.with_borrow_mut(|clocks| {
+        clocks.resize(clocks.len().max(host + 1), WallClock::default());
+        let clock = &mut clocks[host];
+        let now_us = i128::from(ELAPSED_US.load(Relaxed));
+
+        clock.offset_us = clock.offset_at(now_us);
+        clock.since_us = now_us;
+        clock.faults.push(fault);
+        edit(clock);
+    });
+}
+
+/// Whether a host has read its wall clock after this fault changed it.
+pub(crate) fn had_effect(fault: FaultId) -> bool {
+    WALL_CLOCKS.with_borrow(|clocks| clocks.iter().any(|it| it.faults[..it.faults_seen].contains(&fault)))
+}

@@ -1,0 +1,159 @@
+//! The side of the fork server: forks a process for each request, and kills one that hangs.
+
+use std::io::{self, Write};
+use std::os::fd::AsFd;
+use std::os::unix::net::UnixStream;
+use std::path::Path;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{LazyLock, Mutex, PoisonError};
+use std::time::Duration;
+
+use firedrill::drill::Outcome;
+use firedrill::in_test::SentOutcome;
+use firedrill::scenario::DrillSpec;
+use firedrill::stop::Stop;
+use firedrill_world::Seed;
+
+use super::protocol::{Channel, POLL_EVERY, Request, Response, Run, Work, encode, is_server};
+use super::sys;
+use crate::mode::Mode;
+use crate::play::{Unfinished, play};
+use crate::setup::Setup;
+use crate::watch::{CUT_OFF, Death, PROGRESS, Progress};
+use crate::{clock, logs, panics, teardown, words};
+
+/// As much as a main thread has.
+const STACK_BYTES: usize = 8 << 20;
+
+/// It outlives a drill, as it may have read the requests for the next one.
+static TEST: LazyLock<Mutex<Channel>> = LazyLock::new(|| {
+    let socket = io::stdin().as_fd().try_clone_to_owned().and_then(|socket| Channel::new(socket.into()));
+    Mutex::new(socket.expect("the standard input of a fork server is a socket"))
+});
+
+static SHARED: LazyLock<&'static Progress> = LazyLock::new(sys::shared_progress);
+
+/// In a fork server: serves this drill until the test is done with it, and then ends as it did there. Otherwise `None`.
+pub(crate) fn serve(setup: &Setup) -> Option<Outcome> {
+    if !Mode::current().forks() || !sys::started_as_server() {
+        return None;
+    }
+
+    // Each run would otherwise initialise these again.
+    logs::listening(Vec::new(), false, || panics::noted(|| teardown::dropping(|| ())));
+
+    match serve_requests(setup) {
+        Ok(Ok(outcome)) => Some(outcome.open().0),
+        Ok(Err(message)) => std::panic::resume_unwind(Box::new(message)),
+        // The test has ended.
+        Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => sys::exit(0),
+        Err(error) => {
+            let _ = writeln!(io::stderr(), "the fork server of a drill cannot go on: {error}");
+            sys::exit(1)
+        }
+    }
+}
+
+fn serve_requests(setup: &Setup) -> io::Result<Result<Box<SentOutcome>, String>> {
+    let mut test = TEST.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut scenario: Option<DrillSpec> = None;
+
+    loop {
+        let line = test.receive(|| true)?.unwrap_or_default();
+        let work = match serde_json::from_slice(&line)? {
+            Request::Fork(work) => work,
+            Request::Finish(result) => return Ok(result),
+        };
+
+        let is_parsed = |run: &&Run| scenario.as_ref().is_some_and(|it| *it.files[0].text == *run.scenario);
+        if let Some(run) = work.run.as_ref().filter(|run| !is_parsed(run)) {
+            match parse(run) {
+                Ok(parsed) => scenario = Some(parsed),
+                Err(refusal) => {
+                    test.send(&encode(&Response::Unfinished(refusal)))?;
+                    continue;
+                }
+            }
+        }
+
+        let (ours, theirs) = UnixStream::pair()?;
+        SHARED.transitions.store(0, Relaxed);
+        SHARED.host.store(0, Relaxed);
+        let child = sys::fork(|| run(setup, scenario.as_ref(), &work, theirs))?;
+        supervise(child, Channel::new(ours)?, work.hang_timeout, &mut test)?;
+    }
+}
+
+fn parse(run: &Run) -> Result<DrillSpec, Unfinished> {
+    let no_includes = |_: &Path| Err(io::ErrorKind::NotFound.into());
+    let parsed = DrillSpec::parse(
+        &run.scenario,
+        Path::new("drill.toml"),
+        &no_includes,
+        &words::for_reading(&run.roles),
+    );
+
+    parsed.map_err(|report| {
+        let what = format!("firedrill has made a drill that it cannot read: {report}\n{}", run.scenario);
+        Unfinished::refused(what, "please report this as a bug")
+    })
+}
+
+/// Passes the response of a run on to the test, or tells it how the run died.
+fn supervise(
+    child: sys::Child,
+    mut run: Channel,
+    hang_timeout: Duration,
+    test: &mut Channel,
+) -> io::Result<()> {
+    let mut last = 0;
+    let mut stuck_for = Duration::ZERO;
+    let response = run.receive(|| {
+        let now = SHARED.transitions.load(Relaxed);
+        let is_stuck = std::mem::replace(&mut last, now) == now && !now.is_multiple_of(2);
+        stuck_for = if is_stuck { stuck_for + POLL_EVERY } else { Duration::ZERO };
+
+        // Once the test has died, this process has another parent.
+        stuck_for <= hang_timeout && is_server()
+    });
+
+    if let Ok(Some(line)) = &response {
+        test.send(line)?;
+        return child.end().map(drop);
+    }
+
+    let status = child.end()?;
+    test.send(&encode(&Response::Died(Death {
+        transitions: if response.is_ok() { last } else { SHARED.transitions.load(Relaxed) },
+        host: SHARED.host.load(Relaxed).checked_sub(1),
+        status: response.is_err().then(|| status.to_string()),
+    })))
+}
+
+/// The whole life of a forked process.
+fn run(setup: &Setup, scenario: Option<&DrillSpec>, work: &Work, mut server: UnixStream) {
+    PROGRESS.get_or_init(|| *SHARED);
+    let seed = work.run.as_ref().map_or(1, |run| run.job.seed);
+    sys::seed_randomness(Seed::from_u64(seed).fork("getrandom").rng().u64());
+
+    let respond = move || {
+        CUT_OFF.set(work.cut_off.clone());
+        if Mode::current() == Mode::Isolated {
+            clock::simulate();
+        }
+
+        let response = match work.run.as_ref().zip(scenario) {
+            None => Response::Layout(setup.layout()),
+            Some((run, scenario)) => play(setup, scenario, &run.job, &Stop::default())
+                .map_or_else(Response::Unfinished, |played| Response::Played(Box::new(played))),
+        };
+        sys::exit(server.write_all(&encode(&response)).is_err().into())
+    };
+
+    // Hash maps, rand and tokio keep their generators in thread-locals, which a new thread seeds again.
+    std::thread::scope(|scope| {
+        let thread =
+            std::thread::Builder::new().stack_size(STACK_BYTES).spawn_scoped::<_, ()>(scope, respond);
+        thread.expect("the process has room for a second thread");
+    });
+}

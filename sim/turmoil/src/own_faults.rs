@@ -1,0 +1,61 @@
+//! The holds and partitions that a test makes itself. A fault of the drill would undo them.
+//!
+//! turmoil does not tell the state of a link, so they are inferred from the packets that it holds or drops.
+
+use std::net::IpAddr;
+
+use serde::{Deserialize, Serialize};
+
+/// Two addresses, the lower one first.
+pub(crate) type Pair = (IpAddr, IpAddr);
+
+/// A link that the test holds or partitions in a run without faults.
+#[derive(Clone, Copy, Serialize, Deserialize)]
+pub(crate) struct OwnLink {
+    pub(crate) pair: Pair,
+    /// After this many releases it is open for good, if it ever is.
+    pub(crate) releases: Option<u32>,
+}
+
+/// What was seen of them on one link.
+#[derive(Default)]
+pub(crate) struct OwnFaults {
+    is_held: bool,
+    /// By direction.
+    is_cut: [bool; 2],
+    /// Whether a packet was stopped in this tick.
+    pub(crate) has_just_stopped: bool,
+    releases: u32,
+}
+
+impl OwnFaults {
+    pub(crate) const fn stopped(&mut self, direction: usize, is_dropped: bool) {
+        self.is_cut[direction] |= is_dropped;
+        self.is_held |= !is_dropped;
+        self.has_just_stopped = true;
+    }
+
+    /// A new packet is on the link.
+    pub(crate) const fn sent(&mut self, direction: usize) {
+        if self.is_closed() && !self.has_just_stopped {
+            self.is_held = false;
+            self.is_cut[direction] = false;
+            self.releases += !self.is_closed() as u32;
+        }
+    }
+
+    const fn is_closed(&self) -> bool {
+        self.is_held || self.is_cut[0] || self.is_cut[1]
+    }
+
+    /// Whether this run has seen the last release of the link.
+    pub(crate) fn is_past(&self, link: &OwnLink) -> bool {
+        link.releases.is_some_and(|releases| self.releases >= releases)
+    }
+
+    /// The link, if the test has closed it at all.
+    pub(crate) fn summary(&self, pair: Pair) -> Option<OwnLink> {
+        let releases = (!self.is_closed()).then_some(self.releases);
+        (releases != Some(0)).then_some(OwnLink { pair, releases })
+    }
+}

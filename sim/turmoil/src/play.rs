@@ -1,0 +1,209 @@
+//! Plays one run in this process.
+
+use std::time::Duration;
+
+use firedrill::basis::Basis;
+use firedrill::clients::History;
+use firedrill::drill::{Beliefs, Branch, Conductor, Options, Outcome, Script};
+use firedrill::in_test::{SentOptions, SentOutcome};
+use firedrill::scenario::{DrillSpec, NO_PANIC, Start, Trigger};
+use firedrill::stop::Stop;
+use firedrill_world::{DiskHealth, FaultLog, HostIx, Instant, micros};
+use serde::{Deserialize, Serialize};
+
+use crate::hosts::Host;
+use crate::link::Shared;
+use crate::mode::Mode;
+use crate::network::Network;
+use crate::own_faults::OwnLink;
+use crate::record::Record;
+use crate::run::{Cluster, rule_of};
+use crate::setup::Setup;
+use crate::window::{self, WindowUse};
+use crate::{logs, panics, teardown};
+
+/// How long clients may take to end once faults are over, unless the test or the file says it.
+const ENDS_WITHIN: Duration = Duration::from_secs(60);
+
+/// How to play a scenario.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct Job {
+    pub(crate) options: SentOptions,
+    pub(crate) seed: u64,
+    /// In the order of the scenario.
+    pub(crate) hosts: Vec<Host>,
+    pub(crate) own_links: Vec<OwnLink>,
+    /// The TCP window, unless the test sets one.
+    pub(crate) window: u16,
+}
+
+/// The evidence of a run.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Played {
+    pub(crate) outcome: SentOutcome,
+    pub(crate) basis: Basis,
+    pub(crate) culprit: Option<usize>,
+    pub(crate) events: Vec<String>,
+    pub(crate) labels: Vec<String>,
+    /// The links that have held or dropped a packet.
+    pub(crate) own_links: Vec<OwnLink>,
+    pub(crate) window: WindowUse,
+}
+
+/// Why there is none.
+#[derive(Serialize, Deserialize)]
+pub(crate) enum Unfinished {
+    Stopped(Instant),
+    Refused { what: String, help: String },
+}
+
+impl Unfinished {
+    pub(crate) fn refused(what: impl Into<String>, help: &str) -> Self {
+        Self::Refused { what: what.into(), help: help.to_owned() }
+    }
+}
+
+pub(crate) fn play(
+    setup: &Setup,
+    scenario: &DrillSpec,
+    job: &Job,
+    stop: &Stop,
+) -> Result<Played, Unfinished> {
+    let waits_for_events = scenario.steps.iter().any(|step| matches!(step.start, Start::AfterEvent(..)));
+    let wants_lines =
+        Record::is_wanted(job.options.into()) || waits_for_events || !scenario.expects.is_empty();
+    let names = job.hosts.iter().map(|host| host.in_turmoil.clone()).collect();
+
+    let mut tolerated = setup.tolerated_panics.clone();
+    tolerated.extend(scenario.off.contains_key(NO_PANIC.name).then(String::new));
+    let (played, places) = panics::tolerating(tolerated, || {
+        logs::listening(names, wants_lines, || run(setup, scenario, job, stop))
+    });
+
+    let mut played = played?;
+    for place in places {
+        played.basis.warn(NO_PANIC.name, format!("the test tolerates the panic at {place}"));
+    }
+    Ok(played)
+}
+
+fn run(setup: &Setup, scenario: &DrillSpec, job: &Job, stop: &Stop) -> Result<Played, Unfinished> {
+    let options = Options::from(job.options);
+    let seed = Branch::seed(options.branch, job.seed);
+    let (sim, context) = match panics::guarded(|| setup.build(scenario.net, job.window, &seed)) {
+        Ok(built) => built,
+        Err(failure) => return Ok(failed_setup(job.seed, &failure)),
+    };
+
+    let shared = Shared {
+        names: job.hosts.iter().map(|host| host.name.clone()).collect(),
+        rng: seed.fork("loss").rng(),
+        faults: FaultLog::default(),
+        record: Record::new(options, setup.compares_contents),
+        window: WindowUse::default(),
+        loses_datagrams: Mode::current().forks(),
+        now: Instant::ZERO,
+    };
+    let Some(network) = Network::new(&sim, &job.hosts, scenario.net, &job.own_links, shared) else {
+        let help = "add the same hosts, in the same order, in every call";
+        return Err(Unfinished::refused("the setup adds other hosts than in its first call", help));
+    };
+
+    let mut cluster = Cluster::new(scenario, options, (sim, &job.hosts), (network, context), stop);
+    cluster.spared = &setup.spared;
+    cluster.has_wide_window = job.window == window::WIDE;
+
+    let script = Script::of(scenario, DiskHealth::GOOD);
+    let mut conductor =
+        Conductor::with_triggers(script, &seed.fork("drill"), cluster).branching(options.branch);
+    let ends_within = scenario.settle_within.or(setup.duration).unwrap_or(ENDS_WITHIN);
+    let deadline = match setup.duration {
+        Some(_) if !scenario.has_faults() => ends_within,
+        _ => scenario.time_limit.saturating_add(ends_within),
+    };
+
+    let drill_end = conduct(&mut conductor, scenario.time_limit.min(deadline), deadline);
+    let steps = Outcome { drill_end, recovers_within_us: micros(ends_within), ..conductor.outcome(job.seed) };
+    conclude(conductor.levers, steps)
+}
+
+fn failed_setup(seed: u64, failure: &panics::Failure) -> Played {
+    let violation = rule_of(failure).broken(Instant::ZERO, format!("the setup {}", failure.describe()));
+    Played {
+        outcome: SentOutcome::of(Outcome { violation: Some(violation), ..Outcome::blank(seed) }),
+        basis: Basis::default(),
+        culprit: None,
+        events: Vec::new(),
+        labels: Vec::new(),
+        own_links: Vec::new(),
+        window: WindowUse::default(),
+    }
+}
+
+/// Plays the drill until every client has ended, or something breaks. Returns when faults were over, if the run got there.
+fn conduct<'s>(
+    conductor: &mut Conductor<'s, Cluster<'s>, Trigger>,
+    faults_end: Duration,
+    deadline: Duration,
+) -> Option<Instant> {
+    conductor.begin();
+    conductor.levers.boot_all();
+    conductor.run_to(Instant::ZERO.after(faults_end)).continue_value()?;
+
+    conductor.end_drill();
+    let drill_end = conductor.levers.end_drill();
+    let _ended = conductor.run_to(drill_end.after(deadline - faults_end));
+    Some(drill_end)
+}
+
+fn conclude(mut cluster: Cluster<'_>, mut steps: Outcome) -> Result<Played, Unfinished> {
+    if !cluster.is_stopped {
+        cluster.finish();
+    }
+
+    let Cluster { scenario, sim, context, events, network, mut basis, culprit, is_stopped, now, .. } =
+        cluster;
+    let history =
+        context.history.as_ref().map_or_else(History::default, |history| history.recorder().history());
+    let _unjudged = teardown::dropping(|| panics::guarded(|| drop((sim, context))));
+    if is_stopped {
+        return Err(Unfinished::Stopped(now));
+    }
+
+    let between = |(low, high)| format!("{} and {}", scenario.name_of(low), scenario.name_of(high));
+    let reserved: Vec<String> = network.reserved().map(between).collect();
+    if !reserved.is_empty() {
+        let why = format!("the test itself cuts or holds those between {}", reserved.join(", "));
+        basis.warn("faults of some links", why);
+    }
+
+    // Once a defect is fixed, clients may end before the last steps of its drill. If none has fired, the drill tested nothing.
+    if !steps.firings.is_empty() && steps.drill_end.is_none() {
+        let is_timed = |step: &mut usize| !matches!(scenario.steps[*step].start, Start::AfterEvent(..));
+        let unreached: Vec<usize> = steps.unfired.extract_if(.., is_timed).collect();
+        steps.idle.extend(unreached.into_iter().filter(|_| events.violation.is_none()));
+    }
+
+    let own_links = network.own_links();
+    let Shared { record, window, .. } = network.shared;
+    let outcome = Outcome {
+        expectations: events.results(),
+        violation: events.violation,
+        story: events.story,
+        beliefs: vec![Beliefs::new(); scenario.hosts.len()],
+        digest: record.digest(),
+        stats: record.stats,
+        marks: record.marks,
+        passages: record.passages,
+        ..steps
+    };
+    Ok(Played {
+        outcome: SentOutcome::new(outcome, history),
+        basis,
+        culprit: culprit.map(|HostIx(host)| host),
+        events: events.kinds.into_iter().map(str::to_owned).collect(),
+        labels: record.labels,
+        own_links,
+        window,
+    })
+}

@@ -1,0 +1,17 @@
+//! Turmoil tests with `isolate!`.
+#![cfg(target_os = "linux")]
+#![expect(clippy::unwrap_used, reason = "a panic fails the test")]
+#![expect(
+    clippy::disallowed_types,
+    clippy::disallowed_methods,
+    reason = "isolation makes hash maps and clocks repeat"
+)]
+
+#[path = "../common.rs"]
+mod common;
+mod faults;
+#[path = "../../../examples/registers/mod.rs"]
+mod registers;
+mod repeats;
+
+firedrill_turmoil::isolate!();
