@@ -11,6 +11,7 @@ use super::workload::{History, Workload};
 use crate::basis::Basis;
 use crate::outcome::Violation;
 use crate::scenario::{DrillSpec, InvariantRow, LINEARIZABLE, WORKLOAD};
+use crate::verdict::Cause;
 
 /// Records operations, and judges them at the end of a run.
 #[derive(Debug, Default)]
@@ -77,6 +78,13 @@ impl Recorder {
             basis.skip(check, why);
         }
 
+        if basis.acknowledged == 0 {
+            // The clients of a test may give up before a fault is over.
+            let cause = scenario.has_faults().then_some(Cause::BlockedCheck);
+            basis.miss_by(invariant.name, "no operation was acknowledged".to_owned(), cause);
+            return None;
+        }
+
         match self.checker().and_then(|checker| judge(checker, entries, &[], &name)) {
             Ok(()) => None,
             Err(Finding::Undecided(why)) => {
@@ -96,9 +104,6 @@ impl Recorder {
         let History { workload, entries } = &self.history;
         let undecided = |why: String| Err(Finding::Undecided(why));
 
-        if entries.iter().all(|entry| entry.served().is_none()) {
-            return undecided("no operation was acknowledged".to_owned());
-        }
         if let Some(entry) = entries.iter().find(|entry| !belongs(*workload, entry)) {
             return undecided(format!(
                 "{:?} or its reply is not of the workload {workload:?}; the documentation of `Workload` and `Op` says what is",

@@ -104,6 +104,12 @@ impl Aims {
         }
 
         let mut action = timed.aim(draw.action(verb, timed.like.hosts.len()), packet, draw);
+        if verb.name == "link" && draw.one_in(2).is_some() {
+            // A slow or lossy network widens the races of the other faults.
+            let actions = vec![action.with("from", Target::ALL).with("to", Target::ALL)];
+            return Fault { at_ms: at_ms / 2, lasts_ms: draw.between(SPLIT_MS), actions, line: None };
+        }
+
         action.args.0.remove(POWER_LOSS);
         if self.loses_power && verb.keys.iter().any(|key| key.name == POWER_LOSS) && draw.one_in(2).is_some()
         {
@@ -202,7 +208,8 @@ fn weight(verb: &Verb) -> u64 {
     match verb.name {
         "kill" => 6,
         "partition" => 4,
-        "clock_step" | "link" => 2,
+        "link" => 3,
+        "clock_step" => 2,
         _ => 1,
     }
 }

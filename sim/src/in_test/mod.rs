@@ -271,6 +271,15 @@ impl<D: Engine> Player<D> {
                 "  If the test is not meant to survive the crash of a host, add .spare(\"HOST\").".to_owned(),
             );
         }
+        if named
+            .iter()
+            .any(|path| fs::read_to_string(path).is_ok_and(|text| text.contains("power_loss = true")))
+        {
+            lines.push(
+                "  After a power loss, a read without a timeout never ends. If the code relies on TCP keepalive, add .without_power_loss()."
+                    .to_owned(),
+            );
+        }
         lines.join("\n") + "\n"
     }
 

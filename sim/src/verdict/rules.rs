@@ -132,7 +132,7 @@ pub const RULES: [Rule; 14] = [
     Rule {
         cause: Cause::BlockedCheck,
         name: "blocked_check",
-        condition: "an `always` check could not tell, or no compare-and-set was served, while random faults lasted",
+        condition: "an `always` check could not tell, or no compare-and-set or operation of a test was served, while random faults lasted",
         excuses: "that other drills have to make this check",
         excuses_exits: false,
         missing_checks: Scope::RandomDrills,

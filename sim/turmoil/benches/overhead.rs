@@ -45,11 +45,14 @@ fn times(plays: [&dyn Fn(); 2]) -> [Duration; 2] {
     best
 }
 
-fn main() {
-    for (clients, pause_ms) in [(1, 0), (1, 20), (5, 0), (5, 20)] {
+pub(crate) fn main() {
+    // A fork server runs this function too, and has to get to each drill without delay.
+    let is_server = std::env::var_os("FIREDRILL_FORK_SERVER").is_some();
+
+    for (clients, pause_ms) in [(1, 0), (1, 20), (5, 0), (5, 20), (5, 200)] {
         let pause = Duration::from_millis(pause_ms);
         let bare = || {
-            for seed in 0..SEEDS {
+            for seed in (0..SEEDS).filter(|_| !is_server) {
                 let mut builder = Builder::new();
                 builder
                     .min_message_latency(Duration::from_millis(1))
@@ -64,6 +67,10 @@ fn main() {
             drill.scenario("[net]\nlatency = '1ms..5ms'").play_without_faults(0..SEEDS);
         };
         let [bare, drilled] = times([&bare, &drilled]);
+        if is_server {
+            continue;
+        }
+
         let ratio = drilled.as_secs_f64() / bare.as_secs_f64();
         println!(
             "{clients} clients, {pause_ms} ms apart: bare {bare:.1?}, drilled {drilled:.1?}, {ratio:.2} x"

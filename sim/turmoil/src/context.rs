@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use firedrill::clients::Recorder;
 use firedrill::{Op, Reply, Workload};
 use firedrill_world::{HostIx, Rng, Seed};
+use turmoil::Sim;
 
 use crate::logs;
 
@@ -16,6 +17,7 @@ pub(crate) struct Named<F: ?Sized> {
 }
 
 type Invariant = dyn FnMut() -> turmoil::Result;
+type Hook = dyn FnMut(&mut Sim<'static>);
 type Goal = dyn FnMut() -> bool;
 type Role = dyn FnMut(&str) -> bool;
 
@@ -29,6 +31,7 @@ pub struct Context {
     /// Those that the run has yet to reach.
     pub(crate) goals: Vec<Named<Goal>>,
     pub(crate) roles: Vec<Named<Role>>,
+    pub(crate) hooks: Vec<Box<Hook>>,
     pub(crate) history: Option<History>,
     /// The assertions that follow the run.
     pub(crate) end_check: Option<Box<dyn FnOnce()>>,
@@ -48,6 +51,7 @@ impl Context {
             invariants: Vec::new(),
             goals: Vec::new(),
             roles: Vec::new(),
+            hooks: Vec::new(),
             history: None,
             end_check: None,
         }
@@ -74,6 +78,13 @@ impl Context {
     /// When such a step fires, `has_it` is called with the name of each host that is running. Clients have no roles.
     pub fn role(&mut self, name: &'static str, has_it: impl FnMut(&str) -> bool + 'static) {
         self.roles.push(Named { name, call: Box::new(has_it) });
+    }
+
+    /// Takes the place of a loop around `sim.step()`: `hook` may crash and bounce hosts, and change links.
+    ///
+    /// It must neither step the simulation nor add a host.
+    pub fn after_step(&mut self, hook: impl FnMut(&mut Sim<'static>) + 'static) {
+        self.hooks.push(Box::new(hook));
     }
 
     /// The history in which clients record their operations. It is checked by the rules of the workload when the run ends.

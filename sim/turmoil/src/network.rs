@@ -132,6 +132,12 @@ impl Network {
         }
     }
 
+    pub(crate) fn has_all_links(&self, sim: &Sim<'_>) -> bool {
+        let mut count = 0;
+        sim.links(|links| count = links.count());
+        count == self.links.len()
+    }
+
     /// In a run without faults: the links that the test has closed itself.
     pub(crate) fn own_links(&self) -> Vec<OwnLink> {
         self.links.iter().filter_map(|link| link.own_faults.summary(link.pair)).collect()

@@ -96,3 +96,45 @@ fn a_recorded_history_is_judged() {
     fails(&["INCOMPLETE", "no operation was acknowledged"], || play(vec![unknown(1)]));
     fails(&["INCOMPLETE", "not of the workload"], || play(vec![(Op::Dequeue, Reply::Done)]));
 }
+
+#[test]
+fn a_drill_in_which_clients_give_up_leaves_the_history_to_other_drills() {
+    let test = drill_with(|sim, context| {
+        let history = context.history(Workload::Register);
+        sim.host("server", || async {
+            turmoil::net::TcpListener::bind("0.0.0.0:1").await?.accept().await?;
+            pending().await
+        });
+        sim.client("client", async move {
+            let read = history.invoke(Op::Read { key: 0 });
+            let connect = turmoil::net::TcpStream::connect("server:1");
+            if let Ok(Ok(_)) = tokio::time::timeout(Duration::from_millis(150), connect).await {
+                read.complete(Reply::Value(None));
+            }
+            Ok(())
+        });
+    });
+    test.fuzz(0..20);
+}
+
+#[test]
+fn a_hook_may_crash_hosts_but_not_add_any() {
+    let test = |hook: fn(&mut turmoil::Sim<'static>)| {
+        drill_with(move |sim, context| {
+            sim.host("server", pending);
+            sim.client("client", sleep(20));
+            context.after_step(hook);
+        })
+    };
+
+    let restarts = test(|sim| match sim.elapsed().as_millis() {
+        5 => sim.crash("server"),
+        9 => sim.bounce("server"),
+        _ => {}
+    });
+    let story = restarts.run().story;
+    let changes = story.iter().filter(|entry| entry.node.as_deref() == Some("server"));
+    assert_eq!(changes.map(|entry| entry.at_us).collect::<Vec<_>>(), [0, 5_000, 9_000]);
+
+    fails(&["INCOMPLETE", "added a host"], || test(|sim| sim.client("late", pending())).run());
+}
