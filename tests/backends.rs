@@ -469,15 +469,19 @@ impl System for FailsOnce {
 }
 
 #[test]
-fn a_failure_that_does_not_come_again_is_no_finding() {
+fn a_failure_that_does_not_come_again_is_unstable() {
     let drills = Drills::new(SYSTEM, "once");
     let found = drills.folder.join("found");
     let line =
         ["fuzz", "--seeds", "0..50", "--jobs", "1", "--keep", found.to_str().unwrap()].map(str::to_owned);
     let (mut out, mut err) = (Vec::new(), Vec::new());
     let exit = firedrill::command::run(&FailsOnce::default(), &drills.folder, line, &mut out, &mut err);
-    assert_eq!(exit.code(), 5, "{}", String::from_utf8_lossy(&[out, err].concat()));
-    assert!(fs::read_dir(found).map_or(true, |mut files| files.next().is_none()));
+    let printed = String::from_utf8_lossy(&[out, err].concat()).into_owned();
+    assert!(exit.code() == 5 && printed.contains("unstable"), "{printed}");
+
+    // Its drill is kept, but there is no run to replay.
+    let files: Vec<_> = fs::read_dir(found).unwrap().map(|file| file.unwrap().path()).collect();
+    assert!(matches!(&files[..], [drill] if drill.extension().unwrap() == "toml"), "{files:?}");
 }
 
 #[test]

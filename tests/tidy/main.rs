@@ -20,6 +20,8 @@ const EXCEPTIONS: &[(&str, &str, &str)] = &[
     ("hash maps", "tests/tidy/main.rs", "names what it forbids"),
     ("hash maps", "sim/turmoil/src/driver.rs", "names them in its advice"),
     ("hash maps", "sim/turmoil/tests/verdicts.rs", "looks for that advice"),
+    ("hash maps", "sim/turmoil/tests/isolated/repeats.rs", "shows that `isolate!` makes them repeat"),
+    ("hash maps", "sim/examples/registers/protocol.rs", "runs under `isolate!`"),
     ("hash maps", "clippy.toml", "forbids them"),
     ("leftovers", "tests/tidy/main.rs", "names what it forbids"),
     ("citations", "tests/tidy/pages.rs", "names what it looks for"),

@@ -30,7 +30,7 @@ fn registers(bug: Option<Bug>, scenario: &str) -> Drill {
         context.role("leader", move |host| {
             SERVERS.iter().zip(&shared).any(|(name, machine)| *name == host && machine.is_leader.get())
         });
-        context.always("the version counts each write once", move || {
+        context.always("a version counts only writes that it has", move || {
             machines.iter().try_for_each(|it| counts_writes(it))
         });
     })
@@ -38,9 +38,10 @@ fn registers(bug: Option<Bug>, scenario: &str) -> Drill {
     .scenario(&format!("net.latency = '5ms..30ms'\n{scenario}"))
 }
 
+/// A deposed leader may have missed some writes of a session, so its version can be lower.
 fn counts_writes(machine: &Machine) -> turmoil::Result {
     let state = machine.state.borrow();
-    if machine.is_saving.get() || state.version.1 == state.sessions.values().sum::<u64>() {
+    if machine.is_saving.get() || state.version.1 <= state.sessions.values().sum::<u64>() {
         Ok(())
     } else {
         Err(format!("a disk has {state:?}").into())

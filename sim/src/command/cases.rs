@@ -102,6 +102,10 @@ impl<'a> Judged<'a> {
         evidence.extend(self.unnoticed().map(untested));
         evidence.extend(self.missing().map(|_| untested("shards")));
         evidence.extend((self.demand == Demand::Interrupted).then_some(Evidence::Interruption));
+
+        let mut causes = self.report.failures.iter().flat_map(Failed::by_cause);
+        let is_unstable = causes.any(|failed| failed.found.is_some_and(|found| found.unstable));
+        evidence.extend(is_unstable.then_some(Evidence::Divergence));
         decide(evidence, &Waivers::default()).into()
     }
 

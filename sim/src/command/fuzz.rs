@@ -112,17 +112,17 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
         .stop
         .within(options.budget.map(|budget| budget.saturating_mul(2).saturating_sub(began.elapsed())));
 
-    let mut exit = judged.exit();
     for failed in report.failures.iter().flat_map(Failed::by_cause) {
         if let Some(found) = failed.found.filter(|found| found.unstable) {
             write!(context.err, "{}", text::error(text::failed_once(found.seed, &failed.failure)))?;
-            exit = exit.max(Exit::NotDeterministic);
         }
     }
 
     match generator.save(report.totals.seeds, &hurry) {
-        Ok(()) => Ok(exit),
-        Err(why) => Ok(write!(context.err, "{}", text::error(why)).map(|()| exit.max(Exit::Invalid))?),
+        Ok(()) => Ok(judged.exit()),
+        Err(why) => {
+            Ok(write!(context.err, "{}", text::error(why)).map(|()| judged.exit().max(Exit::Invalid))?)
+        }
     }
 }
 

@@ -51,6 +51,7 @@ mod window;
 mod words;
 
 use std::ops::Range;
+use std::sync::Arc;
 use std::time::Duration;
 
 use firedrill::drill::Outcome;
@@ -88,6 +89,7 @@ pub fn drill_with<C: Check>(
         compares_contents: true,
         spared: Vec::new(),
         tolerated_panics: Vec::new(),
+        enter_disk: None,
         duration: None,
         hang_timeout: Duration::from_secs(10),
     };
@@ -169,6 +171,14 @@ impl Drill {
     /// With [`isolate!`]: the real time after which a task that has not yielded is killed. The default is 10 s.
     pub const fn hang_timeout(mut self, timeout: Duration) -> Self {
         self.setup.hang_timeout = timeout;
+        self
+    }
+
+    /// Keeps destructors away from `turmoil::fs` during a power loss. Pass `|| turmoil::fs::FsHandle::current().enter()`.
+    ///
+    /// It is called on a scratch host, and its result is dropped after the destructors have run.
+    pub fn divert_disk<G: 'static>(mut self, enter: fn() -> G) -> Self {
+        self.setup.enter_disk = Some(Arc::new(move || Box::new(enter())));
         self
     }
 

@@ -111,6 +111,7 @@ fn run(setup: &Setup, scenario: &DrillSpec, job: &Job, stop: &Stop) -> Result<Pl
 
     let mut cluster = Cluster::new(scenario, options, (sim, &job.hosts), (network, context), stop);
     cluster.spared = &setup.spared;
+    cluster.enter_disk.clone_from(&setup.enter_disk);
     cluster.has_wide_window = job.window == window::WIDE;
 
     let script = Script::of(scenario, DiskHealth::GOOD);

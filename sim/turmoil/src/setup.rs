@@ -26,6 +26,7 @@ pub(crate) struct Setup {
     pub(crate) compares_contents: bool,
     pub(crate) spared: Vec<String>,
     pub(crate) tolerated_panics: Vec<String>,
+    pub(crate) enter_disk: Option<teardown::EnterDisk>,
     pub(crate) duration: Option<Duration>,
     pub(crate) hang_timeout: Duration,
 }

@@ -1,10 +1,11 @@
 //! Drops the tasks of a host. turmoil runs their destructors, which no real crash would.
 
-use std::sync::LazyLock;
+use std::any::Any;
+use std::sync::{Arc, LazyLock};
 
 use tokio::runtime::{Builder, Handle};
 
-use crate::clock;
+use crate::{clock, logs};
 
 /// turmoil drops local tasks outside of any runtime, where `tokio::spawn` panics. This one has shut down, so it discards the task.
 static SHUT_DOWN: LazyLock<Handle> = LazyLock::new(|| {
@@ -21,23 +22,21 @@ pub(crate) fn dropping<T>(code: impl FnOnce() -> T) -> T {
     })
 }
 
+/// Redirects `turmoil::fs` to the disk of the calling host, until its result is dropped. The test supplies it, since only the test
+/// knows whether turmoil has that feature.
+pub(crate) type EnterDisk = Arc<dyn Fn() -> Box<dyn Any> + Send + Sync>;
+
 /// Runs code for which `turmoil::fs` is an empty disk that nobody will read.
-#[cfg(feature = "unstable-fs")]
-pub(crate) fn without_disk<T>(code: impl FnOnce() -> T) -> T {
-    let (sender, receiver) = std::sync::mpsc::channel();
-    let host = crate::logs::host();
+pub(crate) fn without_disk<T>(enter: Option<EnterDisk>, code: impl FnOnce() -> T) -> T {
+    let Some(enter) = enter else { return code() };
+    let (sender, _holds_the_guard) = std::sync::mpsc::channel();
+    let host = logs::host();
 
     // Only a running host can hand out its disk.
     let mut scratch = turmoil::Builder::new().rng_seed(0).build();
-    scratch.client("scratch", async move { Ok(sender.send(turmoil::fs::FsHandle::current())?) });
-    scratch.step().expect("the receiver exists");
-    crate::logs::set_host(host);
+    scratch.client("scratch", async move { Ok(sender.send(enter())?) });
+    scratch.step().expect("the function of `divert_disk` does not panic");
+    logs::set_host(host);
 
-    let _entered = receiver.try_recv().expect("the client has run").enter();
-    code()
-}
-
-#[cfg(not(feature = "unstable-fs"))]
-pub(crate) fn without_disk<T>(code: impl FnOnce() -> T) -> T {
     code()
 }

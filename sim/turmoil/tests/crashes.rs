@@ -1,5 +1,6 @@
 //! What a crash and a power loss do to connections, disks and destructors.
 
+use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::future::pending;
 
@@ -113,14 +114,23 @@ fn a_destructor_may_spawn_or_panic_in_a_crash() {
 }
 
 #[test]
-#[cfg(feature = "unstable-fs")]
-fn a_destructor_cannot_sync_after_a_power_loss() {
-    use turmoil::fs::shim::std::fs;
+fn the_disk_is_diverted_only_for_the_destructors_of_a_power_loss() {
+    thread_local! {
+        static IS_DIVERTED: Cell<bool> = const { Cell::new(false) };
+        static HAS_FLUSHED: Cell<bool> = const { Cell::new(false) };
+    }
 
-    let on_boot = || assert!(fs::read("/flushed").is_err(), "the file survived");
-    let on_drop = || fs::File::create("/flushed").unwrap().sync_all().and(fs::sync_dir("/")).unwrap();
-    with_destructor(on_boot, on_drop).scenario(POWER_LOSS).run();
-    fails(&["the file survived"], || with_destructor(on_boot, on_drop).scenario(RESTART).run());
+    let on_boot = || assert!(!HAS_FLUSHED.take() && !IS_DIVERTED.get(), "the flush survived");
+    let on_drop = || HAS_FLUSHED.set(turmoil::in_simulation() && !IS_DIVERTED.get());
+    let test = || {
+        with_destructor(on_boot, on_drop).divert_disk(|| {
+            IS_DIVERTED.set(turmoil::in_simulation());
+            OnDrop(|| IS_DIVERTED.set(false))
+        })
+    };
+
+    test().scenario(POWER_LOSS).run();
+    fails(&["the flush survived"], || test().scenario(RESTART).run());
 }
 
 /// The server never reads, and the client writes until that fails.

@@ -23,9 +23,8 @@ impl Cluster<'_> {
         logs::set_host(Some(host.0));
 
         // No real crash runs a destructor, so one that fails is no evidence against the system.
-        let mut crash = || self.sim.crash(*ip);
-        let crash =
-            || panics::guarded(|| if is_power_loss { teardown::without_disk(crash) } else { crash() });
+        let enter_disk = self.enter_disk.clone().filter(|_| is_power_loss);
+        let crash = || panics::guarded(|| teardown::without_disk(enter_disk, || self.sim.crash(*ip)));
         let (crashed, mut places) = panics::tolerating(vec![String::new()], || teardown::dropping(crash));
         places.sort();
         for place in places.into_iter().filter(|_| !is_power_loss) {

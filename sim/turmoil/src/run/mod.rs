@@ -54,6 +54,7 @@ pub(crate) struct Cluster<'s> {
     holders: Vec<(&'static str, Vec<HostIx>)>,
     /// Whether the firing step is a power loss.
     is_power_loss: bool,
+    pub(crate) enter_disk: Option<teardown::EnterDisk>,
     /// Such a run is given up once that window may be full too.
     pub(crate) has_wide_window: bool,
     /// A forked run is watched by its parent instead.
@@ -89,6 +90,7 @@ impl<'s> Cluster<'s> {
             spared: &[],
             holders: Vec::new(),
             is_power_loss: false,
+            enter_disk: None,
             has_wide_window: false,
             stop,
             is_stopped: false,
