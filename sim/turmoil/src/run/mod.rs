@@ -155,7 +155,8 @@ impl<'s> Cluster<'s> {
         let stepped = panics::guarded(|| self.sim.step());
         clock::advance(self.sim.elapsed());
         let mut has_news = self.take_heard(logs::take());
-        let (began, now) = (self.now, Instant::ZERO.after(self.sim.elapsed() - self.before));
+        let began = self.now;
+        let now = Instant::ZERO.after(self.sim.elapsed() - self.before);
         match stepped {
             Err(panic) => self.panicked(&panic),
             Ok(Err(error)) => self.failed(&*error),
@@ -331,7 +332,8 @@ impl<'s> Cluster<'s> {
 
         let basis = &mut self.basis;
         if let Some((client, host)) = waits.zip(down) {
-            let (client, host) = (&self.hosts[client.0].name, &self.hosts[host.0].name);
+            let client = &self.hosts[client.0].name;
+            let host = &self.hosts[host.0].name;
             basis.miss(
                 ENDS.name,
                 format!("{client} has not ended, but {host} is down; add a step restart = \"down\""),
