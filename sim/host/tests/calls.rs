@@ -371,6 +371,27 @@ print('locked at', time.monotonic())";
 }
 
 #[test]
+fn a_loop_that_counts_on_the_heap_is_no_spin() {
+    // After the fork, its counters are in pages that the two processes take turns at.
+    let code = "import os, threading, time
+threading.Thread(target=time.sleep, args=[9], daemon=True).start()
+def scan():
+    began = time.monotonic()
+    for _ in range(8):
+        os.getppid()
+        for byte in bytes(2_000_000):
+            if byte: return
+    return time.monotonic() - began
+alone = scan()
+if os.fork() == 0:
+    time.sleep(1)
+    os._exit(0)
+print('paused:', alone + scan() > 0.001)";
+    let Some(printed) = python(1, code) else { return };
+    assert!(printed.contains("paused: False"), "{printed}");
+}
+
+#[test]
 fn proc_lists_tcp_sockets() {
     let code = "import socket
 server = socket.create_server(('127.0.0.1', 0x1234))

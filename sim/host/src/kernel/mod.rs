@@ -22,6 +22,7 @@ pub(crate) mod process;
 mod procfs;
 mod scheduler;
 pub(crate) mod signal;
+mod spin;
 mod strikes;
 mod sync;
 mod timers;

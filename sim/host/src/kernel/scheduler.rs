@@ -2,7 +2,7 @@
 //!
 //! The seed picks among the threads that are ready, and may preempt one after any system call. Computing takes no time, so a thread that never
 //! waits would stop the clocks. After a slice of system calls or looks at a clock it is therefore paused, and the pause counts as its
-//! CPU time. So is a thread that [spins](crate::platform::spin) without a system call.
+//! CPU time. So is a thread that [spins](super::spin) without a system call.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -12,6 +12,7 @@ use rustix::io::Errno;
 
 use super::limits::Computing;
 use super::process::{Life, State};
+use super::spin::{Search, Spin};
 use super::{Current, Error, Kernel, TimerId};
 use crate::abi::{ANY, Fd, Nanos, Pid, Tid};
 use crate::file::OpenFile;
@@ -33,11 +34,6 @@ const IDLE_PAUSE_MAX: Duration = Duration::from_millis(10);
 /// After how many calls at most a thread is preempted, if another is ready. Each boot draws one of these: some races need a switch
 /// in a certain place, others a long run without one.
 const TURNS_MAX: [u64; 3] = [4, 16, 64];
-/// After so many ticks without a system call, a thread is searched for a cycle of so many instructions. A single step costs as much
-/// as ten thousand instructions.
-const PROBES: [(u32, u32); 3] = [(2, 192), (8, 768), (32, 3072)];
-/// The bytes below and above the stack pointer in which a loop may keep its counter.
-const FRAME: (u64, usize) = (128, 2048);
 /// Short waits end together, as Linux's timer slack has them do. A loop that sleeps for a microsecond would look like a livelock.
 const SHORT_WAIT: Duration = Duration::from_millis(1);
 const TIMER_SLACK: Duration = Duration::from_micros(50);
@@ -135,8 +131,8 @@ pub(crate) struct Slice {
     calls: u32,
     /// Short waits in a row, with no other call between them.
     short_waits: usize,
-    /// The single steps in which it was just found to spin.
-    spin_steps: u32,
+    /// The loop in which it was just paused.
+    spin: Option<Spin>,
 }
 
 impl Slice {
@@ -148,7 +144,7 @@ impl Slice {
         has_worked: false,
         calls: 0,
         short_waits: 0,
-        spin_steps: 0,
+        spin: None,
     };
 
     fn renew(&mut self, now: Instant, rng: &mut Rng) {
@@ -164,7 +160,7 @@ impl Slice {
             began: now,
             pause,
             budget: SLICE - less,
-            spin_steps: self.spin_steps,
+            spin: self.spin,
             short_waits: self.short_waits,
             ..Self::NEW
         };
@@ -383,13 +379,13 @@ impl Kernel {
     /// Runs the program's own code until it needs the kernel. Returns its system call, if it is one.
     fn enter(&mut self) -> Option<Request> {
         let Current { tid, space, .. } = self.current;
-        let (mut ticks, mut computing, mut last_cycle) = (0, Computing::default(), None);
-        let mut steps = std::mem::take(&mut self.thread_mut().slice.spin_steps);
+        let mut computing = Computing::default();
+        let mut search = Search::after(self.thread_mut().slice.spin.take());
         loop {
             self.memory.borrow_mut().activate(space);
             let thread = self.threads.get_mut(&tid)?;
             runner::set_budget(thread.slice.budget);
-            let probed = std::mem::take(&mut steps);
+            let probed = std::mem::take(&mut search.steps);
             let stop = thread.context.run(probed);
             thread.slice.budget = runner::budget();
             match stop {
@@ -411,30 +407,14 @@ impl Kernel {
                 }
                 Stop::Fault(fault) if self.resolve(fault) => {}
                 Stop::Fault(_) => return None,
-                Stop::Tick => {
-                    ticks += 1;
-                    if !self.watch_real_resources(&mut computing) {
-                        return None;
-                    }
-                    let probe = PROBES.iter().find(|(after, _)| *after == ticks && self.threads.len() > 1);
-                    (steps, last_cycle) = (probe.map_or(0, |(_, steps)| *steps), None);
-                }
+                Stop::Tick if !self.watch_real_resources(&mut computing) => return None,
+                Stop::Tick => search.tick(self.threads.len() > 1),
                 Stop::Cycle => {
-                    let thread = self.thread();
-                    let (registers, budget) = (thread.context.state(), thread.slice.budget);
-                    let frame = thread.context.stack().saturating_sub(FRAME.0);
-                    let frame = [FRAME.1, FRAME.1 / 8]
-                        .into_iter()
-                        .find_map(|bytes| self.read_array::<u8>(frame, bytes).ok());
-                    let state = (registers, budget, frame);
-                    match last_cycle.take() {
-                        None => (steps, last_cycle) = (probed, Some(state)),
-                        Some(before) if before == state => {
-                            let slice = &mut self.thread_mut().slice;
-                            (slice.budget, slice.spin_steps) = (0, probed);
-                            return None;
-                        }
-                        Some(_) => {}
+                    if let Some(spin) = self.examine_cycle(&mut search, probed) {
+                        let slice = &mut self.thread_mut().slice;
+                        slice.budget = 0;
+                        slice.spin = Some(spin);
+                        return None;
                     }
                 }
             }

@@ -10,6 +10,7 @@
 //! Absent: protection between processes. A stray pointer into another one's memory does not fault, though a system call refuses it.
 
 mod access;
+mod contents;
 mod diverged;
 mod map;
 pub(crate) mod ranges;
@@ -24,6 +25,7 @@ use std::rc::{Rc, Weak};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 pub(crate) use self::access::{Identity, Resolved};
+pub(crate) use self::contents::Contents;
 pub(crate) use self::map::{Backing, Inherit, Placement, Region};
 use self::ranges::Ranges;
 use self::segment::{Kind, Segment};

@@ -157,6 +157,17 @@ impl Segment {
         self.range.end.min(self.range.start + length.saturating_sub(*offset).next_multiple_of(PAGE))
     }
 
+    /// The pages that the running user may have written lately. All of them can be read without a fault.
+    pub(super) fn written_pages(&self) -> Vec<u64> {
+        if let Kind::View(loaded) = &self.kind {
+            loaded.iter().filter(|(_, is_dirty)| **is_dirty).map(|(page, _)| *page).collect()
+        } else if self.is_guarded() {
+            self.hot.keys().copied().collect()
+        } else {
+            host::resident_pages(self.range.start..self.backed_end())
+        }
+    }
+
     /// Sets the real protection of every page from its state. No page is hot.
     pub(super) fn apply(&self) {
         let read_only = self.prot & !PROT_WRITE;

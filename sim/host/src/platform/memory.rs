@@ -101,6 +101,24 @@ pub(crate) fn exhausted(error: Errno) -> String {
     )
 }
 
+/// The pages of a mapped range that are in real memory. Programs reserve far more than they ever touch.
+pub(crate) fn resident_pages(range: Range<u64>) -> Vec<u64> {
+    const PAGES_AT_ONCE: usize = 4096;
+    let mut states = [0; PAGES_AT_ONCE];
+    let mut resident = Vec::new();
+
+    for start in range.clone().step_by(PAGES_AT_ONCE * PAGE as usize) {
+        let length = (range.end - start).min(PAGES_AT_ONCE as u64 * PAGE);
+        // SAFETY: it writes one byte for each page, and `states` has room for them.
+        let result = unsafe { libc::mincore(checked(start, length), length as usize, states.as_mut_ptr()) };
+
+        // Where a sandbox forbids the call, every page counts.
+        let pages = (start..start + length).step_by(PAGE as usize).zip(&states);
+        resident.extend(pages.filter(|(_, state)| result != 0 || *state & 1 != 0).map(|(page, _)| page));
+    }
+    resident
+}
+
 pub(crate) fn read(at: u64, into: &mut [u8]) {
     // SAFETY: see the module. `into` is a Rust value, so the two do not overlap.
     unsafe { ptr::copy_nonoverlapping(checked(at, into.len() as u64).cast(), into.as_mut_ptr(), into.len()) };

@@ -1,0 +1,90 @@
+//! Tells a spin-wait from a loop that works.
+//!
+//! A real timer tick starts the search, so its result must not depend on when that tick comes. A loop is therefore a spin only if
+//! an iteration changes neither registers nor memory. Such a loop never ends by itself, and is found sooner or later in the same
+//! state. Equal registers are not enough: an interpreter keeps its counters on the heap.
+
+use std::hash::{Hash as _, Hasher as _};
+
+use xxhash_rust::xxh3::Xxh3;
+
+use super::Kernel;
+use crate::mm::Contents;
+use crate::platform::runner;
+
+/// After so many ticks without a system call, a thread is searched for a cycle of so many instructions. A single step costs as much
+/// as ten thousand instructions.
+const PROBES: [(u32, u32); 3] = [(2, 192), (8, 768), (32, 3072)];
+/// The bytes below and above the stack pointer in which a loop may keep its counter.
+const FRAME: (u64, usize) = (128, 2048);
+
+/// A loop that is known to change nothing.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Spin {
+    /// The single steps within which it was found.
+    steps: u32,
+    /// A hash of its registers and its stack frame.
+    state: u64,
+}
+
+/// The search for a spin, between two system calls of a thread.
+#[derive(Default)]
+pub(super) struct Search {
+    /// With how many single steps the thread goes on.
+    pub(super) steps: u32,
+    ticks: u32,
+    /// The state of the spin in which the thread was last paused.
+    known: Option<u64>,
+    /// The state at the end of the last cycle, and the budget, which each reading of a clock lowers.
+    last_cycle: Option<(u64, i64)>,
+    /// The memory at that moment. It is read only once the registers have repeated, as that takes milliseconds.
+    contents: Option<Contents>,
+}
+
+impl Search {
+    /// A thread that was paused in a spin is probably still in it, and is probed at once.
+    pub(super) fn after(spin: Option<Spin>) -> Self {
+        Self {
+            steps: spin.map_or(0, |spin| spin.steps),
+            known: spin.map(|spin| spin.state),
+            ..Self::default()
+        }
+    }
+
+    pub(super) fn tick(&mut self, has_other_threads: bool) {
+        let ticks = self.ticks + 1;
+        let probe = PROBES.iter().find(|(after, _)| *after == ticks && has_other_threads);
+        *self = Self { steps: probe.map_or(0, |(_, steps)| *steps), ticks, ..Self::default() };
+    }
+}
+
+impl Kernel {
+    /// The registers of the current thread have repeated within `steps`. Returns the spin, once it is certain to be one.
+    pub(super) fn examine_cycle(&mut self, search: &mut Search, steps: u32) -> Option<Spin> {
+        let state = self.state_of_loop();
+        let cycle = (state, runner::budget());
+
+        match (search.last_cycle.replace(cycle), search.contents.take()) {
+            (None, _) => {}
+            (Some(before), _) if before != cycle => return None,
+            (Some(_), Some(contents)) => return contents.is_unchanged().then_some(Spin { steps, state }),
+            (Some(_), None) if search.known == Some(state) => return Some(Spin { steps, state }),
+            (Some(_), None) => search.contents = Some(self.memory.borrow().contents(self.current.space)),
+        }
+
+        search.steps = steps;
+        None
+    }
+
+    fn state_of_loop(&mut self) -> u64 {
+        let mut hasher = Xxh3::new();
+        let context = &self.thread().context;
+        context.state().hash(&mut hasher);
+
+        let start = context.stack().saturating_sub(FRAME.0);
+        let frame =
+            [FRAME.1, FRAME.1 / 8].into_iter().find_map(|bytes| self.read_array::<u8>(start, bytes).ok());
+        frame.hash(&mut hasher);
+        hasher.finish()
+    }
+}
