@@ -93,7 +93,8 @@ spec:
       containers:
         - name: firedrilld
           image: registry.example/firedrilld:0.1.3
-          args: [--log-format, json]
+          # The Service sends a request to any pod, which forwards it to the owner of its scope.
+          args: [--log-format, json, --forward]
           ports:
             - { name: http, containerPort: 3000 }
             - { name: gossip, containerPort: 7946 }

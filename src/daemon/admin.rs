@@ -5,26 +5,25 @@
 
 use std::error::Error as _;
 use std::num::NonZeroU64;
-use std::sync::Arc;
 
+use axum::Router;
 use axum::body::Bytes;
 use axum::extract::rejection::{PathRejection, QueryRejection};
 use axum::extract::{Path, Query, State};
 use axum::http::{Method, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
-use axum::{Extension, Router};
 use firedrill_core::id::{CounterName, NodeId};
 use firedrill_core::io::Refusal;
 use firedrill_core::link::Dials;
-use firedrill_runtime::{ClusterHandle, CommandError, Counter};
+use firedrill_runtime::node::Health;
+use firedrill_runtime::node::backend::{METRICS_CONTENT_TYPE, Member, Status};
+use firedrill_runtime::{CommandError, Counter, NodeHandle};
 use serde::{Deserialize, Serialize};
-use tokio::sync::{Semaphore, watch};
 
-use crate::health::{Health, IssuanceHealth, Member, NettingReady, Ready, Status};
-use crate::netting::{self, Netting};
+#[expect(deprecated, reason = "its released path")]
+pub use crate::compat::Admin;
 use crate::routes::{Open, Routes};
-use crate::verify::StoreStatus;
-use crate::{exposition, issuance, openapi};
+use crate::{issuance, netting, openapi};
 
 /// An answer as one line of JSON, so that a shell's prompt or the next answer begins on a line of its own.
 pub(crate) struct Json<T>(pub(crate) T);
@@ -38,40 +37,35 @@ impl<T: Serialize> IntoResponse for Json<T> {
     }
 }
 
-/// What the handlers share.
-#[derive(Debug, Clone)]
-pub struct Admin {
-    /// The node.
-    pub cluster: ClusterHandle,
-    /// Whether the process is shutting down.
-    pub stopping: watch::Receiver<bool>,
-    /// What the netting needs in addition; none if it is off.
-    pub netting: Option<Netting>,
-    /// Held by the running audit: each copies all rows, so only one runs at a time.
-    pub auditing: Arc<Semaphore>,
-}
-
-/// What the verification of the store has found; none on a node without a store. [`Admin`] is exhaustive, and cannot hold it.
-type Store = Extension<Option<Arc<StoreStatus>>>;
-
 /// All routes.
 pub(crate) fn routes() -> Routes {
+    health_routes().and(metrics_routes()).and(api_routes())
+}
+
+pub(crate) fn health_routes() -> Routes {
+    Routes::default()
+        .get_open("/health", Open::Health, health)
+        .get_open("/health/ready", Open::Health, ready)
+        .get_open("/health/netting", Open::Health, netting_ready)
+}
+
+pub(crate) fn metrics_routes() -> Routes {
+    Routes::default().get_open("/metrics", Open::Metrics, metrics)
+}
+
+pub(crate) fn api_routes() -> Routes {
     Routes::default()
         .get("/counters/{name}", read_counter)
         .post("/counters/{name}", add_to_counter)
         .get("/members", members)
-        .get_open("/health", Open::Health, health)
-        .get_open("/health/ready", Open::Health, ready)
-        .get_open("/health/netting", Open::Health, netting_ready)
-        .get_open("/metrics", Open::Metrics, metrics)
         .get("/openapi.json", openapi::serve)
         .and(issuance::routes())
         .and(netting::routes())
 }
 
-/// The handlers of `routes`; the caller has already checked access.
-pub(crate) fn router(routes: Routes, admin: Admin) -> Router {
-    routes.router.fallback(unknown_path).method_not_allowed_fallback(wrong_method).with_state(admin)
+/// Answers in JSON where no route matches. A service that mounts routes has its own fallback.
+pub(crate) fn with_fallbacks(router: Router) -> Router {
+    router.fallback(unknown_path).method_not_allowed_fallback(wrong_method)
 }
 
 #[derive(Debug, Serialize)]
@@ -96,20 +90,20 @@ struct Members {
 }
 
 async fn read_counter(
-    State(admin): State<Admin>,
+    State(node): State<NodeHandle>,
     name: Result<Path<String>, PathRejection>,
 ) -> Result<Json<CounterAnswer>, Problem> {
-    let counter = counter(&admin, name)?;
-    Ok(answer(&admin, &counter, counter.get()))
+    let counter = counter(&node, name)?;
+    Ok(answer(&node, &counter, counter.get()))
 }
 
 async fn add_to_counter(
-    State(admin): State<Admin>,
+    State(node): State<NodeHandle>,
     name: Result<Path<String>, PathRejection>,
     add: Result<Query<Add>, QueryRejection>,
     body: Bytes,
 ) -> Result<Json<CounterAnswer>, Problem> {
-    let counter = counter(&admin, name)?;
+    let counter = counter(&node, name)?;
     let hint = "the only parameter is by, a whole number from 1 to 18446744073709551615, such as ?by=5";
     let Query(add) = add.map_err(|why| Problem::of_query(&why, hint))?;
 
@@ -124,7 +118,7 @@ async fn add_to_counter(
     }
 
     let value = counter.add(add.by.or(in_body).map_or(1, NonZeroU64::get))?;
-    Ok(answer(&admin, &counter, value))
+    Ok(answer(&node, &counter, value))
 }
 
 /// The `by` of a JSON object or a form, whatever the content type says.
@@ -150,72 +144,54 @@ fn amount_in(body: &[u8]) -> Result<Option<NonZeroU64>, String> {
     amount.parse().map(Some).map_err(|why| format!("by: {why}"))
 }
 
-fn counter(admin: &Admin, name: Result<Path<String>, PathRejection>) -> Result<Counter, Problem> {
+fn counter(node: &NodeHandle, name: Result<Path<String>, PathRejection>) -> Result<Counter, Problem> {
     let Path(name) = name?;
-    admin.cluster.counter(&name).map_err(|why| Problem {
+    node.counter(&name).map_err(|why| Problem {
         status: StatusCode::BAD_REQUEST,
         error: format!("the counter name {name:?} {why}"),
         hint: "use a small, fixed set of names, such as /counters/sightings",
     })
 }
 
-fn answer(admin: &Admin, counter: &Counter, value: u64) -> Json<CounterAnswer> {
-    Json(CounterAnswer { node: admin.cluster.node_id().clone(), counter: counter.name().clone(), value })
+fn answer(node: &NodeHandle, counter: &Counter, value: u64) -> Json<CounterAnswer> {
+    Json(CounterAnswer { node: node.node_id().clone(), counter: counter.name().clone(), value })
 }
 
-async fn members(State(admin): State<Admin>) -> Json<Members> {
-    let members = admin.cluster.members().into_iter().map(Member::from).collect();
-    Json(Members { node: admin.cluster.node_id().clone(), members, dials: admin.cluster.dials() })
+async fn members(State(node): State<NodeHandle>) -> Json<Members> {
+    let members = node.members().into_iter().map(Member::from).collect();
+    Json(Members { node: node.node_id().clone(), members, dials: node.cluster().dials() })
 }
 
-async fn health(State(admin): State<Admin>, Extension(store): Store) -> Json<Health> {
-    let meter = admin.netting.as_ref().map(|netting| &*netting.meter);
-    let store = store.map(|store| store.health());
-    Json(Health::of(admin.cluster.view(), admin.cluster.issuance(IssuanceHealth::of), meter, store))
+async fn health(State(node): State<NodeHandle>) -> Json<Health> {
+    Json(node.health())
 }
 
-async fn ready(State(admin): State<Admin>, Extension(store): Store) -> (StatusCode, Json<Ready>) {
-    let lacks_rows = admin.cluster.issuance(|issuance| issuance.missing_rows() > 0).unwrap_or(false);
-    let holds_rollout = store.is_some_and(|store| store.holds_rollout());
-    if *admin.stopping.borrow() || lacks_rows || holds_rollout || !admin.cluster.has_caught_up() {
-        (StatusCode::SERVICE_UNAVAILABLE, Json(Ready { status: Status::OutOfService }))
+async fn ready(State(node): State<NodeHandle>) -> Response {
+    readiness(node.is_ready(), None)
+}
+
+async fn netting_ready(State(node): State<NodeHandle>) -> Response {
+    let problem = node.netting_problem();
+    readiness(problem.is_none(), problem)
+}
+
+fn readiness(is_ready: bool, reason: Option<&'static str>) -> Response {
+    #[derive(Serialize)]
+    struct Body {
+        status: Status,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        reason: Option<&'static str>,
+    }
+
+    if is_ready {
+        Json(Body { status: Status::Up, reason }).into_response()
     } else {
-        (StatusCode::OK, Json(Ready { status: Status::Up }))
+        (StatusCode::SERVICE_UNAVAILABLE, Json(Body { status: Status::OutOfService, reason })).into_response()
     }
 }
 
-/// Apart from [`ready`]: all nodes share the database, which would otherwise take them all out of service at once.
-async fn netting_ready(State(admin): State<Admin>) -> (StatusCode, Json<NettingReady>) {
-    let reason = match &admin.netting {
-        None => Some("this node has no netting: set enabled and nodes in [netting]"),
-        Some(_) if *admin.stopping.borrow() => Some("the node is stopping"),
-        Some(netting) => netting.meter.readiness.health().unable,
-    };
-    match reason {
-        Some(_) => {
-            (StatusCode::SERVICE_UNAVAILABLE, Json(NettingReady { status: Status::OutOfService, reason }))
-        }
-        None => (StatusCode::OK, Json(NettingReady { status: Status::Up, reason })),
-    }
-}
-
-async fn metrics(State(admin): State<Admin>, Extension(store): Store) -> impl IntoResponse {
-    let mut text = exposition::render(admin.cluster.metrics().series());
-    text.push_str(&exposition::folds_blocked(&admin.cluster.folds_blocked_by()));
-    text.push_str(&exposition::nodes_folded(admin.cluster.nodes_folded()));
-    if let Some(of_issuance) =
-        admin.cluster.issuance(|issuance| exposition::render(issuance.series().into_iter()))
-    {
-        text.push_str(&of_issuance);
-    }
-    if let Some(netting) = &admin.netting {
-        text.push_str(&netting.meter.render());
-    }
-    if let Some(store) = store {
-        text.push_str(&store.health().render());
-    }
-    text.push_str(&exposition::build_info());
-    ([(header::CONTENT_TYPE, exposition::CONTENT_TYPE)], text)
+async fn metrics(State(node): State<NodeHandle>) -> impl IntoResponse {
+    ([(header::CONTENT_TYPE, METRICS_CONTENT_TYPE)], node.metrics())
 }
 
 async fn unknown_path(uri: Uri) -> Problem {

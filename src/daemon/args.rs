@@ -101,7 +101,7 @@ What the admin server answers:
   GET   /netting/scopes/SCOPE/owner  /netting/scopes/SCOPE/movements/KEY
         /netting/balances  /netting/statement  /netting/settled
         /netting/sessions/SESSION/movements  /netting/orphans  /netting/nodes
-        /health/netting
+        /netting/transfers/KEY  /health/netting
   POST  /netting/scopes/SCOPE/movements  /netting/scopes/SCOPE/batch
         /netting/scopes/SCOPE/session  /netting/nodes
         /netting/scopes/SCOPE/settle  /netting/transfers  /netting/sweep

@@ -27,6 +27,7 @@ use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, watch};
 use tracing::warn;
 
 use crate::access::{Access, Rejection};
+use crate::forward::Misrouted;
 use crate::netting::BODY_BYTES_MAX;
 
 /// Most connections, if the system allows that many files.
@@ -51,13 +52,14 @@ const ROOM_PAUSE: Duration = Duration::from_millis(10);
 pub(crate) struct Server {
     pub(crate) access: Access,
     pub(crate) router: Router,
+    pub(crate) misrouted: Misrouted,
 }
 
 impl Server {
     /// Serves until `stopping` is set, then until every request under way is answered.
     pub(crate) async fn serve(self: Arc<Self>, listener: TcpListener, stopping: watch::Receiver<bool>) {
         let mut stop = stopping.clone();
-        let connections = connections_max();
+        let connections = connections_max(FILES_RESERVED + self.misrouted.files_max());
         let room = Arc::new(Room::new(connections));
         let accepting = async {
             loop {
@@ -231,9 +233,9 @@ struct MadeRoom;
 /// How many connections there may be, so that files remain for the other parts of the process. Raises the system's
 /// limit if allowed.
 #[cfg(unix)]
-fn connections_max() -> u32 {
+fn connections_max(reserved: u64) -> u32 {
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
-    let wanted = FILES_RESERVED + CONNECTIONS_MAX;
+    let wanted = reserved + CONNECTIONS_MAX;
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
     let mut files = current.unwrap_or(u64::MAX);
     if files < wanted {
@@ -242,19 +244,19 @@ fn connections_max() -> u32 {
             files = raised;
         }
     }
-    if files < FILES_RESERVED + CONNECTIONS_MIN {
+    if files < reserved + CONNECTIONS_MIN {
         warn!(
             files,
             "this process may only open a few files, and a large cluster needs more: raise the limit to {wanted} \
              (ulimit -n, or LimitNOFILE= in systemd)"
         );
     }
-    let connections = files.saturating_sub(FILES_RESERVED).clamp(CONNECTIONS_MIN, CONNECTIONS_MAX);
+    let connections = files.saturating_sub(reserved).clamp(CONNECTIONS_MIN, CONNECTIONS_MAX);
     u32::try_from(connections).unwrap_or(u32::MAX)
 }
 
 /// How many connections there may be.
 #[cfg(not(unix))]
-fn connections_max() -> u32 {
+fn connections_max(_reserved: u64) -> u32 {
     u32::try_from(CONNECTIONS_MAX).unwrap_or(u32::MAX)
 }

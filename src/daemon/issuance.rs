@@ -12,11 +12,12 @@ use firedrill_core::issuance::decimal::Decimal;
 use firedrill_core::issuance::election::Decision;
 use firedrill_core::issuance::machine::Issuance;
 use firedrill_core::issuance::row::{Lease, Origin, Row};
-use firedrill_core::issuance::spine::Spine;
 use firedrill_core::issuance::window::{Epoch, Window, Z};
+use firedrill_runtime::NodeHandle;
+use firedrill_runtime::node::{AuditFailure, LeaseStatus};
 use serde::{Deserialize, Serialize};
 
-use crate::admin::{Admin, Json, Problem};
+use crate::admin::{Json, Problem};
 use crate::routes::Routes;
 
 /// The routes.
@@ -36,13 +37,23 @@ pub(crate) fn routes() -> Routes {
 type Answer<T> = Result<Json<T>, Problem>;
 
 /// Reads the issuance, if there is one.
-fn look<T>(admin: &Admin, look: impl FnOnce(&Issuance) -> Result<T, Problem>) -> Answer<T> {
-    let found = admin.cluster.issuance(look).ok_or(Problem {
-        status: StatusCode::NOT_FOUND,
-        error: "this node does not take part in issuance".to_owned(),
-        hint: "set enabled and issuer under [issuance] on every node",
-    })?;
-    found.map(Json)
+fn look<T>(node: &NodeHandle, look: impl FnOnce(&Issuance) -> Result<T, Problem>) -> Answer<T> {
+    node.cluster().issuance(look).ok_or(AuditFailure::NoIssuance)?.map(Json)
+}
+
+impl From<AuditFailure> for Problem {
+    fn from(why: AuditFailure) -> Self {
+        let (status, hint) = match why {
+            AuditFailure::NoIssuance => {
+                (StatusCode::NOT_FOUND, "set enabled and issuer under [issuance] on every node")
+            }
+            AuditFailure::Rows(_) => {
+                (StatusCode::INTERNAL_SERVER_ERROR, "look at the rows in the store: one of them is wrong")
+            }
+            AuditFailure::Unfinished | _ => (StatusCode::INTERNAL_SERVER_ERROR, "the log says why"),
+        };
+        Self { status, error: why.to_string(), hint }
+    }
 }
 
 #[derive(Debug, Deserialize)]
@@ -108,10 +119,10 @@ struct Found {
     seq: Seq,
 }
 
-async fn at(State(admin): State<Admin>, at: Result<Query<At>, QueryRejection>) -> Answer<Tick> {
+async fn at(State(node): State<NodeHandle>, at: Result<Query<At>, QueryRejection>) -> Answer<Tick> {
     const HINT: &str = "name a tick, such as /issuance/at?z=2301676684";
     let Query(At { z }) = at.map_err(|why| Problem::of_query(&why, HINT))?;
-    look(&admin, |issuance| {
+    look(&node, |issuance| {
         let config = issuance.config();
         let window = Window::try_from(Window::of(Z(z), config.width).0).map_err(|why| Problem {
             status: StatusCode::BAD_REQUEST,
@@ -145,8 +156,8 @@ struct Cursor {
     updated_zeqond: Option<Z>,
 }
 
-async fn replication(State(admin): State<Admin>) -> Answer<Replication> {
-    look(&admin, |issuance| {
+async fn replication(State(node): State<NodeHandle>) -> Answer<Replication> {
+    look(&node, |issuance| {
         let cursor = |(origin, seq): (Origin, Seq)| Cursor {
             origin_node_id: format!("{origin}#fed"),
             last_seq: seq,
@@ -169,19 +180,18 @@ struct LeaseAnswer {
     fenced_at: Option<Epoch>,
 }
 
-async fn lease(State(admin): State<Admin>) -> Answer<LeaseAnswer> {
-    let node = admin.cluster.node_id().clone();
-    look(&admin, |issuance| {
-        Ok(LeaseAnswer {
-            node,
-            role: issuance.role_at_last().name(),
-            lease: issuance.spine().fold().lease.clone(),
-            tip: issuance.spine().fold().tip,
-            promoted: issuance.promoted(),
-            paused: issuance.is_paused(),
-            fenced_at: issuance.fenced_at(),
-        })
-    })
+async fn lease(State(node): State<NodeHandle>) -> Answer<LeaseAnswer> {
+    let LeaseStatus { role, lease, tip, promoted, paused, fenced_at, .. } =
+        node.lease().ok_or(AuditFailure::NoIssuance)?;
+    Ok(Json(LeaseAnswer {
+        node: node.node_id().clone(),
+        role: role.name(),
+        lease,
+        tip,
+        promoted,
+        paused,
+        fenced_at,
+    }))
 }
 
 #[derive(Debug, Deserialize)]
@@ -200,39 +210,21 @@ struct AuditAnswer {
     prefix_digest: Option<String>,
 }
 
-async fn audit(State(admin): State<Admin>, to: Result<Query<UpTo>, QueryRejection>) -> Answer<AuditAnswer> {
+async fn audit(
+    State(node): State<NodeHandle>,
+    to: Result<Query<UpTo>, QueryRejection>,
+) -> Answer<AuditAnswer> {
     let Query(UpTo { window }) = to.map_err(|why| {
         Problem::of_query(&why, "the only parameter is window, such as /audit?window=2301676684")
     })?;
-    // Nobody closes the semaphore. The audit itself holds the permit, so it continues even if its caller has hung up.
-    let permit = admin.auditing.clone().acquire_owned().await;
-    let Json(spine) = look(&admin, |issuance| Ok(issuance.spine().clone()))?;
-    // This takes seconds with months of rows, and must not block the node or other requests.
-    let audited = tokio::task::spawn_blocking(move || {
-        let _permit = permit;
-        audited(&spine, window.map(Window))
-    });
-    let audited = audited.await;
-    audited.unwrap_or_else(|why| {
-        Err(Problem {
-            status: StatusCode::INTERNAL_SERVER_ERROR,
-            error: format!("the audit did not finish: {why}"),
-            hint: "the log says why",
-        })
-    })
-}
+    let report = node.audit(window.map(Window)).await?;
 
-/// The figures and the digest of the rows up to a window; up to the tip if none is given.
-fn audited(spine: &Spine, to: Option<Window>) -> Answer<AuditAnswer> {
-    let digest_to = to.or(spine.durable_tip());
-    let rows = spine.durable_streaks().filter_map(|entry| entry.up_to(digest_to?));
-    let audit = Audit::of(rows).map_err(|why| Problem {
-        status: StatusCode::INTERNAL_SERVER_ERROR,
-        error: why.to_string(),
-        hint: "look at the rows in the store: one of them is wrong",
-    })?;
     let hex = |bytes: [u8; 32]| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>();
-    Ok(Json(AuditAnswer { audit, digest_to, prefix_digest: digest_to.map(|to| hex(spine.digest(to))) }))
+    Ok(Json(AuditAnswer {
+        audit: report.audit,
+        digest_to: report.up_to,
+        prefix_digest: report.digest.map(hex),
+    }))
 }
 
 #[derive(Debug, Serialize)]
@@ -247,11 +239,10 @@ struct Election {
     unable: Option<String>,
 }
 
-async fn election(State(admin): State<Admin>) -> Answer<Election> {
-    let node = admin.cluster.node_id().clone();
-    look(&admin, |issuance| {
+async fn election(State(node): State<NodeHandle>) -> Answer<Election> {
+    look(&node, |issuance| {
         Ok(Election {
-            node,
+            node: node.node_id().clone(),
             decision: issuance.decision().map(ToString::to_string),
             facts: issuance.decision().cloned(),
             silence_ms: u64::try_from(issuance.silence().as_millis()).unwrap_or(u64::MAX),
@@ -273,12 +264,12 @@ struct Nothing {}
 
 type NothingAsked = Result<Query<Nothing>, QueryRejection>;
 
-async fn pause(State(admin): State<Admin>, asked: NothingAsked) -> Answer<Paused> {
-    set_paused(&admin, &asked, true)
+async fn pause(State(node): State<NodeHandle>, asked: NothingAsked) -> Answer<Paused> {
+    set_paused(&node, &asked, true)
 }
 
-async fn resume(State(admin): State<Admin>, asked: NothingAsked) -> Answer<Paused> {
-    set_paused(&admin, &asked, false)
+async fn resume(State(node): State<NodeHandle>, asked: NothingAsked) -> Answer<Paused> {
+    set_paused(&node, &asked, false)
 }
 
 fn of_this_node(asked: &NothingAsked) -> Result<(), Problem> {
@@ -286,10 +277,10 @@ fn of_this_node(asked: &NothingAsked) -> Result<(), Problem> {
     asked.as_ref().map(drop).map_err(|why| Problem::of_query(why, hint))
 }
 
-fn set_paused(admin: &Admin, asked: &NothingAsked, paused: bool) -> Answer<Paused> {
+fn set_paused(node: &NodeHandle, asked: &NothingAsked, paused: bool) -> Answer<Paused> {
     of_this_node(asked)?;
-    admin.cluster.pause_issuance(paused)?;
-    Ok(Json(Paused { node: admin.cluster.node_id().clone(), paused }))
+    node.cluster().pause_issuance(paused)?;
+    Ok(Json(Paused { node: node.node_id().clone(), paused }))
 }
 
 #[derive(Debug, Serialize)]
@@ -299,11 +290,10 @@ struct Confirmed {
     window: Option<Window>,
 }
 
-async fn confirm_clock(State(admin): State<Admin>, asked: NothingAsked) -> Answer<Confirmed> {
+async fn confirm_clock(State(node): State<NodeHandle>, asked: NothingAsked) -> Answer<Confirmed> {
     of_this_node(&asked)?;
-    admin.cluster.confirm_clock()?;
-    let node = admin.cluster.node_id().clone();
-    look(&admin, |issuance| Ok(Confirmed { node, window: issuance.window_at_last() }))
+    node.cluster().confirm_clock()?;
+    look(&node, |issuance| Ok(Confirmed { node: node.node_id().clone(), window: issuance.window_at_last() }))
 }
 
 #[derive(Debug, Serialize)]
@@ -313,8 +303,8 @@ struct LossAccepted {
     rows: u64,
 }
 
-async fn accept_loss(State(admin): State<Admin>, asked: NothingAsked) -> Answer<LossAccepted> {
+async fn accept_loss(State(node): State<NodeHandle>, asked: NothingAsked) -> Answer<LossAccepted> {
     of_this_node(&asked)?;
-    let rows = admin.cluster.accept_loss()?;
-    Ok(Json(LossAccepted { node: admin.cluster.node_id().clone(), rows }))
+    let rows = node.cluster().accept_loss()?;
+    Ok(Json(LossAccepted { node: node.node_id().clone(), rows }))
 }

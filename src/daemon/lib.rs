@@ -1,6 +1,29 @@
-//! The production node: the cluster runtime behind an admin server, as the binary `firedrilld`.
+//! The production node: SQLite, PostgreSQL and HTTP around the cluster runtime.
+//!
+//! A service embeds a node with [`open`], and mounts its [`routers`]:
+//!
+//! ```no_run
+//! # async fn service() -> Result<(), Box<dyn std::error::Error>> {
+//! use firedrill_daemon::{routers, settings};
+//!
+//! let settings = settings::load(None, std::env::vars_os())?;
+//! let node = firedrill_daemon::open(&settings.config).await?;
+//! node.counter("starts")?.increment()?;
+//!
+//! let app = routers::health(&node).merge(routers::metrics(&node));
+//! let listener = tokio::net::TcpListener::bind("127.0.0.1:8080").await?;
+//! let interrupted = async { drop(tokio::signal::ctrl_c().await) };
+//! axum::serve(listener, app).with_graceful_shutdown(interrupted).await?;
+//!
+//! node.shutdown().await;
+//! # Ok(())
+//! # }
+//! ```
+//!
+//! The binary `firedrilld` does the same with all routes:
 //!
 //! | request | answer |
+//! |---|---|
 //! | `POST /counters/{name}`, `?by=N` | adds 1 or N; `{"node","counter","value"}` |
 //! | `GET /counters/{name}` | the same without adding; 0 for a counter nobody has touched |
 //! | `GET /members` | who is in this node's view, itself first |
@@ -23,6 +46,7 @@
 //! | `GET /netting/settled?after=N&wait=S` | sessions as they are settled |
 //! | `GET /netting/sessions/{session}/movements` | the movements behind it |
 //! | `POST /netting/transfers` | money in or out, outside of netting |
+//! | `GET /netting/transfers/{key}` | what became of it |
 //! | `GET /netting/orphans`, `POST /netting/sweep` | sessions that are not settled; settles the old ones |
 //! | `POST /netting/sessions/{session}/recover` | settles one session, whoever wrote it |
 //! | `POST /netting/reconcile` | rebuilds what is reserved |
@@ -37,18 +61,21 @@ pub mod access;
 pub mod admin;
 pub mod archive;
 pub mod args;
+mod compat;
 mod connections;
 pub mod database_url;
-mod exposition;
 pub mod files;
-mod health;
+mod forward;
 mod issuance;
 mod netting;
+mod open;
 mod openapi;
-mod readiness;
 pub mod reset;
+pub mod routers;
 mod routes;
 pub mod serve;
 pub mod settings;
 pub mod store;
-mod verify;
+
+pub use firedrill_runtime::{Node, NodeHandle};
+pub use open::open;

@@ -1,12 +1,14 @@
 //! `firedrilld`: parse, call, exit code.
 
 use std::io::{ErrorKind, IsTerminal as _, Write as _};
+use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::Parser;
 use firedrill_core::config::Problems;
 use firedrill_daemon::args::{Args, DEFAULT_LOG, LogFormat};
+use firedrill_daemon::routers::Misrouted;
 use firedrill_daemon::settings::SettingsError;
 use firedrill_daemon::{archive, database_url, reset, serve, settings, store};
 use tracing_subscriber::EnvFilter;
@@ -47,10 +49,24 @@ struct CommandLine {
     #[arg(long, value_name = "TABLE")]
     #[arg(conflicts_with_all = ["check", "seal", "remove_future_rows", "check_archive", "reset_rows"])]
     restore_rows: Option<String>,
+
+    /// Move an SQLite store into the PostgreSQL of store.url, and exit
+    ///
+    /// Stop all nodes first, and keep this node's cluster.node_id and store.secret. The target must not have data. The copy is
+    /// verified before it is committed, and no node starts on the file afterwards. If the command is interrupted, run it again.
+    #[arg(long, value_name = "FILE")]
+    #[arg(conflicts_with_all = ["check", "seal", "remove_future_rows", "check_archive", "reset_rows", "restore_rows", "repair"])]
+    move_from: Option<PathBuf>,
+
+    /// Forward requests for a scope to its owner, instead of answering 421
+    ///
+    /// For callers behind a load balancer. The caller's token goes along, so all nodes need the same tokens.
+    #[arg(long)]
+    forward: bool,
 }
 
 fn main() -> ExitCode {
-    let CommandLine { args, repair, reset_rows, restore_rows } = CommandLine::parse();
+    let CommandLine { args, repair, reset_rows, restore_rows, move_from, forward } = CommandLine::parse();
     if args.keys {
         return answer(&settings::reference());
     }
@@ -89,9 +105,6 @@ fn main() -> ExitCode {
         return answer(&format!("{}: the configuration is valid\n{notes}", settings.source_name));
     }
     start_logging(args.log_format, filter);
-    for note in notes {
-        tracing::warn!("{note}");
-    }
     let runtime = match tokio::runtime::Builder::new_multi_thread().enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => return complain(&format_args!("cannot start the async runtime: {error}"), FAILED),
@@ -102,17 +115,24 @@ fn main() -> ExitCode {
         Some(runtime.block_on(store::repair(&settings.config)))
     } else if args.seal {
         Some(runtime.block_on(store::seal(&settings.config)))
+    } else if let Some(file) = &move_from {
+        Some(runtime.block_on(store::move_from(file, &settings.config)))
     } else if reset_rows {
         Some(runtime.block_on(reset::reset_rows(&settings.config)))
     } else {
         restore_rows.map(|copy| runtime.block_on(reset::restore_rows(&settings.config, &copy)))
     };
+    // A node logs these when it starts.
+    for note in notes.iter().filter(|_| done.is_some()) {
+        tracing::warn!("{note}");
+    }
     match done {
         Some(Ok(text)) => return answer(&text),
         Some(Err(error)) => return complain(&error, FAILED),
         None => {}
     }
-    let served = runtime.block_on(serve::serve(&settings.config, settings.tokens));
+    let misrouted = if forward { Misrouted::Forward } else { Misrouted::Refuse };
+    let served = runtime.block_on(serve::serve_with(&settings.config, settings.tokens, misrouted));
     runtime.shutdown_timeout(DISK_LIMIT);
     match served {
         Ok(()) => ExitCode::SUCCESS,

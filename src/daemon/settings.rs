@@ -72,7 +72,7 @@ pub enum SettingsError {
     #[error(
         "{source_name}: netting.nodes names {nodes} nodes, but [store] url is {store}, which only one process can \
          use: all nodes that net share one ledger\n  help: name a PostgreSQL in [store] url, the same on every node, \
-         or only this node in netting.nodes. Money that is in this store does not move to another"
+         or only this node in netting.nodes. `firedrilld --move-from FILE` moves an SQLite store there"
     )]
     NotShared {
         /// The file, or the environment.
@@ -105,27 +105,7 @@ pub struct Settings {
 impl Settings {
     /// What is valid, but probably not meant.
     pub fn notes(&self) -> Vec<String> {
-        let idle = self.config.idle.iter().map(|section| {
-            format!(
-                "[{section}] is present, but {section}.enabled is not, so it is off: set it to true or false"
-            )
-        });
-        let archive = self.config.netting.as_ref().and_then(|netting| netting.archive.as_ref());
-        let deletes = archive.filter(|archive| archive.folder.is_none()).map(|archive| {
-            format!(
-                "[netting.archive] has after_days but no folder, so sessions, transfers and statements are deleted for good \
-                 after {} days: set folder to keep them in files, or remove after_days",
-                archive.after_days
-            )
-        });
-        // A typing error would otherwise show only after `after_days`.
-        let missing =
-            archive.and_then(|archive| archive.folder.as_ref()).filter(|folder| !Path::new(folder).exists());
-        let missing = missing.map(|folder| {
-            let path = std::path::absolute(folder).unwrap_or_else(|_| folder.into());
-            format!("netting.archive.folder {} does not exist, and is created with the first file: check its name", path.display())
-        });
-        idle.chain(deletes).chain(missing).collect()
+        notes(&self.config)
     }
 
     /// Tries what a node finds out only while it runs.
@@ -136,6 +116,31 @@ impl Settings {
         let probed = Archive::of(&self.config).map_or(Ok(()), |archive| archive.probe());
         probed.map_err(|problem| SettingsError::Archive { source_name: self.source_name.clone(), problem })
     }
+}
+
+pub(crate) fn notes(config: &Config) -> Vec<String> {
+    let idle = config.idle.iter().map(|section| {
+        format!("[{section}] is present, but {section}.enabled is not, so it is off: set it to true or false")
+    });
+    let archive = config.netting.as_ref().and_then(|netting| netting.archive.as_ref());
+    let deletes = archive.filter(|archive| archive.folder.is_none()).map(|archive| {
+            format!(
+                "[netting.archive] has after_days but no folder, so sessions, transfers and statements are deleted for good \
+                 after {} days: set folder to keep them in files, or remove after_days",
+                archive.after_days
+            )
+        });
+    // A typing error would otherwise show only after `after_days`.
+    let missing =
+        archive.and_then(|archive| archive.folder.as_ref()).filter(|folder| !Path::new(folder).exists());
+    let missing = missing.map(|folder| {
+        let path = std::path::absolute(folder).unwrap_or_else(|_| folder.into());
+        format!(
+            "netting.archive.folder {} does not exist, and is created with the first file: check its name",
+            path.display()
+        )
+    });
+    idle.chain(deletes).chain(missing).collect()
 }
 
 /// Reads the file (the default one only if it exists), with the environment overriding it.

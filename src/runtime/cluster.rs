@@ -8,9 +8,9 @@ use firedrill_core::rng::Seed;
 use tokio::task::AbortHandle;
 
 use crate::clock::SystemClock;
-use crate::driver::{Driver, Observer, StartError};
+use crate::driver::{Bound, Driver, Observer, StartError};
 use crate::handle::{ClusterHandle, Departure};
-use crate::net::TokioNet;
+use crate::net::{Net, TokioNet};
 use crate::store::{Ledger, Store};
 
 /// A running node and its task. Dereferences to its [`ClusterHandle`]; clone that for request handlers.
@@ -74,14 +74,21 @@ impl Cluster {
         ledger: Option<Arc<dyn Ledger>>,
         observer: impl Observer,
     ) -> Result<Self, StartError> {
-        let mut seed = [0; 32];
-        getrandom::fill(&mut seed).map_err(StartError::Randomness)?;
-        let (clock, seed) = (SystemClock::new(), Seed::from_bytes(seed));
-        let driver = Driver { net: TokioNet, clock, seed, observer, store, ledger };
-        let bound = driver.bind(config).await?;
+        let driver = Driver {
+            net: TokioNet,
+            clock: SystemClock::new(),
+            seed: random_seed()?,
+            observer,
+            store,
+            ledger,
+        };
+        Ok(Self::spawn(driver.bind(config).await?))
+    }
+
+    pub(crate) fn spawn(bound: Bound<impl Net>) -> Self {
         let handle = bound.handle();
         let task = tokio::spawn(bound.run()).abort_handle();
-        Ok(Self { handle, task })
+        Self { handle, task }
     }
 
     /// The handle, to clone.
@@ -93,6 +100,13 @@ impl Cluster {
     pub async fn leave(self) -> Departure {
         self.handle.leave().await
     }
+}
+
+/// A seed from the operating system.
+pub fn random_seed() -> Result<Seed, StartError> {
+    let mut seed = [0; 32];
+    getrandom::fill(&mut seed).map_err(StartError::Randomness)?;
+    Ok(Seed::from_bytes(seed))
 }
 
 impl Deref for Cluster {

@@ -398,6 +398,12 @@ pub enum StartError {
     /// A node with netting has nowhere to keep its movements.
     #[error("[netting] is enabled, but the node was given no ledger for its movements")]
     NoLedger,
+    /// Several nodes are to net on a store that only one process can use.
+    #[error(
+        "netting.nodes names several nodes, but only one process can use the store of [store] url: name a PostgreSQL there, \
+         the same on every node, or only this node in netting.nodes"
+    )]
+    LedgerNotShared,
     /// The store could not be read.
     #[error(transparent)]
     Store(StoreError),

@@ -26,7 +26,7 @@ use crate::shared::Shared;
 /// A running node, as request handlers see it. Clones are cheap and refer to the same node.
 #[derive(Clone)]
 pub struct ClusterHandle {
-    shared: Arc<Shared>,
+    pub(crate) shared: Arc<Shared>,
 }
 
 impl ClusterHandle {

@@ -14,6 +14,8 @@
 //! # }
 //! ```
 //!
+//! [`Node`] adds issuance and netting on durable stores, with a typed API. `firedrill_daemon::open` starts one.
+//!
 //! [`Cluster`] runs a node on real sockets; [`ClusterHandle`] is the cheap clone that request handlers keep. [`Driver`]
 //! is the same with its network, clock, seed and observer passed in. That is how a simulation runs the production
 //! code: no cargo feature swaps anything.
@@ -24,7 +26,7 @@
 //!
 //! Absent: time limits and back-off (the core closes a link that takes too long), any use of what a peer sends on a
 //! link that this node dialled (it is read only to notice the link's end), any randomness except the first seed,
-//! unbounded channels. A blocking thread is used only to read `secrets_file` again.
+//! unbounded channels. A blocking thread is used only to read `secrets_file` again, and for an audit.
 
 mod advertise;
 mod clock;
@@ -36,6 +38,7 @@ mod handle;
 mod journal;
 mod names;
 mod net;
+pub mod node;
 mod pipes;
 pub mod refusal;
 mod secrets;
@@ -50,6 +53,7 @@ pub use driver::{Bound, Driver, Observer, StartError};
 pub use files::LinesError;
 pub use handle::{ClusterHandle, CommandError, Counter, Departure, MemberEvent, MemberEvents};
 pub use net::{Listener, Net, TokioNet};
+pub use node::{Node, NodeHandle};
 pub use secrets::load_secrets;
 pub use store::{Ledger, MemoryLedger, MemoryStore, Store, StoreError, StoreFuture};
 pub use unused::{UnusedKey, unused_keys};

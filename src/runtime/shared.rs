@@ -103,7 +103,7 @@ impl Shared {
 
     /// The state, for changing it; `None` once the node has ended or the core has panicked.
     pub(crate) fn drive(&self) -> Option<MutexGuard<'_, State>> {
-        if self.ended.borrow().is_some() {
+        if self.has_ended() {
             return None;
         }
         self.state.lock().ok()
@@ -151,6 +151,10 @@ impl Shared {
         self.ended.send_replace(Some(how));
     }
 
+    pub(crate) fn has_ended(&self) -> bool {
+        self.ended.borrow().is_some()
+    }
+
     /// Waits until the node has ended.
     pub(crate) async fn ended(&self) -> Departure {
         let mut ended = self.ended.subscribe();
@@ -163,7 +167,7 @@ impl Shared {
 /// The core, and the data around a call to it.
 pub(crate) struct State {
     pub(crate) endpoint: Endpoint,
-    clock: Box<dyn Clock>,
+    pub(crate) clock: Box<dyn Clock>,
     observer: Box<dyn Observer>,
     journal: Journal,
     /// Empty between calls; kept to reuse its allocation.

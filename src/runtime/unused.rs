@@ -13,9 +13,8 @@ pub struct UnusedKey {
 }
 
 const NO_SERVER: &str = "only firedrilld has an admin server";
-const NO_DATABASE: &str =
-    "only firedrilld opens a database; an embedded node uses the stores that it is given";
-const NO_ARCHIVE: &str = "only firedrilld archives old records";
+const NO_DATABASE: &str = "only firedrilld and `firedrill_daemon::open` open a database; this node uses the stores that it is given";
+const NO_ARCHIVE: &str = "only firedrilld and `firedrill_daemon::open` archive old records";
 const NO_ISSUANCE: &str = "[issuance] is off, so this node has nothing to credit";
 const FROM_FILE: &str = "cluster.secrets_file takes its place";
 const NOT_ENABLED: &str = "the section does not set `enabled`, so it is off";

@@ -48,6 +48,7 @@ const ELSEWHERE: &[(&str, &str)] = &[
         "cargo run -p firedrill-runtime --example embed",
         "`cargo test` builds it, and src/runtime/tests do the same",
     ),
+    ("examples/service/start", "runs until it is stopped; `.ci/nightly service` uses it"),
     ("cd examples/", "needs servers; `.ci/nightly stacks` plays them"),
     ("./install", "needs servers; `.ci/nightly stacks` plays them"),
     ("firedrill run shop.toml", "needs servers; `.ci/nightly stacks` plays them"),

@@ -22,6 +22,8 @@ const EXCEPTIONS: &[(&str, &str, &str)] = &[
     ("hash maps", "sim/turmoil/tests/verdicts.rs", "looks for that advice"),
     ("hash maps", "sim/turmoil/tests/isolated/repeats.rs", "shows that `isolate!` makes them repeat"),
     ("hash maps", "sim/examples/registers/protocol.rs", "runs under `isolate!`"),
+    ("hash maps", "sim/turmoil/tests/isolated/digests.rs", "runs under `isolate!`"),
+    ("inherited keys", "examples/service/Cargo.toml", "is copied out of the workspace"),
     ("hash maps", "clippy.toml", "forbids them"),
     ("leftovers", "tests/tidy/main.rs", "names what it forbids"),
     ("citations", "tests/tidy/pages.rs", "names what it looks for"),
@@ -267,6 +269,7 @@ fn packages_depend_only_downwards() {
             "sim/cluster",
             &["firedrill", "firedrill-core", "firedrill-runtime", "firedrill-turmoil", "firedrill-world"],
         ),
+        ("sim/node", &["firedrill-core", "firedrill-runtime", "firedrill-turmoil"]),
         ("compat/sim", &["firedrill-core", "firedrill-drills", "firedrill-world"]),
         (".", &["firedrill", "firedrill-drills"]),
     ];
@@ -284,7 +287,7 @@ fn packages_depend_only_downwards() {
     }
     report(
         &offences,
-        "Arrows between packages: command → drills → sim → sim/world, command → sim, sim/host → sim, drills → sim/turmoil → sim, drills → runtime → core, daemon → runtime, no others.",
+        "Arrows between packages: command → drills → sim → sim/world, command → sim, sim/host → sim, drills → sim/turmoil → sim, drills → runtime → core, daemon → runtime, sim/node → runtime and sim/turmoil, no others.",
     );
 }
 
@@ -295,7 +298,7 @@ fn no_package_has_features_and_every_package_takes_the_house_lints() {
         if file.text.contains("[features]") {
             offences.push(format!("{}: has features; they unify across the workspace", file.path));
         }
-        if !file.text.contains("[lints]\nworkspace = true") {
+        if !file.text.contains("[lints]\nworkspace = true") && !is_excepted("inherited keys", &file.path) {
             offences.push(format!("{}: lacks `[lints] workspace = true`", file.path));
         }
     }
@@ -390,10 +393,10 @@ fn every_test_file_is_part_of_a_binary() {
             continue;
         }
         seen += 1;
-        let is_module = text(&format!("{package}tests/main.rs")).contains(&format!("\nmod {name};\n"));
+        let is_module = || text(&format!("{package}tests/main.rs")).contains(&format!("\nmod {name};\n"));
         let is_target =
             text(&format!("{package}Cargo.toml")).contains(&format!("[[test]]\nname = \"{name}\"\n"));
-        if !is_module && !is_target {
+        if !is_target && !is_module() {
             offences.push(file.path);
         }
     }

@@ -292,8 +292,26 @@ fn both_licences_are_there_and_every_package_names_them() {
     }
     let manifests = files(&["toml"]).into_iter().filter(|file| file.path.ends_with("Cargo.toml"));
     let offences: Vec<_> = manifests
-        .filter(|file| !file.text.contains("\nlicense.workspace = true\n"))
+        .filter(|file| {
+            !file.text.contains("\nlicense.workspace = true\n") && !is_excepted("inherited keys", &file.path)
+        })
         .map(|file| file.path)
         .collect();
     report(&offences, "Take the licence of the workspace: `license.workspace = true`.");
+}
+
+#[test]
+fn the_embedding_guide_quotes_its_example() {
+    let sources = files(&["rs"]).into_iter().filter(|file| file.path.starts_with("examples/service/"));
+    let example: String = sources.map(|file| file.text).collect();
+
+    let guide = include_str!("../../docs/cluster/embed.md");
+    let blocks = guide.split("```rust,ignore").skip(1).filter_map(|rest| rest.split("```").next());
+    let quoted: Vec<&str> =
+        blocks.flat_map(str::lines).map(str::trim).filter(|line| !line.starts_with("//")).collect();
+    assert!(!quoted.is_empty(), "does the search still work?");
+
+    let stale: Vec<String> =
+        quoted.into_iter().filter(|line| !example.contains(line)).map(str::to_owned).collect();
+    report(&stale, "These lines of docs/cluster/embed.md are not in examples/service: copy them again.");
 }

@@ -25,6 +25,10 @@ static EPOCH_US: AtomicU64 = AtomicU64::new(0);
 thread_local! {
     /// When the run began. It is set only on the thread of the run, and only while tokio may be asked for the time.
     static ORIGIN: Cell<Option<Instant>> = const { Cell::new(None) };
+    /// Set by each reading that tokio has no part in.
+    static IS_OUTSIDE: Cell<bool> = const { Cell::new(false) };
+    /// The last answer of tokio, and its distance from the origin. tokio itself reads the clock several times in each tick.
+    static LAST: Cell<Option<(Instant, Duration)>> = const { Cell::new(None) };
     static WALL_CLOCKS: RefCell<Vec<WallClock>> = const { RefCell::new(Vec::new()) };
 }
 
@@ -62,8 +66,10 @@ pub(crate) fn set_epoch(since_unix_epoch: Duration) {
 }
 
 pub(crate) fn advance(elapsed: Duration) {
-    if is_simulated() {
-        ELAPSED_US.fetch_max(micros(elapsed), Relaxed);
+    // Only the thread of the run writes it, and an atomic maximum would cost as much as the rest of a reading.
+    let elapsed_us = micros(elapsed);
+    if is_simulated() && elapsed_us > ELAPSED_US.load(Relaxed) {
+        ELAPSED_US.store(elapsed_us, Relaxed);
     }
 }
 
@@ -77,10 +83,23 @@ pub(crate) fn outside_hosts<T>(code: impl FnOnce() -> T) -> T {
 
 /// The time on tokio's clock, if a host is running.
 fn in_host() -> Option<Duration> {
-    let origin = ORIGIN.get()?;
-    tokio::runtime::Handle::try_current().ok()?;
+    let Some(origin) = ORIGIN.get() else {
+        IS_OUTSIDE.set(true);
+        return None;
+    };
 
-    let elapsed = outside_hosts(tokio::time::Instant::now).into_std().saturating_duration_since(origin);
+    // Without a runtime, tokio reads the clock of std, which comes back to this function.
+    IS_OUTSIDE.set(false);
+    let now = outside_hosts(tokio::time::Instant::now).into_std();
+    if IS_OUTSIDE.get() {
+        return None;
+    }
+    if let Some((_, elapsed)) = LAST.get().filter(|(last, _)| *last == now) {
+        return Some(elapsed);
+    }
+
+    let elapsed = now.saturating_duration_since(origin);
+    LAST.set(Some((now, elapsed)));
     advance(elapsed.saturating_sub(HEAD_START));
     Some(elapsed)
 }
@@ -106,6 +125,11 @@ pub(crate) fn wall() -> Duration {
     // Linux cannot be set to a time before 1970 either.
     let now_us = i128::from(EPOCH_US.load(Relaxed)) + elapsed_us + offset_us.unwrap_or(0);
     Duration::from_micros(u64::try_from(now_us).unwrap_or(0))
+}
+
+/// The wall clock of the running host, with or without `isolate!`. This serves `firedrill-sim-node`, and may change.
+pub fn host_wall_clock() -> Option<Duration> {
+    if is_simulated() { Some(wall()) } else { turmoil::since_epoch() }
 }
 
 pub(crate) fn step(host: HostIx, by_us: i64, fault: FaultId) {

@@ -62,6 +62,8 @@ pub use firedrill_world::Rng;
 pub use turmoil;
 use turmoil::{Builder, Sim};
 
+#[doc(hidden)]
+pub use self::clock::host_wall_clock;
 pub use self::context::{Context, History, Invocation};
 use self::driver::Turmoil;
 #[cfg(target_os = "linux")]

@@ -1,13 +1,15 @@
 //! Movements per second, accepted and settled, on every store: the gain of netting over one transaction per movement.
 //!
-//! A writer is a scope with its own wallets. Four things are measured, with one writer and with eight:
+//! A writer is a scope with its own wallets. These things are measured, with one writer and with eight:
 //! - commits: the store's own rate, with one small row per transaction and one connection per writer; this limits
 //!   everything else;
 //! - alone: each movement is posted in its own transaction, one after another, as a service without netting does;
 //! - netted: a node takes movements from [`CALLERS`] callers per writer, who wait for each reply. Sessions end every
 //!   second, so the cost of settling is included;
+//! - embedded: the same through the typed API of a complete node, with the callers and the batches of `http`;
 //! - http: the same with `firedrilld` as a process of its own and [`CONNECTIONS`] connections, with [`LIST`] movements in each
-//!   request.
+//!   request;
+//! - forwarded: as `http`, through a second node that owns none of the scopes.
 //!
 //! Every commit is synced. PostgreSQL is the one that
 //! `FIREDRILL_TEST_POSTGRES` names, and is skipped without it: `.ci/postgres cargo bench -p firedrill-daemon`. The
@@ -37,7 +39,7 @@ use firedrill_daemon::store::Ledger;
 use firedrill_runtime::Cluster;
 use sqlx::sqlite::{SqliteConnectOptions, SqliteJournalMode, SqliteSynchronous};
 use sqlx::{Connection as _, Executor as _, PgConnection, SqliteConnection};
-use support::{Daemon, cluster_env, database, firedrilld, now, postgres, scratch, scratched};
+use support::{Daemon, cluster_env, database, eventually, firedrilld, now, postgres, scratch, scratched};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::TcpStream;
 use tokio::runtime::Runtime;
@@ -80,7 +82,9 @@ struct Rates {
     commits: f64,
     alone: f64,
     netted: f64,
+    embedded: f64,
     http: f64,
+    forwarded: f64,
 }
 
 /// Numbers handed out to the next caller, up to an end.
@@ -217,18 +221,15 @@ async fn committers(kind: Kind, writers: u64) -> Option<Vec<Arc<Mutex<Committer>
     }
 }
 
-fn config() -> Config {
+fn config(url: &str) -> Config {
     let text = "[cluster]\nenabled = true\nsecret = 'a secret of the benches'\nnode_id = 'a'\nbind_addr = '127.0.0.1:0'\n\
                 [netting]\nenabled = true\nnodes = ['a=127.0.0.1:1']\nepoch_max_age_ms = 1000";
-    Config::parse(text, &BTreeMap::new()).unwrap_or_else(|why| panic!("{why}"))
+    Config::parse(text, &BTreeMap::from([("FIREDRILL_STORE__URL".to_owned(), url.to_owned())]))
+        .unwrap_or_else(|why| panic!("{why}"))
 }
 
 /// Measures one row of the table; gives back the best rate.
-fn measure(
-    group: &mut criterion::BenchmarkGroup<'_, criterion::measurement::WallTime>,
-    (what, writers): (&str, u64),
-    mut run: impl FnMut(u64) -> Duration,
-) -> f64 {
+fn measure(group: &mut Group<'_>, (what, writers): (&str, u64), mut run: impl FnMut(u64) -> Duration) -> f64 {
     let best = Cell::new(0_f64);
     group.bench_function(BenchmarkId::new(what, format!("{writers} writing")), |bench| {
         bench.iter_custom(|iterations| {
@@ -277,7 +278,7 @@ fn store(criterion: &mut Criterion, runtime: &Runtime, kind: Kind, writers: u64)
         }))
     });
 
-    let node = runtime.block_on(Cluster::start_on(&config(), None, Some(netted))).unwrap();
+    let node = runtime.block_on(Cluster::start_on(&config("sqlite::memory:"), None, Some(netted))).unwrap();
     let turns = Arc::new(Turns::default());
     rates.netted = measure(&mut group, ("netted", writers), |more| {
         runtime.block_on(race(&turns, more, writers * CALLERS, |caller, turns| {
@@ -293,39 +294,82 @@ fn store(criterion: &mut Criterion, runtime: &Runtime, kind: Kind, writers: u64)
     runtime.block_on(node.leave());
 
     if kind != Kind::Memory {
-        let name = format!("bench-http-{}-{writers}", kind.name());
-        let url = runtime.block_on(async {
-            drop(ledger(kind, &name).await);
-            match kind {
-                Kind::Postgres => database(&name.replace('-', "_")),
-                Kind::Memory | Kind::Sqlite => {
-                    format!("sqlite:{}", scratched(&name).join("ledger.db").display())
-                }
-            }
-        });
-        let node = http_node(&name, &url);
-        let turns = Arc::new(Turns::default());
-        rates.http = measure(&mut group, ("http", writers), |more| {
-            runtime.block_on(race(&turns, more, CONNECTIONS, |connection, turns| {
-                let (writer, admin) = (connection % writers, node.admin);
-                async move {
-                    let mut connection = Client::open(admin, writer).await;
-                    while let Some(list) = turns.take_list() {
-                        connection.record(writer, list).await;
-                    }
-                }
-            }))
-        });
+        rates.embedded = embedded(&mut group, runtime, kind, writers);
+        rates.http = over_http(&mut group, runtime, kind, writers, false);
+    }
+    if kind == Kind::Postgres {
+        rates.forwarded = over_http(&mut group, runtime, kind, writers, true);
     }
     group.finish();
     Some(rates)
 }
 
+type Group<'a> = criterion::BenchmarkGroup<'a, criterion::measurement::WallTime>;
+
+/// The URL of a new [`ledger`].
+async fn funded(kind: Kind, name: &str) -> String {
+    drop(ledger(kind, name).await);
+    match kind {
+        Kind::Postgres => database(&name.replace('-', "_")),
+        Kind::Memory | Kind::Sqlite => format!("sqlite:{}", scratched(name).join("ledger.db").display()),
+    }
+}
+
+fn embedded(group: &mut Group<'_>, runtime: &Runtime, kind: Kind, writers: u64) -> f64 {
+    let url = runtime.block_on(funded(kind, &format!("bench-embedded-{}-{writers}", kind.name())));
+    let node = runtime.block_on(firedrill_daemon::open(&config(&url))).unwrap();
+
+    let turns = Arc::new(Turns::default());
+    let rate = measure(group, ("embedded", writers), |more| {
+        runtime.block_on(race(&turns, more, CONNECTIONS, |caller, turns| {
+            let writer = caller % writers;
+            let scope = Scope::new(&format!("scope-{writer}")).unwrap();
+            let node = node.handle();
+            async move {
+                while let Some(list) = turns.take_list() {
+                    let movements: Vec<Movement> = list.map(|turn| movement(writer, turn)).collect();
+                    assert!(node.record_all(&scope, &movements).await.iter().all(Result::is_ok));
+                }
+            }
+        }))
+    });
+
+    runtime.block_on(node.shutdown());
+    rate
+}
+
+fn over_http(group: &mut Group<'_>, runtime: &Runtime, kind: Kind, writers: u64, is_forwarded: bool) -> f64 {
+    let what = if is_forwarded { "forwarded" } else { "http" };
+    let name = format!("bench-{what}-{}-{writers}", kind.name());
+    let url = runtime.block_on(funded(kind, &name));
+
+    let owner = http_node(&name, &url, "a", &[]);
+    let front = is_forwarded.then(|| http_node(&name, &url, "b", &[owner.cluster]));
+    if let Some(front) = &front {
+        assert_eq!(front.post_json("/netting/nodes", &serde_json::json!({"nodes": ["a"]})).status, 200);
+        eventually("b hears a", || (front.ids().len() == 2).then_some(()));
+    }
+    let admin = front.as_ref().unwrap_or(&owner).admin;
+
+    let turns = Arc::new(Turns::default());
+    measure(group, (what, writers), |more| {
+        runtime.block_on(race(&turns, more, CONNECTIONS, |connection, turns| async move {
+            let writer = connection % writers;
+            let mut connection = Client::open(admin, writer).await;
+            while let Some(list) = turns.take_list() {
+                connection.record(writer, list).await;
+            }
+        }))
+    })
+}
+
 /// A node as a process of its own.
-fn http_node(name: &str, url: &str) -> Daemon {
-    let mut command = firedrilld(&format!("{name}-node"));
-    command.envs(cluster_env("a", &[])).env("FIREDRILL_STORE__URL", url);
-    for (key, value) in [("ENABLED", "true"), ("NODES", "a"), ("EPOCH_MAX_AGE_MS", "1000")] {
+fn http_node(name: &str, url: &str, node: &str, seeds: &[SocketAddr]) -> Daemon {
+    let mut command = firedrilld(&format!("{name}-{node}"));
+    command.arg("--forward").envs(cluster_env(node, seeds)).env("FIREDRILL_STORE__URL", url);
+    // Under this load, the short timeout of the tests would take a member out of the view.
+    command.env("FIREDRILL_CLUSTER__SUSPICION_TIMEOUT_MS", "2500");
+    for (key, value) in [("ENABLED", "true"), ("NODES", node), ("EPOCH_MAX_AGE_MS", "1000")] {
         command.env(format!("FIREDRILL_NETTING__{key}"), value);
     }
     Daemon::spawn(command)
@@ -391,11 +435,18 @@ fn tell(table: &[(Kind, u64, Rates)]) {
         "{:<20}{:>10}{:>10}{:>10}{:>10}{:>18}{:>18}",
         "", "commits", "alone", "netted", "http", "netted to alone", "http to commits"
     );
-    for (kind, writers, Rates { commits, alone, netted, http }) in table {
+    for (kind, writers, Rates { commits, alone, netted, http, .. }) in table {
         let name = format!("{}, {writers} writing", kind.name());
         let by_http = if *commits > 0.0 { format!("{:.1} x", http / commits) } else { "-".into() };
         let commits = if *commits > 0.0 { format!("{commits:.0}") } else { "-".into() };
         let ratio = if *alone > 0.0 { format!("{:.1} x", netted / alone) } else { "-".into() };
         println!("{name:<20}{commits:>10}{alone:>10.0}{netted:>10.0}{http:>10.0}{ratio:>18}{by_http:>18}");
+    }
+
+    println!("\n{:<20}{:>20}{:>20}", "", "embedded to http", "forwarded to http");
+    for (kind, writers, rates) in table.iter().filter(|(_, _, rates)| rates.http > 0.0) {
+        let name = format!("{}, {writers} writing", kind.name());
+        let to_http = |rate: f64| if rate > 0.0 { format!("{:.2} x", rate / rates.http) } else { "-".into() };
+        println!("{name:<20}{:>20}{:>20}", to_http(rates.embedded), to_http(rates.forwarded));
     }
 }

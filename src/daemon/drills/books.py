@@ -24,6 +24,9 @@ PLENTY = 10**6
 # Each node owns one.
 SCOPES = ["world-1", "world-13", "world-2"]
 TRY_AGAIN = {"STORE.UNAVAILABLE", "STORE.LOST", "SESSION.SETTLED", "NODE.DEPARTED"}
+NODES_FORWARD = "NODES_FORWARD" in os.environ
+if NODES_FORWARD:
+    TRY_AGAIN |= {"OWNER.UNREACHABLE", "OUTCOME.UNKNOWN"}
 ALTERED = Path("altered.txt")
 
 
@@ -58,7 +61,7 @@ def send(payment: Payment) -> Any:
         node = owner or random.choice(NODES)
         status, answer = request(node, "POST", path, {"key": payment.key, "legs": payment.legs})
         code = answer.get("code")
-        if code == "SESSION.MISROUTED" and owner is None:
+        if code == "SESSION.MISROUTED" and owner is None and not NODES_FORWARD:
             owner = answer["owner"]
             continue
         if code == "LEDGER.ALTERED":

@@ -7,18 +7,18 @@ use std::time::Duration;
 
 use axum::body::Bytes;
 use axum::extract::rejection::{BytesRejection, PathRejection};
-use axum::extract::{FromRequest, Path, Query};
+use axum::extract::{FromRequest, OriginalUri, Path, Query};
 use axum::http::{HeaderMap, StatusCode, Uri};
 use firedrill_core::id::NodeId;
 use firedrill_core::netting::movement::{Leg, Movement};
 use firedrill_core::netting::names::{Account, Currency, Key, Scope, SessionId, TextError};
-use firedrill_core::netting::store::{Accounts, LINES_MAX, Request};
+use firedrill_core::netting::store::{Accounts, LINES_MAX};
 use firedrill_core::placement::Placement;
+use firedrill_runtime::NodeHandle;
+use firedrill_runtime::node::{Cursor, StatementQuery};
 use serde::Deserialize;
 
 use super::refusal::Refusal;
-use super::settled::Cursor;
-use crate::admin::Admin;
 
 /// Most bytes of a body: enough for the longest movement in which every character is escaped, and for a full list of
 /// ordinary ones.
@@ -57,12 +57,14 @@ pub(super) struct Asked {
     body: Result<Bytes, BytesRejection>,
 }
 
-impl FromRequest<Admin> for Asked {
+impl FromRequest<NodeHandle> for Asked {
     type Rejection = Infallible;
 
-    async fn from_request(request: axum::extract::Request, admin: &Admin) -> Result<Self, Infallible> {
-        let (uri, headers) = (request.uri().clone(), request.headers().clone());
-        Ok(Self { uri, headers, body: Bytes::from_request(request, admin).await })
+    async fn from_request(request: axum::extract::Request, node: &NodeHandle) -> Result<Self, Infallible> {
+        // With the prefix under which a service has mounted the routes.
+        let uri = request.extensions().get().map_or(request.uri(), |OriginalUri(uri)| uri).clone();
+        let headers = request.headers().clone();
+        Ok(Self { uri, headers, body: Bytes::from_request(request, node).await })
     }
 }
 
@@ -274,7 +276,7 @@ impl Asked {
             return Err(bad(format!("wait is {wait}; at most {WAIT_MAX} seconds are allowed"), SETTLED_HINT));
         }
         let from = match (after, &cursor) {
-            (after, None) => Cursor { number: after.unwrap_or(0), mark: None },
+            (after, None) => Cursor::after(after.unwrap_or(0)),
             (None, Some(cursor)) => Cursor::parse(cursor).ok_or_else(|| {
                 bad("cursor is neither a number nor that of an answer".to_owned(), SETTLED_HINT)
             })?,
@@ -286,7 +288,7 @@ impl Asked {
     }
 
     /// The lines of a statement.
-    pub(super) fn statement(&self) -> Result<Request, Refusal> {
+    pub(super) fn statement(&self) -> Result<StatementQuery, Refusal> {
         let told: ToldStatement = self.parameters(STATEMENT_HINT)?;
         let account = Account::new(&told.account).map_err(|why| bad_name("account", &told.account, &why))?;
         let currency =
@@ -300,7 +302,12 @@ impl Asked {
             let error = format!("limit is {limit}; from 1 to {LINES_MAX} are allowed");
             return Err(bad(error, STATEMENT_HINT));
         }
-        Ok(Request::Statement { account, currency, until_ms: told.until, before: told.before, limit })
+
+        let mut query = StatementQuery::new(account, currency);
+        query.until_ms = told.until;
+        query.before = told.before;
+        query.limit = limit;
+        Ok(query)
     }
 }
 
@@ -310,12 +317,18 @@ pub(super) fn scope(segment: Result<Path<String>, PathRejection>) -> Result<Scop
     Scope::new(&text).map_err(|why| bad_name("scope", &text, &why))
 }
 
+/// The key of a path.
+pub(super) fn key(segment: Result<Path<String>, PathRejection>) -> Result<Key, Refusal> {
+    let Path(text) = segment?;
+    Key::new(&text).map_err(|why| bad_name("key", &text, &why))
+}
+
 /// The scope and the key of a path.
 pub(super) fn scope_and_key(
     segments: Result<Path<(String, String)>, PathRejection>,
 ) -> Result<(Scope, Key), Refusal> {
     let Path((scope, key)) = segments?;
-    let found = Key::new(&key).map_err(|why| bad_name("key", &key, &why))?;
+    let found = self::key(Ok(Path(key)))?;
     Ok((self::scope(Ok(Path(scope)))?, found))
 }
 

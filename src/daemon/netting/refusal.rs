@@ -10,20 +10,19 @@ use axum::response::{IntoResponse, Response};
 use firedrill_core::id::NodeId;
 use firedrill_core::netting::error::NettingError;
 use firedrill_core::netting::movement::MovementError;
-use firedrill_core::netting::names::{Account, Currency, Key, Scope};
-use firedrill_core::netting::store::Line;
+use firedrill_core::netting::names::{Key, Scope};
+use firedrill_runtime::node::CallError;
 use serde::Serialize;
 
-use crate::admin::{Admin, Json};
-use crate::store::Ledger;
+use crate::admin::Json;
 
 /// What is wrong with a request itself.
 pub(super) const MALFORMED: &str = "OP.MALFORMED";
 /// Seconds after which to retry a store that was away.
 const RETRY_AFTER: HeaderValue = HeaderValue::from_static("1");
 
-/// Most postings that a refusal names.
-const NAMED_MAX: usize = 20;
+/// What to do about a key that the store does not have.
+const UNKNOWN_HINT: &str = "if it was sent just now and not answered, send it again with the same key; one that is older than netting.archive.after_days has left the database, and would count again";
 /// What to do about a movement that is not what was written.
 const MOVEMENT_HINT: &str = "do not send it again under another key; copy just that row of the table movements from a backup, with \
                              its checksum, then POST /netting/sessions/ID/recover; until then, nothing more of its session is \
@@ -51,7 +50,7 @@ struct Elsewhere {
 
 impl Refusal {
     /// The netting's error.
-    pub(super) fn of(why: &NettingError) -> Self {
+    fn of(why: &NettingError) -> Self {
         let (status, hint) = match why {
             NettingError::Misrouted { .. } => {
                 (StatusCode::MISDIRECTED_REQUEST, "send the same request to the address of the owner")
@@ -129,77 +128,24 @@ impl Refusal {
             status: StatusCode::NOT_FOUND,
             code: "MOVEMENT.UNKNOWN",
             error: format!("scope {scope:?} has no movement {key:?}"),
-            hint: "if it was sent just now and not answered, send it again with the same key; one that is older than netting.archive.after_days has left the database, and would count again",
+            hint: UNKNOWN_HINT,
             elsewhere: None,
             resume: None,
         }
     }
 
-    fn new(status: StatusCode, code: &'static str, error: String, hint: &'static str) -> Self {
+    pub(crate) fn new(status: StatusCode, code: &'static str, error: String, hint: &'static str) -> Self {
         Self { status, code, error, hint, elsewhere: None, resume: None }
     }
 
-    /// The row of a movement is not what was written.
-    pub(super) fn altered_movement(scope: &Scope, key: &Key) -> Self {
-        let error = format!(
-            "movement {key:?} of scope {scope:?} was altered in the database, so its result is not known"
-        );
-        Self::new(StatusCode::INTERNAL_SERVER_ERROR, "CHAIN.BROKEN", error, MOVEMENT_HINT)
-    }
-
-    /// A reconcile has stopped.
-    pub(super) fn would_drop(account: &Account, postings: &[String]) -> Self {
-        let mut named = postings[..postings.len().min(NAMED_MAX)].join(", ");
-        if postings.len() > NAMED_MAX {
-            named = format!("{named}, and {} more", postings.len() - NAMED_MAX);
-        }
+    /// There is no transfer with this key.
+    pub(super) fn unknown_transfer(key: &Key) -> Self {
         Self::new(
-            StatusCode::INTERNAL_SERVER_ERROR,
-            "LEDGER.ALTERED",
-            format!(
-                "statements such as that of {account} lack postings, which balances restored from them would drop: {named}"
-            ),
-            "no balance was changed; make sure that your callers made these postings, stop every node, and run firedrilld --repair",
+            StatusCode::NOT_FOUND,
+            "TRANSFER.UNKNOWN",
+            format!("there is no transfer {key:?}"),
+            UNKNOWN_HINT,
         )
-    }
-
-    /// The lines that were asked for have left the database.
-    pub(super) fn archived(account: &Account, currency: &Currency, first: &Line) -> Self {
-        let Line { number, at_ms, .. } = first;
-        Self::new(
-            StatusCode::GONE,
-            "STATEMENT.ARCHIVED",
-            format!(
-                "the statement of {account} in {currency} has left the database before line {number}, which is from {at_ms}"
-            ),
-            "ask for that time or a later one; earlier postings are in the files of netting.archive.folder",
-        )
-    }
-
-    /// The store does not have the settled session that a follower saw last.
-    pub(super) fn history_changed(number: u64, resume: Option<u64>) -> Self {
-        let refusal = Self::new(
-            StatusCode::CONFLICT,
-            "HISTORY.CHANGED",
-            format!(
-                "the settled session that you saw as number {number} is not in this store: it was restored, or is another"
-            ),
-            "results that you saw after detail.resume, or any if that is missing, may be undone: follow again from there, or from \
-             0, and record the movements that are missing again, under their keys",
-        );
-        Self { resume, ..refusal }
-    }
-
-    /// A balance would exceed its range.
-    pub(super) fn too_much(key: &Key) -> Self {
-        Self {
-            status: StatusCode::INTERNAL_SERVER_ERROR,
-            code: "LEDGER.OVERFLOW",
-            error: format!("with transfer {key:?}, the balance of an account would exceed its range"),
-            hint: "nothing was moved; check the balances of its accounts",
-            elsewhere: None,
-            resume: None,
-        }
     }
 
     /// Where the owner accepts the same request.
@@ -210,30 +156,39 @@ impl Refusal {
     }
 }
 
-/// One request's use of the store. It tells a store that the node refuses from one that has not answered.
-pub(super) struct Attempt<'a> {
-    store: Option<&'a Ledger>,
-    /// How many transactions had begun before the request.
-    admitted: u64,
-}
+impl From<CallError> for Refusal {
+    fn from(why: CallError) -> Self {
+        let (status, hint) = match &why {
+            CallError::Netting(why) => return Self::of(why),
+            CallError::StoreRefused(_) => (
+                StatusCode::SERVICE_UNAVAILABLE,
+                "repeat the call when GET /health/netting answers 200; keep the key, since an earlier attempt may have taken effect",
+            ),
+            CallError::MovementAltered { .. } => (StatusCode::INTERNAL_SERVER_ERROR, MOVEMENT_HINT),
+            CallError::TransferOverflow(_) => {
+                (StatusCode::INTERNAL_SERVER_ERROR, "nothing was moved; check the balances of its accounts")
+            }
+            CallError::PostingsUnlisted { .. } => (
+                StatusCode::INTERNAL_SERVER_ERROR,
+                "no balance was changed; make sure that your callers made these postings, stop every node, and run firedrilld --repair",
+            ),
+            CallError::StatementArchived { .. } => (
+                StatusCode::GONE,
+                "ask for that time or a later one; earlier postings are in the files of netting.archive.folder",
+            ),
+            CallError::HistoryChanged { .. } => (
+                StatusCode::CONFLICT,
+                "results that you saw after detail.resume, or any if that is missing, may be undone: follow again from there, or from \
+                 0, and record the movements that are missing again, under their keys",
+            ),
+            // A request names fewer accounts than a call may.
+            CallError::TooManyAccounts | _ => {
+                (StatusCode::INTERNAL_SERVER_ERROR, "this node's log may say more")
+            }
+        };
 
-impl<'a> Attempt<'a> {
-    pub(super) fn begin(admin: &'a Admin) -> Self {
-        let store = admin.netting.as_ref().map(|netting| &*netting.store);
-        Self { store, admitted: store.map_or(0, |store| store.gate.admitted()) }
-    }
-
-    /// Corrects a refusal that leaves the result open, if nothing of the request can have reached the store.
-    pub(super) fn explain(&self, refusal: Refusal) -> Refusal {
-        match self.store.and_then(|store| store.gate.denial_since(self.admitted)) {
-            Some(reason) if refusal.code == NettingError::Unavailable.code() => Refusal {
-                error: format!("this node refuses its store, so this request has changed nothing: {reason}"),
-                hint: "repeat the call when GET /health/netting answers 200; keep the key, since an earlier attempt may have \
-                       taken effect",
-                ..refusal
-            },
-            Some(_) | None => refusal,
-        }
+        let resume = if let CallError::HistoryChanged { resume, .. } = why { resume } else { None };
+        Self { resume, ..Self::new(status, why.code(), why.to_string(), hint) }
     }
 }
 

@@ -3,18 +3,25 @@
 //! For rows there is one contract, whatever the database (`contract` in the tests): a batch becomes durable completely
 //! or not at all, a row that already exists changes nothing, and one that stands for others replaces them. For money,
 //! see `firedrill_core::netting::store`.
+//!
+//! The constructors here know no configuration, so they skip `store.secret` and the guards of a node. A service calls [`open`](crate::open).
 
 mod adopt;
+mod backend;
 mod columns;
+mod inspection;
 mod instance;
 mod ledger;
+mod moving;
 mod offline;
 mod postgres;
+mod retention;
 mod rows;
 mod seals;
 mod sql;
 mod sqlite;
 mod table;
+mod witness;
 
 use std::borrow::Cow;
 use std::path::Path;
@@ -22,107 +29,61 @@ use std::sync::Arc;
 
 use firedrill_core::config::{Config, StoreUrl};
 use firedrill_core::id::NodeId;
-use firedrill_core::issuance::decimal::Decimal;
+use firedrill_runtime::node::backend::{RowsBackend, Stores};
 use firedrill_runtime::{Clock as _, MemoryStore, Store, StoreError, SystemClock};
 use sqlx::SqlSafeStr as _;
 use sqlx::migrate::{MigrateError, Migration, MigrationType, Migrator};
 
-pub(crate) use instance::{Instance, Lineage};
-pub(crate) use ledger::{Access, History, Mark, StoreState, capacity};
+use backend::Backend;
 pub use ledger::{Inspector, Ledger, LedgerError, Record};
+pub use moving::move_from;
 pub use offline::{repair, seal};
 pub use postgres::Postgres;
 pub use rows::Rows;
-pub(crate) use rows::{RowsStatus, SharedRows};
+use rows::SharedRows;
 pub(crate) use seals::Seals;
 pub use sqlite::Sqlite;
 
-/// The stores that a configuration needs.
-#[derive(Default)]
-pub(crate) struct Stores {
-    /// For `[issuance]`.
-    pub(crate) rows: Option<Box<dyn Store>>,
-    /// The same rows, if they are in a PostgreSQL.
-    pub(crate) shared_rows: Option<SharedRows>,
-    /// For `[netting]`.
-    pub(crate) ledger: Option<Arc<Ledger>>,
-}
-
-impl Stores {
-    /// Opens what `[store] url` names, for issuance and netting as far as they are on. They share a file.
-    ///
-    /// # Errors
-    /// [`StoreError`] says what is wrong, and what to do.
-    pub(crate) async fn open(config: &Config) -> Result<Self, StoreError> {
-        let mut stores = Self::connect(config).await?;
-        stores.prepare_credits(config).await?;
-        Ok(stores)
+/// Opens what `[store] url` names, for issuance and netting as far as they are on. They share a file.
+pub(crate) async fn open(config: &Config) -> Result<Stores, StoreError> {
+    let seals = Seals::of(config.store.secret.as_ref());
+    let Config { issuance, netting, store, .. } = config;
+    if issuance.is_none() && netting.is_none() {
+        return Ok(Stores::default());
     }
-
-    /// Makes sure that the settings and the rows of this node go on from what the ledger has credited.
-    async fn prepare_credits(&mut self, config: &Config) -> Result<(), StoreError> {
-        let Some((netting, ledger)) = config.netting.as_ref().zip(self.ledger.as_ref()) else {
-            return Ok(());
-        };
-        let Some(credit) = &netting.credit else { return Ok(()) };
-
-        let supply = match &mut self.rows {
-            Some(store) => rows::supply(&store.load().await?.rows),
-            None => Decimal::ZERO,
-        };
-        let kept = ledger.keep_settings(config, credit, supply).await;
-        kept.map_err(|why| StoreError(format!("{}: {why}", config.store.url)))?;
-
-        // An altered balance is no reason not to start: the running node reports it, and can reconcile it.
-        if let Some((issuance, store)) = config.issuance.as_ref().zip(self.shared_rows.as_ref())
-            && let Ok(Some(credited)) = ledger.credited(credit).await
-            && credited > supply
-        {
-            let seals = Seals::of(config.store.secret.as_ref());
-            store.rows.lock().await.inherit(issuance, netting, &seals, credited).await?;
+    match &store.url {
+        StoreUrl::Memory => Ok(Stores {
+            rows: issuance.as_ref().map(|_| Box::new(MemoryStore::default()) as Box<dyn Store>),
+            ledger: netting.as_ref().map(|_| Backend::of(config, Ledger::in_memory())),
+            rows_backend: None,
+        }),
+        StoreUrl::Sqlite(file) => {
+            let file = sqlite::File::open(Path::new(file), seals).await?;
+            let ledger = match netting {
+                Some(_) => Some(Backend::of(config, Ledger::on(file.again()).await?)),
+                None => None,
+            };
+            let rows: Option<Box<dyn Store>> = match issuance {
+                Some(issuance) => Some(Box::new(Sqlite::on(file, issuance.calendar()).await?)),
+                None => None,
+            };
+            Ok(Stores { rows, rows_backend: None, ledger })
         }
-        Ok(())
-    }
-
-    async fn connect(config: &Config) -> Result<Self, StoreError> {
-        let seals = Seals::of(config.store.secret.as_ref());
-        let Config { issuance, netting, store, .. } = config;
-        if issuance.is_none() && netting.is_none() {
-            return Ok(Self::default());
-        }
-        match &store.url {
-            StoreUrl::Memory => Ok(Self {
-                rows: issuance.as_ref().map(|_| Box::new(MemoryStore::default()) as Box<dyn Store>),
-                ledger: netting.as_ref().map(|_| Arc::new(Ledger::in_memory())),
-                shared_rows: None,
-            }),
-            StoreUrl::Sqlite(file) => {
-                let file = sqlite::File::open(Path::new(file), seals).await?;
-                let ledger = match netting {
-                    Some(_) => Some(Arc::new(Ledger::on(file.again()).await?)),
-                    None => None,
-                };
-                let rows: Option<Box<dyn Store>> = match issuance {
-                    Some(issuance) => Some(Box::new(Sqlite::on(file, issuance.calendar()).await?)),
-                    None => None,
-                };
-                Ok(Self { rows, shared_rows: None, ledger })
-            }
-            StoreUrl::Postgres(url) => {
-                let shared_rows = match issuance {
-                    Some(issuance) => {
-                        let (node, seals) = (node_of(config)?, seals.clone());
-                        Some(SharedRows::new(Postgres::sealed(url, node, issuance.calendar(), seals).await?))
-                    }
-                    None => None,
-                };
-                let ledger = match netting {
-                    Some(_) => Some(Arc::new(Ledger::sealed_in_postgres(url, seals).await?)),
-                    None => None,
-                };
-                let rows = shared_rows.clone().map(|rows| Box::new(rows) as Box<dyn Store>);
-                Ok(Self { rows, shared_rows, ledger })
-            }
+        StoreUrl::Postgres(url) => {
+            let shared_rows = match issuance {
+                Some(issuance) => {
+                    let (node, seals) = (node_of(config)?, seals.clone());
+                    Some(SharedRows::new(Postgres::sealed(url, node, issuance.calendar(), seals).await?))
+                }
+                None => None,
+            };
+            let ledger = match netting {
+                Some(_) => Some(Backend::of(config, Ledger::sealed_in_postgres(url, seals).await?)),
+                None => None,
+            };
+            let rows = shared_rows.clone().map(|rows| Box::new(rows) as Box<dyn Store>);
+            let rows_backend = shared_rows.map(|rows| Arc::new(rows) as Arc<dyn RowsBackend>);
+            Ok(Stores { rows, rows_backend, ledger })
         }
     }
 }
@@ -173,7 +134,7 @@ pub async fn remove_future_rows(config: &Config) -> Result<String, StoreError> {
     Ok(text)
 }
 
-/// Updates tables by these versions, names and statements.
+/// Updates tables by these versions, names and statements. Use its `run_direct`: the future of `run` is not `Send`.
 fn migrator<const COUNT: usize>(versions: [(i64, &'static str, &'static str); COUNT]) -> Migrator {
     let migrations = versions.map(|(version, name, sql)| {
         Migration::new(version, Cow::Borrowed(name), MigrationType::Simple, sql.into_sql_str(), false)

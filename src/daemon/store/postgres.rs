@@ -12,8 +12,8 @@ use sqlx::Connection as _;
 use sqlx::postgres::PgConnection;
 
 use self::connect::{Options, PATIENCE, Server, Session, options};
-pub(super) use self::offline::{repair, seal};
-pub(super) use self::pool::{Pool, Transaction};
+pub(super) use self::offline::{Target, repair, seal};
+pub(super) use self::pool::Pool;
 pub use self::schema::Postgres;
 use super::adopt::adopt;
 use super::columns::Failure;

@@ -118,6 +118,11 @@ pub(super) trait Sql: Send {
     }
 }
 
+/// A name as an identifier of SQL.
+pub(super) fn quoted(name: &str) -> String {
+    format!("\"{}\"", name.replace('"', "\"\""))
+}
+
 /// The parameters of a statement, as sqlx takes them.
 fn arguments<A: Arguments>(parameters: Vec<Value>) -> Result<A, sqlx::Error>
 where

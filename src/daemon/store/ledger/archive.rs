@@ -11,6 +11,7 @@ use firedrill_core::netting::names::{Account, Currency, Key, Scope};
 use firedrill_core::netting::store::memory::{Known, LedgerState};
 use firedrill_core::netting::store::{Line, Reason};
 use firedrill_core::time::WallTime;
+use firedrill_runtime::node::backend::in_memory;
 use serde::{Deserialize, Serialize};
 
 use super::clock::SET_BACK_MS;
@@ -120,7 +121,7 @@ impl Job for FirstLine<'_> {
     }
 
     fn in_memory(&self, memory: &mut LedgerState) -> Option<Line> {
-        memory.statements.get(&(self.0.clone(), self.1.clone()))?.lines.first().cloned()
+        in_memory::first_line(memory, self.0, self.1)
     }
 }
 

@@ -261,3 +261,14 @@ async fn orphans<S: Sql>(
     let lost = ids.difference(&known);
     Ok(lost.map(|id| format!("session {id}, which is named in {},", table.name)).collect())
 }
+
+/// Inspects the whole ledger in one transaction, up to the first page on which something was altered.
+pub(in crate::store) async fn first_findings<S: Sql>(db: &mut Db<'_, S>) -> Done<Vec<String>> {
+    let mut progress = Progress::default();
+    loop {
+        let (wrong, is_last) = step(db, &mut progress).await?;
+        if is_last || !wrong.is_empty() {
+            return Ok(wrong);
+        }
+    }
+}

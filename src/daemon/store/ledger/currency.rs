@@ -6,11 +6,12 @@
 //! Spec: docs/cluster/netting.md, What is issued.
 
 use firedrill_core::config::CreditConfig;
-use firedrill_core::issuance::decimal::{Decimal, PLACES};
+use firedrill_core::issuance::decimal::Decimal;
 use firedrill_core::netting::names::{Account, Currency};
 use firedrill_core::netting::store::Request;
 use firedrill_core::netting::store::memory::LedgerState;
 use firedrill_core::time::WallTime;
+use firedrill_runtime::node::backend::{amount, in_memory, minor_unit};
 
 use super::rows::ACCOUNTS;
 use super::tables::Job;
@@ -20,20 +21,6 @@ use crate::store::table::{Db, Table};
 
 pub(super) const CURRENCIES: Table =
     Table { name: "ledger_currencies", columns: &["currency", "replaces", "carried"], keys: 1 };
-
-/// One minor unit of a currency with so many places, in the units of a [`Decimal`].
-fn minor_unit(places: u8) -> u128 {
-    (usize::from(places)..PLACES).fold(1, |unit, _| unit * 10)
-}
-
-fn amount(minor: i64, places: u8) -> Decimal {
-    Decimal::from_units(u128::try_from(minor).unwrap_or(0) * minor_unit(places))
-}
-
-/// The largest supply that a currency with so many places can be credited with.
-pub(crate) fn capacity(places: u8) -> Decimal {
-    amount(i64::MAX, places)
-}
 
 /// What earlier currencies were credited with, in minor units of this one. None if a later currency has replaced it.
 async fn carried<S: Sql>(db: &mut Db<'_, S>, currency: &str, lock: &str) -> Done<Option<i64>> {
@@ -112,8 +99,6 @@ impl Job for Credited<'_> {
     }
 
     fn in_memory(&self, memory: &mut LedgerState) -> Self::Output {
-        let balance =
-            memory.balances.get(&Account::issuance()).and_then(|balances| balances.get(self.currency));
-        Some(amount(balance.map_or(0, |balance| balance.minor.saturating_neg()), self.places))
+        Some(in_memory::credited(memory, self.currency, self.places))
     }
 }

@@ -2,14 +2,14 @@
 
 use firedrill_core::netting::store::memory::LedgerState;
 use firedrill_core::time::WallTime;
+use firedrill_runtime::node::backend::StoreState;
 use sqlx::PgConnection;
 
-use super::position::{Comparison, Writes};
 use super::tables::{self, Job};
-use super::{Kind, Ledger, LedgerError, in_time, on_sqlite};
+use super::{Kind, Ledger, LedgerError, in_time, on_sqlite, writes};
 use crate::store::adopt::id_of;
 use crate::store::columns::{Columns, Done, Failure};
-use crate::store::instance::{Instance, Lineage, fingerprint};
+use crate::store::instance::{Lineage, fingerprint};
 use crate::store::postgres::Pool;
 use crate::store::sql::Sql;
 use crate::store::table::Db;
@@ -17,15 +17,6 @@ use crate::store::table::Db;
 /// It gives way to `pg_restore` before the server would look for a deadlock, and abort either of them.
 const BEGIN: &str = "BEGIN; SET LOCAL lock_timeout = '500ms'";
 const UNDEFINED_TABLE: &str = "42P01";
-
-/// The state of a store that holds the ledger which this process opened.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct StoreState {
-    pub(crate) instance: Instance,
-    pub(crate) lineage: Lineage,
-    pub(crate) writes: Comparison,
-    pub(crate) has_money: bool,
-}
 
 impl Ledger {
     /// The state of the store; none if it now holds another ledger, or none at all.
@@ -68,7 +59,7 @@ impl Ledger {
         let mut db = Db { sql: transaction.sql(), seals: &self.seals };
         let has_money = tables::carry_out(&mut db, &self.witness, &HasMoney).await?;
         let lineage = lineage(db.sql).await?;
-        let writes = known.compare(Writes::read(db.sql).await?);
+        let writes = known.compare(writes::read(db.sql).await?);
         transaction.commit().await?;
 
         Ok(Some(StoreState { instance, lineage, writes, has_money }))

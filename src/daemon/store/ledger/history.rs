@@ -9,10 +9,9 @@
 use std::path::Path;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use firedrill_core::netting::names::SessionId;
-use firedrill_core::netting::store::memory::{LedgerState, Session};
+use firedrill_core::netting::store::memory::LedgerState;
 use firedrill_core::time::WallTime;
-use sha2::{Digest as _, Sha256};
+use firedrill_runtime::node::backend::{History, in_memory, mark};
 use tracing::warn;
 
 use super::note::Note;
@@ -122,29 +121,6 @@ async fn last<S: Sql>(db: &mut Db<'_, S>) -> Done<i64> {
     Columns::of(db.fetch("SELECT last FROM settled", Vec::new()).await?.first()).int("settled.last")
 }
 
-/// Tells a settled session from any other that had its number, also from itself in another history.
-pub(crate) type Mark = u64;
-
-fn mark(id: &SessionId, session: &Session) -> Mark {
-    let digest = Sha256::digest(format!("{id}\n{}\n{}", session.head, session.stamp.unix_ms()));
-    Mark::from_be_bytes(std::array::from_fn(|byte| digest[byte]))
-}
-
-/// What a follower has to know about the numbers.
-#[derive(Debug, Default)]
-pub(crate) struct History {
-    /// The last one.
-    pub(crate) last: u64,
-    /// Whether it was restored since it gave that out, and so will fork there.
-    pub(crate) is_copy: bool,
-    /// Those that were left out: after the first of a pair, up to the second.
-    pub(crate) forks: Vec<(u64, u64)>,
-    /// The beginnings of those forks before which the histories may have parted already.
-    pub(crate) late_forks: Vec<u64>,
-    /// Of the sessions that were asked for, unless they have left.
-    pub(crate) marks: [Option<Mark>; 2],
-}
-
 /// Reads the history, with the marks of these numbers.
 pub(super) struct Follow<'a>(pub(super) [u64; 2], pub(super) &'a Copy);
 
@@ -188,10 +164,6 @@ impl Job for Follow<'_> {
     }
 
     fn in_memory(&self, memory: &mut LedgerState) -> History {
-        let marks = self.0.map(|number| {
-            let id = memory.settled.get(usize::try_from(number.checked_sub(1)?).ok()?)?;
-            Some(mark(id, memory.sessions.get(id)?))
-        });
-        History { last: memory.settled.len() as u64, marks, ..History::default() }
+        in_memory::history(memory, self.0)
     }
 }

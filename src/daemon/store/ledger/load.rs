@@ -252,7 +252,11 @@ pub(super) async fn load_postings<S: Sql>(
 
 /// Makes sure that a posting that is not there never was: its lines would still say so, unless it is old enough to have left the
 /// database.
-async fn check_new<S: Sql>(db: &mut Db<'_, S>, memory: &LedgerState, names: &[String]) -> Done<()> {
+pub(super) async fn check_new<S: Sql>(
+    db: &mut Db<'_, S>,
+    memory: &LedgerState,
+    names: &[String],
+) -> Done<()> {
     // One statement sees one moment. A posting that was committed since the caller looked is no finding: this transaction then
     // violates its primary key, and starts again.
     const LINES: &str = "SELECT posting FROM lines WHERE posting = $1 AND at_ms > COALESCE((SELECT until_ms FROM archived), -1) \

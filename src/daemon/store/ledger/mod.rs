@@ -16,11 +16,9 @@ mod check;
 mod clock;
 mod currency;
 mod examine;
-mod gate;
 mod history;
 mod load;
 mod note;
-mod position;
 mod reconcile;
 mod redate;
 mod repair;
@@ -31,19 +29,22 @@ mod settled;
 mod tables;
 mod unlisted;
 mod words;
+mod writes;
 
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::{Mutex as Lock, PoisonError};
 use std::time::Duration;
 
-use firedrill_core::config::{Config, CreditConfig};
+use firedrill_core::config::CreditConfig;
 use firedrill_core::issuance::decimal::Decimal;
 use firedrill_core::netting::machine::ANSWER_PATIENCE;
-use firedrill_core::netting::names::{Account, Currency};
+use firedrill_core::netting::names::{Account, Currency, Key};
 use firedrill_core::netting::store::memory::LedgerState;
 use firedrill_core::netting::store::{Answer, Line, Request, Unavailable, Verdict};
 use firedrill_core::time::WallTime;
+use firedrill_runtime::node::Transfer;
+use firedrill_runtime::node::backend::{CreditTerms, Gate, History, Position};
 use firedrill_runtime::{Clock as _, StoreError, StoreFuture, SystemClock};
 use sqlx::Connection as _;
 use tokio::sync::Mutex;
@@ -53,21 +54,16 @@ use tracing::{error, info, warn};
 pub use self::archive::Record;
 use self::archive::{ARCHIVED, FirstLine, Forget, Old};
 use self::check::Progress;
+pub(super) use self::check::first_findings;
 use self::clock::{Aged, CLOCK, Confirm, GAPS, Tick, Witness};
-pub(crate) use self::currency::capacity;
 use self::currency::{CURRENCIES, Credited};
-pub(crate) use self::examine::StoreState;
-pub(crate) use self::gate::Access;
-use self::gate::Gate;
 pub(super) use self::history::Copy;
 use self::history::{COPY, FORKS, Follow};
-pub(crate) use self::history::{History, Mark};
-use self::position::Position;
 pub(super) use self::reconcile::reconcile;
 pub(super) use self::repair::{Repaired, repair};
 use self::rows::{ACCOUNTS, LINES, MOVEMENTS, POSITIONS, POSTINGS, RESULTS, SESSIONS};
 use self::settings::{Keep, SETTINGS};
-use self::tables::{Begin, Handle, Job};
+use self::tables::{Begin, FindTransfer, Handle, Job};
 use super::columns::{Done, Failure};
 use super::postgres::{self, Pool};
 use super::seals::Seals;
@@ -243,13 +239,8 @@ impl Ledger {
     }
 
     /// Stores the settings that give its amounts their meaning, or compares them with those that it has.
-    pub(super) async fn keep_settings(
-        &self,
-        config: &Config,
-        credit: &CreditConfig,
-        supply: Decimal,
-    ) -> Result<(), LedgerError> {
-        self.carry_out(&Keep::of(config, credit, supply)).await
+    pub(super) async fn keep_settings(&self, terms: CreditTerms) -> Result<(), LedgerError> {
+        self.carry_out(&Keep(terms)).await
     }
 
     /// How much of the issued supply is credited. None if another currency has replaced that of `credit`.
@@ -281,6 +272,10 @@ impl Ledger {
     /// The numbers of settled sessions, with the marks of these.
     pub(crate) async fn history(&self, numbers: [u64; 2]) -> Result<History, LedgerError> {
         self.carry_out(&Follow(numbers, &self.copy)).await
+    }
+
+    pub(super) async fn find_transfer(&self, key: &Key) -> Result<Option<Transfer>, LedgerError> {
+        self.carry_out(&FindTransfer(key)).await
     }
 
     /// The first line of a statement that has not left the database.
@@ -329,7 +324,7 @@ impl Ledger {
         match &self.kind {
             Kind::Memory(memory) => Ok(job.in_memory(&mut *memory.lock().await)),
             Kind::Sqlite { writer, reader } => {
-                self.gate.pass().await.map_err(told)?;
+                self.gate.pass().await.map_err(|why| LedgerError::of(why.to_owned()))?;
                 let (file, begin) =
                     if job.only_reads() { (reader, "BEGIN") } else { (writer, "BEGIN IMMEDIATE") };
                 on_sqlite(&mut *file.lock().await, self, begin, job).await
@@ -550,17 +545,18 @@ async fn on_postgres<J: Job>(
     let begin = if job.needs_snapshot() { "BEGIN ISOLATION LEVEL REPEATABLE READ" } else { "BEGIN" };
     let mut tries = 1;
     loop {
-        let mut transaction = gate.begin(pool, begin).await?;
+        let mut transaction = pool.begin_verified(gate, begin).await?;
         let work = async {
             let answer = tables::carry_out(&mut Db { sql: transaction.sql(), seals }, witness, job).await?;
-            let counted = if job.is_counted() { position.count(transaction.sql()).await? } else { None };
+            let counted =
+                if job.is_counted() { writes::count(position, transaction.sql()).await? } else { None };
             Ok((answer, counted))
         };
 
         let done = match work.await {
             Ok((answer, counted)) => transaction.commit().await.map_err(Failure::from).map(|()| {
-                if let Some(counted) = counted {
-                    counted.committed();
+                if let Some((slot, writes)) = counted {
+                    slot.committed(writes);
                 }
                 answer
             }),

@@ -6,54 +6,27 @@
 //!
 //! Spec: docs/cluster/netting.md, What is issued.
 
-use firedrill_core::config::{Config, CreditConfig};
-use firedrill_core::issuance::decimal::Decimal;
+use firedrill_core::config::CreditConfig;
 use firedrill_core::netting::names::Account;
 use firedrill_core::netting::store::memory::LedgerState;
 use firedrill_core::time::WallTime;
+use firedrill_runtime::node::backend::{CreditTerms, Setting, capacity};
 use tracing::{info, warn};
 
-use super::currency::{self, capacity};
+use super::currency;
 use super::tables::Job;
 use crate::store::columns::{Columns, Done, Failure};
 use crate::store::sql::Sql;
 use crate::store::table::{Db, Table};
 
 pub(super) const SETTINGS: Table = Table { name: "ledger_settings", columns: &["name", "value"], keys: 1 };
-const CURRENCY: &str = "netting.credit.currency";
-const PLACES: &str = "netting.credit.places";
-
-struct Setting {
-    name: &'static str,
-    value: String,
-    /// What another value would do.
-    harm: &'static str,
-}
+const CURRENCY: &str = Setting::CURRENCY;
+const PLACES: &str = Setting::PLACES;
 
 /// Stores the settings that the ledger lacks, and compares the others.
-pub(super) struct Keep {
-    settings: Vec<Setting>,
-    credit: CreditConfig,
-    /// What the rows of this node issue.
-    supply: Decimal,
-}
+pub(super) struct Keep(pub(super) CreditTerms);
 
 impl Keep {
-    /// Those of a node that credits what is issued.
-    pub(super) fn of(config: &Config, credit: &CreditConfig, supply: Decimal) -> Self {
-        const OTHER_SUM: &str = "what was credited would count as part of another issuance";
-        let mut all = vec![
-            (CURRENCY, credit.currency.to_string(), "everything issued would be credited once more"),
-            (PLACES, credit.places.to_string(), "every amount would be off by a power of ten"),
-        ];
-        if let Some(issuance) = &config.issuance {
-            all.push(("issuance.genesis_ms", issuance.genesis_ms.to_string(), OTHER_SUM));
-            all.push(("issuance.width", issuance.width.to_string(), OTHER_SUM));
-        }
-        let settings = all.into_iter().map(|(name, value, harm)| Setting { name, value, harm }).collect();
-        Self { settings, credit: credit.clone(), supply }
-    }
-
     /// Lets a new currency with fewer places take over once the stored one is half exhausted. Any earlier change is taken for a
     /// mistake.
     async fn change_currency<S: Sql>(&self, db: &mut Db<'_, S>) -> Done<()> {
@@ -61,11 +34,11 @@ impl Keep {
         let Some(Ok(old_places)) = stored(db, PLACES).await?.map(|places| places.parse::<u8>()) else {
             return Ok(());
         };
-        let CreditConfig { currency: new, places, .. } = &self.credit;
+        let CreditConfig { currency: new, places, .. } = &self.0.credit;
 
-        let is_due = self.supply.units() >= capacity(old_places).units() / 2;
+        let is_due = self.0.supply.units() >= capacity(old_places).units() / 2;
         let is_successor = new.as_str() != old && *places < old_places;
-        if is_due && is_successor && currency::replace(db, &old, old_places, &self.credit).await? {
+        if is_due && is_successor && currency::replace(db, &old, old_places, &self.0.credit).await? {
             let rows = vec![
                 vec![CURRENCY.into(), new.as_str().into()],
                 vec![PLACES.into(), places.to_string().into()],
@@ -100,7 +73,7 @@ impl Job for Keep {
         let credited = owed.iter().map(|row| Columns::of(Some(row)).text("accounts.currency"));
         let credited = credited.collect::<Done<Vec<_>>>()?;
         let (mut new, mut differences) = (Vec::new(), Vec::new());
-        for Setting { name, value, harm } in &self.settings {
+        for setting @ Setting { name, value, .. } in &self.0.settings {
             let stored = match stored(db, name).await? {
                 Some(stored) => stored,
                 // A ledger from before the table still shows this one.
@@ -112,11 +85,7 @@ impl Job for Keep {
                     continue;
                 }
             };
-            if stored != *value {
-                differences.push(format!(
-                    "{name} = {stored}, and this node has {value}, so {harm}: set it to {stored}"
-                ));
-            }
+            differences.extend(setting.conflict(&stored));
         }
         if !differences.is_empty() {
             let or = if credited.is_empty() {

@@ -3,15 +3,19 @@
 
 use std::collections::BTreeSet;
 
-use firedrill_core::netting::names::SessionId;
+use firedrill_core::netting::names::{Key, SessionId};
 use firedrill_core::netting::store::memory::LedgerState;
-use firedrill_core::netting::store::{Answer, Request, SETTLED_MAX, SettledSession, Unsettled, Verdict};
+use firedrill_core::netting::store::{
+    Answer, Request, SETTLED_MAX, SettledSession, Unsettled, Verdict, transfer_id,
+};
 use firedrill_core::time::WallTime;
+use firedrill_runtime::node::Transfer;
+use firedrill_runtime::node::backend::in_memory;
 
 use super::clock::{self, Timing, Witness};
 use super::currency::remaining_credit;
 use super::history::Copy;
-use super::load::{is_settled, load};
+use super::load::{check_new, is_settled, load, load_postings};
 use super::rows::{RESULTS, SESSIONS, has_altered_movement, take_session};
 use super::save::save;
 use super::unlisted::{self, Place, Unlisted};
@@ -130,6 +134,31 @@ impl Job for Begin<'_> {
 
     fn in_memory(&self, _memory: &mut LedgerState) -> Self::Output {
         (0, Vec::new())
+    }
+}
+
+/// Looks a transfer up by its key.
+pub(super) struct FindTransfer<'a>(pub(super) &'a Key);
+
+impl Job for FindTransfer<'_> {
+    type Output = Option<Transfer>;
+
+    fn only_reads(&self) -> bool {
+        true
+    }
+
+    async fn on_tables<S: Sql>(&self, db: &mut Db<'_, S>, _now: WallTime) -> Done<Self::Output> {
+        let names = [transfer_id(self.0)];
+        let mut memory = LedgerState::default();
+        load_postings(db, &mut memory, &names).await?;
+
+        // A posting that somebody has deleted must not look like one that never was.
+        check_new(db, &memory, &names).await?;
+        Ok(self.in_memory(&mut memory))
+    }
+
+    fn in_memory(&self, memory: &mut LedgerState) -> Self::Output {
+        in_memory::find_transfer(memory, self.0)
     }
 }
 

@@ -2,17 +2,19 @@
 
 use std::time::Duration;
 
+use firedrill_core::id::NodeId;
 use firedrill_runtime::StoreError;
 use sqlx::Connection as _;
 use sqlx::postgres::PgConnection;
 
-use super::{Server, Session, connect_to_ledger, failed, ledger_tables, upgrade};
+use super::{Options, Server, Session, connect_to_ledger, failed, ledger_tables, schema, upgrade};
 use crate::store::adopt::adopt;
 use crate::store::columns::{Columns, Done, Failure};
 use crate::store::ledger::{self, Copy, Repaired};
+use crate::store::migrator;
 use crate::store::rows::SPINE;
 use crate::store::seals::Seals;
-use crate::store::sql::Sql as _;
+use crate::store::sql::{Sql as _, quoted};
 use crate::store::table::Db;
 
 /// How often to look for nodes, and how long to wait in between: the server ends a connection a moment after its process.
@@ -50,6 +52,53 @@ pub(in crate::store) async fn repair(url: &str, seals: &Seals) -> Result<Repaire
     transaction.commit().await.map_err(|why| server.problem(&why))?;
     let _closed = connection.close().await;
     Ok(repaired)
+}
+
+/// The PostgreSQL into which a store is moved.
+pub(in crate::store) struct Target(Options);
+
+impl Target {
+    /// Connects, in the schema of the ledger.
+    pub(in crate::store) async fn connect(url: &str) -> Result<(Self, PgConnection), StoreError> {
+        let (options, session) = connect_to_ledger(url).await?;
+        Ok((Self(options), session.connection))
+    }
+
+    const fn server(&self) -> Server<'_> {
+        Server { options: &self.0 }
+    }
+
+    /// Keeps nodes out until the transaction ends, and creates the tables of the ledger.
+    pub(in crate::store) async fn prepare(
+        &self,
+        transaction: &mut PgConnection,
+        seals: &Seals,
+    ) -> Result<(), StoreError> {
+        be_alone(transaction).await.map_err(|why| failed(&self.server(), why))?;
+        ledger_tables(&self.server(), transaction, seals).await.map(drop)
+    }
+
+    /// Creates the tables for the rows of a node, and makes their schema the current one.
+    pub(in crate::store) async fn enter_rows(
+        &self,
+        transaction: &mut PgConnection,
+        node: &NodeId,
+    ) -> Result<(), StoreError> {
+        let problem = |why| self.server().problem(&why);
+        let name = quoted(&schema::name_of(node)?);
+
+        // A role that was given its schema may not create any, not even with IF NOT EXISTS.
+        let exists = "SELECT $1::TEXT WHERE to_regnamespace($1) IS NOT NULL".to_owned();
+        if transaction.fetch(exists, vec![name.as_str().into()]).await.map_err(problem)?.is_empty() {
+            transaction.execute(format!("CREATE SCHEMA {name}"), Vec::new()).await.map_err(problem)?;
+        }
+
+        transaction.execute(format!("SET LOCAL search_path TO {name}"), Vec::new()).await.map_err(problem)?;
+        migrator(schema::MIGRATIONS)
+            .run_direct(None, transaction, false)
+            .await
+            .map_err(|why| self.server().not_migrated(&why))
+    }
 }
 
 /// Makes sure that no node uses the database. One that starts meanwhile waits for the end of the transaction.

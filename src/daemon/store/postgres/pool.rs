@@ -8,12 +8,15 @@ use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use firedrill_runtime::node::backend::Gate;
 use sqlx::postgres::PgConnection;
 use sqlx::{Connection as _, Executor as _};
 use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::time::Instant;
 use tokio::time::timeout;
 
 use super::connect::{CONNECTIONS_MAX, Options, PATIENCE, Session, is_crossed};
+use crate::store::columns::{Done, Failure};
 use crate::store::instance::Instance;
 
 /// Up to [`CONNECTIONS_MAX`] connections, which are opened when they are needed.
@@ -32,6 +35,21 @@ struct Shared {
 }
 
 impl Pool {
+    /// Begins a transaction on the instance that the node has verified.
+    pub(in crate::store) async fn begin_verified(&self, gate: &Gate, begin: &str) -> Done<Transaction<'_>> {
+        let since = Instant::now();
+        loop {
+            let transaction = self.begin(begin).await?;
+            if gate.admits(transaction.instance()) {
+                return Ok(transaction);
+            }
+
+            // The verifier needs a connection, too.
+            transaction.roll_back(None).await;
+            gate.wait(since).await.map_err(|why| Failure::Refused(why.to_owned()))?;
+        }
+    }
+
     pub(super) fn new(options: Options, first: Session) -> Self {
         let places = Semaphore::new(CONNECTIONS_MAX as usize);
         let database = Mutex::new(first.database.clone());

@@ -21,10 +21,10 @@ use crate::store::columns::{Done, Failure};
 use crate::store::migrator;
 use crate::store::rows::{Database, Rows, SPINE};
 use crate::store::seals::Seals;
-use crate::store::sql::{Sql as _, Value};
+use crate::store::sql::{Sql as _, Value, quoted};
 
 /// The tables, by version.
-const MIGRATIONS: [(i64, &str, &str); 2] = [
+pub(super) const MIGRATIONS: [(i64, &str, &str); 2] = [
     (1, "rows", include_str!("../../migrations/postgres_rows/1_rows.sql")),
     (2, "seals", include_str!("../../migrations/postgres_rows/2_seals.sql")),
 ];
@@ -55,15 +55,7 @@ impl Schema {
     /// Opens the schema of a node, creates it if it does not exist, and updates its tables.
     async fn open(url: &str, node: &NodeId, seals: Seals) -> Result<Self, StoreError> {
         let options = options(url)?;
-        let name = format!("issuance {node}");
-        if name.len() > NAME_BYTES_MAX {
-            return Err(StoreError(format!(
-                "cluster.node_id is {} bytes long, and PostgreSQL names a schema after it, with {} bytes at most: choose a \
-                 shorter one",
-                node.as_str().len(),
-                NAME_BYTES_MAX - "issuance ".len()
-            )));
-        }
+        let name = name_of(node)?;
         let mut schema = Self { options, node: node.clone(), name, opened: None, session: None, seals };
         for _ in 1..TRIES {
             // The machine of an earlier process may have just gone.
@@ -116,7 +108,7 @@ impl Schema {
 
     async fn migrate(&mut self) -> Result<(), StoreError> {
         let migrated = match self.connection().await {
-            Ok(connection) => migrator(MIGRATIONS).run(connection).await,
+            Ok(connection) => migrator(MIGRATIONS).run_direct(None, connection, false).await,
             Err(why) => Err(why.into()),
         };
         migrated.map_err(|why| Server { options: &self.options }.not_migrated(&why))
@@ -174,8 +166,22 @@ impl Schema {
 
     /// Its name in SQL.
     fn quoted(&self) -> String {
-        format!("\"{}\"", self.name.replace('"', "\"\""))
+        quoted(&self.name)
     }
+}
+
+/// The name of the schema with a node's rows.
+pub(super) fn name_of(node: &NodeId) -> Result<String, StoreError> {
+    let name = format!("issuance {node}");
+    if name.len() > NAME_BYTES_MAX {
+        return Err(StoreError(format!(
+            "cluster.node_id is {} bytes long, and PostgreSQL names a schema after it, with {} bytes at most: choose a \
+                 shorter one",
+            node.as_str().len(),
+            NAME_BYTES_MAX - "issuance ".len()
+        )));
+    }
+    Ok(name)
 }
 
 /// Makes sure that the tables are those that this process opened, and that no other has used them.

@@ -9,9 +9,9 @@ use firedrill_core::config::{IssuanceConfig, NettingConfig};
 use firedrill_core::id::NodeId;
 use firedrill_core::issuance::decimal::Decimal;
 use firedrill_core::issuance::row::Stamped;
-use firedrill_core::issuance::spine::Spine;
 use firedrill_core::issuance::window::Calendar;
 use firedrill_core::issuance::writer::Batch;
+use firedrill_runtime::node::backend::supply;
 use firedrill_runtime::{Clock as _, StoreError, SystemClock};
 use tracing::warn;
 
@@ -23,16 +23,6 @@ use crate::store::columns::{Columns, Done};
 use crate::store::seals::Seals;
 use crate::store::sql::Sql as _;
 use crate::store::table::Db;
-
-/// What these rows issue together; a window that several of them cover counts once.
-pub(in crate::store) fn supply(rows: &[Stamped]) -> Decimal {
-    let Some(first) = rows.first() else { return Decimal::ZERO };
-    let (spine, _) = Spine::from_rows(first.origin.node.clone(), rows.to_vec());
-
-    let winners = spine.winning_streaks().map(|entry| entry.to_stamped());
-    let amounts = winners.map(|streak| streak.row.amount().units().saturating_mul(streak.rows().into()));
-    Decimal::from_units(amounts.fold(0, u128::saturating_add))
-}
 
 impl Postgres {
     /// Copies the rows of former nodes, if the ledger was `credited` with more than the rows of any current node issue.

@@ -25,13 +25,13 @@ use firedrill_core::issuance::machine::Recovered;
 use firedrill_core::issuance::row::{Origin, Stamped};
 use firedrill_core::issuance::window::{Calendar, Window};
 use firedrill_core::issuance::writer::{Batch, Written};
+use firedrill_runtime::node::backend::RowsStatus;
 use firedrill_runtime::{MemoryStore, Store, StoreError, StoreFuture};
 use tokio::time::timeout;
 use tracing::{error, info};
 
-pub(super) use self::inherit::supply;
-pub(super) use self::table::SPINE;
-pub(crate) use self::verify::{RowsStatus, SharedRows};
+pub(super) use self::table::{SPINE, read as read_spine};
+pub(crate) use self::verify::SharedRows;
 use super::columns::{Done, Failure};
 use super::seals::Seals;
 use super::sql::Sql;

@@ -37,7 +37,7 @@ const REPEATS: usize = 2;
 ///
 /// # Errors
 /// Also the first problem that no writer of rows leaves behind: a row that contradicts itself, or a gap in a stream.
-pub(super) async fn read<S: Sql>(db: &mut Db<'_, S>) -> Done<Vec<Stamped>> {
+pub(in crate::store) async fn read<S: Sql>(db: &mut Db<'_, S>) -> Done<Vec<Stamped>> {
     let found = db.find(&SPINE, "", Vec::new()).await?;
     let mut rows = found.iter().map(|row| stamped(row)).collect::<Done<Vec<_>>>()?;
     sort(&mut rows);

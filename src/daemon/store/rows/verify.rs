@@ -7,44 +7,28 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use firedrill_core::config::Config;
+use firedrill_core::issuance::decimal::Decimal;
 use firedrill_core::issuance::machine::Recovered;
 use firedrill_core::issuance::row::{Origin, Stamped};
 use firedrill_core::issuance::writer::{Batch, Written};
+use firedrill_runtime::node::backend::{Query, RowsBackend, RowsStatus};
 use firedrill_runtime::{MemoryStore, Store, StoreError, StoreFuture};
 use tokio::sync::Mutex;
 use tokio::time::timeout;
 use tracing::warn;
 
 use super::{Database, Rows, SPINE, notes, table};
-use crate::store::Postgres;
 use crate::store::columns::Done;
 use crate::store::sql::Sql as _;
 use crate::store::table::Db;
+use crate::store::{Postgres, Seals};
 
 /// How long a node that stops waits for its last verification.
 const CLOSE_LIMIT: Duration = Duration::from_secs(2);
-
-/// What health and metrics show of the rows. It can be read while a write hangs.
-#[derive(Debug, Default)]
-pub(crate) struct RowsStatus {
-    pub(super) is_failing: AtomicBool,
-    rewritten: AtomicU64,
-}
-
-impl RowsStatus {
-    /// Whether the last write or verification failed.
-    pub(crate) fn is_failing(&self) -> bool {
-        self.is_failing.load(Ordering::Relaxed)
-    }
-
-    /// How many rows the database had lost.
-    pub(crate) fn rewritten(&self) -> u64 {
-        self.rewritten.load(Ordering::Relaxed)
-    }
-}
 
 #[expect(private_bounds, reason = "the databases are a closed set")]
 impl<D: Database> Rows<D> {
@@ -143,18 +127,31 @@ pub(super) fn beyond(held: &[Stamped], mut rows: Vec<Stamped>) -> (Vec<Stamped>,
 /// Rows in a PostgreSQL, shared between the node that writes them and the task that verifies them.
 #[derive(Debug, Clone)]
 pub(crate) struct SharedRows {
-    pub(in crate::store) rows: Arc<Mutex<Postgres>>,
-    pub(crate) status: Arc<RowsStatus>,
+    rows: Arc<Mutex<Postgres>>,
+    status: Arc<RowsStatus>,
 }
 
 impl SharedRows {
     pub(in crate::store) fn new(rows: Postgres) -> Self {
         Self { status: Arc::clone(&rows.status), rows: Arc::new(Mutex::new(rows)) }
     }
+}
 
-    /// Verifies the rows between two writes.
-    pub(crate) async fn verify(&self) {
-        self.rows.lock().await.verify().await;
+impl RowsBackend for SharedRows {
+    fn status(&self) -> Arc<RowsStatus> {
+        Arc::clone(&self.status)
+    }
+
+    fn verify(&self) -> StoreFuture<'_, ()> {
+        Box::pin(async { self.rows.lock().await.verify().await })
+    }
+
+    fn inherit<'a>(&'a self, config: &'a Config, credited: Decimal) -> Query<'a, ()> {
+        Box::pin(async move {
+            let (Some(issuance), Some(netting)) = (&config.issuance, &config.netting) else { return Ok(()) };
+            let seals = Seals::of(config.store.secret.as_ref());
+            self.rows.lock().await.inherit(issuance, netting, &seals, credited).await
+        })
     }
 }
 

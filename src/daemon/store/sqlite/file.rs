@@ -13,6 +13,7 @@ use tracing::warn;
 
 use super::claim::{Claim, Noted};
 use super::migrations::MIGRATIONS;
+use super::moved::Moved;
 use crate::store::adopt::{ALL_TABLES, adopt};
 use crate::store::columns::{Done, Failure};
 use crate::store::rows::Rows;
@@ -62,11 +63,35 @@ impl File {
     /// # Errors
     /// [`StoreError`] says what is wrong with which file, and what to do; the file is as it was.
     pub(crate) async fn open(path: &Path, seals: Seals) -> Result<Self, StoreError> {
+        let (file, moved) = Self::claim(path, seals).await?;
+        if let Some(moved) = moved {
+            return Err(moved.refusal(file.path()));
+        }
+        file.updated().await
+    }
+
+    /// Like [`File::open`], also for a file whose move to a PostgreSQL has begun.
+    pub(in crate::store) async fn open_to_move(
+        path: &Path,
+        seals: Seals,
+    ) -> Result<(Self, Option<Moved>), StoreError> {
+        let (file, moved) = Self::claim(path, seals).await?;
+        Ok((file.updated().await?, moved))
+    }
+
+    async fn claim(path: &Path, seals: Seals) -> Result<(Self, Option<Moved>), StoreError> {
         let mut file = Self { connected: None, seals, claim: Arc::new(Claim::on(path)?) };
         file.check_health().await?;
-        file.migrate().await?;
-        file.adopt().await?;
-        Ok(file)
+
+        let moved = async { Moved::read(file.connection().await?).await }.await;
+        let moved = moved.map_err(|why| file.problem("open", &why))?;
+        Ok((file, moved))
+    }
+
+    async fn updated(mut self) -> Result<Self, StoreError> {
+        self.migrate().await?;
+        self.adopt().await?;
+        Ok(self)
     }
 
     /// Makes sure that its rows have the checksums of this node.
@@ -199,7 +224,7 @@ impl File {
 
     async fn migrate(&mut self) -> Result<(), StoreError> {
         let migrated = match self.connection().await {
-            Ok(connection) => migrator(MIGRATIONS).run(connection).await,
+            Ok(connection) => migrator(MIGRATIONS).run_direct(None, connection, false).await,
             Err(why) => Err(why.into()),
         };
         migrated.map_err(|why| self.not_migrated(&why))

@@ -10,6 +10,7 @@
 mod claim;
 mod file;
 mod migrations;
+mod moved;
 
 use std::path::Path;
 use std::time::Duration;
@@ -21,6 +22,7 @@ use sqlx::sqlite::SqliteConnection;
 
 pub(super) use self::file::File;
 use self::file::{RESTORE, advice, code, result_code};
+pub(super) use self::moved::Moved;
 use super::columns::Failure;
 use super::rows::{Database, Rows};
 use super::seals::Seals;

@@ -176,6 +176,9 @@ fn requests(session: &str, row: u64) -> Vec<(&'static str, &'static str, String,
         post("/netting/transfers", "/netting/transfers", pay("t", "wallet:ann", "external:bank", 2)),
         post("/netting/transfers", "/netting/transfers", poor),
         post("/netting/transfers", "/netting/transfers", unbalanced),
+        get("/netting/transfers/{key}", "/netting/transfers/t"),
+        get("/netting/transfers/{key}", "/netting/transfers/poor"),
+        get("/netting/transfers/{key}", "/netting/transfers/nobody"),
     ]
 }
 

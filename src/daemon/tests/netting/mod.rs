@@ -8,12 +8,16 @@
 mod clients;
 mod deploy;
 mod document;
+mod embedded;
+mod forwarding;
+mod moving;
 mod one;
 mod refused;
 mod two;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::process::Command;
 
 use serde_json::{Value, json};
 
@@ -26,6 +30,17 @@ fn free<const N: usize>() -> [SocketAddr; N] {
 
 /// Starts a node of these, on a store, with more settings of `[netting]`.
 fn start(test: &str, node: &str, nodes: &[(&str, SocketAddr)], store: &str, more: &[(&str, &str)]) -> Daemon {
+    Daemon::spawn(command(test, node, nodes, store, more))
+}
+
+/// The command that [`start`] runs.
+fn command(
+    test: &str,
+    node: &str,
+    nodes: &[(&str, SocketAddr)],
+    store: &str,
+    more: &[(&str, &str)],
+) -> Command {
     let mut command = firedrilld(&format!("netting-{test}-{node}"));
     let list: Vec<String> = nodes.iter().map(|(node, addr)| format!("{node}={addr}")).collect();
     let addr = nodes.iter().find(|(name, _)| *name == node).unwrap().1;
@@ -38,7 +53,7 @@ fn start(test: &str, node: &str, nodes: &[(&str, SocketAddr)], store: &str, more
     for (key, value) in more {
         command.env(format!("FIREDRILL_{key}"), value);
     }
-    Daemon::spawn(command)
+    command
 }
 
 /// From one account to another, in EUR.

@@ -133,9 +133,9 @@ fn differences(at: &str, same: Same, then: &Value, now: &Value, found: &mut Vec<
 }
 
 /// Sends the release's requests to this version, then starts it again on what it left.
-fn answers_that_differ(store: &Path, url: &str) -> Vec<String> {
+fn answers_that_differ(test: &str, store: &Path, url: &str) -> Vec<String> {
     let release = name(store.parent().unwrap());
-    let mut node = start("answers", store, url);
+    let mut node = start(test, store, url);
     let mut found = Vec::new();
     for line in fs::read_to_string(store.join("exchanges.jsonl")).unwrap().lines() {
         let Exchange { same, method, path, body, status, mut answer } = serde_json::from_str(line).unwrap();
@@ -171,7 +171,7 @@ fn answers_that_differ(store: &Path, url: &str) -> Vec<String> {
     }
     node.signal("TERM");
     assert!(node.wait().success(), "{}", node.log());
-    let again = start("answers", store, url);
+    let again = start(test, store, url);
     let reconciled = again.post("/netting/reconcile");
     assert_eq!(reconciled.json()["adjusted"], 0, "{release} on {}: {reconciled:?}", name(store));
     for log in [node.log(), again.log()] {
@@ -195,7 +195,8 @@ fn report(found: &[String]) {
 #[test]
 fn the_sqlite_file_of_each_release_opens_whole_and_gives_the_same_answers() {
     let stores = stores_with("store.db");
-    let found = stores.iter().flat_map(|store| answers_that_differ(store, &sqlite_copy("answers", store)));
+    let found =
+        stores.iter().flat_map(|store| answers_that_differ("answers", store, &sqlite_copy("answers", store)));
     report(&found.collect::<Vec<_>>());
 }
 
@@ -208,7 +209,23 @@ async fn the_postgresql_dump_of_each_release_opens_whole_and_gives_the_same_answ
         let dump = fs::read_to_string(store.join("store.sql")).unwrap();
         sqlx::raw_sql(AssertSqlSafe(dump)).execute(&mut connection).await.unwrap();
         connection.close().await.unwrap();
-        found.extend(answers_that_differ(&store, &url));
+        found.extend(answers_that_differ("answers", &store, &url));
+    }
+    report(&found);
+}
+
+#[tokio::test]
+async fn the_sqlite_file_of_each_release_moves_to_postgresql_and_gives_the_same_answers() {
+    let mut found = Vec::new();
+    for store in stores_with("store.db") {
+        let Some(url) = support::postgres(&label("moved", &store)).await else { return };
+        let mut command = command("moved", &store);
+        let file = sqlite_copy("moved", &store);
+        command.env("FIREDRILL_STORE__URL", &url).args(["--move-from", file.trim_start_matches("sqlite:")]);
+
+        let moved = support::run(command);
+        assert!(moved.status.success(), "{moved:?}");
+        found.extend(answers_that_differ("moved", &store, &url));
     }
     report(&found);
 }

@@ -1,0 +1,99 @@
+//! The host that keeps the ledger.
+//!
+//! A transaction is a closure in shared memory, and only its number crosses the network. It runs when that number arrives, and
+//! its caller gets the result only if the acknowledgement comes back.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use firedrill_core::netting::machine::ANSWER_PATIENCE;
+use firedrill_core::netting::store::memory::LedgerState;
+use firedrill_runtime::StoreError;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::sync::oneshot;
+use tokio::time::timeout;
+use turmoil::Sim;
+use turmoil::net::{TcpListener, TcpStream};
+
+const PORT: u16 = 5432;
+
+type Transaction = Box<dyn FnOnce(&mut Tables) + Send>;
+
+#[derive(Default)]
+pub(crate) struct Tables {
+    pub(crate) ledger: LedgerState,
+    pub(crate) settings: BTreeMap<&'static str, String>,
+}
+
+#[derive(Default)]
+pub(crate) struct State {
+    pub(crate) tables: Tables,
+    in_flight: BTreeMap<u64, Transaction>,
+    last_number: u64,
+}
+
+#[derive(Clone)]
+pub(crate) struct Database {
+    ip: IpAddr,
+    state: Arc<Mutex<State>>,
+}
+
+impl Database {
+    pub(crate) fn start(sim: &mut Sim<'_>, host: &str) -> Self {
+        let database = Self { ip: sim.lookup(host), state: Arc::default() };
+        let server = database.clone();
+        sim.host(host, move || server.clone().serve());
+        database
+    }
+
+    pub(crate) fn lock(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    async fn serve(self) -> turmoil::Result {
+        let any: IpAddr =
+            if self.ip.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
+        let listener = TcpListener::bind((any, PORT)).await?;
+
+        loop {
+            let (stream, _) = listener.accept().await?;
+            tokio::spawn(self.clone().answer(stream));
+        }
+    }
+
+    async fn answer(self, mut stream: TcpStream) -> io::Result<()> {
+        let number = stream.read_u64().await?;
+        let transaction = self.lock().in_flight.remove(&number).ok_or(io::ErrorKind::InvalidData)?;
+
+        transaction(&mut self.lock().tables);
+        stream.write_u8(1).await
+    }
+
+    /// Runs a transaction on the database's host. After an error, it may have run, or may still.
+    pub(crate) async fn transact<T: Send + 'static>(
+        &self,
+        transaction: impl FnOnce(&mut Tables) -> T + Send + 'static,
+    ) -> Result<T, StoreError> {
+        let exchange = async {
+            let mut stream = TcpStream::connect((self.ip, PORT)).await?;
+            let (sender, result) = oneshot::channel();
+
+            let number = self.submit(Box::new(move |tables| drop(sender.send(transaction(tables)))));
+            stream.write_u64(number).await?;
+            stream.read_u8().await?;
+            result.await.map_err(io::Error::other)
+        };
+
+        let result = timeout(ANSWER_PATIENCE, exchange).await.unwrap_or_else(|elapsed| Err(elapsed.into()));
+        result.map_err(|why| StoreError(format!("the database does not answer: {}", why.kind())))
+    }
+
+    fn submit(&self, transaction: Transaction) -> u64 {
+        let state = &mut *self.lock();
+        state.last_number += 1;
+        state.in_flight.insert(state.last_number, transaction);
+        state.last_number
+    }
+}

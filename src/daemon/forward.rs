@@ -1,0 +1,233 @@
+//! Forwards a request to the owner of its scope, for callers that cannot choose their node.
+//!
+//! Invariants: a request makes at most one hop, and only to a member, whose gossip is authenticated. It is sent at most once, with
+//! the caller's key and credentials. Once it may have left this node, a failure is reported as an unknown outcome.
+//!
+//! Spec: docs/cluster/netting.md, Forwarding.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Router;
+use axum::body::{Body, Bytes, to_bytes};
+use axum::extract::rejection::PathRejection;
+use axum::extract::{FromRequest as _, OriginalUri, Path, Request, State};
+use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, Uri};
+use axum::middleware::{Next, from_fn_with_state};
+use axum::response::{IntoResponse as _, Response};
+use firedrill_core::id::{ClusterName, NodeId};
+use firedrill_core::netting::machine::ANSWER_PATIENCE;
+use firedrill_runtime::NodeHandle;
+use firedrill_runtime::node::backend::Forwarded;
+use firedrill_runtime::node::{Owner, Scope};
+use hyper_util::client::legacy::Client;
+use hyper_util::client::legacy::connect::HttpConnector;
+use hyper_util::rt::{TokioExecutor, TokioTimer};
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use tokio::sync::Semaphore;
+use tokio::time::timeout;
+
+use crate::access::Rejection;
+use crate::netting::Refusal;
+
+/// Marks a forwarded request, and names the cluster and the node that it is meant for.
+const RECIPIENT: &str = "firedrill-forwarded-to";
+/// Headers that describe one hop. A browser's `Origin` has been checked here, and would not match the owner's address.
+const OF_ONE_HOP: [&str; 10] = [
+    "connection",
+    "content-length",
+    "expect",
+    "host",
+    "keep-alive",
+    "origin",
+    "proxy-authorization",
+    "te",
+    "transfer-encoding",
+    "upgrade",
+];
+
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+/// Longer than the owner waits for its store, so that its own refusal arrives.
+const ANSWER_TIMEOUT: Duration = ANSWER_PATIENCE.saturating_add(Duration::from_secs(2));
+/// Shorter than the owner keeps an idle connection: a request must not cross its close.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(5);
+/// Half of a node's connections. Two nodes that used all of theirs to wait for each other would deadlock.
+const UNDER_WAY_MAX: usize = 128;
+/// Enough for a full batch in which every movement is refused.
+const ANSWER_BYTES_MAX: usize = 16 << 20;
+
+/// What a node does with a request for a scope that another node owns.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Misrouted {
+    /// Answers 421, with the owner's address.
+    Refuse,
+    /// Sends it to the owner over plain HTTP, and passes the answer on. Every node has to mount the router under the same path,
+    /// accept the same credentials, and publish its address as the fact `http`. This uses real sockets, also in a turmoil test.
+    Forward,
+}
+
+impl Misrouted {
+    /// The file descriptors to set aside: for requests under way, and as many for idle connections to other owners.
+    pub(crate) const fn files_max(self) -> u64 {
+        match self {
+            Self::Refuse => 0,
+            Self::Forward => 2 * UNDER_WAY_MAX as u64,
+        }
+    }
+}
+
+struct Forwarder {
+    node: NodeHandle,
+    cluster: ClusterName,
+    /// None if this node only receives forwarded requests.
+    client: Option<Client<HttpConnector, Body>>,
+    under_way: Semaphore,
+}
+
+/// Why the owner's answer is missing.
+enum Failure {
+    NotSent(String),
+    Unknown(String),
+}
+
+/// Puts forwarding in front of routes that have a scope as their only parameter.
+pub(crate) fn layer(
+    routes: Router<NodeHandle>,
+    node: &NodeHandle,
+    misrouted: Misrouted,
+) -> Router<NodeHandle> {
+    let client = (misrouted == Misrouted::Forward).then(|| {
+        let mut connector = HttpConnector::new();
+        connector.set_connect_timeout(Some(CONNECT_TIMEOUT));
+        connector.set_nodelay(true);
+        Client::builder(TokioExecutor::new())
+            .pool_timer(TokioTimer::new())
+            .pool_idle_timeout(IDLE_TIMEOUT)
+            .build(connector)
+    });
+
+    let cluster = node.cluster().view().cluster;
+    let forwarder =
+        Forwarder { node: node.clone(), cluster, client, under_way: Semaphore::new(UNDER_WAY_MAX) };
+    routes.route_layer(from_fn_with_state(Arc::new(forwarder), route))
+}
+
+async fn route(
+    State(forwarder): State<Arc<Forwarder>>,
+    OriginalUri(uri): OriginalUri,
+    scope: Result<Path<String>, PathRejection>,
+    request: Request,
+    next: Next,
+) -> Response {
+    let node = &forwarder.node;
+    if let Some(recipient) = request.headers().get(RECIPIENT) {
+        // The address of a node that has just died may belong to a node of another cluster by now.
+        if *recipient != forwarder.recipient(node.node_id()) {
+            return Failure::NotSent("another node has its address".to_owned()).into_response("of the scope");
+        }
+        return next.run(request).await;
+    }
+
+    // The handler answers whatever is invalid.
+    let Some(client) = forwarder.client.as_ref().filter(|_| request.method() == Method::POST) else {
+        return next.run(request).await;
+    };
+    let foreign =
+        scope.ok().and_then(|Path(scope)| Scope::new(&scope).ok()).filter(|scope| !node.owns(scope));
+    let Some(owner) = foreign.and_then(|scope| node.owner(&scope).ok()) else {
+        return next.run(request).await;
+    };
+
+    let headers = request.headers().clone();
+    let body = match Bytes::from_request(request, &()).await {
+        Ok(body) => body,
+        Err(why) => return Rejection::Body(why).into_response(),
+    };
+
+    let result = forwarder.send(client, &owner, &uri, headers, body).await;
+    node.meter().forwarded(match result {
+        Ok(_) => Forwarded::Answered,
+        Err(Failure::NotSent(_)) => Forwarded::NotSent,
+        Err(Failure::Unknown(_)) => Forwarded::Unknown,
+    });
+    result.unwrap_or_else(|failure| failure.into_response(owner.node.as_str()))
+}
+
+impl Forwarder {
+    async fn send(
+        &self,
+        client: &Client<HttpConnector, Body>,
+        owner: &Owner,
+        uri: &Uri,
+        headers: HeaderMap,
+        body: Bytes,
+    ) -> Result<Response, Failure> {
+        let not_sent = |why: &str| Failure::NotSent(why.to_owned());
+        if !owner.is_member {
+            return Err(not_sent("it is not among the members that this node sees"));
+        }
+        let address =
+            owner.address.ok_or_else(|| not_sent("it has no fact `http` with its IP address and port"))?;
+        let _under_way =
+            self.under_way.try_acquire().map_err(|_| not_sent("too many requests are being forwarded"))?;
+
+        let path = uri.path_and_query().map_or("/", |path| path.as_str());
+        let request = Request::post(format!("http://{address}{path}")).body(Body::from(body));
+        let mut request = request.map_err(|why| not_sent(&why.to_string()))?;
+        *request.headers_mut() = end_to_end(headers);
+        request.headers_mut().insert(RECIPIENT, self.recipient(&owner.node));
+
+        let late = |_| Failure::Unknown(format!("{address} was silent for {} s", ANSWER_TIMEOUT.as_secs()));
+        timeout(ANSWER_TIMEOUT, exchange(client, address, request)).await.map_err(late)?
+    }
+
+    fn recipient(&self, node: &NodeId) -> HeaderValue {
+        let [cluster, node] =
+            [self.cluster.as_str(), node.as_str()].map(|name| utf8_percent_encode(name, NON_ALPHANUMERIC));
+        HeaderValue::try_from(format!("{cluster}/{node}")).expect("percent-encoded text is visible ASCII")
+    }
+}
+
+/// Reads the whole answer, so that the caller never gets half of one with the status 200.
+async fn exchange(
+    client: &Client<HttpConnector, Body>,
+    address: SocketAddr,
+    request: Request,
+) -> Result<Response, Failure> {
+    let broken = || Failure::Unknown(format!("the connection to {address} broke"));
+
+    let (head, body) = match client.request(request).await {
+        Ok(answer) => answer.into_parts(),
+        Err(why) if why.is_connect() => {
+            return Err(Failure::NotSent(format!("{address} accepts no connection")));
+        }
+        Err(_) => return Err(broken()),
+    };
+    let body = to_bytes(Body::new(body), ANSWER_BYTES_MAX).await.map_err(|_| broken())?;
+    Ok((head.status, end_to_end(head.headers), body).into_response())
+}
+
+fn end_to_end(mut headers: HeaderMap) -> HeaderMap {
+    for name in OF_ONE_HOP {
+        headers.remove(name);
+    }
+    headers
+}
+
+impl Failure {
+    fn into_response(self, owner: &str) -> Response {
+        let (code, error) = match self {
+            Self::NotSent(why) => {
+                ("OWNER.UNREACHABLE", format!("this request has not reached the owner {owner}: {why}"))
+            }
+            Self::Unknown(why) => {
+                ("OUTCOME.UNKNOWN", format!("the owner {owner} did not answer, and may have done it: {why}"))
+            }
+        };
+
+        let hint = "repeat the call with the same key; GET /members shows whether the owner is up";
+        Refusal::new(StatusCode::SERVICE_UNAVAILABLE, code, error, hint).into_response()
+    }
+}

@@ -1,0 +1,32 @@
+//! The one constructor of a node on real sockets and durable stores.
+
+use firedrill_core::config::Config;
+use firedrill_runtime::node::backend::random_seed;
+use firedrill_runtime::{Node, StartError, SystemClock, TokioNet};
+use tracing::warn;
+
+use crate::{database_url, settings, store};
+
+/// Opens the store of `[store] url`, and starts a complete node on it. `firedrilld` starts through this call, too.
+///
+/// The node checks `store.secret` and the settings that its ledger keeps, verifies its store while it runs, and applies
+/// `[netting.archive]`. It listens only for its peers: `[server]` matters to [`routers`](crate::routers).
+///
+/// # Errors
+/// [`StartError`] says what failed and what to do. Nothing has reached a peer.
+///
+/// # Panics
+/// Outside a tokio runtime that has its time and I/O drivers enabled.
+pub async fn open(config: &Config) -> Result<Node, StartError> {
+    if !config.cluster.enabled {
+        return Err(StartError::Disabled);
+    }
+
+    // An invalid URL fails below, with the same words.
+    for note in settings::notes(config).into_iter().chain(database_url::check(config).unwrap_or_default()) {
+        warn!("{note}");
+    }
+
+    let stores = store::open(config).await.map_err(StartError::Store)?;
+    Node::start(config, TokioNet, SystemClock::new(), random_seed()?, stores).await
+}

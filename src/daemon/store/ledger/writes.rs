@@ -1,0 +1,28 @@
+//! The table `ledger_writes`, which holds the [`Position`] of a shared ledger.
+
+use firedrill_runtime::node::backend::{Position, Slot, Writes};
+
+use crate::store::columns::{Columns, Done};
+use crate::store::sql::Sql;
+
+pub(super) async fn read<S: Sql>(sql: &mut S) -> Done<Writes> {
+    let mut writes = Writes::default();
+    for row in sql.fetch("SELECT node, slot, writes FROM ledger_writes".to_owned(), Vec::new()).await? {
+        let mut columns = Columns::of(Some(&row));
+        let node = columns.text("ledger_writes.node")?;
+        let slot = columns.int("ledger_writes.slot")?;
+        writes.0.insert((node, slot), columns.count("ledger_writes.writes")?);
+    }
+    Ok(writes)
+}
+
+/// Counts a transaction, as its last statement: nothing is locked afterwards, so this cannot deadlock.
+pub(super) async fn count<'a, S: Sql>(position: &'a Position, sql: &mut S) -> Done<Option<(Slot<'a>, u64)>> {
+    const INCREMENT: &str = "INSERT INTO ledger_writes (node, slot, writes) VALUES ($1, $2, 1) \
+                             ON CONFLICT (node, slot) DO UPDATE SET writes = ledger_writes.writes + 1 RETURNING writes";
+    let Some(slot) = position.reserve() else { return Ok(None) };
+
+    let found = sql.fetch(INCREMENT.to_owned(), vec![slot.node.as_str().into(), slot.number.into()]).await?;
+    let writes = Columns::of(found.first()).count("ledger_writes.writes")?;
+    Ok(Some((slot, writes)))
+}

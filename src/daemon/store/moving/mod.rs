@@ -1,0 +1,224 @@
+//! Moves a stopped SQLite store into a PostgreSQL: `firedrilld --move-from`.
+//!
+//! Rows keep their checksums, and the store keeps its id. The target gets everything in one transaction.
+//!
+//! Invariant: nodes can never use both copies. The file is marked before that transaction commits, and from then on it can only
+//! be moved to the same target.
+//!
+//! Spec: docs/cluster/operate.md, Move from SQLite to PostgreSQL.
+
+mod tables;
+
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+use std::path::Path;
+
+use firedrill_core::config::{Config, StoreUrl};
+use firedrill_runtime::{StoreError, refusal};
+use sqlx::{Connection as _, PgConnection, SqliteConnection};
+use tracing::info;
+
+use super::adopt::id_of;
+use super::columns::{Columns, Done, Failure};
+use super::postgres::Target;
+use super::seals::Seals;
+use super::sql::Sql;
+use super::sqlite::{File, Moved};
+use super::table::Db;
+use super::{ledger, node_of, rows};
+
+/// A file holds both parts. In a PostgreSQL, all nodes share the ledger, and each has its own rows.
+#[derive(Clone, Copy)]
+enum Part {
+    Ledger,
+    Rows,
+}
+
+impl Part {
+    const fn name(self) -> &'static str {
+        match self {
+            Self::Ledger => "a ledger",
+            Self::Rows => "issuance rows of this node",
+        }
+    }
+
+    /// Whether a database has more of this part than the mere start of a node leaves.
+    async fn is_in<S: Sql>(self, sql: &mut S) -> Done<bool> {
+        let tables: &[&str] = match self {
+            Self::Ledger => {
+                &["sessions", "movements", "accounts", "postings", "lines", "results", "archived"]
+            }
+            Self::Rows => &["spine", "promised", "heads"],
+        };
+
+        for table in tables {
+            if !sql.fetch(format!("SELECT 'row' FROM {table} LIMIT 1"), Vec::new()).await?.is_empty() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+}
+
+/// Moves the SQLite store in `path` into the PostgreSQL of the configuration, for an operator who has stopped all nodes. Returns
+/// what was done. After an interruption, the same call finishes the move.
+///
+/// # Errors
+/// [`StoreError`] says why not, and what to do. The file keeps its content in any case.
+pub async fn move_from(path: &Path, config: &Config) -> Result<String, StoreError> {
+    let StoreUrl::Postgres(url) = &config.store.url else {
+        return Err(StoreError(format!(
+            "[store] url is {}: set it to the PostgreSQL that the store is to move to",
+            config.store.url
+        )));
+    };
+    // Opening would create the file.
+    std::fs::metadata(path).map_err(|why| StoreError(refusal::reading(path, &why)))?;
+
+    let (mut file, moved) = File::open_to_move(path, Seals::of(config.store.secret.as_ref())).await?;
+    let result = move_file(&mut file, moved, url, config).await;
+    file.end().await;
+
+    result.map_err(|why| {
+        let advice = match why {
+            Failure::Database(_) => "; run the same command again, before any node starts",
+            Failure::Untrue(_) => {
+                "; nothing was moved: repair the file first, as docs/cluster/recovery.md says"
+            }
+            Failure::Refused(_) => "",
+        };
+        StoreError(format!("cannot move {}: {why}{advice}", path.display()))
+    })
+}
+
+async fn move_file(file: &mut File, earlier: Option<Moved>, url: &str, config: &Config) -> Done<String> {
+    let refused = |StoreError(why)| Failure::Refused(why);
+    let path = file.path().to_owned();
+    let seals = file.seals().clone();
+    let source = file.connection().await?;
+
+    let has_ledger = Part::Ledger.is_in(source).await?;
+    let has_rows = Part::Rows.is_in(source).await?;
+    if !has_ledger && !has_rows {
+        return Err(Failure::Refused("it has neither a ledger nor issuance rows: check its path".to_owned()));
+    }
+
+    let (target, mut connection) = Target::connect(url).await.map_err(refused)?;
+    let mut transaction = connection.begin().await?;
+    target.prepare(&mut transaction, &Seals::of(config.store.secret.as_ref())).await.map_err(refused)?;
+
+    let mut moved = identify(&mut transaction).await?;
+    if let Some(earlier) = earlier.as_ref().filter(|earlier| earlier.identity != moved.identity) {
+        return Err(refused(earlier.refusal(&path)));
+    }
+
+    let mut copier = Copier { source, seals, earlier, copied: BTreeMap::new() };
+    if has_ledger {
+        copier.copy(Part::Ledger, &mut transaction).await?;
+    }
+    if has_rows {
+        target.enter_rows(&mut transaction, node_of(config).map_err(refused)?).await.map_err(refused)?;
+        copier.copy(Part::Rows, &mut transaction).await?;
+    }
+
+    if copier.earlier.is_none() {
+        moved.write(copier.source).await?;
+    }
+    transaction.commit().await?;
+    moved.is_finished = true;
+    moved.write(copier.source).await?;
+
+    // The next command must not take this connection for a node.
+    let _closed = connection.close().await;
+    copier.report(&path, &moved).await
+}
+
+/// Nothing in the identity is made by the transaction, which may never commit.
+async fn identify(target: &mut PgConnection) -> Done<Moved> {
+    const IDENTITY: &str = "SELECT datname::TEXT, concat_ws(':', system_id, oid, current_schema()) \
+                            FROM pg_database, current_timeline() WHERE datname = current_database()";
+    let found = target.fetch(IDENTITY.to_owned(), Vec::new()).await?;
+
+    let mut columns = Columns::of(found.first());
+    Ok(Moved {
+        database: columns.text("the database")?,
+        identity: columns.text("its identity")?,
+        is_finished: false,
+    })
+}
+
+struct Copier<'a> {
+    source: &'a mut SqliteConnection,
+    seals: Seals,
+    /// The mark of an earlier attempt with the same target.
+    earlier: Option<Moved>,
+    /// The number of rows, by table.
+    copied: BTreeMap<String, u64>,
+}
+
+impl Copier<'_> {
+    /// Copies a part into the current schema and verifies it there, unless an earlier attempt has.
+    async fn copy(&mut self, part: Part, target: &mut PgConnection) -> Done<()> {
+        let what = part.name();
+
+        if part.is_in(target).await? {
+            // Without a mark, the file is a backup or was released, and may differ from what was moved.
+            if self.earlier.is_some() && id_of(target).await? == self.seals.id() {
+                return Ok(());
+            }
+            return Err(Failure::Refused(format!(
+                "the PostgreSQL of [store] url already has {what}, and two cannot be merged; nothing was changed: name an empty \
+                 database"
+            )));
+        }
+        if self.earlier.as_ref().is_some_and(|earlier| earlier.is_finished) {
+            return Err(Failure::Refused(format!(
+                "it was moved to this PostgreSQL before, which does not have {what} now: check cluster.node_id, or restore the \
+                 database from a backup. The file lacks whatever nodes have written since"
+            )));
+        }
+
+        let in_source = tables::names(self.source).await?;
+        for table in tables::names(target).await?.intersection(&in_source) {
+            let rows = tables::copy(self.source, target, table).await?;
+            self.copied.insert(table.clone(), rows);
+        }
+
+        info!("checking {what} in the target");
+        let mut db = Db { sql: target, seals: &self.seals };
+        match part {
+            Part::Rows => rows::read_spine(&mut db).await.map(drop),
+            Part::Ledger => {
+                let first = ledger::first_findings(&mut db).await?.into_iter().next();
+                first.map_or(Ok(()), |wrong| Err(Failure::Untrue(wrong)))
+            }
+        }
+    }
+
+    async fn report(self, path: &Path, moved: &Moved) -> Done<String> {
+        const SHOWN: [(&str, &str); 5] = [
+            ("accounts", "balances"),
+            ("movements", "movements"),
+            ("postings", "postings"),
+            ("results", "settled sessions"),
+            ("spine", "issuance rows"),
+        ];
+
+        let how = if self.copied.is_empty() { "had been moved already" } else { "was moved" };
+        let mut text = format!("{} {how} to the PostgreSQL database {}\n", path.display(), moved.database);
+
+        // Writing to a String cannot fail.
+        for (table, what) in SHOWN {
+            if let Some(rows) = self.copied.get(table) {
+                let _ = writeln!(text, "  {what}: {rows}, verified");
+            }
+        }
+        for table in tables::names(self.source).await?.iter().filter(|table| table.contains("_before_")) {
+            let _ = writeln!(
+                text,
+                "  {table}, a copy of rows that an operator has removed, stays only in the file"
+            );
+        }
+        Ok(text + "  the file keeps its content, but no node starts on it\n")
+    }
+}

@@ -1,0 +1,170 @@
+//! `firedrilld --move-from`.
+
+use std::process::Command;
+
+use serde_json::{Value, json};
+use sqlx::{Connection as _, PgConnection, SqliteConnection};
+
+use super::{assert_exact, balances, command, free, fund, pay};
+use crate::support::{Daemon, eventually, postgres, run, scratch};
+
+const SETTINGS: [(&str, &str); 4] = [
+    ("STORE__SECRET", "a secret of the store"),
+    ("ISSUANCE__ENABLED", "true"),
+    ("ISSUANCE__ISSUER", "a"),
+    ("ISSUANCE__BOOT_GRACE_Z", "1"),
+];
+
+struct Source {
+    test: &'static str,
+    url: String,
+}
+
+impl Source {
+    /// A node on a new file, with a deposit.
+    fn start(test: &'static str) -> (Self, Daemon) {
+        let source = Self { test, url: format!("sqlite:{}/node.db", scratch(test).display()) };
+        let node = Daemon::spawn(source.command(&source.url));
+        fund(&node, "wallet:ann", 5_000);
+        (source, node)
+    }
+
+    fn stopped(test: &'static str) -> Self {
+        let (source, node) = Self::start(test);
+        node.stop();
+        source
+    }
+
+    fn command(&self, url: &str) -> Command {
+        command(self.test, "a", &[("a", free::<1>()[0])], url, &SETTINGS)
+    }
+
+    #[track_caller]
+    fn move_to(&self, url: &str, code: i32, says: &str) {
+        let mut command = self.command(url);
+        command.args(["--move-from", self.url.trim_start_matches("sqlite:")]);
+        assert_ends(command, code, says);
+    }
+
+    async fn execute(&self, sql: &'static str) {
+        let mut file = SqliteConnection::connect(&self.url).await.unwrap();
+        sqlx::raw_sql(sql).execute(&mut file).await.unwrap();
+        file.close().await.unwrap();
+    }
+
+    /// A database on which a node has made the ledger's tables.
+    async fn started_target(&self) -> Option<String> {
+        let url = postgres(self.test).await?;
+        let mut command = self.command(&url);
+        command.env("FIREDRILL_ISSUANCE__ENABLED", "false");
+        Daemon::spawn(command).stop();
+        Some(url)
+    }
+}
+
+#[track_caller]
+fn assert_ends(command: Command, code: i32, says: &str) {
+    let output = run(command);
+    let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    assert!(output.status.code() == Some(code) && text.contains(says), "{}: {text}", output.status);
+}
+
+async fn execute(url: &str, sql: &'static str) {
+    sqlx::raw_sql(sql).execute(&mut PgConnection::connect(url).await.unwrap()).await.unwrap();
+}
+
+#[tokio::test]
+async fn balances_keys_rows_and_cursors_go_on_in_postgresql() {
+    let Some(url) = postgres("move_whole").await else { return };
+    let (source, node) = Source::start("move_whole");
+    // More than a page, with keys that the two databases sort differently.
+    let batch = |prefix: &str| {
+        (0..600).map(|n| pay(&format!("{prefix}{n}"), "wallet:ann", "wallet:bob", 1)).collect()
+    };
+    node.post_json("/netting/scopes/s/batch", &Value::Array(batch("Z")));
+    node.post("/netting/scopes/s/settle");
+    let unsettled = node.post_json("/netting/scopes/s/batch", &Value::Array(batch("ä"))).json();
+    node.post_json("/netting/scopes/s/movements", &pay("poor", "wallet:cy", "wallet:bob", 1));
+
+    let first = eventually("a row", || node.get("/audit").json()["digest_to"].as_u64());
+    let audit = format!("/audit?window={first}");
+    let paths =
+        [&audit, "/netting/balances", "/netting/settled?cursor=0", "/netting/scopes/s/movements/poor"];
+    let before = paths.map(|path| node.get(path).json());
+
+    source.move_to(&url, 1, "another process");
+    drop(node);
+    source.move_to(&url, 0, "movements: 1201, verified");
+
+    let node = Daemon::spawn(source.command(&url));
+    assert_eq!(paths.map(|path| node.get(path).json()), before);
+    assert_eq!(node.post_json("/netting/scopes/s/batch", &Value::Array(batch("ä"))).json(), unsettled);
+
+    let session = unsettled["results"][0]["session"].as_str().unwrap();
+    node.post(&format!("/netting/sessions/{}/recover", session.replace('/', "%2F")));
+    let followed =
+        node.get(&format!("/netting/settled?cursor={}", before[2]["cursor"].as_str().unwrap())).json();
+    assert_eq!((&followed["sessions"][0]["session"], &followed["skipped"]), (&json!(session), &json!(0)));
+    node.stop();
+
+    source.move_to(&url, 0, "had been moved already");
+    assert_eq!(assert_exact(&Daemon::spawn(source.command(&url)))["wallet:bob"], (1_200, 0));
+    assert_ends(source.command(&source.url), 1, "was moved to the PostgreSQL database move_whole");
+}
+
+#[tokio::test]
+async fn a_target_with_data_is_refused_and_both_stores_stay_usable() {
+    let Some(url) = postgres("move_taken").await else { return };
+    let source = Source::stopped("move_taken");
+    let other = Daemon::spawn(source.command(&url));
+    source.move_to(&url, 1, "in use by a node");
+
+    fund(&other, "wallet:ann", 7);
+    other.stop();
+    source.move_to(&url, 1, "already has a ledger");
+
+    assert_eq!(balances(&Daemon::spawn(source.command(&url)))["wallet:ann"], (7, 0));
+    assert_eq!(balances(&Daemon::spawn(source.command(&source.url)))["wallet:ann"], (5_000, 0));
+}
+
+#[tokio::test]
+async fn a_move_whose_commit_is_in_doubt_can_only_be_finished() {
+    let Some(elsewhere) = postgres("move_elsewhere").await else { return };
+    let source = Source::stopped("move_interrupted");
+    let url = source.started_target().await.unwrap();
+    let fails_at_commit = "CREATE FUNCTION fail() RETURNS TRIGGER LANGUAGE plpgsql AS 'BEGIN RAISE ''no commit''; END'; \
+        CREATE CONSTRAINT TRIGGER fails AFTER INSERT ON postings INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION fail()";
+    execute(&url, fails_at_commit).await;
+
+    source.move_to(&url, 1, "no commit");
+    assert_ends(source.command(&source.url), 1, "was interrupted");
+    source.move_to(&elsewhere, 1, "was interrupted");
+
+    execute(&url, "DROP TRIGGER fails ON postings").await;
+    source.move_to(&url, 0, "balances: 2, verified");
+
+    // As if the answer to the commit had been lost.
+    source.execute("UPDATE moved_to SET is_finished = 0").await;
+    source.move_to(&url, 0, "had been moved already");
+
+    execute(&url, "DROP SCHEMA public CASCADE; CREATE SCHEMA public").await;
+    source.move_to(&url, 1, "restore the database");
+}
+
+#[tokio::test]
+async fn a_copy_that_is_wrong_is_not_committed() {
+    let source = Source::stopped("move_wrong");
+    source.move_to(&source.url, 1, "set it to the PostgreSQL");
+    let Some(url) = source.started_target().await else { return };
+
+    let alters = "CREATE FUNCTION bump() RETURNS TRIGGER LANGUAGE plpgsql AS 'BEGIN NEW.last := 9; RETURN NEW; END'; \
+        CREATE TRIGGER alters BEFORE INSERT ON settled FOR EACH ROW EXECUTE FUNCTION bump()";
+    execute(&url, alters).await;
+    source.move_to(&url, 1, "the copy of the table settled differs");
+    execute(&url, "DROP TRIGGER alters ON settled").await;
+
+    source.execute("UPDATE accounts SET minor = minor + 1 WHERE account = 'wallet:ann'").await;
+    source.move_to(&url, 1, "wallet:ann");
+    source.execute("UPDATE accounts SET minor = minor - 1 WHERE account = 'wallet:ann'").await;
+    source.move_to(&url, 0, "balances: 2, verified");
+}

@@ -1,0 +1,168 @@
+//! What a [`Node`](super::Node) needs from its stores. This serves `firedrill-daemon` and `firedrill-sim-node`, and may change.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64};
+
+use firedrill_core::config::{Config, CreditConfig};
+use firedrill_core::issuance::decimal::Decimal;
+use firedrill_core::netting::names::{Account, Currency, Key};
+use firedrill_core::netting::store::{Accounts, Answer, Line};
+
+pub use super::exposition::CONTENT_TYPE as METRICS_CONTENT_TYPE;
+pub use super::feed::{History, Mark, mark};
+pub use super::health::{ArchiveHealth, Member, Status};
+pub use super::meter::{Forwarded, Meter, Operation};
+use super::transfers::Transfer;
+pub use super::verify::gate::Gate;
+pub use super::verify::position::{Comparison, Known, Position, Slot, Writes};
+pub use super::verify::settings::{CreditTerms, Setting, amount, capacity, minor_unit, supply};
+pub use crate::cluster::random_seed;
+use crate::store::{Ledger, Store, StoreError, StoreFuture};
+
+/// A transaction outside of the contract of the netting.
+pub type Query<'a, T> = StoreFuture<'a, Result<T, StoreError>>;
+
+/// The stores that a configuration needs.
+#[derive(Default)]
+pub struct Stores {
+    /// For `[issuance]`.
+    pub rows: Option<Box<dyn Store>>,
+    /// The same rows, if their database can fail over.
+    pub rows_backend: Option<Arc<dyn RowsBackend>>,
+    /// For `[netting]`.
+    pub ledger: Option<Arc<dyn LedgerBackend>>,
+}
+
+/// A ledger that a node can verify. Every transaction except [`examine`](Self::examine) has to pass its [`Gate`].
+pub trait LedgerBackend: Ledger {
+    /// The id that was drawn for its database; none in memory.
+    fn id(&self) -> Option<i64>;
+
+    /// Whether other nodes can use it at the same time.
+    fn is_shared(&self) -> bool;
+
+    /// The gate, which the node controls.
+    fn gate(&self) -> &Gate;
+
+    /// The transactions that this process knows of.
+    fn position(&self) -> &Position;
+
+    /// The state of the store; none if it now holds another ledger, or none at all.
+    fn examine(&self) -> Query<'_, Option<StoreState>>;
+
+    /// Evidence from outside the database that another ledger had the money, and what to do about it.
+    fn evidence_of_another(&self, has_money: bool, has_failed_over: bool) -> StoreFuture<'_, Option<String>>;
+
+    /// Makes the next transaction use a new connection.
+    fn reconnect(&self);
+
+    /// Stores the settings that the ledger lacks, and fails if it has other values.
+    fn keep_terms(&self, terms: CreditTerms) -> Query<'_, ()>;
+
+    /// How much of the issued supply is credited; none if another currency has replaced that of `credit`.
+    fn credited<'a>(&'a self, credit: &'a CreditConfig) -> Query<'a, Option<Decimal>>;
+
+    /// Reads balances without logging a failure.
+    fn probe(&self, accounts: Accounts) -> Query<'_, Answer>;
+
+    /// The numbers of settled sessions, with the marks of these two; 0 asks for no mark.
+    fn history(&self, numbers: [u64; 2]) -> Query<'_, History>;
+
+    /// The first line of a statement that has not been archived.
+    fn first_line<'a>(&'a self, account: &'a Account, currency: &'a Currency) -> Query<'a, Option<Line>>;
+
+    /// The transfer with this key.
+    fn find_transfer<'a>(&'a self, key: &'a Key) -> Query<'a, Option<Transfer>>;
+
+    /// The postings that statements lack, after a reconcile has stopped at this account.
+    fn unlisted_postings<'a>(&'a self, account: &'a Account) -> Query<'a, Vec<String>>;
+
+    /// Lets rows age by the store's clock, and returns that clock in Unix milliseconds.
+    fn confirm_clock(&self) -> Query<'_, i64>;
+
+    /// Inspects rows and applies retention, until the node stops.
+    fn maintain<'a>(&'a self, meter: &'a Meter) -> StoreFuture<'a, Infallible>;
+
+    /// Closes files and connections, once there are no more requests.
+    fn close(&self) -> StoreFuture<'_, ()>;
+}
+
+/// Issuance rows in a database that other nodes use too.
+pub trait RowsBackend: Send + Sync + 'static {
+    /// What health and metrics show.
+    fn status(&self) -> Arc<RowsStatus>;
+
+    /// Rewrites the rows that the database has lost.
+    fn verify(&self) -> StoreFuture<'_, ()>;
+
+    /// Takes over the rows of former nodes, if the ledger was credited from them.
+    fn inherit<'a>(&'a self, config: &'a Config, credited: Decimal) -> Query<'a, ()>;
+}
+
+/// What health and metrics show of the rows. It can be read while a write hangs.
+#[derive(Debug, Default)]
+pub struct RowsStatus {
+    /// Whether the last write or verification failed.
+    pub is_failing: AtomicBool,
+    /// How many rows the database had lost.
+    pub rewritten: AtomicU64,
+}
+
+/// The state of a store that holds the ledger which this process opened.
+#[derive(Debug, Clone, Default)]
+pub struct StoreState {
+    /// The copy that answered.
+    pub instance: Instance,
+    /// What it has in common with its replicas.
+    pub lineage: Lineage,
+    /// Its transactions, compared with those that this process knew of.
+    pub writes: Comparison,
+    /// Whether it has any account.
+    pub has_money: bool,
+}
+
+/// One set of tables on one run of one server. Any copy has another, and so has the same database after a restart of its server.
+/// An SQLite file cannot change under a process, and has the default.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Instance(pub u64);
+
+/// What a database has in common with its physical replicas, and not with a restored dump.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Lineage(pub u64);
+
+/// The queries of [`LedgerBackend`] on a ledger in memory.
+pub mod in_memory {
+    use firedrill_core::netting::store::memory::LedgerState;
+    use firedrill_core::netting::store::transfer_id;
+
+    use super::{Account, Currency, Decimal, History, Key, Line, Transfer, amount, mark};
+
+    /// How much of the issued supply is credited.
+    pub fn credited(ledger: &LedgerState, currency: &Currency, places: u8) -> Decimal {
+        let balance = ledger.balances.get(&Account::issuance()).and_then(|balances| balances.get(currency));
+        amount(balance.map_or(0, |balance| balance.minor.saturating_neg()), places)
+    }
+
+    /// The numbers of settled sessions, with the marks of these two.
+    pub fn history(ledger: &LedgerState, numbers: [u64; 2]) -> History {
+        let marks = numbers.map(|number| {
+            let id = ledger.settled.get(usize::try_from(number.checked_sub(1)?).ok()?)?;
+            Some(mark(id, ledger.sessions.get(id)?))
+        });
+        History { last: ledger.settled.len() as u64, marks, ..History::default() }
+    }
+
+    /// The first line of a statement.
+    pub fn first_line(ledger: &LedgerState, account: &Account, currency: &Currency) -> Option<Line> {
+        ledger.statements.get(&(account.clone(), currency.clone()))?.lines.first().cloned()
+    }
+
+    /// The transfer with this key.
+    pub fn find_transfer(ledger: &LedgerState, key: &Key) -> Option<Transfer> {
+        let id = transfer_id(key);
+        let posted = ledger.postings.get(&id);
+        let legs = posted.or_else(|| ledger.refused.get(&id))?;
+        Some(Transfer { legs: legs.clone(), is_posted: posted.is_some() })
+    }
+}

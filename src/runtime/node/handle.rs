@@ -1,0 +1,188 @@
+//! The handle of a complete node, its stage of life, its health and its metrics.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::net::SocketAddr;
+use std::sync::atomic::AtomicU64;
+use std::sync::{Arc, Weak};
+
+use firedrill_core::config::Config;
+use firedrill_core::id::{NameError, NodeId};
+use firedrill_core::netting::error::NettingError;
+use firedrill_core::node::MemberView;
+use tokio::sync::{Mutex, watch};
+
+use super::backend::LedgerBackend;
+use super::error::CallError;
+use super::exposition;
+use super::health::{Health, IssuanceHealth};
+use super::meter::Meter;
+use super::verify::StoreStatus;
+use crate::{ClusterHandle, Counter, Ledger};
+
+/// The API of a running [`Node`](super::Node). Clones are cheap, and refer to the same node.
+///
+/// Every call of the netting can fail with a [`CallError`], which says whether to repeat it. All futures are safe to drop.
+#[derive(Clone)]
+pub struct NodeHandle(pub(super) Arc<Inner>);
+
+pub(super) struct Inner {
+    cluster: ClusterHandle,
+    /// Weak, so that a forgotten handle does not keep the store of a stopped node locked.
+    netting: Option<Weak<Netting>>,
+    meter: Arc<Meter>,
+    has_store: bool,
+    stage: watch::Sender<Stage>,
+    pub(super) next_batch: AtomicU64,
+    /// Each audit copies all rows, so only one runs at a time.
+    pub(super) auditing: Arc<Mutex<()>>,
+    /// Callers that time out and retry must not use up the connections to the database.
+    pub(super) reconciling: Arc<Mutex<()>>,
+}
+
+pub(super) struct Netting {
+    /// The HTTP addresses in `netting.nodes`.
+    pub(super) addresses: BTreeMap<NodeId, Option<SocketAddr>>,
+    /// The back end, with metrics.
+    pub(super) ledger: Arc<dyn Ledger>,
+    pub(super) backend: Arc<dyn LedgerBackend>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Stage {
+    Serving,
+    Draining,
+    Closed,
+}
+
+/// Membership, health and metrics.
+impl NodeHandle {
+    pub(super) fn new(
+        config: &Config,
+        cluster: ClusterHandle,
+        netting: Option<&Arc<Netting>>,
+        meter: Arc<Meter>,
+    ) -> Self {
+        Self(Arc::new(Inner {
+            cluster,
+            netting: netting.map(Arc::downgrade),
+            meter,
+            has_store: config.issuance.is_some() || config.netting.is_some(),
+            stage: watch::Sender::new(Stage::Serving),
+            next_batch: AtomicU64::new(0),
+            auditing: Arc::default(),
+            reconciling: Arc::default(),
+        }))
+    }
+
+    /// This node's id.
+    pub fn node_id(&self) -> &NodeId {
+        self.cluster().node_id()
+    }
+
+    /// The members in this node's view: itself first, then the others by id.
+    pub fn members(&self) -> Vec<MemberView> {
+        self.cluster().members()
+    }
+
+    /// A counter that all members share; see [`ClusterHandle::counter`].
+    pub fn counter(&self, name: &str) -> Result<Counter, NameError> {
+        self.cluster().counter(name)
+    }
+
+    /// The layer below, for membership events, seeds, secrets and the commands of an operator. Its `leave` settles no session.
+    pub fn cluster(&self) -> &ClusterHandle {
+        &self.0.cluster
+    }
+
+    /// Announces a shutdown: the node is no longer ready, long polls return, and work under its lease ends. Calls still succeed, so
+    /// that requests can drain.
+    pub fn begin_shutdown(&self) {
+        self.advance(Stage::Draining);
+    }
+
+    /// Completes once a shutdown has begun, or the node has ended in another way.
+    pub async fn stopping(&self) {
+        let mut stage = self.0.stage.subscribe();
+
+        tokio::select! {
+            biased;
+            _ = stage.wait_for(|stage| *stage > Stage::Serving) => {}
+            _ = self.cluster().ended() => {}
+        }
+    }
+
+    /// The state of each part of the node.
+    pub fn health(&self) -> Health {
+        let meter = self.has_netting().then(|| self.meter());
+        let store = self.store_status().map(StoreStatus::health);
+        Health::of(self.cluster().view(), self.cluster().issuance(IssuanceHealth::of), meter, store)
+    }
+
+    /// Whether the node has caught up with its peers, so that a rollout may stop the next one.
+    ///
+    /// An outage of the database does not change this, since it would take all nodes out of service at once.
+    pub fn is_ready(&self) -> bool {
+        let lacks_rows = self.cluster().issuance(|issuance| issuance.missing_rows() > 0).unwrap_or(false);
+        let holds_rollout = self.store_status().is_some_and(StoreStatus::holds_rollout);
+        self.stage() == Stage::Serving && !lacks_rows && !holds_rollout && self.cluster().has_caught_up()
+    }
+
+    /// Why netting does not work on this node now; none if it does.
+    pub fn netting_problem(&self) -> Option<&'static str> {
+        if !self.has_netting() {
+            return Some("this node has no netting: set enabled and nodes in [netting]");
+        }
+        if self.stage() > Stage::Serving {
+            return Some("the node is stopping");
+        }
+        self.meter().readiness.health().unable
+    }
+
+    /// All metrics, in the Prometheus text format. A service can append them to its own.
+    pub fn metrics(&self) -> String {
+        let cluster = self.cluster();
+        let mut text = exposition::render(cluster.metrics().series());
+        text.push_str(&exposition::folds_blocked(&cluster.folds_blocked_by()));
+        text.push_str(&exposition::nodes_folded(cluster.nodes_folded()));
+
+        text.extend(cluster.issuance(|issuance| exposition::render(issuance.series().into_iter())));
+        text.extend(self.has_netting().then(|| self.meter().render()));
+        text.extend(self.store_status().map(|store| store.health().render()));
+        text + &exposition::build_info()
+    }
+
+    /// Whether `[netting]` is enabled.
+    pub fn has_netting(&self) -> bool {
+        self.0.netting.is_some()
+    }
+
+    /// This serves `firedrill-daemon`, and may change.
+    #[doc(hidden)]
+    pub fn meter(&self) -> &Meter {
+        &self.0.meter
+    }
+
+    fn store_status(&self) -> Option<&StoreStatus> {
+        self.0.has_store.then(|| &*self.meter().readiness.store)
+    }
+
+    pub(super) fn netting(&self) -> Result<Arc<Netting>, CallError> {
+        let netting = self.0.netting.as_ref().ok_or(NettingError::Off)?;
+        Ok(netting.upgrade().ok_or(NettingError::Departed)?)
+    }
+
+    pub(super) fn stage(&self) -> Stage {
+        if self.cluster().shared.has_ended() { Stage::Closed } else { *self.0.stage.borrow() }
+    }
+
+    pub(super) fn advance(&self, to: Stage) {
+        self.0.stage.send_modify(|stage| *stage = to.max(*stage));
+    }
+}
+
+impl fmt::Debug for NodeHandle {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("NodeHandle").field("node_id", self.node_id()).finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,223 @@
+//! A complete node: membership, counters, issuance and netting, on stores that it verifies.
+//!
+//! `firedrill_daemon::open` starts one on SQLite or PostgreSQL, and `firedrill_sim_node` inside a turmoil test. A service keeps the
+//! [`Node`] until it shuts down, and gives a [`NodeHandle`] to everything else.
+//!
+//! Invariant: dropping the future of a call only hangs up. The call is completed, and repeating it with the same key shows its result.
+//!
+//! Absent: databases and HTTP.
+
+#[doc(hidden)]
+pub mod backend;
+mod books;
+mod ending;
+mod error;
+mod exposition;
+mod feed;
+mod handle;
+mod health;
+mod issuance;
+mod meter;
+mod readiness;
+mod series;
+mod sessions;
+mod store_calls;
+mod transfers;
+mod verify;
+
+use std::convert::Infallible;
+use std::fmt;
+use std::ops::Deref;
+use std::sync::Arc;
+use std::time::Duration;
+
+use firedrill_core::config::{Config, Secret};
+pub use firedrill_core::issuance::window::Epoch;
+pub use firedrill_core::netting::error::NettingError;
+pub use firedrill_core::netting::movement::{Leg, Movement};
+pub use firedrill_core::netting::names::{Account, Currency, Key, Scope, SessionId};
+pub use firedrill_core::netting::store::{Accounts, Balance, Outcome};
+use firedrill_core::rng::Seed;
+use tokio::task::JoinSet;
+use tracing::{info, warn};
+
+use self::backend::Stores;
+pub use self::books::{Reconciled, Statement, StatementQuery};
+pub use self::error::{CallError, Retry};
+pub use self::feed::{Cursor, Settlements};
+pub use self::handle::NodeHandle;
+use self::handle::{Netting, Stage};
+pub use self::health::Health;
+pub use self::issuance::{AuditFailure, AuditReport, HeldLease, LeaseStatus};
+use self::meter::{Meter, Metered, Watch};
+use self::readiness::Probe;
+pub use self::sessions::{HTTP_FACT, MovementStatus, Owner, Recorded, Settlement};
+pub use self::transfers::{Transfer, Transferred};
+use self::verify::Verifier;
+use self::verify::settings::prepare_credits;
+use crate::{Clock, Cluster, Departure, Driver, Ledger, Net, StartError, resolve_advertised};
+
+/// How long sessions may take to settle at shutdown. Those that remain are orphans.
+pub const SETTLE_LIMIT: Duration = Duration::from_secs(5);
+
+/// A running node and its tasks. It dereferences to its [`NodeHandle`].
+///
+/// End it with [`shutdown`](Self::shutdown). Dropping it is a crash: no money is lost, but its open sessions become orphans.
+#[must_use = "dropping a node stops it"]
+pub struct Node {
+    handle: NodeHandle,
+    cluster: Cluster,
+    netting: Option<Arc<Netting>>,
+    verifier: Verifier,
+    maintenance: JoinSet<Infallible>,
+}
+
+impl Node {
+    /// Starts a node on these parts. This serves `firedrill-daemon` and `firedrill-sim-node`, and may change.
+    #[doc(hidden)]
+    pub async fn start(
+        config: &Config,
+        net: impl Net,
+        clock: impl Clock,
+        seed: Seed,
+        mut stores: Stores,
+    ) -> Result<Self, StartError> {
+        let has_peers = config.netting.as_ref().is_some_and(|netting| netting.nodes.len() > 1);
+        if has_peers && stores.ledger.as_ref().is_some_and(|ledger| !ledger.is_shared()) {
+            return Err(StartError::LedgerNotShared);
+        }
+
+        let mut config = config.clone();
+        resolve_advertised(&net, &mut config.cluster).await?;
+        prepare_credits(&config, &mut stores).await.map_err(StartError::Store)?;
+        let mut verifier = Verifier::new(&mut config, &stores);
+
+        let meter = Arc::new(Meter::of(&config));
+        let netting = config.netting.as_ref().zip(stores.ledger).map(|(netting, backend)| {
+            let metered = Metered { ledger: Arc::clone(&backend), meter: Arc::clone(&meter) };
+            Arc::new(Netting { addresses: netting.nodes.clone(), ledger: Arc::new(metered), backend })
+        });
+        let ledger: Option<Arc<dyn Ledger>> = netting.as_ref().map(|netting| Arc::clone(&netting.ledger));
+
+        let driver =
+            Driver { net, clock, seed, observer: Watch(Arc::clone(&meter)), store: stores.rows, ledger };
+        let cluster = Cluster::spawn(driver.bind(&for_driver(&config)).await?);
+        verifier.start(&config, &cluster, &meter.readiness.store).await;
+        log_start(&config, &cluster);
+
+        let handle = NodeHandle::new(&config, cluster.handle().clone(), netting.as_ref(), meter);
+        let mut maintenance = JoinSet::new();
+        maintenance.spawn(maintain(handle.clone()));
+        Ok(Self { handle, cluster, netting, verifier, maintenance })
+    }
+
+    /// A handle for request handlers and tasks.
+    pub fn handle(&self) -> NodeHandle {
+        self.handle.clone()
+    }
+
+    /// Settles this node's sessions for at most [`SETTLE_LIMIT`], leaves the cluster, and closes the stores.
+    ///
+    /// Drain your requests first: from now on, calls that move money fail with `NODE.DEPARTED`.
+    pub async fn shutdown(self) -> Departure {
+        self.shutdown_unless(std::future::pending()).await
+    }
+
+    /// Like [`shutdown`](Self::shutdown), but stops settling once `hurry` completes, as on a second signal.
+    pub async fn shutdown_unless(mut self, hurry: impl Future<Output = ()>) -> Departure {
+        self.handle.advance(Stage::Closed);
+        self.maintenance.shutdown().await;
+
+        tokio::select! {
+            biased;
+            () = ending::settle_all(&self.cluster, self.handle.meter(), SETTLE_LIMIT) => {}
+            () = hurry => warn!("settling was cut short: unsettled sessions are left as orphans"),
+        }
+        self.verifier.finish().await;
+
+        // Without a member in view, the frames that were not written were for addresses where nobody answers.
+        let is_alone = self.cluster.members().len() <= 1;
+        let how = self.cluster.leave().await;
+        match how {
+            Departure::Flushed => info!("departed"),
+            Departure::OutOfTime if is_alone => info!("left the cluster; there was no member to inform"),
+            Departure::OutOfTime | Departure::Cut => warn!(
+                ?how,
+                "left the cluster, but not every farewell was written: a peer that is up drops this node after its suspicion timeout"
+            ),
+        }
+
+        self.verifier.stop().await;
+        if let Some(netting) = self.netting {
+            netting.backend.close().await;
+        }
+        how
+    }
+}
+
+impl Deref for Node {
+    type Target = NodeHandle;
+
+    fn deref(&self) -> &NodeHandle {
+        &self.handle
+    }
+}
+
+impl fmt::Debug for Node {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Node").field(&self.handle).finish()
+    }
+}
+
+async fn maintain(node: NodeHandle) -> Infallible {
+    let Ok(netting) = node.netting() else { return std::future::pending().await };
+
+    tokio::select! {
+        biased;
+        never = netting.backend.maintain(node.meter()) => never,
+        never = Probe::run(&*netting.backend, node.meter()) => never,
+    }
+}
+
+fn log_start(config: &Config, cluster: &Cluster) {
+    let store = &config.store.url;
+
+    cluster.issuance(|issuance| {
+        let rows = issuance.spine().durable_rows();
+        let fold = issuance.spine().fold();
+        let (epoch, holder) = fold.lease.as_ref().map(|lease| (lease.epoch.0, lease.holder.as_str())).unzip();
+        let tip = fold.tip.map(|tip| tip.0);
+        info!(%store, rows, epoch, holder, tip, "issuance: rows found in the store");
+
+        let first = &issuance.config().issuer;
+        if rows == 0 && first != issuance.id() {
+            info!(issuer = %first, "issuance: there are no rows yet: this node waits for the first issuer");
+        }
+    });
+
+    if let Some(netting) = &config.netting {
+        info!(%store, nodes = netting.nodes.len(), "netting: this node accepts movements for its scopes");
+    }
+}
+
+/// The configuration without the keys that a complete node deals with, which its driver would report as unused.
+fn for_driver(config: &Config) -> Config {
+    let mut cluster = config.cluster.clone();
+    if let Some(file) = &cluster.secrets_file {
+        let is_pipe = std::fs::metadata(file).is_ok_and(|file| !file.is_file());
+        if is_pipe && !cluster.secret.is_empty() {
+            // It was read with the settings, and cannot be read twice.
+            cluster.secrets_file = None;
+        } else {
+            cluster.secret = Secret::new("");
+            cluster.accepted_secrets.clear();
+        }
+    }
+
+    let mut netting = config.netting.clone();
+    if let Some(netting) = &mut netting {
+        netting.archive = None;
+    }
+
+    Config { cluster, issuance: config.issuance.clone(), netting, ..Config::default() }
+}

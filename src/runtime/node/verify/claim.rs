@@ -1,0 +1,109 @@
+//! What a node tells its peers about its store. It travels as a fact of the member, which every release passes on or ignores.
+
+use crate::node::backend::{Instance, Lineage};
+
+/// The name of the fact.
+pub(super) const FACT: &str = "firedrill.store";
+
+/// What a node does with its store.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum Stance {
+    /// It cannot reach it or has refused it, and will consult its peers before it uses it.
+    #[default]
+    Idle,
+    /// It will use it unless a peer objects.
+    Waiting,
+    /// It has verified it, and may be committing transactions.
+    Serving,
+    /// It started on an outdated copy. The claim has the ledger and the position of the original.
+    Behind,
+}
+
+impl Stance {
+    const ALL: [Self; 4] = [Self::Idle, Self::Waiting, Self::Serving, Self::Behind];
+
+    /// One letter, so that every claim has the same length and fits where the first one did.
+    const fn letter(self) -> &'static str {
+        match self {
+            Self::Idle => "i",
+            Self::Waiting => "w",
+            Self::Serving => "s",
+            Self::Behind => "b",
+        }
+    }
+}
+
+/// The identity and the position of a store.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) struct Store {
+    /// The id that was drawn when the ledger was created. All its copies have it.
+    pub(super) ledger: u64,
+    pub(super) lineage: Lineage,
+    pub(super) instance: Instance,
+    /// The number of committed transactions, plus 1 if the ledger has money. Only an unused ledger is at 0.
+    pub(super) position: u64,
+}
+
+/// A node's statement about its store.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) struct Claim {
+    pub(super) stance: Stance,
+    pub(super) store: Store,
+    /// Whether a second node has agreed on this ledger. One that started alone may have the wrong URL.
+    pub(super) is_confirmed: bool,
+}
+
+impl Claim {
+    /// The revision comes first, because gossip keeps the greater of two values. A confirmed stance is in upper case.
+    pub(super) fn encode(self, revision: u32) -> String {
+        let Store { ledger, lineage: Lineage(lineage), instance: Instance(instance), position } = self.store;
+        let letter = self.stance.letter();
+        let stance = if self.is_confirmed { letter.to_ascii_uppercase() } else { letter.to_owned() };
+        format!("{revision:08x}.{stance}.{ledger:016x}.{lineage:016x}.{instance:016x}.{position:016x}")
+    }
+
+    /// Ignores further fields, which a later version may add.
+    pub(super) fn parse(text: &str) -> Option<Self> {
+        let mut fields = text.split('.').skip(1);
+        let letter = fields.next()?;
+        let stance = Stance::ALL.into_iter().find(|stance| stance.letter().eq_ignore_ascii_case(letter))?;
+
+        let mut number = || u64::from_str_radix(fields.next().filter(|field| field.len() == 16)?, 16).ok();
+        let store = Store {
+            ledger: number()?,
+            lineage: Lineage(number()?),
+            instance: Instance(number()?),
+            position: number()?,
+        };
+        Some(Self { stance, store, is_confirmed: letter != stance.letter() })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use firedrill_core::rng::Seed;
+
+    use super::*;
+
+    #[test]
+    fn claims_round_trip_rise_with_their_revision_and_are_refused_when_damaged() {
+        let mut rng = Seed::from_u64(1).rng();
+        let mut previous = String::new();
+
+        for (revision, stance) in (0..300).zip(Stance::ALL.into_iter().cycle()) {
+            let [ledger, lineage, instance, position] = [(); 4].map(|()| rng.u64() >> rng.between(0, 63));
+            let store = Store { ledger, lineage: Lineage(lineage), instance: Instance(instance), position };
+            let claim = Claim { stance, store, is_confirmed: revision % 3 == 0 };
+            let text = claim.encode(revision);
+
+            assert_eq!(Claim::parse(&text), Some(claim));
+            assert_eq!(Claim::parse(&format!("{text}.more")), Some(claim));
+            assert!(text > previous);
+
+            let cut = usize::try_from(rng.between(9, text.len() as u64 - 1)).unwrap();
+            assert_eq!(Claim::parse(&text[..cut]), None);
+            assert_eq!(Claim::parse(&format!("{}é{}", &text[..cut], &text[cut + 1..])), None);
+            previous = text;
+        }
+    }
+}

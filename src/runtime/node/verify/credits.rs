@@ -1,0 +1,94 @@
+//! Compares what the ledger has credited with what the rows issue, and reports credits that have stopped.
+//!
+//! Spec: docs/cluster/recovery.md, Credits that stop.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+use firedrill_core::config::CreditConfig;
+use firedrill_core::id::NodeId;
+use firedrill_core::issuance::decimal::Decimal;
+use firedrill_core::issuance::standstill::Standstill;
+use firedrill_core::netting::machine::CREDIT_PAUSE;
+use tokio::time::{Instant, sleep};
+use tracing::{error, info};
+
+use super::fault::Fault;
+use super::settings::capacity;
+use super::status::StoreStatus;
+use crate::ClusterHandle;
+use crate::node::backend::LedgerBackend;
+
+/// Adding up the rows takes the node's lock, so this runs less often than the other checks.
+const PAUSE: Duration = Duration::from_secs(3);
+
+pub(super) async fn watch(
+    credit: CreditConfig,
+    ledger: Arc<dyn LedgerBackend>,
+    cluster: ClusterHandle,
+    status: Arc<StoreStatus>,
+) -> Infallible {
+    let mut last_credited = None;
+    let mut unchanged_since = Instant::now();
+
+    loop {
+        sleep(PAUSE).await;
+        let Ok(credited) = ledger.credited(&credit).await else { continue };
+        let Some((supply, lag)) = supply_and_lag(&cluster) else { continue };
+        if std::mem::replace(&mut last_credited, credited) != credited {
+            unchanged_since = Instant::now();
+        }
+
+        // The rows of this node may be behind while another node goes on crediting.
+        let nodes = cluster.netting(|netting| netting.placement().nodes().to_vec()).unwrap_or_default();
+        let has_stopped = nodes.len() == 1 || unchanged_since.elapsed() > CREDIT_PAUSE * 2;
+        let is_ahead =
+            credited.is_some_and(|credited| credited.units().saturating_sub(supply.units()) > lag.units());
+
+        let fault = if credited.is_none() || supply > capacity(credit.places) {
+            Some(Fault::CurrencyExhausted)
+        } else if is_issuer_gone(&cluster, &nodes) {
+            Some(Fault::IssuerGone)
+        } else if is_ahead && has_stopped {
+            Some(Fault::CreditsAhead)
+        } else {
+            status.lock().is_credit_refused.then_some(Fault::CreditAccountFull)
+        };
+
+        let before = std::mem::replace(&mut status.lock().credit_fault, fault);
+        let credited = credited.map(tracing::field::display);
+        match fault {
+            _ if fault == before => {}
+            Some(fault) => error!(cause = fault.cause(), %supply, credited, "{}", fault.message()),
+            None => info!("credits go on"),
+        }
+    }
+}
+
+/// Whether issuance waits for a node that the configuration no longer knows. One that is only down is no fault of the store.
+fn is_issuer_gone(cluster: &ClusterHandle, nodes: &[NodeId]) -> bool {
+    let dials_nobody = cluster.dials().is_empty();
+
+    let is_gone = cluster.issuance(|issuance| {
+        let is_stuck =
+            matches!(issuance.standstill(), Some(Standstill::NoOtherCandidate | Standstill::IssuerAway));
+        let is_unlisted =
+            issuance.spine().fold().lease.as_ref().is_some_and(|lease| !nodes.contains(&lease.holder));
+        is_stuck && is_unlisted && (dials_nobody || nodes.contains(&issuance.config().issuer))
+    });
+    is_gone.unwrap_or(false)
+}
+
+/// The supply that this node would credit, and by how much a healthy node may lag. None while it is fetching rows.
+fn supply_and_lag(cluster: &ClusterHandle) -> Option<(Decimal, Decimal)> {
+    cluster.issuance(|issuance| {
+        if !issuance.is_caught_up() || issuance.missing_rows() > 0 {
+            return None;
+        }
+
+        let config = issuance.config();
+        let lag = config.rate.checked_mul(config.silence_z.0).unwrap_or(Decimal::MAX);
+        Some((issuance.lasting_supply().unwrap_or_default(), lag))
+    })?
+}

@@ -1,0 +1,88 @@
+//! Publishes this node's claim, and collects those of its peers.
+
+use std::collections::BTreeSet;
+
+use firedrill_core::facts::Facts;
+use firedrill_core::id::NodeId;
+use tracing::warn;
+
+use super::claim::{Claim, FACT, Stance};
+use super::judge::Peers;
+use crate::ClusterHandle;
+
+/// The exchange of claims among the nodes that share a PostgreSQL.
+#[derive(Debug, Default)]
+pub(super) struct Exchange {
+    published: Claim,
+    revision: u32,
+    /// The peers that had a claim in the last view.
+    seen: BTreeSet<NodeId>,
+}
+
+impl Exchange {
+    /// Adds a first claim to the facts that a node boots with, so that no peer takes it for a node of an earlier release.
+    pub(super) fn reserve(facts: &mut Facts) {
+        let claim = Claim::default().encode(0);
+        *facts = facts.clone().or_with(FACT, claim.clone());
+
+        if facts.get(FACT) != Some(&claim) {
+            let bytes = FACT.len() + claim.len();
+            warn!(
+                "peers cannot check which database this node uses: leave {bytes} bytes of cluster.facts free for the fact {FACT}"
+            );
+        }
+    }
+
+    /// The members that net together with this node, or have a copy of its `ledger`.
+    pub(super) fn peers(&mut self, cluster: &ClusterHandle, ledger: u64) -> Peers {
+        let claim_in = |facts: &Facts| facts.get(FACT).and_then(Claim::parse);
+        let listed = cluster.netting(|netting| netting.placement().nodes().to_vec()).unwrap_or_default();
+        let members = cluster.members();
+
+        let is_incomplete = listed.iter().any(|node| members.iter().all(|member| member.id != *node));
+        let mut peers = Peers { is_incomplete, ..Peers::default() };
+        for member in members.into_iter().filter(|member| member.id != *cluster.node_id()) {
+            if let Some(claim) = claim_in(&member.facts)
+                && (listed.contains(&member.id) || claim.store.ledger == ledger)
+            {
+                peers.claims.insert(member.id, claim);
+            }
+        }
+
+        // A farewell carries the final position of its sender.
+        let before = std::mem::replace(&mut self.seen, peers.claims.keys().cloned().collect());
+        for node in before.difference(&self.seen) {
+            if let Some(claim) = cluster.last_facts(node).as_ref().and_then(claim_in) {
+                peers.departed.insert(node.clone(), claim);
+            }
+        }
+        peers
+    }
+
+    /// Publishes a claim if a peer could decide differently because of it.
+    ///
+    /// A large cluster recognises members by a checksum of their records, so those must not change with every transaction.
+    pub(super) fn update(&mut self, cluster: &ClusterHandle, claim: Claim, peers: &Peers) {
+        let old = self.published;
+        let has_only_advanced = old.is_confirmed == claim.is_confirmed
+            && old.stance == Stance::Serving
+            && claim.stance == Stance::Serving
+            && old.store.instance == claim.store.instance;
+
+        let passed = old.store.position..claim.store.position;
+        let outdates_a_copy = passed.contains(&0)
+            || peers.elsewhere(claim.store).any(|(_, peer)| passed.contains(&peer.store.position));
+
+        if !has_only_advanced || outdates_a_copy {
+            self.publish(cluster, claim);
+        }
+    }
+
+    pub(super) fn publish(&mut self, cluster: &ClusterHandle, claim: Claim) {
+        if claim != self.published {
+            self.published = claim;
+            self.revision += 1;
+            cluster.raise_fact(FACT, claim.encode(self.revision));
+        }
+    }
+}

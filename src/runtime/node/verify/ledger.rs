@@ -1,0 +1,245 @@
+//! Examines the ledger again and again, asks the [`Judge`], and carries out its verdicts.
+
+use std::convert::Infallible;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use firedrill_core::config::{ClusterConfig, Config};
+use tokio::time::{Instant, sleep, timeout};
+use tracing::{error, info, warn};
+
+use super::claim::{Claim, Stance, Store};
+use super::fault::Fault;
+use super::gate::Access;
+use super::gossip::Exchange;
+use super::judge::{Judge, Peers, Reading, Verdict};
+use super::status::StoreStatus;
+use super::{PAUSE, SILENCE};
+use crate::ClusterHandle;
+use crate::node::backend::{LedgerBackend, StoreState};
+
+/// The time between two looks at the peers' claims, and the least between two examinations.
+const TICK: Duration = Duration::from_millis(100);
+/// How often a node whose peers use another instance checks whether its own URL leads there by now.
+const RECONNECT_PAUSE: Duration = Duration::from_secs(2);
+
+/// The verification of one ledger.
+pub(super) struct LedgerCheck {
+    ledger: Arc<dyn LedgerBackend>,
+    cluster: ClusterHandle,
+    status: Arc<StoreStatus>,
+    /// Locked during an examination, so that their results arrive in order.
+    examining: tokio::sync::Mutex<()>,
+    state: Mutex<State>,
+}
+
+struct State {
+    judge: Judge,
+    /// None unless the ledger is in a PostgreSQL.
+    exchange: Option<Exchange>,
+    /// The result of the last examination that was answered, and its time.
+    examined: Option<(Result<StoreState, Fault>, Instant)>,
+    /// The evidence for [`Fault::LedgerMissing`], for the log.
+    evidence: Option<String>,
+    is_unreadable: bool,
+    reconnect_at: Instant,
+}
+
+impl LedgerCheck {
+    pub(super) fn new(
+        config: &Config,
+        ledger: Arc<dyn LedgerBackend>,
+        cluster: ClusterHandle,
+        status: Arc<StoreStatus>,
+    ) -> Self {
+        ledger.position().count_as(cluster.node_id());
+
+        let now = Instant::now();
+        let state = State {
+            judge: Judge::new(patience(&config.cluster), now),
+            exchange: ledger.is_shared().then(Exchange::default),
+            examined: None,
+            evidence: None,
+            is_unreadable: false,
+            reconnect_at: now,
+        };
+        Self { ledger, cluster, status, examining: tokio::sync::Mutex::default(), state: Mutex::new(state) }
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Examines the store every second, and as soon as a transaction finds itself on another instance.
+    pub(super) async fn watch_store(self: Arc<Self>) -> Infallible {
+        loop {
+            sleep(TICK).await;
+            let _due = timeout(PAUSE - TICK, self.ledger.gate().wanted()).await;
+            self.examine().await;
+        }
+    }
+
+    /// Follows the peers. This is a task of its own, because an examination may hang.
+    pub(super) async fn watch_peers(self: Arc<Self>) -> Infallible {
+        loop {
+            sleep(TICK).await;
+            self.decide();
+        }
+    }
+
+    /// Publishes the exact position, for the node's farewell.
+    pub(super) fn publish_position(&self) {
+        self.decide();
+
+        let state = &mut *self.state();
+        if let Some(exchange) = &mut state.exchange {
+            exchange.publish(&self.cluster, state.judge.claim());
+        }
+    }
+
+    pub(super) async fn examine(&self) {
+        let _examining = self.examining.lock().await;
+        let examined = self.ledger.examine().await;
+
+        let was_unreadable = std::mem::replace(&mut self.state().is_unreadable, examined.is_err());
+        match &examined {
+            Err(why) if !was_unreadable => warn!(%why, "netting is not ready: the ledger cannot be read"),
+            Ok(_) if was_unreadable => info!("the ledger can be read again"),
+            Ok(_) | Err(_) => {}
+        }
+
+        let answered_at = examined.is_ok().then(Instant::now);
+        if let Ok(found) = examined {
+            let result = match found {
+                Some(found) => self.ask_witness(found).await,
+                None => Err(Fault::LedgerReplaced),
+            };
+            self.state().examined = Some((result, Instant::now()));
+        }
+
+        self.status.lock().answered_at = answered_at;
+        self.decide();
+    }
+
+    async fn ask_witness(&self, found: StoreState) -> Result<StoreState, Fault> {
+        let served = self.state().judge.served();
+        let has_failed_over =
+            served.is_some_and(|served| served.lineage == found.lineage && served.instance != found.instance);
+
+        let evidence = self.ledger.evidence_of_another(found.has_money, has_failed_over).await;
+        self.state().evidence = evidence;
+        if self.state().evidence.is_some() { Err(Fault::LedgerMissing) } else { Ok(found) }
+    }
+
+    fn decide(&self) {
+        let now = Instant::now();
+        let state = &mut *self.state();
+        let reading = self.reading(state);
+        let peers = state.exchange.as_mut().map(|exchange| exchange.peers(&self.cluster, self.ledger_id()));
+        let peers = peers.unwrap_or_default();
+
+        let verdict = state.judge.decide(now, reading, &peers);
+        let claim = state.judge.claim();
+        if let (Stance::Serving, Some((Ok(found), _))) = (claim.stance, &state.examined) {
+            let by_peers = if let Verdict::Serve { lost } = verdict { lost } else { 0 };
+            self.report_loss(self.ledger.position().accept(&found.writes).max(by_peers));
+        }
+
+        self.ledger.gate().set(match verdict {
+            Verdict::Serve { .. } => Access::Granted(claim.store.instance),
+            Verdict::Wait => Access::Pending,
+            Verdict::Refuse(fault) => Access::Denied(fault.message()),
+        });
+        if let Some(exchange) = &mut state.exchange {
+            exchange.update(&self.cluster, claim, &peers);
+        }
+
+        // A name or a proxy may lead to a new primary, while open connections still reach the old one.
+        let is_disputed =
+            matches!(verdict, Verdict::Refuse(_)) || peers.elsewhere(claim.store).next().is_some();
+        if is_disputed && now >= state.reconnect_at {
+            state.reconnect_at = now + RECONNECT_PAUSE;
+            self.ledger.reconnect();
+        }
+
+        self.report(state, verdict, &peers);
+    }
+
+    fn ledger_id(&self) -> u64 {
+        self.ledger.id().unwrap_or_default().cast_unsigned()
+    }
+
+    fn reading(&self, state: &State) -> Reading {
+        let found = match &state.examined {
+            Some((Ok(found), at)) if at.elapsed() < SILENCE || state.exchange.is_none() => found,
+            Some((Err(fault), at)) if at.elapsed() < SILENCE => return Reading::Wrong(*fault),
+            Some(_) | None => return Reading::Silent,
+        };
+
+        // This process may have committed more since the examination.
+        let is_served = state.judge.served().is_some_and(|served| served.instance == found.instance);
+        let known = if is_served { self.ledger.position().total() } else { 0 };
+        let position = found.writes.total().max(known).saturating_add(found.has_money.into());
+
+        let store =
+            Store { ledger: self.ledger_id(), lineage: found.lineage, instance: found.instance, position };
+        Reading::Found { store, lacks_writes: found.writes.missing > 0 }
+    }
+
+    fn report_loss(&self, transactions: u64) {
+        if transactions > 0 {
+            self.status.lock().lost_transactions += transactions;
+            error!(
+                transactions,
+                "the ledger has lost committed transactions, as after a restore or a failover to an asynchronous standby. Netting \
+                 goes on without them: callers have to repeat their latest calls, in the original order and each under its key"
+            );
+        }
+    }
+
+    fn report(&self, state: &State, verdict: Verdict, peers: &Peers) {
+        let claim = state.judge.claim();
+        let fault = if let Verdict::Refuse(fault) = verdict { Some(fault) } else { None };
+        let is_first_check =
+            state.judge.served().is_none() && claim.stance == Stance::Waiting && fault.is_none();
+
+        let mut status = self.status.lock();
+        status.is_verified = matches!(verdict, Verdict::Serve { .. });
+        status.holds_rollout = is_first_check || claim.stance == Stance::Behind;
+        if std::mem::replace(&mut status.ledger_fault, fault) == fault {
+            return;
+        }
+        drop(status);
+
+        match fault {
+            Some(fault) => {
+                let describe =
+                    |(node, claim): (_, &Claim)| format!("{node} at position {}", claim.store.position);
+                let elsewhere: Vec<String> = peers.elsewhere(claim.store).map(describe).collect();
+                let position = (fault == Fault::PeersDiffer).then_some(claim.store.position);
+                let peers_elsewhere = (!elsewhere.is_empty()).then(|| elsewhere.join(", "));
+                let evidence = state.evidence.as_deref().filter(|_| fault == Fault::LedgerMissing);
+                error!(
+                    cause = fault.cause(),
+                    position,
+                    peers_elsewhere,
+                    "netting answers 503: {}",
+                    evidence.unwrap_or(fault.message())
+                );
+            }
+            None if verdict == Verdict::Wait => info!("verifying the store again"),
+            None => info!("the store is verified, and netting goes on"),
+        }
+    }
+}
+
+/// How long a node waits for peers that it has not heard.
+fn patience(cluster: &ClusterConfig) -> Duration {
+    let timing = cluster.timing();
+    let patience = timing.suspicion.min(SILENCE.max(timing.push.saturating_mul(3)));
+
+    // A node without seeds has to be dialled, and its peers have backed off while it was down.
+    let has_seeds =
+        !cluster.seed_names.is_empty() || cluster.seed_peers.iter().any(|seed| *seed != cluster.advertised());
+    if has_seeds { patience } else { patience.saturating_mul(2).min(SILENCE.max(patience)) }
+}

@@ -1,0 +1,111 @@
+//! A node verifies its store: at the start, behind every new connection, and once a second.
+//!
+//! It compares the identity and the position of the store with its own memory and with the claims of its peers. It rewrites
+//! issuance rows that the store has lost. The ledger has no second copy, so there it can only report a loss, or refuse the store.
+//!
+//! Invariant: no request reaches a ledger that has not been verified.
+//!
+//! Spec: docs/cluster/recovery.md, How a node verifies its store.
+
+mod claim;
+mod credits;
+mod fault;
+pub(super) mod gate;
+mod gossip;
+mod judge;
+mod ledger;
+pub(super) mod position;
+pub(super) mod settings;
+mod status;
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+use firedrill_core::config::Config;
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
+
+use self::gate::Access;
+use self::gossip::Exchange;
+use self::ledger::LedgerCheck;
+pub(crate) use self::status::{StoreHealth, StoreStatus};
+use super::backend::{LedgerBackend, RowsBackend, Stores};
+use crate::ClusterHandle;
+
+/// The time between two examinations of the store.
+const PAUSE: Duration = Duration::from_secs(1);
+/// A store that has not answered for this long is unreachable.
+const SILENCE: Duration = Duration::from_secs(5);
+
+/// The verification of a node's stores. Dropping it ends its tasks.
+pub(crate) struct Verifier {
+    ledger: Option<Arc<dyn LedgerBackend>>,
+    rows: Option<Arc<dyn RowsBackend>>,
+    check: Option<Arc<LedgerCheck>>,
+    tasks: JoinSet<Infallible>,
+}
+
+impl Verifier {
+    /// Holds back all requests to the ledger, and adds a claim to the node's facts. Call it before the node boots.
+    pub(crate) fn new(config: &mut Config, stores: &Stores) -> Self {
+        if let Some(ledger) = &stores.ledger {
+            ledger.gate().set(Access::Pending);
+            if ledger.is_shared() {
+                Exchange::reserve(&mut config.cluster.facts);
+            }
+        }
+
+        Self {
+            ledger: stores.ledger.clone(),
+            rows: stores.rows_backend.clone(),
+            check: None,
+            tasks: JoinSet::new(),
+        }
+    }
+
+    /// Verifies the stores of a node that has booted, and goes on doing so in the background.
+    pub(crate) async fn start(
+        &mut self,
+        config: &Config,
+        cluster: &ClusterHandle,
+        status: &Arc<StoreStatus>,
+    ) {
+        if let Some(rows) = self.rows.take() {
+            status.lock().rows = rows.status();
+            self.tasks.spawn(async move {
+                loop {
+                    sleep(PAUSE).await;
+                    rows.verify().await;
+                }
+            });
+        }
+
+        let Some(ledger) = self.ledger.take() else { return };
+        let check =
+            Arc::new(LedgerCheck::new(config, Arc::clone(&ledger), cluster.clone(), Arc::clone(status)));
+        let _late = timeout(SILENCE, check.examine()).await;
+
+        self.tasks.spawn(Arc::clone(&check).watch_store());
+        if ledger.is_shared() {
+            self.tasks.spawn(Arc::clone(&check).watch_peers());
+        }
+        if let Some(credit) = config.netting.as_ref().and_then(|netting| netting.credit.clone()) {
+            self.tasks.spawn(credits::watch(credit, ledger, cluster.clone(), Arc::clone(status)));
+        }
+        self.check = Some(check);
+    }
+
+    /// Records the final state of the ledger for the peers and for the next process. Call it before the node leaves.
+    pub(crate) async fn finish(&self) {
+        if let Some(check) = &self.check {
+            let _late = timeout(PAUSE, check.examine()).await;
+            check.publish_position();
+        }
+    }
+
+    /// Ends the tasks, so that the stores can be closed.
+    pub(crate) async fn stop(mut self) {
+        self.tasks.shutdown().await;
+    }
+}

@@ -1,0 +1,161 @@
+//! The position of a shared ledger: how many transactions each node has committed, and how many of them this process knows of.
+//!
+//! The log position of PostgreSQL cannot serve for this. It means nothing in a restored dump, and a promoted standby soon passes
+//! the position at which its primary ended.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+
+use firedrill_core::id::NodeId;
+
+/// The number of committed transactions, by node and slot.
+#[derive(Debug, Clone, Default)]
+pub struct Writes(pub BTreeMap<(String, i64), u64>);
+
+impl Writes {
+    fn total(&self) -> u64 {
+        self.0.values().fold(0, |sum, writes| sum.saturating_add(*writes))
+    }
+
+    fn raise(&mut self, slot: (String, i64), writes: u64) {
+        let known = self.0.entry(slot).or_default();
+        *known = writes.max(*known);
+    }
+}
+
+/// What a process knows to be committed.
+#[derive(Debug, Clone, Default)]
+pub struct Known {
+    writes: Writes,
+    /// How many losses it has accepted.
+    losses: u64,
+}
+
+impl Known {
+    /// Compares this with what a store had at a later time.
+    pub fn compare(self, found: Writes) -> Comparison {
+        let lacking =
+            |(slot, known): (_, &u64)| known.saturating_sub(found.0.get(slot).copied().unwrap_or(0));
+        let missing = self.writes.0.iter().map(lacking).fold(0, u64::saturating_add);
+        Comparison { found, missing, losses: self.losses }
+    }
+}
+
+/// The writes of a store, compared with those that the process knew of before it read them.
+#[derive(Debug, Clone, Default)]
+pub struct Comparison {
+    found: Writes,
+    /// Known writes that the store lacks.
+    pub(crate) missing: u64,
+    losses: u64,
+}
+
+impl Comparison {
+    /// The writes that the store has.
+    pub(crate) fn total(&self) -> u64 {
+        self.found.total()
+    }
+}
+
+/// Counts the transactions of this process, and remembers the counts of all nodes.
+#[derive(Debug, Default)]
+pub struct Position {
+    node: OnceLock<NodeId>,
+    known: Mutex<Known>,
+    busy_slots: Mutex<BTreeSet<i64>>,
+}
+
+impl Position {
+    /// Counts transactions from now on, under this name.
+    pub(crate) fn count_as(&self, node: &NodeId) {
+        self.node.get_or_init(|| node.clone());
+    }
+
+    /// What this process knows to be committed.
+    pub fn known(&self) -> MutexGuard<'_, Known> {
+        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn busy_slots(&self) -> MutexGuard<'_, BTreeSet<i64>> {
+        self.busy_slots.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The writes that this process knows of, including its own since the last comparison.
+    pub(crate) fn total(&self) -> u64 {
+        self.known().writes.total()
+    }
+
+    /// Goes on from what the store has. Returns how many known writes that gives up; each loss is returned once.
+    pub(crate) fn accept(&self, comparison: &Comparison) -> u64 {
+        let mut known = self.known();
+
+        if comparison.missing > 0 && comparison.losses == known.losses {
+            *known = Known { writes: comparison.found.clone(), losses: known.losses + 1 };
+            return comparison.missing;
+        }
+
+        for (slot, writes) in &comparison.found.0 {
+            known.writes.raise(slot.clone(), *writes);
+        }
+        0
+    }
+
+    /// Reserves a slot for a transaction; none while transactions are not counted.
+    pub fn reserve(&self) -> Option<Slot<'_>> {
+        let node = self.node.get()?;
+        Some(Slot { position: self, node, number: self.take_slot() })
+    }
+
+    fn take_slot(&self) -> i64 {
+        let mut busy = self.busy_slots();
+        let mut slot = 0;
+        while !busy.insert(slot) {
+            slot += 1;
+        }
+        slot
+    }
+}
+
+/// The counter that one transaction increments. No other gets it until this is dropped.
+pub struct Slot<'a> {
+    position: &'a Position,
+    /// The node that commits the transaction.
+    pub node: &'a NodeId,
+    /// Its number among the slots of that node.
+    pub number: i64,
+}
+
+impl Slot<'_> {
+    /// The transaction that raised the counter to `writes` is committed.
+    pub fn committed(self, writes: u64) {
+        self.position.known().writes.raise((self.node.to_string(), self.number), writes);
+    }
+}
+
+impl Drop for Slot<'_> {
+    fn drop(&mut self) {
+        self.position.busy_slots().remove(&self.number);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_loss_is_reported_once_and_new_writes_of_another_node_do_not_hide_it() {
+        let position = Position::default();
+        let compare = |a, b| {
+            let found = Writes([(("a".to_owned(), 0), a), (("b".to_owned(), 0), b)].into());
+            position.known().clone().compare(found)
+        };
+        assert_eq!(position.accept(&compare(10, 1)), 0);
+
+        let first = compare(7, 50);
+        let concurrent = compare(7, 51);
+        assert_eq!(position.accept(&first), 3);
+        assert_eq!(position.accept(&concurrent), 0);
+        assert_eq!(position.total(), 58);
+        assert_eq!(position.accept(&compare(6, 51)), 1);
+    }
+}
