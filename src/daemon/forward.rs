@@ -206,6 +206,15 @@ async fn exchange(
         Err(_) => return Err(broken()),
     };
     let body = to_bytes(Body::new(body), ANSWER_BYTES_MAX).await.map_err(|_| broken())?;
+
+    // The handlers' own 404 has a code. This one would look like a final answer.
+    let has_code =
+        || serde_json::from_slice::<serde_json::Value>(&body).is_ok_and(|json| json["code"].is_string());
+    if head.status == StatusCode::NOT_FOUND && !has_code() {
+        return Err(Failure::NotSent(format!(
+            "{address} has no such route: mount the admin API under one path on all nodes"
+        )));
+    }
     Ok((head.status, end_to_end(head.headers), body).into_response())
 }
 

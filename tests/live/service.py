@@ -39,6 +39,9 @@ def use(log: Path, paying_port: int) -> None:
     answers(paying_port, "/wallets/ann", '{"cents":434,"reserved":0}')
 
     eventually(lambda: None if 'Report { node: "a"' in log.read_text() else "a does not report")
+    # A new cluster elects nobody until the first row has reached the other nodes.
+    for port in [8082, 8083]:
+        answers(port, "/admin/lease", '"holder":"a"')
     os.kill(int(re.findall(r"a: process (\d+)", log.read_text())[0]), signal.SIGKILL)
     eventually(lambda: None if re.search(r'Report \{ node: "[bc]"', log.read_text()) else "the job has not moved")
 

@@ -20,7 +20,7 @@ use super::meter::Operation;
 /// How often the store is asked while a caller waits.
 const PAUSE: Duration = Duration::from_millis(250);
 
-/// The session that a follower saw last. Store it as text, with what you did about that session. The default is the beginning.
+/// The session that a follower saw last. Store it as text once you have handled its [`Settlements`]. The default is the beginning.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Cursor {
     number: u64,

@@ -32,11 +32,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use firedrill_core::config::{Config, Secret};
-pub use firedrill_core::issuance::window::Epoch;
+pub use firedrill_core::issuance::window::{Epoch, Window};
 pub use firedrill_core::netting::error::NettingError;
+pub use firedrill_core::netting::machine::SweepReport;
 pub use firedrill_core::netting::movement::{Leg, Movement};
 pub use firedrill_core::netting::names::{Account, Currency, Key, Scope, SessionId};
-pub use firedrill_core::netting::store::{Accounts, Balance, Outcome};
+pub use firedrill_core::netting::store::{
+    Accounts, Balance, Balances, Journal, Line, Outcome, Reason, Report, SettledSession, Unsettled,
+};
 use firedrill_core::rng::Seed;
 use tokio::task::JoinSet;
 use tracing::{info, warn};

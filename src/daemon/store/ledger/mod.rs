@@ -59,6 +59,7 @@ use self::clock::{Aged, CLOCK, Confirm, GAPS, Tick, Witness};
 use self::currency::{CURRENCIES, Credited};
 pub(super) use self::history::Copy;
 use self::history::{COPY, FORKS, Follow};
+pub(super) use self::note::noted_number;
 pub(super) use self::reconcile::reconcile;
 pub(super) use self::repair::{Repaired, repair};
 use self::rows::{ACCOUNTS, LINES, MOVEMENTS, POSITIONS, POSTINGS, RESULTS, SESSIONS};

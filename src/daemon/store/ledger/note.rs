@@ -21,9 +21,7 @@ pub(super) struct Note {
 impl Note {
     /// Reads the note of a file, with its number, or begins a new series.
     pub(super) fn of(file: &Path) -> (Self, i64) {
-        let mut path = file.as_os_str().to_owned();
-        path.push(".settled");
-        let path = PathBuf::from(path);
+        let path = file.with_added_extension("settled");
         if let Some((series, number)) = read(&path) {
             return (Self { path, series }, number);
         }
@@ -48,6 +46,13 @@ impl Note {
             debug!(%why, file = %self.path.display(), "the number of the last settled session is not noted");
         }
     }
+}
+
+/// The path of a file's note and the number in it, even if the note is a copy.
+pub(in crate::store) fn noted_number(file: &Path) -> Option<(PathBuf, i64)> {
+    let path = file.with_added_extension("settled");
+    let number = std::fs::read_to_string(&path).ok()?.split_whitespace().next()?.parse().ok()?;
+    Some((path, number))
 }
 
 fn read(path: &Path) -> Option<(String, i64)> {

@@ -11,6 +11,7 @@ mod tables;
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
+use std::io::Read as _;
 use std::path::Path;
 
 use firedrill_core::config::{Config, StoreUrl};
@@ -72,8 +73,7 @@ pub async fn move_from(path: &Path, config: &Config) -> Result<String, StoreErro
             config.store.url
         )));
     };
-    // Opening would create the file.
-    std::fs::metadata(path).map_err(|why| StoreError(refusal::reading(path, &why)))?;
+    check_header(path)?;
 
     let (mut file, moved) = File::open_to_move(path, Seals::of(config.store.secret.as_ref())).await?;
     let result = move_file(&mut file, moved, url, config).await;
@@ -91,12 +91,46 @@ pub async fn move_from(path: &Path, config: &Config) -> Result<String, StoreErro
     })
 }
 
+/// Opening would create a missing file, and its advice is about `[store] url`.
+fn check_header(path: &Path) -> Result<(), StoreError> {
+    const HEADER: &[u8] = b"SQLite format 3\0";
+
+    let mut header = Vec::new();
+    let read =
+        std::fs::File::open(path).and_then(|file| file.take(HEADER.len() as u64).read_to_end(&mut header));
+    read.map_err(|why| StoreError(refusal::reading(path, &why)))?;
+
+    if header == HEADER {
+        return Ok(());
+    }
+    Err(StoreError(format!(
+        "{} is not an SQLite file: name the file that [store] url had until now",
+        path.display()
+    )))
+}
+
+/// Refuses a file that is older than the note beside it.
+async fn check_complete(source: &mut SqliteConnection, path: &Path) -> Done<()> {
+    let last = source.fetch("SELECT last FROM settled".to_owned(), Vec::new()).await?;
+    let last = Columns::of(last.first()).int("settled.last")?;
+
+    let Some((note, noted)) = ledger::noted_number(path).filter(|(_, noted)| *noted > last) else {
+        return Ok(());
+    };
+    Err(Failure::Refused(format!(
+        "its last settled session has the number {last}, but {} says {noted}: if the file is a copy, copy it again together with \
+         its -wal. If it is a backup that you mean to go back to, remove that note",
+        note.display()
+    )))
+}
+
 async fn move_file(file: &mut File, earlier: Option<Moved>, url: &str, config: &Config) -> Done<String> {
     let refused = |StoreError(why)| Failure::Refused(why);
     let path = file.path().to_owned();
     let seals = file.seals().clone();
     let source = file.connection().await?;
 
+    check_complete(source, &path).await?;
     let has_ledger = Part::Ledger.is_in(source).await?;
     let has_rows = Part::Rows.is_in(source).await?;
     if !has_ledger && !has_rows {
@@ -117,7 +151,9 @@ async fn move_file(file: &mut File, earlier: Option<Moved>, url: &str, config: &
         copier.copy(Part::Ledger, &mut transaction).await?;
     }
     if has_rows {
-        target.enter_rows(&mut transaction, node_of(config).map_err(refused)?).await.map_err(refused)?;
+        let node = node_of(config).map_err(refused)?;
+        info!(%node, "the issuance rows of the file become those of this node");
+        target.enter_rows(&mut transaction, node).await.map_err(refused)?;
         copier.copy(Part::Rows, &mut transaction).await?;
     }
 
@@ -166,15 +202,22 @@ impl Copier<'_> {
             if self.earlier.is_some() && id_of(target).await? == self.seals.id() {
                 return Ok(());
             }
+
+            let release = match self.earlier {
+                Some(Moved { is_finished: false, .. }) => {
+                    "drop this one, run `sqlite3 FILE 'DROP TABLE moved_to'`, and "
+                }
+                Some(_) | None => "",
+            };
             return Err(Failure::Refused(format!(
-                "the PostgreSQL of [store] url already has {what}, and two cannot be merged; nothing was changed: name an empty \
-                 database"
+                "the PostgreSQL of [store] url already has {what}, and two cannot be merged; nothing was changed. If a node was \
+                 started there too early, {release}move to an empty database; callers then have to repeat what that node accepted"
             )));
         }
         if self.earlier.as_ref().is_some_and(|earlier| earlier.is_finished) {
             return Err(Failure::Refused(format!(
-                "it was moved to this PostgreSQL before, which does not have {what} now: check cluster.node_id, or restore the \
-                 database from a backup. The file lacks whatever nodes have written since"
+                "it was moved to this PostgreSQL before, which does not have {what} now. Rows that were moved under another \
+                 cluster.node_id come back from that node; anything else needs a backup of the database. The file lacks whatever nodes have written since"
             )));
         }
 

@@ -21,7 +21,14 @@ pub(super) struct Claim {
     file: Noted,
     lock: Noted,
     /// Held until this is dropped.
-    _held: File,
+    held: File,
+}
+
+impl Drop for Claim {
+    fn drop(&mut self) {
+        // A child process that is being spawned shares the descriptor until its exec, and would keep the lock for that long.
+        let _released_on_close = self.held.unlock();
+    }
 }
 
 /// A file's identity.
@@ -48,7 +55,7 @@ impl Claim {
         warn_if_others_can_read(&path);
         let (held, lock) = lock(&path)?;
         let file = Noted { path, identity: Identity::of(&found) };
-        Ok(Self { file, lock, _held: held })
+        Ok(Self { file, lock, held })
     }
 
     /// The path of the file, without links.
@@ -176,4 +183,22 @@ fn names_of(file: &Metadata) -> u64 {
 #[cfg(not(unix))]
 fn names_of(_: &Metadata) -> u64 {
     1
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_descriptor_that_a_child_has_inherited_does_not_keep_the_lock() {
+        let folder = std::env::temp_dir().join(format!("firedrill-claim-{}", std::process::id()));
+        std::fs::create_dir_all(&folder).unwrap();
+
+        let claim = Claim::on(&folder.join("node.db")).unwrap();
+        let _inherited = claim.held.try_clone().unwrap();
+        drop(claim);
+
+        Claim::on(&folder.join("node.db")).unwrap();
+        std::fs::remove_dir_all(&folder).unwrap();
+    }
 }

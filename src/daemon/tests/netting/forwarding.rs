@@ -81,14 +81,22 @@ fn a_request_that_may_have_arrived_has_an_unknown_outcome_and_is_not_sent_again(
     let owner = TcpListener::bind(free::<1>()[0]).unwrap();
     let (_a, b) = pair("unknown", owner.local_addr().ok());
 
-    for partial_answer in ["", "HTTP/1.1 200 OK\r\nContent-Length: 50\r\n\r\n{"] {
+    for (answer, code) in [
+        ("", "OUTCOME.UNKNOWN"),
+        ("HTTP/1.1 200 OK\r\nContent-Length: 50\r\n\r\n{", "OUTCOME.UNKNOWN"),
+        ("HTTP/1.1 404 Not Found\r\nConnection: close\r\nContent-Length: 0\r\n\r\n", "OWNER.UNREACHABLE"),
+    ] {
         std::thread::scope(|threads| {
             threads.spawn(|| {
                 let (mut stream, _) = owner.accept().unwrap();
-                assert!(stream.read(&mut [0; 4_096]).unwrap() > 0);
-                stream.write_all(partial_answer.as_bytes()).unwrap();
+                // Closing with unread data would reset the connection.
+                let mut request = Vec::new();
+                while !request.ends_with(b"]}") {
+                    assert!((&mut stream).take(1).read_to_end(&mut request).unwrap() > 0);
+                }
+                stream.write_all(answer.as_bytes()).unwrap();
             });
-            assert_refused(&record(&b), "OUTCOME.UNKNOWN");
+            assert_refused(&record(&b), code);
         });
     }
     owner.set_nonblocking(true).unwrap();

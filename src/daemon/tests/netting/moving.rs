@@ -35,6 +35,10 @@ impl Source {
         source
     }
 
+    fn path(&self) -> &str {
+        self.url.trim_start_matches("sqlite:")
+    }
+
     fn command(&self, url: &str) -> Command {
         command(self.test, "a", &[("a", free::<1>()[0])], url, &SETTINGS)
     }
@@ -42,7 +46,7 @@ impl Source {
     #[track_caller]
     fn move_to(&self, url: &str, code: i32, says: &str) {
         let mut command = self.command(url);
-        command.args(["--move-from", self.url.trim_start_matches("sqlite:")]);
+        command.args(["--move-from", self.path()]);
         assert_ends(command, code, says);
     }
 
@@ -98,7 +102,15 @@ async fn balances_keys_rows_and_cursors_go_on_in_postgresql() {
 
     let node = Daemon::spawn(source.command(&url));
     assert_eq!(paths.map(|path| node.get(path).json()), before);
-    assert_eq!(node.post_json("/netting/scopes/s/batch", &Value::Array(batch("ä"))).json(), unsettled);
+
+    // The repeat opens a new session, which has the old one settled meanwhile. So only the outcomes may differ.
+    let mut repeated = node.post_json("/netting/scopes/s/batch", &Value::Array(batch("ä"))).json();
+    for result in
+        repeated["results"].as_array_mut().unwrap().iter_mut().filter(|result| result["outcome"] == "posted")
+    {
+        result["outcome"] = Value::Null;
+    }
+    assert_eq!(repeated, unsettled);
 
     let session = unsettled["results"][0]["session"].as_str().unwrap();
     node.post(&format!("/netting/sessions/{}/recover", session.replace('/', "%2F")));
@@ -148,7 +160,7 @@ async fn a_move_whose_commit_is_in_doubt_can_only_be_finished() {
     source.move_to(&url, 0, "had been moved already");
 
     execute(&url, "DROP SCHEMA public CASCADE; CREATE SCHEMA public").await;
-    source.move_to(&url, 1, "restore the database");
+    source.move_to(&url, 1, "needs a backup of the database");
 }
 
 #[tokio::test]
@@ -167,4 +179,40 @@ async fn a_copy_that_is_wrong_is_not_committed() {
     source.move_to(&url, 1, "wallet:ann");
     source.execute("UPDATE accounts SET minor = minor - 1 WHERE account = 'wallet:ann'").await;
     source.move_to(&url, 0, "balances: 2, verified");
+}
+
+#[test]
+fn a_file_without_its_log_is_not_moved() {
+    let (source, node) = Source::start("move_without_log");
+    node.stop();
+    let node = Daemon::spawn(source.command(&source.url));
+    node.post_json("/netting/scopes/s/movements", &pay("k", "wallet:ann", "wallet:bob", 1));
+    node.post("/netting/scopes/s/settle");
+    drop(node);
+
+    let unreached = format!("postgres://nobody@{}/none", free::<1>()[0]);
+    std::fs::remove_file(format!("{}-wal", source.path())).unwrap();
+    source.move_to(&unreached, 1, "together with its -wal");
+
+    std::fs::write(source.path(), "[cluster]").unwrap();
+    source.move_to(&unreached, 1, "is not an SQLite file");
+}
+
+#[tokio::test]
+async fn a_node_on_a_backup_from_before_the_move_refuses_it_once_it_hears_a_peer() {
+    let Some(url) = postgres("move_backup").await else { return };
+    let source = Source::stopped("move_backup");
+    std::fs::copy(source.path(), format!("{}.backup", source.path())).unwrap();
+    source.move_to(&url, 0, "verified");
+
+    let peer = super::start(source.test, "b", &[("b", free::<1>()[0])], &url, &SETTINGS);
+    let mut command = source.command(&format!("{}.backup", source.url));
+    command.env("FIREDRILL_CLUSTER__SEED_PEERS", peer.cluster.to_string());
+    let stale = Daemon::spawn(command);
+    stale.logs("ledger_moved");
+
+    let withdrawal = pay("out", "wallet:ann", "external:bank", 5_000);
+    assert_eq!(peer.post_json("/netting/transfers", &withdrawal).status, 200);
+    peer.stop();
+    assert_eq!(stale.post_json("/netting/transfers", &withdrawal).status, 503);
 }

@@ -6,6 +6,7 @@ pub(crate) enum Fault {
     LedgerMissing,
     LedgerReplaced,
     LedgerBehind,
+    LedgerMoved,
     PeersDiffer,
     IssuerGone,
     CreditsAhead,
@@ -15,10 +16,11 @@ pub(crate) enum Fault {
 }
 
 impl Fault {
-    pub(crate) const ALL: [Self; 9] = [
+    pub(crate) const ALL: [Self; 10] = [
         Self::LedgerMissing,
         Self::LedgerReplaced,
         Self::LedgerBehind,
+        Self::LedgerMoved,
         Self::PeersDiffer,
         Self::IssuerGone,
         Self::CreditsAhead,
@@ -33,6 +35,7 @@ impl Fault {
             Self::LedgerMissing => "ledger_missing",
             Self::LedgerReplaced => "ledger_replaced",
             Self::LedgerBehind => "ledger_behind",
+            Self::LedgerMoved => "ledger_moved",
             Self::PeersDiffer => "peers_differ",
             Self::IssuerGone => "issuer_gone",
             Self::CreditsAhead => "credits_ahead",
@@ -57,6 +60,10 @@ impl Fault {
                 "the database lacks transactions that the cluster has committed, so it is an outdated copy or another ledger: \
                  let [store] url lead to the original again. To give those transactions up, stop every node, then start them all \
                  with this url"
+            }
+            Self::LedgerMoved => {
+                "this SQLite file is an old copy of a ledger that a peer has in a PostgreSQL: name that PostgreSQL in [store] url, \
+                 and restart the node"
             }
             Self::PeersDiffer => {
                 "nodes of this cluster use different databases. During a move or a failover, this ends when the last node has \

@@ -86,3 +86,12 @@ impl Exchange {
         }
     }
 }
+
+/// Whether a member has the ledger with this id in a PostgreSQL. Nodes on other stores publish no claim.
+pub(super) fn is_claimed(cluster: &ClusterHandle, ledger: u64) -> bool {
+    let members = cluster.members();
+    members
+        .iter()
+        .filter_map(|member| Claim::parse(member.facts.get(FACT)?))
+        .any(|claim| claim.store.ledger == ledger)
+}

@@ -11,7 +11,7 @@ use tracing::{error, info, warn};
 use super::claim::{Claim, Stance, Store};
 use super::fault::Fault;
 use super::gate::Access;
-use super::gossip::Exchange;
+use super::gossip::{Exchange, is_claimed};
 use super::judge::{Judge, Peers, Reading, Verdict};
 use super::status::StoreStatus;
 use super::{PAUSE, SILENCE};
@@ -42,6 +42,8 @@ struct State {
     /// The evidence for [`Fault::LedgerMissing`], for the log.
     evidence: Option<String>,
     is_unreadable: bool,
+    /// Whether this is a backup of an SQLite file from before its move. That stays true when the peer who showed it is gone.
+    has_moved: bool,
     reconnect_at: Instant,
 }
 
@@ -61,6 +63,7 @@ impl LedgerCheck {
             examined: None,
             evidence: None,
             is_unreadable: false,
+            has_moved: false,
             reconnect_at: now,
         };
         Self { ledger, cluster, status, examining: tokio::sync::Mutex::default(), state: Mutex::new(state) }
@@ -134,6 +137,10 @@ impl LedgerCheck {
     fn decide(&self) {
         let now = Instant::now();
         let state = &mut *self.state();
+        if !self.ledger.is_shared() && self.ledger.id().is_some() {
+            state.has_moved |= is_claimed(&self.cluster, self.ledger_id());
+        }
+
         let reading = self.reading(state);
         let peers = state.exchange.as_mut().map(|exchange| exchange.peers(&self.cluster, self.ledger_id()));
         let peers = peers.unwrap_or_default();
@@ -171,6 +178,7 @@ impl LedgerCheck {
 
     fn reading(&self, state: &State) -> Reading {
         let found = match &state.examined {
+            _ if state.has_moved => return Reading::Wrong(Fault::LedgerMoved),
             Some((Ok(found), at)) if at.elapsed() < SILENCE || state.exchange.is_none() => found,
             Some((Err(fault), at)) if at.elapsed() < SILENCE => return Reading::Wrong(*fault),
             Some(_) | None => return Reading::Silent,

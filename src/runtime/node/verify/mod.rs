@@ -87,7 +87,7 @@ impl Verifier {
         let _late = timeout(SILENCE, check.examine()).await;
 
         self.tasks.spawn(Arc::clone(&check).watch_store());
-        if ledger.is_shared() {
+        if ledger.id().is_some() {
             self.tasks.spawn(Arc::clone(&check).watch_peers());
         }
         if let Some(credit) = config.netting.as_ref().and_then(|netting| netting.credit.clone()) {
