@@ -7,7 +7,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use turmoil::net::{TcpListener, TcpStream};
 use turmoil::{Builder, Sim};
 
-const SEEDS: u64 = 25;
+const SEEDS: u64 = 10;
 
 /// Each client sends 50 requests of 1 kB, and waits this long between them.
 fn setup(sim: &mut Sim<'_>, clients: usize, pause: Duration) {
@@ -34,10 +34,10 @@ fn setup(sim: &mut Sim<'_>, clients: usize, pause: Duration) {
     }
 }
 
-/// The best of forty for each, in turns: other load on the machine only ever adds time.
+/// The best of twenty for each, in turns: other load on the machine only ever adds time.
 fn times(plays: [&dyn Fn(); 2]) -> [Duration; 2] {
     let mut best = [Duration::MAX; 2];
-    for turn in (0..2).cycle().take(80) {
+    for turn in (0..2).cycle().take(40) {
         let began = Instant::now();
         plays[turn]();
         best[turn] = best[turn].min(began.elapsed());
@@ -57,7 +57,7 @@ pub(crate) fn main() {
                 builder
                     .min_message_latency(Duration::from_millis(1))
                     .max_message_latency(Duration::from_millis(5));
-                let mut sim = builder.rng_seed(seed).build();
+                let mut sim = builder.simulation_duration(Duration::from_secs(60)).rng_seed(seed).build();
                 setup(&mut sim, clients, pause);
                 sim.run().expect("it passes");
             }

@@ -135,6 +135,7 @@ fn a_hook_may_crash_hosts_but_not_add_any() {
     let story = restarts.run().story;
     let changes = story.iter().filter(|entry| entry.node.as_deref() == Some("server"));
     assert_eq!(changes.map(|entry| entry.at_us).collect::<Vec<_>>(), [0, 5_000, 9_000]);
+    assert!(story.iter().any(|entry| entry.at_us == 5_000 && entry.text == "is down"));
 
     fails(&["INCOMPLETE", "added a host"], || test(|sim| sim.client("late", pending())).run());
 }

@@ -3,6 +3,7 @@
 use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::future::pending;
+use std::time::Duration;
 
 use firedrill_turmoil::{Drill, drill};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -68,23 +69,29 @@ fn connections_close_in_the_same_order_in_every_run() {
 
 #[test]
 fn a_power_loss_is_noticed_only_by_a_peer_that_sends() {
-    let test = |probe: &'static [u8]| {
+    let test = |at_ms: u64, probe: &'static [u8]| {
         drill(move |sim| {
             sim.host("server", split_server);
             sim.client("client", async move {
                 let mut stream = TcpStream::connect("server:1").await?;
-                sleep(300).await?;
+                tokio::time::sleep(Duration::from_millis(at_ms).saturating_sub(turmoil::elapsed())).await;
                 stream.write_all(probe).await?;
                 assert!(stream.read_u8().await.is_err());
                 Ok(())
             });
         })
-        .builder(|builder| builder.tick_duration(std::time::Duration::from_millis(50)))
+        .builder(|builder| builder.tick_duration(Duration::from_millis(50)))
     };
 
-    test(b"").scenario(RESTART).run();
-    test(b"?").scenario(POWER_LOSS).run();
-    fails(&["client has not ended", "by a power loss"], || test(b"").scenario(POWER_LOSS).run());
+    test(300, b"").scenario(RESTART).run();
+    test(300, b"?").scenario(POWER_LOSS).run();
+    fails(&["client has not ended", "by a power loss"], || test(300, b"").scenario(POWER_LOSS).run());
+
+    // Linux retransmits a request that was in flight, or sent during the outage, until the new boot resets the connection.
+    let outage = "net.latency = '200ms'\nstep = [{ at = '1s', kill = { target = 'server', power_loss = true }, for = '2s' }]";
+    for at_ms in [900, 1_500] {
+        test(at_ms, b"?").scenario(outage).run();
+    }
 }
 
 fn with_destructor(on_boot: fn(), on_drop: fn()) -> Drill {
@@ -147,7 +154,7 @@ fn upload(rows: u64) -> Drill {
             sleep(200).await
         });
     })
-    .builder(|builder| builder.tick_duration(std::time::Duration::from_millis(50)))
+    .builder(|builder| builder.tick_duration(Duration::from_millis(50)))
 }
 
 #[test]

@@ -41,6 +41,8 @@ pub(crate) fn serve(setup: &Setup) -> Option<Outcome> {
 
     // Each run would otherwise initialise these again.
     logs::listening(Vec::new(), false, || panics::noted(|| teardown::dropping(|| ())));
+    // Hashes and generators ask the processor for its features, which is slow in a virtual machine.
+    std::hint::black_box(Seed::from_u64(1).fork("getrandom").rng().u64());
 
     match serve_requests(setup) {
         Ok(Ok(outcome)) => Some(outcome.open().0),

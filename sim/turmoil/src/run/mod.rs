@@ -195,8 +195,11 @@ impl<'s> Cluster<'s> {
         self.network.scan(&mut self.sim, Scan::BetweenTicks, self.now);
         for host in (0..self.hosts.len()).map(HostIx) {
             match (self.lives[host.0], self.sim.is_host_running(self.hosts[host.0].ip)) {
-                // Bringing it back is up to the test.
-                (Life::Runs, false) => self.change(host, Life::Ended),
+                (Life::Runs, false) => {
+                    self.change(host, Life::Crashed);
+                    // Bringing it back is up to the test.
+                    self.lives[host.0] = Life::Ended;
+                }
                 (Life::Crashed | Life::Ended, true) => self.change(host, Life::Runs),
                 _ => {}
             }

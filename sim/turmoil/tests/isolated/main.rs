@@ -9,6 +9,7 @@
 
 #[path = "../common.rs"]
 mod common;
+mod digests;
 mod faults;
 #[path = "../../../examples/registers/mod.rs"]
 mod registers;
