@@ -1,15 +1,15 @@
 //! Movements per second, accepted and settled, on every store: the gain of netting over one transaction per movement.
 //!
-//! A writer is a scope with its own wallets. These things are measured, with one writer and with eight:
+//! A writer is a scope with its own wallets. Four things are measured, with one writer and with eight:
 //! - commits: the store's own rate, with one small row per transaction and one connection per writer; this limits
 //!   everything else;
 //! - alone: each movement is posted in its own transaction, one after another, as a service without netting does;
 //! - netted: a node takes movements from [`CALLERS`] callers per writer, who wait for each reply. Sessions end every
 //!   second, so the cost of settling is included;
-//! - embedded: the same through the typed API of a complete node, with the callers and the batches of `http`;
 //! - http: the same with `firedrilld` as a process of its own and [`CONNECTIONS`] connections, with [`LIST`] movements in each
-//!   request;
-//! - forwarded: as `http`, through a second node that owns none of the scopes.
+//!   request.
+//!
+//! A second table compares `http` with the same batches through the typed API of an embedded node, and through a node that forwards them.
 //!
 //! Every commit is synced. PostgreSQL is the one that
 //! `FIREDRILL_TEST_POSTGRES` names, and is skipped without it: `.ci/postgres cargo bench -p firedrill-daemon`. The
@@ -82,9 +82,7 @@ struct Rates {
     commits: f64,
     alone: f64,
     netted: f64,
-    embedded: f64,
     http: f64,
-    forwarded: f64,
 }
 
 /// Numbers handed out to the next caller, up to an end.
@@ -229,7 +227,11 @@ fn config(url: &str) -> Config {
 }
 
 /// Measures one row of the table; gives back the best rate.
-fn measure(group: &mut Group<'_>, (what, writers): (&str, u64), mut run: impl FnMut(u64) -> Duration) -> f64 {
+fn measure(
+    group: &mut criterion::BenchmarkGroup<'_, criterion::measurement::WallTime>,
+    (what, writers): (&str, u64),
+    mut run: impl FnMut(u64) -> Duration,
+) -> f64 {
     let best = Cell::new(0_f64);
     group.bench_function(BenchmarkId::new(what, format!("{writers} writing")), |bench| {
         bench.iter_custom(|iterations| {
@@ -294,17 +296,37 @@ fn store(criterion: &mut Criterion, runtime: &Runtime, kind: Kind, writers: u64)
     runtime.block_on(node.leave());
 
     if kind != Kind::Memory {
-        rates.embedded = embedded(&mut group, runtime, kind, writers);
-        rates.http = over_http(&mut group, runtime, kind, writers, false);
-    }
-    if kind == Kind::Postgres {
-        rates.forwarded = over_http(&mut group, runtime, kind, writers, true);
+        rates.http = measure(&mut group, ("http", writers), over_http(runtime, kind, writers, false));
     }
     group.finish();
     Some(rates)
 }
 
-type Group<'a> = criterion::BenchmarkGroup<'a, criterion::measurement::WallTime>;
+/// Records so many movements, and returns how long that took.
+type Way<'a> = Box<dyn FnMut(u64) -> Duration + 'a>;
+
+/// The speeds of embedded and of forwarded calls, relative to HTTP. They take turns, so that load on the machine hits all alike.
+fn compare(runtime: &Runtime, kind: Kind, writers: u64) -> Vec<f64> {
+    const ROUNDS: u32 = 5;
+    const MOVEMENTS: u64 = 300 * LIST;
+    /// Lets the last sessions of one turn settle before the next begins.
+    const PAUSE: Duration = Duration::from_millis(1_500);
+
+    let mut ways = vec![over_http(runtime, kind, writers, false), embedded(runtime, kind, writers)];
+    ways.extend((kind == Kind::Postgres).then(|| over_http(runtime, kind, writers, true)));
+
+    let mut totals = vec![Duration::ZERO; ways.len()];
+    for _ in 0..ROUNDS {
+        for (way, total) in ways.iter_mut().zip(&mut totals) {
+            *total += way(MOVEMENTS);
+            std::thread::sleep(PAUSE);
+        }
+    }
+
+    // A connection pool is dropped inside its runtime.
+    runtime.block_on(async { drop(ways) });
+    totals[1..].iter().map(|total| totals[0].div_duration_f64(*total)).collect()
+}
 
 /// The URL of a new [`ledger`].
 async fn funded(kind: Kind, name: &str) -> String {
@@ -315,12 +337,12 @@ async fn funded(kind: Kind, name: &str) -> String {
     }
 }
 
-fn embedded(group: &mut Group<'_>, runtime: &Runtime, kind: Kind, writers: u64) -> f64 {
+fn embedded(runtime: &Runtime, kind: Kind, writers: u64) -> Way<'_> {
     let url = runtime.block_on(funded(kind, &format!("bench-embedded-{}-{writers}", kind.name())));
     let node = runtime.block_on(firedrill_daemon::open(&config(&url))).unwrap();
 
     let turns = Arc::new(Turns::default());
-    let rate = measure(group, ("embedded", writers), |more| {
+    Box::new(move |more| {
         runtime.block_on(race(&turns, more, CONNECTIONS, |caller, turns| {
             let writer = caller % writers;
             let scope = Scope::new(&format!("scope-{writer}")).unwrap();
@@ -332,13 +354,10 @@ fn embedded(group: &mut Group<'_>, runtime: &Runtime, kind: Kind, writers: u64) 
                 }
             }
         }))
-    });
-
-    runtime.block_on(node.shutdown());
-    rate
+    })
 }
 
-fn over_http(group: &mut Group<'_>, runtime: &Runtime, kind: Kind, writers: u64, is_forwarded: bool) -> f64 {
+fn over_http(runtime: &Runtime, kind: Kind, writers: u64, is_forwarded: bool) -> Way<'_> {
     let what = if is_forwarded { "forwarded" } else { "http" };
     let name = format!("bench-{what}-{}-{writers}", kind.name());
     let url = runtime.block_on(funded(kind, &name));
@@ -349,10 +368,10 @@ fn over_http(group: &mut Group<'_>, runtime: &Runtime, kind: Kind, writers: u64,
         assert_eq!(front.post_json("/netting/nodes", &serde_json::json!({"nodes": ["a"]})).status, 200);
         eventually("b hears a", || (front.ids().len() == 2).then_some(()));
     }
-    let admin = front.as_ref().unwrap_or(&owner).admin;
 
     let turns = Arc::new(Turns::default());
-    measure(group, (what, writers), |more| {
+    Box::new(move |more| {
+        let admin = front.as_ref().unwrap_or(&owner).admin;
         runtime.block_on(race(&turns, more, CONNECTIONS, |connection, turns| async move {
             let writer = connection % writers;
             let mut connection = Client::open(admin, writer).await;
@@ -425,17 +444,17 @@ fn main() {
         }
     }
     criterion.final_summary();
-    tell(&table);
+    tell(&runtime, &table);
 }
 
 #[expect(clippy::print_stdout, reason = "the table is what the bench is run for")]
-fn tell(table: &[(Kind, u64, Rates)]) {
+fn tell(runtime: &Runtime, table: &[(Kind, u64, Rates)]) {
     println!("\nmovements a second, durable before they are answered, and settled");
     println!(
         "{:<20}{:>10}{:>10}{:>10}{:>10}{:>18}{:>18}",
         "", "commits", "alone", "netted", "http", "netted to alone", "http to commits"
     );
-    for (kind, writers, Rates { commits, alone, netted, http, .. }) in table {
+    for (kind, writers, Rates { commits, alone, netted, http }) in table {
         let name = format!("{}, {writers} writing", kind.name());
         let by_http = if *commits > 0.0 { format!("{:.1} x", http / commits) } else { "-".into() };
         let commits = if *commits > 0.0 { format!("{commits:.0}") } else { "-".into() };
@@ -444,9 +463,10 @@ fn tell(table: &[(Kind, u64, Rates)]) {
     }
 
     println!("\n{:<20}{:>20}{:>20}", "", "embedded to http", "forwarded to http");
-    for (kind, writers, rates) in table.iter().filter(|(_, _, rates)| rates.http > 0.0) {
+    for (kind, writers, _) in table.iter().filter(|(kind, ..)| *kind != Kind::Memory) {
         let name = format!("{}, {writers} writing", kind.name());
-        let to_http = |rate: f64| if rate > 0.0 { format!("{:.2} x", rate / rates.http) } else { "-".into() };
-        println!("{name:<20}{:>20}{:>20}", to_http(rates.embedded), to_http(rates.forwarded));
+        let ratios: String =
+            compare(runtime, *kind, *writers).iter().map(|ratio| format!("{ratio:>18.2} x")).collect();
+        println!("{name:<20}{ratios}");
     }
 }
