@@ -1,6 +1,6 @@
 //! Turns evidence and waivers into a verdict, for a run and for a campaign.
 //!
-//! Back ends record [`Evidence`] and do not excuse it. [`judge`] rules on one piece, so that a run can end at its first violation, and
+//! Back ends record [`Evidence`] and do not excuse it. `judge` rules on one piece, so that a run can end at its first violation, and
 //! [`decide`] takes the most severe ruling. Evidence against the system, or a missing check, passes only if the file waives it by name
 //! or a row of [`RULES`] excuses it. Without evidence that a drill was completed, the verdict is [`Verdict::Incomplete`].
 //!
