@@ -119,7 +119,7 @@ pub fn replay(
 ) -> Result<(Outcome, Finding), Halt> {
     let play =
         Play { record: true, seed: play.seed.or(recorded.map(|recorded| recorded.seed)), ..play.clone() };
-    let (outcome, hosts) = (drill.play(&play)?, drill.head().hosts);
+    let (mut outcome, hosts) = (drill.play(&play)?, drill.head().hosts);
     let changed = recorded.and_then(|recorded @ Artifact { schedule, trail, digest, failure, .. }| {
         let compare = if recorded.has_comparable_digests() { compare } else { compare_without_digests };
         compare(Run { schedule, trail, digest, failure }, Run::of(&outcome), &hosts)
@@ -128,7 +128,7 @@ pub fn replay(
         return Ok((outcome, Finding::Reproduced));
     }
     let tell_event = changed.as_ref().and_then(|changed| Some(changed.event.as_ref()?.index));
-    let again = drill.play(&Play { tell_event, story: false, trace: false, ..play })?;
+    let again = drill.play(&Play { tell_event, story: false, trace: false, ..play.clone() })?;
     let told = |mut difference: Difference| {
         difference.event.iter_mut().for_each(|event| event.happening = (again.happening)(event.index));
         difference
@@ -138,6 +138,9 @@ pub fn replay(
         (None, Some(difference)) => Finding::Changed(told(difference)),
         (None, None) => Finding::Reproduced,
     };
+    if matches!(finding, Finding::NotDeterministic(_)) {
+        outcome.differing_call = drill.inspected().and_then(|programs| programs.first_differing_call(&play));
+    }
     Ok((outcome, finding))
 }
 

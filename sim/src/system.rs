@@ -171,6 +171,12 @@ pub trait System: Clone + Send + Sync + 'static {
         BTreeMap::new()
     }
 
+    /// Calls `play` twice, and returns the first system call that differs, as each run made it.
+    #[doc(hidden)]
+    fn first_differing_call(_play: &dyn Fn()) -> Option<[String; 2]> {
+        None
+    }
+
     /// How long the cluster may take to recover after the last fault, unless a file says otherwise: a minute.
     fn settles_within() -> Duration {
         Duration::from_secs(60)

@@ -86,6 +86,11 @@ pub trait Inspected {
     /// The step with this id.
     fn step(&self, id: &str) -> Option<StepIx>;
 
+    /// Plays it twice, and returns the first system call that differs, as each run made it.
+    fn first_differing_call(&self, _play: &Play) -> Option<[String; 2]> {
+        None
+    }
+
     /// Plays it up to the moment of a look.
     ///
     /// # Errors

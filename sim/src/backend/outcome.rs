@@ -20,6 +20,8 @@ use crate::why::{Replay, Run, Why};
 pub struct Outcome {
     /// The seed that was used.
     pub seed: u64,
+    /// If runs of this seed differ: the first system call that does, as each of two runs made it.
+    pub(crate) differing_call: Option<[String; 2]>,
     /// The back end's flags, as the run resolved them.
     pub settings: Settings,
     /// The same for a command line, each after a space.
@@ -99,6 +101,7 @@ impl Outcome {
             trail: Vec::new(),
             happening: Box::new(|_| None),
             traced: None,
+            differing_call: None,
         }
     }
 

@@ -47,3 +47,13 @@ pub(crate) fn name() -> String {
     let has_alias = std::fs::read_to_string(".cargo/config.toml").is_ok_and(|text| text.contains(&alias));
     if has_alias { "cargo drill".to_owned() } else { format!("cargo test {alias}") }
 }
+
+/// The same, after the first system call that differs, if programs ran.
+pub(crate) fn divergence_advice(differing_call: Option<&[String; 2]>) -> String {
+    let Some([one, other]) = differing_call else { return unseeded().to_owned() };
+    format!(
+        "The first system call that differs, with its node's uptime, the node and the thread:\n{one}\n{other}\n\
+         Before that call, the program has learned something that the seed does not decide. Look for the instructions RDRAND and \
+         RDSEED, and for a file of your machine that changes. FIREDRILL_STRACE=calls.txt writes all calls to a file."
+    )
+}

@@ -128,7 +128,7 @@ impl<'a> Context<'a> {
     pub(super) fn play_steady(&mut self, case: &Case<'_>, verb: &str, how: &Play) -> Result<Played, Halt> {
         let played = self.play(case, verb, how, case.backend.is_foreign())?;
         match &played.twice {
-            Some(Finding::NotDeterministic(difference)) => Err(text::parted(played.outcome.seed, difference)),
+            Some(Finding::NotDeterministic(difference)) => Err(text::parted(&played.outcome, difference)),
             Some(Finding::Reproduced | Finding::Changed(_)) | None => Ok(played),
         }
     }

@@ -150,7 +150,7 @@ fn repeats(backend: &dyn Backend, generator: &dyn Generator, plan: &Plan) -> Res
     // Most of a budget is for the campaign itself.
     let play = Play { stop: plan.stop.within(plan.budget.map(|budget| budget / 4)), ..Play::default() };
     match replay::replay(&*generator.drill(0, seed).0, None, &play) {
-        Ok((_, Finding::NotDeterministic(difference))) => Err(text::parted(seed, &difference)),
+        Ok((outcome, Finding::NotDeterministic(difference))) => Err(text::parted(&outcome, &difference)),
         // Every other seed would say the same.
         Ok((Outcome { violation: Some(broken), .. }, _)) if broken.invariant == SETUP.demands => {
             Err(format!("the stack does not come up: {}; `{} run` shows what it prints", broken.fact, name())

@@ -50,7 +50,7 @@ mod usage;
 pub(crate) mod warnings;
 mod why;
 
-pub(crate) use self::called::{COMMAND, as_test};
+pub(crate) use self::called::{COMMAND, as_test, divergence_advice};
 pub(crate) use self::dispatch::of_process;
 pub use self::dispatch::{main, run, story};
 #[doc(hidden)]

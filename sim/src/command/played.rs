@@ -142,7 +142,8 @@ impl Played {
                 Some(event) => format!("two runs of one seed differ, first in event {}", event.index),
                 None => "two runs of one seed differ in their results, not in their events".to_owned(),
             };
-            let details = vec![("digests", format!("{one} and {other}"))];
+            let mut details = vec![("digests", format!("{one} and {other}"))];
+            details.extend(outcome.differing_call.iter().flatten().map(|call| ("call", call.clone())));
             case.findings
                 .insert(0, results::Finding { details, ..drill.finding("not_deterministic", message) });
         }

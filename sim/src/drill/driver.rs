@@ -50,6 +50,11 @@ pub trait Driver: Clone + Send + Sync + 'static {
         None
     }
 
+    /// As [`System::first_differing_call`].
+    fn compare_calls(_play: &dyn Fn()) -> Option<[String; 2]> {
+        None
+    }
+
     /// As [`System::files_read`].
     fn files_of_last_run() -> BTreeMap<String, String> {
         BTreeMap::new()
@@ -170,6 +175,10 @@ impl<S: System> Driver for S {
 
     fn files_of_last_run() -> BTreeMap<String, String> {
         S::files_read()
+    }
+
+    fn compare_calls(play: &dyn Fn()) -> Option<[String; 2]> {
+        S::first_differing_call(play)
     }
 
     fn read(&self, text: &str, path: &Path, resolver: &Resolver<'_>) -> Result<DrillSpec, Report> {

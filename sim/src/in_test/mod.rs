@@ -26,6 +26,7 @@ pub use self::test::Test;
 pub use self::transfer::{SentOptions, SentOutcome, intern};
 use crate::basis::Basis;
 use crate::campaign::{Failed, Report};
+use crate::command::divergence_advice;
 use crate::command::{self, quoted, warnings};
 use crate::drill::{Driver, Options, Outcome, parting, words};
 use crate::exit::Exit;
@@ -205,9 +206,11 @@ impl<D: Engine> Player<D> {
         if let (Ok(mut one), Ok(other)) = (one, other) {
             if let Some(parting) = parting(scenario, &one, &other) {
                 let [one, other] = parting.happened;
+                let call = D::compare_calls(&|| drop(self.driver.judge(scenario, options, &Stop::default())));
+                let advice =
+                    call.map_or_else(|| D::UNSEEDED.to_owned(), |call| divergence_advice(Some(&call)));
                 panic!(
-                    "{unstable}not deterministic: two runs of seed {seed} diverge\n  one    {one}\n  other  {other}\n{}",
-                    D::UNSEEDED
+                    "{unstable}not deterministic: two runs of seed {seed} diverge\n  one    {one}\n  other  {other}\n{advice}"
                 );
             }
             let waivers = Waivers { names: one.basis.properties.names(), ..scenario.waivers() };

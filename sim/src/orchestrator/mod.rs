@@ -6,7 +6,9 @@ mod report;
 
 use firedrill_world::{HostIx, Machine, RequestId, Sim};
 
-pub use self::report::{ASSERTS, Assertion, BlindSpot, Ending, Fragment, RAN, Report, Task, Terminated};
+pub use self::report::{
+    ASSERTS, Assertion, BlindSpot, Delay, DelayCause, Ending, Fragment, RAN, Report, Task, Terminated,
+};
 use crate::clients::{Op, Reply};
 use crate::outcome::Violation;
 use crate::scenario::stack::Role;

@@ -47,6 +47,51 @@ pub enum Report {
     /// Something may have gone wrong that the drill cannot see.
     #[serde(skip)]
     BlindSpot(BlindSpot),
+    /// The simulation has made a program slower than it might be on Linux.
+    #[serde(skip)]
+    Delay(Delay),
+    /// A program has looked for a temporary file of the real machine that the drill does not refer to. No digest may depend on this.
+    #[serde(skip)]
+    Hidden(std::path::PathBuf),
+}
+
+/// See [`Report::Delay`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Delay {
+    /// The name of the process.
+    pub program: String,
+    /// What it was charged for.
+    pub cause: DelayCause,
+}
+
+/// What costs more time in a simulation than on Linux.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum DelayCause {
+    /// Reading clocks without blocking.
+    ClockReadings,
+    /// Yielding without blocking.
+    Yields,
+    /// Starting processes at more than the node's rate.
+    Forks,
+}
+
+impl Delay {
+    /// Shorter delays are below the usual timeouts, and are not reported.
+    pub const NOTICEABLE: std::time::Duration = std::time::Duration::from_millis(100);
+
+    /// The text of the warning.
+    pub fn describe(&self, host: &str) -> String {
+        let activity = match self.cause {
+            DelayCause::ClockReadings => "read the clock in a loop",
+            DelayCause::Yields => "yielded in a loop",
+            DelayCause::Forks => "started hundreds of processes a second",
+        };
+        format!(
+            "the simulator held up `{}` on {host} for over {} ms while it {activity}; if a timeout expired, try a longer one",
+            self.program,
+            Self::NOTICEABLE.as_millis()
+        )
+    }
 }
 
 /// See [`Report::BlindSpot`].

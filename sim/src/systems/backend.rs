@@ -171,7 +171,7 @@ pub struct NoPrograms;
 
 const ELSEWHERE: &str = "drilling programs needs Linux on x86-64. On other systems, use a container: \
     docker run --rm -it -v \"$PWD:/drills\" -w /drills rust:1-bookworm. On an ARM machine, run it in a virtual machine that emulates \
-    x86-64: colima start --arch x86_64";
+    x86-64: colima start --arch x86_64 --cpu-type max";
 
 impl Backend for NoPrograms {
     fn name(&self) -> &'static str {

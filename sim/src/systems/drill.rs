@@ -173,6 +173,14 @@ impl<S: Driver> Inspected for Loaded<S> {
         self.scenario.steps.iter().position(|step| step.id.as_deref() == Some(id)).map(StepIx)
     }
 
+    fn first_differing_call(&self, play: &Play) -> Option<[String; 2]> {
+        let options = Options { seed: play.seed, ..Options::default() };
+        let calls = S::compare_calls(&|| drop(self.system.judge(&self.scenario, options, &play.stop)));
+
+        // A run that was stopped lacks calls for that reason.
+        calls.filter(|_| !play.stop.is_due())
+    }
+
     fn look(
         &self,
         play: &Play,

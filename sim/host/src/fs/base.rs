@@ -14,6 +14,7 @@ use firedrill_world::WallTime;
 use rustix::io::Errno;
 use xxhash_rust::xxh3::Xxh3;
 
+use super::bytecode::SourceTime;
 use super::data::Data;
 use super::inode::{Body, Device, Directory, Inode, Name};
 use crate::abi::{Nanos, SECOND};
@@ -34,6 +35,7 @@ pub(crate) struct RealFile {
     path: Arc<Path>,
     /// Its device and inode.
     pub(crate) id: (u64, u64),
+    source_time: Option<SourceTime>,
 }
 
 #[derive(Debug, Default)]
@@ -91,6 +93,9 @@ impl Base {
         while !into.is_empty()
             && let Ok(count @ 1..) = open.read_at(into, offset)
         {
+            if let Some(time) = file.source_time {
+                time.apply(offset, &mut into[..count]);
+            }
             (offset, into) = (offset + count as u64, &mut into[count..]);
         }
     }
@@ -102,11 +107,15 @@ pub(super) fn inode(directory: &Path, name: &[u8], owner: u32) -> Option<Inode> 
     let path = directory.join(OsStr::from_bytes(name));
     let real = path.symlink_metadata().ok()?;
     let kind = real.file_type();
+    if super::temporary::is_of_running_server(&path, kind) {
+        return None;
+    }
     let body = if kind.is_dir() {
         Body::Directory(Directory::over(Some(path.as_path().into())))
     } else if kind.is_file() {
+        let source_time = if is_installed(&path) { None } else { SourceTime::of(&path) };
         Body::File(Data::over(
-            RealFile { path: path.as_path().into(), id: (real.dev(), real.ino()) },
+            RealFile { path: path.as_path().into(), id: (real.dev(), real.ino()), source_time },
             real.len(),
         ))
     } else if kind.is_symlink() {
@@ -118,8 +127,7 @@ pub(super) fn inode(directory: &Path, name: &[u8], owner: u32) -> Option<Inode> 
     } else {
         Body::Device(Device::Absent)
     };
-    let is_installed = INSTALLED.iter().any(|root| path.starts_with(root)) || is_in_python(&path);
-    let time = if is_installed && kind.is_file() { Nanos::from(real.mtime()) * SECOND } else { age() };
+    let time = time_of(&path, &real);
     // The umask of whoever made the file decides whether others may write.
     let is_shared = real.mode() & libc::S_ISVTX != 0 || kind.is_symlink();
     let permissions = real.mode() & if is_shared { 0o1777 } else { 0o755 };
@@ -127,6 +135,15 @@ pub(super) fn inode(directory: &Path, name: &[u8], owner: u32) -> Option<Inode> 
     let account = |id: u32| if owner == 0 && id < 1000 { id } else { owner };
     let permissions = if kind.is_dir() { permissions | 0o700 } else { permissions };
     Some(Inode::new(body, permissions, (account(real.uid()), account(real.gid())), time))
+}
+
+/// The time that a real file has in a drill.
+pub(super) fn time_of(path: &Path, real: &fs::Metadata) -> Nanos {
+    if real.is_file() && is_installed(path) { Nanos::from(real.mtime()) * SECOND } else { age() }
+}
+
+fn is_installed(path: &Path) -> bool {
+    INSTALLED.iter().any(|root| path.starts_with(root)) || is_in_python(path)
 }
 
 /// Whether a path lies in the library of a virtual environment or of another Python.

@@ -37,7 +37,9 @@ const LINKS: [(&str, &str); 6] = [
     ("/etc/mtab", "/proc/self/mounts"),
     ("/etc/localtime", "/usr/share/zoneinfo/Etc/UTC"),
 ];
-const TEXTS: [(&str, &str); 3] = [
+const TEXTS: [(&str, &str); 4] = [
+    // For a machine that cannot trap `cpuid`.
+    ("/etc/gcrypt/hwf.deny", "intel-rdrand\n"),
     ("/etc/timezone", "Etc/UTC\n"),
     // No name server answers. Without `dns`, Go finds no address and no error either, which no outage of one does.
     ("/etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files dns\n"),
@@ -60,8 +62,9 @@ impl FileSystem {
         ));
         self[Self::ROOT].links = 1;
         // First, so that the working directory is on the disk even if it lies below what is mounted next.
-        let mut directory =
-            self.make_directories(&folder.canonicalize().unwrap_or_else(|_| folder.to_owned()));
+        let folder = folder.canonicalize().unwrap_or_else(|_| folder.to_owned());
+        self.temporary.show_working_directory(&folder);
+        let mut directory = self.make_directories(&folder);
         for _ in ALIASES {
             self.aliased.push(directory);
             directory = self[directory].parent;
@@ -119,6 +122,9 @@ impl FileSystem {
 
     /// Puts a durable file on the disk, with the directories above it. A script is executable.
     pub(crate) fn install_file(&mut self, path: &Path, text: &str) -> Ino {
+        self.temporary.show_named_in(&path.to_string_lossy());
+        self.temporary.show_named_in(text);
+
         let ino = self.install(
             path,
             Body::File(Data::default()),

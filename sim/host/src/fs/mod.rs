@@ -4,6 +4,7 @@
 //! the [journal], so that a power loss can take it back.
 
 mod base;
+mod bytecode;
 mod damage;
 mod data;
 mod inode;
@@ -11,6 +12,7 @@ mod journal;
 mod layout;
 pub(crate) mod locks;
 mod records;
+mod temporary;
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -77,6 +79,7 @@ pub(crate) struct Event {
 pub(crate) struct FileSystem {
     inodes: Vec<Option<Box<Inode>>>,
     base: Base,
+    pub(crate) temporary: temporary::Temporary,
     journal: Journal,
     pub(crate) protection: Protection,
     /// Inodes without a link, which end with their last pin.
@@ -180,21 +183,42 @@ impl FileSystem {
             return *known;
         }
         let real = directory.real.clone()?;
-        let pin = base::inode(&real, name, self.owner).map(|inode| self.add(inode));
+        if self.temporary.hides(&real, name) {
+            self.temporary.note_miss(&real, name);
+            return None;
+        }
+
+        let inode = base::inode(&real, name, self.owner);
+        if let Some(Body::Symlink(target)) = inode.as_ref().map(|inode| &inode.body) {
+            self.temporary.show_target(&real, target);
+        }
+        let pin = inode.map(|inode| self.add(inode));
         let ino = pin.as_ref().map(Pin::ino);
         self.set_entry(parent, name, ino);
         ino
+    }
+
+    /// A program has come to an entry by a path relative to the working directory, so it belongs to the drill.
+    pub(crate) fn show_neighbour(&mut self, parent: Ino, name: &[u8]) {
+        let real = self.directory(parent).and_then(|directory| directory.real.clone());
+        if let Some(real) = real.filter(|real| temporary::is_temporary(real)) {
+            self.temporary.show_target(&real, name);
+        }
     }
 
     /// The entries of a directory, in the order of their names.
     pub(crate) fn list(&mut self, parent: Ino) -> Vec<(Name, Ino)> {
         let real = self.directory(parent).and_then(|directory| directory.real.clone());
         // In their order, so that the indexes do not depend on the real file system.
-        for name in real.iter().flat_map(|real| base::names(real)).collect::<BTreeSet<_>>() {
+        let temporary = &self.temporary;
+        let names =
+            real.iter().flat_map(|real| base::names(real).filter(|name| !temporary.hides(real, name)));
+        for name in names.collect::<BTreeSet<_>>() {
             self.lookup(parent, &name);
         }
         let Some(directory) = self.directory(parent) else { return Vec::new() };
-        directory.real = None;
+        // The drill may still refer to a hidden entry.
+        directory.real = real.filter(|real| temporary::is_temporary(real));
         directory.entries.iter().filter_map(|(name, ino)| Some((name.clone(), (*ino)?))).collect()
     }
 

@@ -1,4 +1,7 @@
 //! The clocks of a machine.
+//!
+//! Each reading moves them a little ahead of the simulation. That lead shrinks as the simulation catches up, so it never adds up
+//! to a drift, and no clock goes back.
 
 use firedrill_world::{Instant, Now, Rng};
 use rustix::io::Errno;
@@ -16,7 +19,7 @@ const STEP_MIN: Nanos = SECOND / 1000;
 pub(crate) enum ClockId {
     Wall,
     Monotonic,
-    /// CPU time: that for which threads have been [paused](super::scheduler).
+    /// CPU time: that for which threads have been [paused](super::pacing).
     Process(Pid),
     Thread(Tid),
 }
@@ -28,35 +31,59 @@ pub(crate) struct Clock {
     /// What the program has added by setting the clock.
     adjustment: Nanos,
     is_wall_frozen: bool,
-    /// The last value of the time stamp counter.
-    ticks: u64,
+    /// Nanoseconds by which readings have moved the clocks ahead of `now`.
+    lead: u64,
 }
 
 impl Clock {
     pub(super) fn new(now: Now, rng: &mut Rng) -> Self {
-        Self { now, error: rng.between(0, 999).into(), adjustment: 0, is_wall_frozen: false, ticks: 0 }
+        Self { now, error: rng.between(0, 999).into(), adjustment: 0, is_wall_frozen: false, lead: 0 }
     }
 
     /// Returns whether the wall clock has not kept step with the monotonic one.
     pub(super) fn set(&mut self, now: Now) -> bool {
-        let (wall, uptime) = (self.wall(), self.uptime());
+        let wall = self.true_wall();
+        let uptime = self.true_uptime();
         self.now = now;
-        let (wall, uptime) = (self.wall() - wall, self.uptime() - uptime);
-        if uptime > 0 {
-            self.is_wall_frozen = wall == 0;
+
+        let wall_passed = self.true_wall() - wall;
+        let passed = self.true_uptime() - uptime;
+        if passed > 0 {
+            self.is_wall_frozen = wall_passed == 0;
         }
-        (wall - uptime).abs() > STEP_MIN
+
+        // A wall clock that runs slow must not seem to go back.
+        let caught_up = if wall_passed > 0 { passed.min(wall_passed) } else { passed };
+        self.lead = (Nanos::from(self.lead) - caught_up).max(0) as u64;
+        (wall_passed - passed).abs() > STEP_MIN
     }
 
     pub(crate) const fn now(&self) -> Instant {
         self.now.instant
     }
 
+    /// The moment that programs take for now. Their timeouts count from here, so that none seems to expire early.
+    pub(crate) const fn seen(&self) -> Instant {
+        Instant::from_micros(self.now().as_micros() + self.lead.div_ceil(1000))
+    }
+
+    pub(super) const fn lead(&self) -> u64 {
+        self.lead
+    }
+
     pub(crate) fn uptime(&self) -> Nanos {
-        UPTIME + Nanos::from(self.now.instant.as_micros()) * 1000
+        self.true_uptime() + Nanos::from(self.lead)
     }
 
     pub(crate) fn wall(&self) -> Nanos {
+        self.true_wall() + if self.is_wall_frozen { 0 } else { Nanos::from(self.lead) }
+    }
+
+    fn true_uptime(&self) -> Nanos {
+        UPTIME + Nanos::from(self.now.instant.as_micros()) * 1000
+    }
+
+    fn true_wall(&self) -> Nanos {
         (Nanos::from(self.now.wall.unix_micros()) * 1000 + self.error + self.adjustment).max(0)
     }
 
@@ -68,28 +95,28 @@ impl Clock {
 
     /// How long it is until a moment.
     pub(crate) fn until(&self, moment: Instant) -> Nanos {
-        Nanos::from(moment.as_micros().saturating_sub(self.now().as_micros())) * 1000
+        Nanos::from(moment.as_micros().saturating_sub(self.seen().as_micros())) * 1000
     }
 
     /// When the wall clock or the monotonic one will read `time`, unless it is set before.
     pub(crate) fn when(&self, clock: ClockId, time: Nanos) -> Instant {
         let left = time - if clock == ClockId::Wall { self.wall() } else { self.uptime() };
+        if left <= 0 {
+            return self.now();
+        }
+
         // A clock that stands still gets no nearer, however often we look.
-        let is_stuck = clock == ClockId::Wall && self.is_wall_frozen && left > 0;
-        Self::after(self.now(), if is_stuck { left.max(SECOND / 10) } else { left })
+        let is_stuck = clock == ClockId::Wall && self.is_wall_frozen;
+        Self::after(self.now(), if is_stuck { left.max(SECOND / 10) } else { left + Nanos::from(self.lead) })
     }
 
-    /// The time stamp counter: a tick a nanosecond, and never twice the same.
-    pub(super) fn read_ticks(&mut self) -> u64 {
-        self.ticks = (self.ticks + 100).max(self.uptime() as u64);
-        self.ticks
-    }
-
-    /// For programs that read them without a system call.
+    /// For the vDSO, which adds the lead.
     pub(super) fn table(&self) -> Clocks {
+        const ASK_KERNEL: [i64; 2] = [-1; 2];
         let [wall, uptime] =
-            [self.wall(), self.uptime()].map(Timespec::of).map(|time| [time.seconds, time.nanos]);
-        [wall, uptime, [-1; 2], [-1; 2], uptime, wall, uptime, uptime]
+            [self.true_wall(), self.true_uptime()].map(Timespec::of).map(|time| [time.seconds, time.nanos]);
+        let wall = if self.is_wall_frozen { ASK_KERNEL } else { wall };
+        [wall, uptime, ASK_KERNEL, ASK_KERNEL, uptime, wall, uptime, uptime]
     }
 }
 
@@ -139,6 +166,11 @@ impl Kernel {
         }
     }
 
+    pub(super) fn set_lead(&mut self, lead: u64) {
+        self.clock.lead = lead;
+        self.fs.now = self.clock.wall();
+    }
+
     pub(crate) fn set_wall_clock(&mut self, time: Nanos) {
         self.clock.adjustment += time - self.clock.wall();
         self.fs.now = time;
@@ -148,7 +180,12 @@ impl Kernel {
 
     /// When the current call has waited for so long.
     pub(crate) fn deadline(&self, timeout: Option<Nanos>) -> Option<Instant> {
-        timeout.map(|timeout| Clock::after(self.call.began, timeout))
+        timeout.map(|timeout| self.expiry(timeout))
+    }
+
+    /// The same for a call that always has a timeout. One of zero polls, and does not wait for the simulation to catch up.
+    pub(crate) fn expiry(&self, timeout: Nanos) -> Instant {
+        if timeout > 0 { Clock::after(self.call.began, timeout) } else { self.clock.now() }
     }
 
     pub(crate) fn has_passed(&self, deadline: Option<Instant>) -> bool {

@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use firedrill::orchestrator::DelayCause;
 use firedrill_world::Duration;
 use libc::{CLONE_FILES, CLONE_FS, CLONE_SIGHAND, CLONE_THREAD, CLONE_VM};
 use rustix::io::Errno;
@@ -100,6 +101,9 @@ impl Kernel {
             self.switch_to(child);
             self.block(Wait { until: Some(now.after(wait)), ..Wait::uninterruptible() });
             self.current = parent;
+            self.note_delay(DelayCause::Forks, now.after(wait).since(self.forks_free_at));
+        } else {
+            self.forks_free_at = now;
         }
     }
 

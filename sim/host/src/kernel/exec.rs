@@ -63,10 +63,15 @@ impl Kernel {
             launch.folder.join(&program.name).canonicalize().is_ok_and(|found| found == program.path());
         let name = if is_found { program.name.as_os_str() } else { program.path().as_os_str() }.as_bytes();
         let args = launch.args.iter().map(|arg| arg.clone().into_bytes()).collect();
-        let place = self.resolve_path(Fd::CWD, name, true)?;
+        let place = self.resolve_program(name)?;
         // A drill may name a file that nobody has made executable.
         place.ino().into_iter().for_each(|ino| self.fs[ino].permissions |= 0o100);
         self.exec(place, name, args, &launch.variables())
+    }
+
+    fn resolve_program(&mut self, path: &[u8]) -> Result<Place, Errno> {
+        self.fs.temporary.show_program(path);
+        self.resolve_path(Fd::CWD, path, true)
     }
 
     pub(super) fn open_console(&mut self, outlet: Outlet) -> Rc<crate::file::OpenFile> {
@@ -107,7 +112,7 @@ impl Kernel {
             depth += 1;
             require(depth <= SCRIPTS_MAX, Errno::LOOP)?;
             let interpreter = words.first().ok_or(Errno::NOEXEC)?.clone();
-            place = self.resolve_path(Fd::CWD, &interpreter, true)?;
+            place = self.resolve_program(&interpreter)?;
             (ino, head) = self.open_executable(&place)?;
             args.splice(..1, words.into_iter().chain([std::mem::replace(&mut script, interpreter)]));
         }
@@ -115,8 +120,7 @@ impl Kernel {
         let mut linker = None;
         if let Some(at) = &program.linker {
             let path = self.fs.peek(ino, at.start, (at.end - at.start) as usize);
-            let found =
-                self.resolve_path(Fd::CWD, path.split(|byte| *byte == 0).next().unwrap_or_default(), true)?;
+            let found = self.resolve_program(path.split(|byte| *byte == 0).next().unwrap_or_default())?;
             let (ino, head) = self.open_executable(&found)?;
             linker = Some((ino, Elf::parse(&head).map_err(|_| Errno::LIBBAD)?));
         }

@@ -34,6 +34,8 @@ pub(crate) enum Captured {
     End(JobId, End),
     Crash(super::Crash),
     BlindSpot(firedrill::orchestrator::BlindSpot),
+    Hidden(std::path::PathBuf),
+    Delay(firedrill::orchestrator::Delay),
 }
 
 impl Kernel {
@@ -73,6 +75,7 @@ impl Kernel {
     ) -> Result<(), Errno> {
         let job = self.current.pid;
         standard.into_iter().enumerate().for_each(|(fd, file)| self.install_at(fd, file, 0));
+        args.iter().for_each(|arg| self.fs.temporary.show_named_in(arg));
         let name = args[0].as_bytes();
         let args = args.iter().map(|arg| arg.clone().into_bytes()).collect();
         let started = self

@@ -13,11 +13,11 @@ use rustix::io::Errno;
 use super::process::Death;
 use super::{End, Error, Kernel};
 use crate::abi::{Addr, Nanos, Rlimit, SECOND, SigInfo};
-use crate::platform::{memory as host, runner};
+use crate::platform::{cpuid, memory as host, runner};
 
 /// Begins the line that the story gets for a call that was refused.
 pub(crate) const REFUSED: &str = "firedrill: the program ";
-pub(crate) const PROCESSORS: u32 = 2;
+pub(crate) const PROCESSORS: u32 = cpuid::CORES;
 /// The memory of a node. All nodes together get at most three quarters of the real machine's.
 pub(crate) const MEMORY: u64 = 8 << 30;
 /// What a node may print in one boot. Every line is kept for the story.

@@ -1,7 +1,7 @@
 //! The kernel of one simulated machine: its processes and threads, on its [memory](crate::mm), [files](crate::fs) and
 //! [network](crate::net).
 //!
-//! One thread runs at a time. Clocks move only between the calls of [`Kernel::run`]. A system call that has to wait returns a
+//! One thread runs at a time. Time passes only between the calls of [`Kernel::run`]. A system call that has to wait returns a
 //! [`Wait`], and is made again from the start when one of its channels is notified; [`Call`] keeps what it has done so far.
 
 mod assertions;
@@ -17,6 +17,7 @@ pub(crate) mod futex;
 pub(crate) mod ipc;
 mod jobs;
 mod limits;
+mod pacing;
 mod path;
 pub(crate) mod process;
 mod procfs;
@@ -203,6 +204,8 @@ pub(crate) struct Kernel {
     boot_id: [u8; 16],
     init: exit::Init,
     forks_paid_at: Instant,
+    /// When a process last started without being held back.
+    forks_free_at: Instant,
     limits: limits::Usage,
     pub(crate) trace: Option<Trace>,
     pub(crate) breakpoints: breakpoints::Breakpoints,
@@ -215,6 +218,9 @@ impl Kernel {
         let mut fs = std::mem::take(&mut launch.disk.lock().unwrap_or_else(PoisonError::into_inner).fs);
         if !fs.is_formatted() {
             fs.format(node.user, &launch.folder);
+        }
+        for text in launch.args.iter().chain(launch.environment.iter().map(|(_, value)| value)) {
+            fs.temporary.show_named_in(text);
         }
         let clock = Clock::new(now, &mut rng);
         fs.now = clock.wall();
@@ -256,6 +262,7 @@ impl Kernel {
             hostname: hostname.into_bytes(),
             init: exit::Init::new(node),
             forks_paid_at: now.instant,
+            forks_free_at: now.instant,
             limits: limits::Usage::default(),
             outbox: Outbox::default(),
         };
@@ -294,6 +301,10 @@ impl Kernel {
         self.fire_timers();
         self.settle();
         self.run_threads();
+        for path in std::mem::take(&mut self.fs.temporary.newly_missed) {
+            // Before the end of the command that may have failed for lack of it.
+            self.outbox.captured.insert(0, Captured::Hidden(path));
+        }
         if self.fs.pass_time(self.clock.now()) {
             self.write_back_all_views();
         }

@@ -168,6 +168,9 @@ impl Kernel {
         if let Some(level) = (0..ALIASES.len()).find(is_alias) {
             return Ok(Some(Place::Disk { ino: self.fs.aliased[level], is_aliased: true }));
         }
+        if is_aliased {
+            self.fs.show_neighbour(ino, name);
+        }
         Ok(self.fs.lookup(ino, name).map(|found| match self.fs[found].body {
             Body::Generated => Place::Generated(format!("/{}", String::from_utf8_lossy(name))),
             Body::File(_)

@@ -9,7 +9,7 @@ use rustix::io::Errno;
 
 use super::crashes::{CrashSignals, Handler};
 use super::credentials::Credentials;
-use super::scheduler::Slice;
+use super::pacing::Slice;
 use super::signal::{Actions, Pending};
 use super::{Call, Channel, Kernel, Place, SysResult, TimerId};
 use crate::abi::{Addr, Fd, Nanos, Pid, Rlimit, SigStack, Tid, require};
@@ -210,7 +210,7 @@ impl Thread {
             context,
             state: State::Running,
             call: None,
-            slice: Slice::NEW,
+            slice: Slice::default(),
             is_starving: false,
             last_call: None,
             scheduling: Scheduling {

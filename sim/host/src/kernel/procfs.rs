@@ -12,6 +12,7 @@ use super::{Current, Kernel, MEMORY, PROCESSORS, Place};
 use crate::abi::{Fd, Nanos, PAGE, Pid, SECOND, Tid, require};
 use crate::file::OpenFile;
 use crate::mm::{Region, Role};
+use crate::platform::cpuid::{self, BRAND, MODEL, VENDOR};
 
 /// What a process is said to have resident at most.
 pub(crate) const RESIDENT: u64 = 64 << 20;
@@ -273,10 +274,11 @@ impl Kernel {
             "/proc/cpuinfo" => (0..PROCESSORS)
                 .map(|processor| {
                     format!(
-                        "processor\t: {processor}\nvendor_id\t: Simulated\ncpu family\t: 6\nmodel\t\t: 1\n\
-                         model name\t: Simulated\nstepping\t: 1\ncpu MHz\t\t: 1000.000\ncache size\t: 1024 KB\n\
+                        "processor\t: {processor}\nvendor_id\t: {VENDOR}\ncpu family\t: 6\nmodel\t\t: {MODEL}\n\
+                         model name\t: {BRAND}\nstepping\t: 2\ncpu MHz\t\t: 1000.000\ncache size\t: 8192 KB\n\
                          physical id\t: 0\nsiblings\t: {PROCESSORS}\ncore id\t\t: {processor}\n\
-                         cpu cores\t: {PROCESSORS}\nflags\t\t: fpu tsc cx8 cmov mmx fxsr sse sse2 syscall nx lm\n\n"
+                         cpu cores\t: {PROCESSORS}\nflags\t\t: {}\n\n",
+ cpuid::flags()
                     )
                 })
                 .collect(),

@@ -1,47 +1,32 @@
 //! Who runs next, who waits for what, and the loop that runs a thread.
 //!
-//! The seed picks among the threads that are ready, and may preempt one after any system call. Computing takes no time, so a thread that never
-//! waits would stop the clocks. After a slice of system calls or looks at a clock it is therefore paused, and the pause counts as its
-//! CPU time. So is a thread that [spins](super::spin) without a system call.
+//! The seed picks among the threads that are ready, and may preempt one after any system call. A thread that never waits is
+//! [paused](super::pacing) now and then.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use firedrill_world::{Duration, Instant, Rng};
+use firedrill::orchestrator::Delay;
+use firedrill_world::{Instant, Rng};
 use rustix::io::Errno;
 
 use super::limits::Computing;
 use super::process::{Life, State};
-use super::spin::{Search, Spin};
+use super::spin::Search;
 use super::{Current, Error, Kernel, TimerId};
-use crate::abi::{ANY, Fd, Nanos, Pid, Tid};
+use crate::abi::{ANY, Fd, Pid, Tid};
 use crate::file::OpenFile;
 use crate::fs::Ino;
 use crate::mm::Identity;
 use crate::net::SocketId;
 use crate::platform::cpu::{Request, Stop};
 use crate::platform::runner;
+use crate::platform::vdso::READING_NANOS;
 use crate::syscall;
 
-/// Calls of one thread at one moment. After a pause it is a little less, or a loop would always pause in the same place, perhaps
-/// with a lock held.
-const SLICE: i64 = 1000;
-/// Pauses double as long as a thread does not wait by itself. The longest makes a call cost a microsecond, about as on Linux. A
-/// thread that only watches a clock or yields loses nothing by longer ones.
-const PAUSE_MIN: Duration = Duration::from_micros(10);
-const PAUSE_MAX: Duration = Duration::from_millis(1);
-const IDLE_PAUSE_MAX: Duration = Duration::from_millis(10);
 /// After how many calls at most a thread is preempted, if another is ready. Each boot draws one of these: some races need a switch
 /// in a certain place, others a long run without one.
 const TURNS_MAX: [u64; 3] = [4, 16, 64];
-/// Short waits end together, as Linux's timer slack has them do. A loop that sleeps for a microsecond would look like a livelock.
-const SHORT_WAIT: Duration = Duration::from_millis(1);
-const TIMER_SLACK: Duration = Duration::from_micros(50);
-/// The slack of a thread that does nothing but wait briefly, for each of these waits in a row. It stays below the tick of a Linux
-/// without high-resolution timers at 1,000 Hz.
-const DOZING_US: &[u64] = &[50, 50, 50, 100, 200, 400, 800];
-/// A wait that is shorter than the slack only yields, as those of Go's `sysmon` do. Its slack stays below the tick at 250 Hz.
-const YIELDING_US: &[u64] = &[50, 200, 800, 3200];
 
 /// What a thread can wait for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -104,6 +89,7 @@ impl Wait {
 /// A system call under way.
 pub(crate) struct Call {
     pub(crate) request: Request,
+    /// As the program [sees](super::Clock::seen) it.
     pub(crate) began: Instant,
     /// What it has done before it had to wait: mostly bytes.
     pub(crate) progress: u64,
@@ -119,64 +105,6 @@ impl Default for Call {
     }
 }
 
-/// How much a thread may still do at this moment.
-#[derive(Clone, Copy)]
-pub(crate) struct Slice {
-    budget: i64,
-    began: Instant,
-    /// Its last pause, unless it has waited by itself since.
-    pause: Duration,
-    is_paused: bool,
-    has_worked: bool,
-    calls: u32,
-    /// Short waits in a row, with no other call between them.
-    short_waits: usize,
-    /// The loop in which it was just paused.
-    spin: Option<Spin>,
-}
-
-impl Slice {
-    pub(super) const NEW: Self = Self {
-        budget: SLICE,
-        began: Instant::FAR_FUTURE,
-        pause: Duration::ZERO,
-        is_paused: false,
-        has_worked: false,
-        calls: 0,
-        short_waits: 0,
-        spin: None,
-    };
-
-    fn renew(&mut self, now: Instant, rng: &mut Rng) {
-        if self.began == now {
-            return;
-        }
-        let (pause, less) = if self.is_paused {
-            (self.pause, rng.between(0, 100).cast_signed())
-        } else {
-            (Duration::ZERO, 0)
-        };
-        *self = Self {
-            began: now,
-            pause,
-            budget: SLICE - less,
-            spin: self.spin,
-            short_waits: self.short_waits,
-            ..Self::NEW
-        };
-    }
-
-    /// When a wait really ends.
-    fn add_slack(&mut self, now: Instant, until: Option<Instant>) -> Option<Instant> {
-        let short = until.map(|until| until.since(now)).filter(|wait| *wait < SHORT_WAIT);
-        self.short_waits = if short.is_some() && self.calls == 1 { self.short_waits + 1 } else { 0 };
-        let slacks = short.map(|wait| if wait < TIMER_SLACK { YIELDING_US } else { DOZING_US });
-        let slack = slacks.map_or(1, |slacks| slacks[self.short_waits.clamp(1, slacks.len()) - 1]);
-        let until = until.filter(|until| *until != Instant::FAR_FUTURE)?;
-        Some(Instant::from_micros(until.as_micros().next_multiple_of(slack)))
-    }
-}
-
 #[derive(Default)]
 pub(crate) struct Scheduler {
     ready: Vec<Tid>,
@@ -184,6 +112,10 @@ pub(crate) struct Scheduler {
     waiters: BTreeMap<(Channel, u64), (Tid, u32)>,
     last_ticket: u64,
     timeouts: BTreeSet<(Instant, Tid)>,
+    /// The threads that were paused while they yielded or spun, and since when, in that order.
+    pub(super) pollers: Vec<(Tid, Instant)>,
+    /// Those that the drill has been told of.
+    pub(super) delays: Vec<Delay>,
     /// The current thread lets others go first.
     is_yielding: bool,
     /// `None` if threads run until they wait.
@@ -233,6 +165,7 @@ impl Scheduler {
 impl Kernel {
     /// Takes a thread off every list.
     pub(super) fn withdraw(&mut self, tid: Tid) {
+        self.scheduler.pollers.retain(|(poller, _)| *poller != tid);
         let Some(thread) = self.threads.get_mut(&tid) else { return };
         match std::mem::replace(&mut thread.state, State::Running) {
             State::Waiting { tickets, until, .. } => {
@@ -285,7 +218,7 @@ impl Kernel {
             .into_iter()
             .map(|(channel, events)| self.scheduler.enlist(tid, channel, events))
             .collect();
-        let now = self.clock.now();
+        let now = self.clock.seen();
         let until = self.thread_mut().slice.add_slack(now, until);
         self.scheduler.timeouts.extend(until.map(|until| (until, tid)));
         self.thread_mut().state =
@@ -299,9 +232,19 @@ impl Kernel {
 
     /// `sched_yield`
     pub(crate) fn yield_now(&mut self) {
-        // Who yields in a loop waits for something, and need not do so a thousand times.
-        self.thread_mut().slice.budget -= SLICE / 20;
+        self.wake_pollers();
+
+        let has_successor = self.scheduler.has_ready();
+        self.thread_mut().slice.count_yield(has_successor);
         self.scheduler.is_yielding = true;
+    }
+
+    /// Ends the pauses of threads that wait for a change in memory, as another thread has run and may have made it.
+    fn wake_pollers(&mut self) {
+        let now = self.clock.now();
+        while let Some((tid, _)) = self.scheduler.pollers.first().copied().filter(|(_, since)| *since < now) {
+            self.make_ready(tid);
+        }
     }
 
     pub(super) fn switch_to(&mut self, tid: Tid) {
@@ -323,15 +266,17 @@ impl Kernel {
             let drawn = if last == 0 { 0 } else { self.rng.between(0, last as u64) as usize };
             let tid = self.scheduler.ready.swap_remove(drawn);
             self.switch_to(tid);
-            let thread = self.threads.get_mut(&tid).expect("it is ready");
-            thread.state = State::Running;
-            thread.slice.renew(self.clock.now(), &mut self.rng);
+            self.thread_mut().state = State::Running;
+            self.renew_slice();
             while self.step() {
                 self.settle();
             }
             self.settle();
             self.hand_signals_on(self.current.pid);
             self.end_if_given_up();
+            if !self.scheduler.has_ready() {
+                self.wake_pollers();
+            }
         }
     }
 
@@ -358,7 +303,7 @@ impl Kernel {
             return self.deliver_signal();
         }
         self.restore_signal_mask();
-        if self.thread().slice.budget <= 0 {
+        if self.thread().slice.is_spent(self.clock.lead()) {
             self.pause();
             return false;
         }
@@ -372,7 +317,7 @@ impl Kernel {
             return false;
         }
         let Some(request) = self.enter() else { return true };
-        self.call = Call { request, began: self.clock.now(), ..Call::default() };
+        self.call = Call { request, began: self.clock.seen(), ..Call::default() };
         self.execute()
     }
 
@@ -384,36 +329,38 @@ impl Kernel {
         loop {
             self.memory.borrow_mut().activate(space);
             let thread = self.threads.get_mut(&tid)?;
-            runner::set_budget(thread.slice.budget);
+            let lead = self.clock.lead();
+            runner::allow_readings(lead, thread.slice.lead_limit(lead));
             let probed = std::mem::take(&mut search.steps);
             let stop = thread.context.run(probed);
-            thread.slice.budget = runner::budget();
+
+            let new_lead = runner::lead();
+            if new_lead > lead {
+                thread.slice.count_readings((new_lead - lead) / READING_NANOS);
+                self.set_lead(new_lead);
+            }
+
             match stop {
                 Stop::Syscall(request, site) => {
+                    let thread = self.thread_mut();
                     thread.last_call = Some(request.number);
-                    thread.slice.budget -= 1;
-                    thread.slice.calls += 1;
-                    thread.slice.has_worked |= !syscall::only_looks(request.number);
+                    thread.slice.count_call(request.number);
                     if let Some(site) = site {
                         self.memory.borrow_mut().note_site(space, site, request.number, &mut self.fs);
                     }
                     return Some(request);
                 }
                 Stop::Rdtsc => {
-                    // It costs us a signal, as much as thirty other looks.
-                    thread.slice.budget -= 10;
-                    thread.context.answer_rdtsc(self.clock.read_ticks());
+                    self.answer_rdtsc();
                     return None;
                 }
                 Stop::Fault(fault) if self.resolve(fault) => {}
                 Stop::Fault(_) => return None,
                 Stop::Tick if !self.watch_real_resources(&mut computing) => return None,
-                Stop::Tick => search.tick(self.threads.len() > 1),
+                Stop::Tick => search.tick(self.threads.len() > 1 || self.timers.next_wake().is_some()),
                 Stop::Cycle => {
                     if let Some(spin) = self.examine_cycle(&mut search, probed) {
-                        let slice = &mut self.thread_mut().slice;
-                        slice.budget = 0;
-                        slice.spin = Some(spin);
+                        self.thread_mut().slice.end_in(spin);
                         return None;
                     }
                 }
@@ -469,20 +416,6 @@ impl Kernel {
             }
         }
         true
-    }
-
-    fn pause(&mut self) {
-        let (thread, now) = (self.threads.get_mut(&self.current.tid).expect("it runs"), self.clock.now());
-        let slice = &mut thread.slice;
-        slice.pause =
-            (slice.pause * 2).clamp(PAUSE_MIN, if slice.has_worked { PAUSE_MAX } else { IDLE_PAUSE_MAX });
-        slice.is_paused = true;
-        let pause = slice.pause;
-        thread.cpu_time += pause.as_nanos() as Nanos;
-        self.process_mut().cpu_time += pause.as_nanos() as Nanos;
-        self.block(Wait { until: Some(now.after(pause)), ..Wait::uninterruptible() });
-        self.fire_cpu_timers(self.current.pid);
-        self.enforce_cpu_limit();
     }
 }
 

@@ -10,11 +10,12 @@ use xxhash_rust::xxh3::Xxh3;
 
 use super::Kernel;
 use crate::mm::Contents;
-use crate::platform::runner;
 
 /// After so many ticks without a system call, a thread is searched for a cycle of so many instructions. A single step costs as much
 /// as ten thousand instructions.
 const PROBES: [(u32, u32); 3] = [(2, 192), (8, 768), (32, 3072)];
+/// The probes then repeat, as a spin may follow any amount of work.
+const ROUND_TICKS: u32 = 128;
 /// The bytes below and above the stack pointer in which a loop may keep its counter.
 const FRAME: (u64, usize) = (128, 2048);
 
@@ -35,8 +36,8 @@ pub(super) struct Search {
     ticks: u32,
     /// The state of the spin in which the thread was last paused.
     known: Option<u64>,
-    /// The state at the end of the last cycle, and the budget, which each reading of a clock lowers.
-    last_cycle: Option<(u64, i64)>,
+    /// The state at the end of the last cycle, and the lead of the clocks, which each reading raises.
+    last_cycle: Option<(u64, u64)>,
     /// The memory at that moment. It is read only once the registers have repeated, as that takes milliseconds.
     contents: Option<Contents>,
 }
@@ -51,9 +52,10 @@ impl Search {
         }
     }
 
-    pub(super) fn tick(&mut self, has_other_threads: bool) {
-        let ticks = self.ticks + 1;
-        let probe = PROBES.iter().find(|(after, _)| *after == ticks && has_other_threads);
+    /// A spin `can_end` if there is another thread, or a timer with its signal.
+    pub(super) fn tick(&mut self, can_end: bool) {
+        let ticks = (self.ticks + 1) % ROUND_TICKS;
+        let probe = PROBES.iter().find(|(after, _)| *after == ticks && can_end);
         *self = Self { steps: probe.map_or(0, |(_, steps)| *steps), ticks, ..Self::default() };
     }
 }
@@ -62,7 +64,7 @@ impl Kernel {
     /// The registers of the current thread have repeated within `steps`. Returns the spin, once it is certain to be one.
     pub(super) fn examine_cycle(&mut self, search: &mut Search, steps: u32) -> Option<Spin> {
         let state = self.state_of_loop();
-        let cycle = (state, runner::budget());
+        let cycle = (state, self.clock.lead());
 
         match (search.last_cycle.replace(cycle), search.contents.take()) {
             (None, _) => {}

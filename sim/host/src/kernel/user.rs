@@ -93,6 +93,9 @@ impl Kernel {
             bytes.resize(known + length as usize, 0);
             self.read_into(base, &mut bytes[known..])?;
         }
+        if let Some(trace) = &mut self.trace {
+            trace.note_data(&bytes);
+        }
         Ok(bytes)
     }
 

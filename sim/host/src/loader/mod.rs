@@ -1,7 +1,6 @@
 //! Puts a program into a new address space: its segments, its dynamic linker, the vDSO and its first stack.
 
 pub(crate) mod elf;
-mod vdso;
 
 use std::fs::File;
 use std::io::Read;
@@ -16,6 +15,7 @@ use self::elf::Elf;
 use crate::abi::PAGE;
 use crate::fs::{FileSystem, Ino};
 use crate::mm::{Backing, MappedFile, Memory, Placement, Role, SpaceId};
+use crate::platform::vdso;
 
 /// Linux keeps this much free below a stack, so that an overflow faults.
 const STACK_GUARD: u64 = 1 << 20;
@@ -205,9 +205,9 @@ impl Loader<'_> {
         Ok(base)
     }
 
-    /// Returns where it is; 0 on a machine that has none.
+    /// Returns where it is.
     fn map_vdso(&mut self) -> Result<u64, Errno> {
-        let Some(library) = vdso::library() else { return Ok(0) };
+        let library = vdso::image();
         let at = self.map_zeros(Placement::Near(0), library.len() as u64, PROT_READ | PROT_WRITE)?;
         self.memory.write(self.space, at, library, self.fs)?;
         self.memory.set_role(self.space, at..at + library.len() as u64, Role::Vdso);

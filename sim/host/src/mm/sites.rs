@@ -53,7 +53,7 @@ impl Memory {
         let text = self.mapping(space, site)?.1.segment;
         let segment = &self.segments[text];
         // A compiler at run time may move or overwrite its code.
-        let is_constant = segment.role == Role::Vdso || segment.file.is_some() && segment.is_pristine;
+        let is_constant = segment.file.is_some() && segment.is_pristine;
         if !is_constant || !matches!(segment.kind, Kind::Private) || segment.has_diverged() {
             return None;
         }

@@ -74,7 +74,7 @@ pub(super) struct Trap {
     pub(super) rdtsc_bytes: u64,
 }
 
-/// Floating point and vector registers, as `xsavec` writes them.
+/// Floating point and vector registers, as `xsavec` or `xsave` writes them.
 #[derive(Clone)]
 #[repr(C, align(64))]
 pub(crate) struct Vectors([u8; XSAVE_BYTES]);
@@ -218,6 +218,7 @@ impl Context {
         } else if runner::take_tick() {
             return Stop::Tick;
         }
+        runner::hide_processor();
         self.frame.vectors = (&raw mut *self.vectors) as u64;
         self.frame.trap.signal = 0;
         // SAFETY: the frame is complete, the runner has set up the way back, and the vectors have the size and alignment that
@@ -261,13 +262,26 @@ impl Context {
     }
 }
 
-/// Whether the processor has the instructions that `enter` and `leave` use.
-pub(super) fn is_supported() -> bool {
+/// A feature that `enter` and `leave` need, and that the processor lacks or Linux has not enabled.
+pub(super) fn missing_feature() -> Option<&'static str> {
     const FSGSBASE: u64 = 2;
-    const XSAVEC_AND_XINUSE: u32 = 6;
+    const OSXSAVE: u32 = 1 << 27;
+
     // SAFETY: it only reads.
-    let features = unsafe { libc::getauxval(libc::AT_HWCAP2) };
-    features & FSGSBASE != 0 && x86_64::__cpuid_count(0xd, 1).eax & XSAVEC_AND_XINUSE == XSAVEC_AND_XINUSE
+    let has_fsgsbase = unsafe { libc::getauxval(libc::AT_HWCAP2) } & FSGSBASE != 0;
+    let has_xsave = x86_64::__cpuid(1).ecx & OSXSAVE != 0;
+    match (has_fsgsbase, has_xsave) {
+        (true, true) => None,
+        (true, false) => Some("XSAVE"),
+        (false, true) => Some("FSGSBASE"),
+        (false, false) => Some("FSGSBASE and XSAVE"),
+    }
+}
+
+/// Whether `enter` and `leave` can skip the registers that are not in use. QEMU and processors before 2015 cannot.
+pub(super) fn has_xsavec() -> bool {
+    const XSAVEC_AND_XINUSE: u32 = 6;
+    x86_64::__cpuid_count(0xd, 1).eax & XSAVEC_AND_XINUSE == XSAVEC_AND_XINUSE
 }
 
 /// Puts the program's registers in place and jumps to it.
@@ -289,6 +303,8 @@ unsafe extern "sysv64" fn enter(frame: *mut Frame) {
         "mov rax, [rdi + {rip}]",
         "mov gs:[{next}], rax",
         "mov rsi, [rdi + {vectors}]",
+        "cmp byte ptr gs:[{has_xsavec}], 0",
+        "je 2f",
         "mov ecx, 1",
         "xgetbv",
         "and eax, {mask} & ~{sse}",
@@ -346,6 +362,7 @@ unsafe extern "sysv64" fn enter(frame: *mut Frame) {
         fcw_default = const FCW_DEFAULT,
         frame = const offset_of!(Anchor, frame),
         next = const offset_of!(Anchor, next),
+        has_xsavec = const offset_of!(Anchor, has_xsavec),
         mask = const XSAVE_MASK,
         sse = const SSE,
         mxcsr = const MXCSR,
@@ -377,6 +394,8 @@ pub(super) unsafe extern "sysv64" fn leave() {
         "mov [r11 + 120], r15",
         "mov rdi, [r11 + {vectors}]",
         "mov rsp, [r11 + {host_stack}]",
+        "cmp byte ptr gs:[{has_xsavec}], 0",
+        "je 4f",
         "mov ecx, 1",
         "xgetbv",
         "test eax, {mask} & ~{sse}",
@@ -387,10 +406,16 @@ pub(super) unsafe extern "sysv64" fn leave() {
         "stmxcsr [rdi + {mxcsr}]",
         "mov qword ptr [rdi + {xstate_bv}], {sse}",
         "jmp 3f",
+        "4:",
+        "mov eax, {mask}",
+        "xor edx, edx",
+        "xsave64 [rdi]",
+        "jmp 5f",
         "2:",
         "mov eax, {mask}",
         "xor edx, edx",
         "xsavec64 [rdi]",
+        "5:",
         "fldcw [rsp + 4]",
         "3:",
         "rdfsbase rax",
@@ -413,6 +438,7 @@ pub(super) unsafe extern "sysv64" fn leave() {
         thread_pointer = const offset_of!(Frame, thread_pointer),
         vectors = const offset_of!(Frame, vectors),
         frame = const offset_of!(Anchor, frame),
+        has_xsavec = const offset_of!(Anchor, has_xsavec),
         mask = const XSAVE_MASK,
         sse = const SSE,
         mxcsr = const MXCSR,

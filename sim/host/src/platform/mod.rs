@@ -4,10 +4,12 @@
 
 pub(crate) mod alone;
 pub(crate) mod cpu;
+pub(crate) mod cpuid;
 pub(crate) mod memory;
 pub(crate) mod patch;
 pub(crate) mod runner;
 pub(crate) mod spin;
+pub(crate) mod vdso;
 
 use std::ops::Range;
 use std::os::unix::process::CommandExt;
@@ -21,8 +23,9 @@ pub(crate) const GUESTS: Range<u64> = 0x1_0000..0x5000_0000_0000;
 pub(crate) const PARKING: Range<u64> = GUESTS.end..0x5500_0000_0000;
 
 /// Emulators of single programs, such as that of Docker on ARM, pass system calls on without asking us.
-const NEEDS: &str = "simulated programs need Linux 5.11 or newer on an x86-64 processor made since 2015. On an ARM machine, a \
-                     container is not enough: use a virtual machine that emulates all of x86-64, such as `colima start --arch x86_64`";
+const NEEDS_DISPATCH: &str = "simulated programs need syscall user dispatch, which Linux has on x86-64 since 5.11. Sandboxes such as \
+    gVisor lack it, and so do containers that emulate x86-64 on ARM. On ARM, use a virtual machine that emulates all of x86-64, such \
+    as `colima start --arch x86_64 --cpu-type max`";
 
 /// Whether this machine can run programs.
 ///
@@ -43,10 +46,15 @@ fn probe() -> Result<(), String> {
                     the stack size is unlimited: run `ulimit -s 8192` first"
             .to_owned());
     }
-    if !cpu::is_supported() {
-        return Err(NEEDS.to_owned());
+    runner::dispatch().map_err(|error| format!("{NEEDS_DISPATCH}. This kernel answers: {error}"))?;
+
+    match cpu::missing_feature() {
+        Some(feature) => Err(format!(
+            "simulated programs need a processor with {feature}, which this one lacks or Linux has turned off. In a virtual \
+             machine, choose a newer model of processor: `-cpu max` for QEMU, or `--cpu-type max` for colima"
+        )),
+        None => Ok(()),
     }
-    runner::dispatch().map_err(|error| format!("{NEEDS}: {error}"))
 }
 
 fn are_guest_addresses_taken() -> bool {

@@ -53,9 +53,7 @@ pub(crate) fn plan(code: &[u8], start: u64, site: u64, number: u64, trampoline: 
     let moves = [[&[0xb8], &immediate[..]].concat(), [&[0x48, 0xc7, 0xc0], &immediate[..]].concat()];
     let mut known = moves.iter().map(Vec::as_slice).chain(PREPARATIONS);
     if let Some(replaced) = known.find(|known| before.ends_with(known)) {
-        let reads_clock = number == libc::SYS_clock_gettime.cast_unsigned() && replaced == moves[0];
-        let shortcut = if reads_clock { read_clock(site) } else { Vec::new() };
-        let trampoline = [&shortcut, replaced, &enter_kernel(site)].concat();
+        let trampoline = [replaced, &enter_kernel(site)].concat();
         return Some(Patch { trampoline, edits: vec![jump(site - replaced.len() as u64)?] });
     }
     let is_padding = |at: &usize| {
@@ -83,38 +81,4 @@ fn load_return(site: u64) -> Vec<u8> {
 fn enter_kernel(site: u64) -> Vec<u8> {
     // jmp gs:[leave]
     [&load_return(site), &[0x65, 0xff, 0x24, 0x25][..], &in_anchor(offset_of!(Anchor, leave))].concat()
-}
-
-/// `clock_gettime` without leaving the program, which calls that more often than all else. Falls through for other clocks, and when
-/// the thread's budget is spent.
-fn read_clock(site: u64) -> Vec<u8> {
-    let clocks = offset_of!(Anchor, clocks);
-    let store = [
-        &[0x48, 0x89, 0x06][..],   // mov [rsi], rax
-        &[0x65, 0x48, 0x8b, 0x81], // mov rax, gs:[rcx + nanoseconds]
-        &in_anchor(clocks + 8),
-        &[0x48, 0x89, 0x46, 0x08], // mov [rsi + 8], rax
-        &[0x31, 0xc0],             // xor eax, eax
-        &load_return(site),
-        &[0xff, 0xe1], // jmp rcx
-    ]
-    .concat();
-    let load = [
-        &[0x89, 0xf9, 0xc1, 0xe1, 0x04][..], // mov ecx, edi; shl ecx, 4
-        &[0x65, 0x48, 0x8b, 0x81],           // mov rax, gs:[rcx + seconds]
-        &in_anchor(clocks),
-        &[0x48, 0x85, 0xc0, 0x78, store.len() as u8], // test rax, rax; js to the end
-        &store,
-    ]
-    .concat();
-    // cmp edi, 7; ja to the end; test rsi, rsi; jz to the end
-    let check = [0x83, 0xff, 0x07, 0x77, load.len() as u8 + 5, 0x48, 0x85, 0xf6, 0x74, load.len() as u8];
-    [
-        &[0x65, 0x48, 0xff, 0x0c, 0x25][..], // dec qword ptr gs:[budget]
-        &in_anchor(offset_of!(Anchor, budget)),
-        &[0x78, (check.len() + load.len()) as u8], // js to the end
-        &check,
-        &load,
-    ]
-    .concat()
 }

@@ -7,9 +7,9 @@ use std::arch::asm;
 use std::marker::PhantomData;
 use std::time::Duration;
 
-use super::GUESTS;
 use super::cpu::{self, Frame, Trap};
 use super::spin::{Next, Probe, Registers, TRAP_FLAG};
+use super::{GUESTS, cpuid};
 
 /// How much real CPU time passes between two [ticks](cpu::Stop::Tick).
 const TICK: Duration = Duration::from_millis(4);
@@ -18,6 +18,7 @@ pub(super) const TICK_SIGNAL: i32 = libc::SIGVTALRM;
 pub(super) const ARCH_X86_64: u64 = 0xc000_003e;
 const SIGNALS: [i32; 7] =
     [TICK_SIGNAL, libc::SIGSYS, libc::SIGSEGV, libc::SIGBUS, libc::SIGILL, libc::SIGFPE, libc::SIGTRAP];
+const CPUID: [u8; 2] = [0x0f, 0xa2];
 const HANDLER_STACK_BYTES: usize = 1 << 16;
 
 /// Seconds and nanoseconds of the clocks 0 to 7. Negative seconds send the program to the kernel.
@@ -31,13 +32,18 @@ pub(super) struct Anchor {
     pub(super) next: u64,
     /// Where patched call sites jump to. So they hold no address of ours, which differs from process to process.
     pub(super) leave: u64,
-    /// How often the running thread may still read a clock without a system call.
-    pub(super) budget: i64,
+    /// The nanoseconds that the vDSO adds to `clocks`, and up to which it may raise them without a system call.
+    pub(super) lead: u64,
+    pub(super) lead_limit: u64,
     pub(super) clocks: Clocks,
     has_tick: bool,
     probe: Probe,
     /// Whether `rdtsc` shows the real counter: our own code has needed it since programs last ran.
     is_tsc_real: bool,
+    /// The same for `cpuid`.
+    is_cpuid_real: bool,
+    /// Whether the processor tells which registers are in use, and can save only those.
+    pub(super) has_xsavec: bool,
 }
 
 /// Exists while this thread runs programs.
@@ -71,11 +77,11 @@ impl Runner {
 
 impl Drop for Runner {
     fn drop(&mut self) {
-        // SAFETY: the timer is ours. Threads and processes that we start inherit the mode of the counter, and need the real one.
+        // SAFETY: the timer is ours. Threads and processes that we start inherit the traps, and need the real processor.
         unsafe {
             libc::timer_delete(self.timer);
-            libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_ENABLE);
-            (*anchor()).is_tsc_real = true;
+            set_tsc_real(anchor(), true);
+            set_cpuid_real(anchor(), true);
         }
     }
 }
@@ -84,28 +90,64 @@ fn anchor() -> *mut Anchor {
     ANCHOR.with(|anchor| *anchor)
 }
 
-/// Sets the clocks that programs read without a system call, and hides the real time stamp counter.
+/// Sets the clocks that programs read without a system call.
 pub(crate) fn show_clocks(clocks: &Clocks) {
     // SAFETY: the anchor lives for ever, and no program runs.
+    unsafe { (*anchor()).clocks = *clocks };
+}
+
+/// Sets how far the clocks are ahead of that, and how far the next thread may move them by reading.
+pub(crate) fn allow_readings(lead: u64, limit: u64) {
+    let anchor = anchor();
+    // SAFETY: as in `show_clocks`.
     unsafe {
-        (*anchor()).clocks = *clocks;
-        if (&raw mut (*anchor()).is_tsc_real).read_volatile() {
-            (*anchor()).is_tsc_real = false;
-            libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV);
+        (*anchor).lead = lead;
+        (*anchor).lead_limit = limit;
+    }
+}
+
+/// How far they are ahead now.
+pub(crate) fn lead() -> u64 {
+    // SAFETY: as in `show_clocks`.
+    unsafe { (*anchor()).lead }
+}
+
+/// Traps `rdtsc` and `cpuid` again, if our own code has needed them.
+#[inline]
+pub(super) fn hide_processor() {
+    let anchor = anchor();
+    // SAFETY: as in `show_clocks`. The signal handler sets the flags, hence volatile.
+    unsafe {
+        if (&raw const (*anchor).is_tsc_real).read_volatile() {
+            set_tsc_real(anchor, false);
+        }
+        if (&raw const (*anchor).is_cpuid_real).read_volatile() {
+            set_cpuid_real(anchor, false);
         }
     }
 }
 
-/// Sets how often the next thread may read a clock without a system call.
-pub(crate) fn set_budget(budget: i64) {
-    // SAFETY: as in `show_clocks`.
-    unsafe { (*anchor()).budget = budget };
+/// # Safety
+/// The anchor is valid.
+unsafe fn set_tsc_real(anchor: *mut Anchor, is_real: bool) {
+    // SAFETY: the call touches no memory.
+    unsafe {
+        (*anchor).is_tsc_real = is_real;
+        libc::prctl(libc::PR_SET_TSC, if is_real { libc::PR_TSC_ENABLE } else { libc::PR_TSC_SIGSEGV });
+    }
 }
 
-/// What is left of that.
-pub(crate) fn budget() -> i64 {
-    // SAFETY: as in `show_clocks`.
-    unsafe { (*anchor()).budget }
+/// Where the processor cannot trap `cpuid`, the call fails, and programs see the real one.
+///
+/// # Safety
+/// The anchor is valid.
+unsafe fn set_cpuid_real(anchor: *mut Anchor, is_real: bool) {
+    const ARCH_SET_CPUID: u64 = 0x1012;
+    // SAFETY: the call touches no memory.
+    unsafe {
+        (*anchor).is_cpuid_real = is_real;
+        libc::syscall(libc::SYS_arch_prctl, ARCH_SET_CPUID, u64::from(is_real));
+    }
 }
 
 /// Has the next thread take so many single steps at most, in search of a cycle.
@@ -145,15 +187,20 @@ pub(super) fn dispatch() -> std::io::Result<()> {
 }
 
 fn prepare_thread() -> *mut Anchor {
+    cpuid::available();
+
     let anchor: *mut Anchor = Box::leak(Box::new(Anchor {
         frame: std::ptr::null_mut(),
         next: 0,
         leave: cpu::leave as *const () as u64,
-        budget: 0,
+        lead: 0,
+        lead_limit: 0,
         clocks: Clocks::default(),
         has_tick: false,
         probe: Probe::default(),
         is_tsc_real: true,
+        is_cpuid_real: true,
+        has_xsavec: cpu::has_xsavec(),
     }));
     let stack = Box::leak(vec![0_u8; HANDLER_STACK_BYTES].into_boxed_slice());
     let stack = libc::stack_t { ss_sp: stack.as_mut_ptr().cast(), ss_flags: 0, ss_size: stack.len() };
@@ -188,6 +235,9 @@ extern "C" fn on_signal(signal: i32, info: *mut libc::siginfo_t, context: *mut l
         let rdtsc_bytes = if is_forbidden { rdtsc_bytes(rip as *const u8) } else { 0 };
         let is_our_code = rip >= GUESTS.end;
         let (flags, is_step) = (register(libc::REG_EFL), signal == libc::SIGTRAP && code == libc::TRAP_TRACE);
+        if is_forbidden && !anchor.is_null() && is_cpuid(rip as *const u8) {
+            return if is_our_code { set_cpuid_real(anchor, true) } else { emulate_cpuid(registers) };
+        }
         if is_step && !anchor.is_null() {
             let probe = &mut (*anchor).probe;
             let next = if !probe.is_on() || rip == (*anchor).leave {
@@ -214,8 +264,7 @@ extern "C" fn on_signal(signal: i32, info: *mut libc::siginfo_t, context: *mut l
             if signal == TICK_SIGNAL {
                 (*anchor).has_tick = true;
             } else {
-                (*anchor).is_tsc_real = true;
-                libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_ENABLE);
+                set_tsc_real(anchor, true);
             }
             return;
         }
@@ -244,6 +293,24 @@ extern "C" fn on_signal(signal: i32, info: *mut libc::siginfo_t, context: *mut l
         registers[libc::REG_EFL as usize] = cpu::FLAGS.cast_signed();
         registers[libc::REG_RIP as usize] = (*anchor).leave.cast_signed();
     }
+}
+
+/// # Safety
+/// The processor has read the instruction.
+unsafe fn is_cpuid(instruction: *const u8) -> bool {
+    // SAFETY: the first byte says that there is a second.
+    unsafe { *instruction == CPUID[0] && *instruction.add(1) == CPUID[1] }
+}
+
+fn emulate_cpuid(registers: &mut [libc::greg_t]) {
+    let leaf = registers[libc::REG_RAX as usize] as u32;
+    let subleaf = registers[libc::REG_RCX as usize] as u32;
+
+    let outputs = [libc::REG_RAX, libc::REG_RBX, libc::REG_RCX, libc::REG_RDX];
+    for (register, value) in outputs.into_iter().zip(cpuid::answer(leaf, subleaf)) {
+        registers[register as usize] = value.into();
+    }
+    registers[libc::REG_RIP as usize] += CPUID.len() as i64;
 }
 
 /// The length of `rdtsc` or `rdtscp`; 0 for another instruction.

@@ -52,6 +52,10 @@ impl Driver for Functions {
         Words::<Programs>::of_system().dialect().clone()
     }
 
+    fn compare_calls(play: &dyn Fn()) -> Option<[String; 2]> {
+        Programs::compare_calls(play)
+    }
+
     fn isolation() -> Option<Apart> {
         Programs::isolation()
     }

@@ -8,9 +8,13 @@ use super::config::{Config, Place};
 use crate::fs::working_directory;
 
 const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+/// Hides RDRAND and RDSEED from OpenSSL, BoringSSL and AWS-LC on a machine that cannot trap `cpuid`. It is set everywhere, so that
+/// the environment does not depend on the machine.
+const NO_RDRAND: (&str, &str) = ("OPENSSL_ia32cap", "~0x4000000000000000:~0x40000");
 
 pub(super) fn environment(config: &Config, place: &Place<'_>) -> Vec<(String, String)> {
     let mut all = BTreeMap::from(assertion::variables());
+    all.insert(NO_RDRAND.0.to_owned(), NO_RDRAND.1.to_owned());
     if config.has_default_env() {
         let user = if config.root { "root" } else { "drill" };
         // Python holds lines back unless it prints to a terminal, and the story would get them late or never.

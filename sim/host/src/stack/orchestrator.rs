@@ -162,6 +162,14 @@ impl Orchestration {
             }
             Report::Restarts => {}
             Report::Terminated(terminated) => self.hear_termination(host, terminated, sim),
+            Report::Hidden(path) => {
+                let why = format!(
+                    "{name} did not find {}, as your temporary files are hidden; if it needs that, name the path in `env`",
+                    path.display()
+                );
+                self.findings.push(Finding::Warning("hidden", why));
+            }
+            Report::Delay(delay) => self.findings.push(Finding::Warning("delayed", delay.describe(name))),
             Report::BlindSpot(spot) => self.findings.push(blind_spots::finding(name, &spot)),
             Report::Unstopped => self
                 .findings

@@ -196,6 +196,10 @@ impl System for Programs {
         crate::fs::hash_opened(&folder())
     }
 
+    fn first_differing_call(play: &dyn Fn()) -> Option<[String; 2]> {
+        crate::syscall::compare::first_differing_call(play)
+    }
+
     fn apart() -> Option<Apart> {
         Some(apart)
     }

@@ -94,6 +94,10 @@ fn set_flags(k: &mut Kernel, file: &Rc<OpenFile>, changed: i32, flags: i32) {
 
 pub(super) fn fcntl(k: &mut Kernel, fd: Fd, command: i32, argument: u64) -> SysResult {
     const F_GETOWN_EX: i32 = 16;
+    const F_GETOWNER_UIDS: i32 = 17;
+    const F_GET_RW_HINT: i32 = 1035;
+    const F_SET_RW_HINT: i32 = 1036;
+    const RWH_WRITE_LIFE_EXTREME: u64 = 5;
     /// `O_LARGEFILE`, which the C library defines as 0.
     const LARGE_FILE: i32 = 0o100_000;
     let number = argument as i32;
@@ -143,8 +147,15 @@ pub(super) fn fcntl(k: &mut Kernel, fd: Fd, command: i32, argument: u64) -> SysR
         }
         libc::F_ADD_SEALS => add_seals(k, &file, number)?,
         // Hints about how long data will live, which a disk is free to ignore.
-        1035..=1038 => return Err(Errno::INVAL.into()),
-        10 | 11 | 15 | libc::F_SETLEASE | libc::F_GETLEASE | libc::F_NOTIFY => {
+        F_SET_RW_HINT => require(k.read::<u64>(argument)? <= RWH_WRITE_LIFE_EXTREME, Errno::INVAL)?,
+        10
+        | 11
+        | 15
+        | F_GETOWNER_UIDS
+        | F_GET_RW_HINT
+        | libc::F_SETLEASE
+        | libc::F_GETLEASE
+        | libc::F_NOTIFY => {
             return Err(k.refuse(&format!("calls fcntl with the command {command}"), Errno::INVAL));
         }
         _ => return Err(Errno::INVAL.into()),
@@ -293,6 +304,9 @@ pub(super) fn anonymous_file(k: &mut Kernel, shown: Vec<u8>, seals: i32) -> crat
 
 pub(super) fn memfd_create(k: &mut Kernel, name: Addr, flags: i32) -> SysResult {
     let (closes, seals) = (libc::MFD_CLOEXEC as i32, libc::MFD_ALLOW_SEALING as i32);
+    if flags.cast_unsigned() & libc::MFD_HUGETLB != 0 {
+        return Err(k.refuse("calls memfd_create with MFD_HUGETLB", Errno::INVAL));
+    }
     only(flags, closes | seals)?;
     let name = [&b"memfd:"[..], &k.read_string(name, NAME_MAX)?].concat();
     require(name.len() <= NAME_MAX, Errno::INVAL)?;

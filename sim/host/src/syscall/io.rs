@@ -243,8 +243,12 @@ pub(super) fn sendfile(k: &mut Kernel, to: Fd, from: Fd, offset: Addr, count: u6
     let (from, to) =
         (Side::new(k, (from, offset), OpenFile::is_readable)?, Side::new(k, (to, 0), OpenFile::is_writable)?);
     let is_directory = from.file.stat(k).mode & libc::S_IFMT == libc::S_IFDIR;
+    let is_socket = from.file.stat(k).mode & libc::S_IFMT == libc::S_IFSOCK;
+    let is_splice = is_socket && to.file.as_kind::<PipeEnd>().is_some();
     require(
-        from.file.object.style() == Style::Seekable && !is_directory && !to.file.has(libc::O_APPEND),
+        (from.file.object.style() == Style::Seekable || is_splice)
+            && !is_directory
+            && !to.file.has(libc::O_APPEND),
         Errno::INVAL,
     )?;
     copy(k, from, to, count, true)

@@ -160,6 +160,9 @@ pub(super) fn munmap(k: &mut Kernel, at: Addr, length: u64) -> SysResult {
 }
 
 pub(super) fn mprotect(k: &mut Kernel, at: Addr, length: u64, prot: i32) -> SysResult {
+    // x86 accepts it, and has no use for it.
+    const PROT_SEM: i32 = 8;
+    let prot = prot & !PROT_SEM;
     only(prot, PROTECTIONS | libc::PROT_GROWSDOWN)?;
     let mut range = pages(at, length, Errno::NOMEM)?;
     if prot & libc::PROT_GROWSDOWN != 0 {
@@ -250,6 +253,7 @@ pub(super) fn mremap(k: &mut Kernel, at: Addr, old: u64, new: u64, flags: i32, t
 }
 
 pub(super) fn madvise(k: &mut Kernel, at: Addr, length: u64, advice: i32) -> SysResult {
+    const MADV_COLLAPSE: i32 = 25;
     let (range, space) = (pages(at, length, Errno::INVAL)?, k.current.space);
     let is_anonymous = |region: &Region| !region.is_shared && region.file.is_none();
     let inherit =
@@ -281,7 +285,11 @@ pub(super) fn madvise(k: &mut Kernel, at: Addr, length: u64, advice: i32) -> Sys
         // Advice about caches, swap, huge pages and core dumps, none of which are simulated.
         libc::MADV_NORMAL..=libc::MADV_WILLNEED
         | libc::MADV_MERGEABLE..=libc::MADV_DODUMP
-        | libc::MADV_COLD..=libc::MADV_POPULATE_WRITE => {}
+        | libc::MADV_COLD..=libc::MADV_POPULATE_WRITE
+        | MADV_COLLAPSE => {}
+        libc::MADV_HWPOISON | libc::MADV_SOFT_OFFLINE => {
+            return Err(k.refuse("injects a memory error", Errno::PERM));
+        }
         _ => return Err(Errno::INVAL.into()),
     }
     done(require_mapped(k, &range))

@@ -138,6 +138,11 @@ fn parse_control(k: &mut Kernel, id: SocketId, bytes: &[u8]) -> Result<Control, 
             }
             // Linux ignores these for other sockets, and those of other levels for Unix sockets.
             (SOL_SOCKET, libc::SCM_RIGHTS | libc::SCM_CREDENTIALS) => {}
+            (SOL_SOCKET, libc::SO_MARK | libc::SO_TIMESTAMPING | libc::SO_TXTIME) if !is_unix => {
+                return Err(
+                    k.refuse(&format!("sends the control message {kind} of level {level}"), Errno::INVAL)
+                );
+            }
             (SOL_SOCKET, _) => return Err(Errno::INVAL.into()),
             _ if is_unix || k.net[id].kind == libc::SOCK_STREAM => {}
             // A host has one address.

@@ -3,6 +3,7 @@
 //! No call, flag or option succeeds without its effect, unless its row says why no program can tell.
 
 mod attributes;
+pub(crate) mod compare;
 mod descriptors;
 mod io;
 mod ipc;

@@ -223,6 +223,9 @@ pub(super) fn unlinkat(k: &mut Kernel, at: Fd, path: Addr, flags: i32) -> SysRes
 }
 
 pub(super) fn renameat(k: &mut Kernel, old: (Fd, Addr), new: (Fd, Addr), flags: u32) -> SysResult {
+    if flags & !libc::RENAME_NOREPLACE == libc::RENAME_WHITEOUT {
+        return Err(k.refuse("renames with RENAME_WHITEOUT", Errno::INVAL));
+    }
     require(matches!(flags, 0 | libc::RENAME_NOREPLACE | libc::RENAME_EXCHANGE), Errno::INVAL)?;
     let (old, new, exchanges) = (lookup(k, old)?, lookup(k, new)?, flags == libc::RENAME_EXCHANGE);
     let device = |lookup: &Lookup| lookup.parent.ino().map(|ino| k.fs[ino].device());

@@ -68,8 +68,9 @@ pub(super) fn execveat(
     environment: Addr,
     flags: i32,
 ) -> SysResult {
-    let place = Subject::Path(at, path, flags).place(k)?.ok_or(Errno::ACCESS)?;
     let mut name = k.read_path(path)?;
+    k.fs.temporary.show_program(&name);
+    let place = Subject::Path(at, path, flags).place(k)?.ok_or(Errno::ACCESS)?;
     if at != Fd::CWD && !name.starts_with(b"/") {
         name = [format!("/dev/fd/{}{}", at.0, if name.is_empty() { "" } else { "/" }).into_bytes(), name]
             .concat();
@@ -240,6 +241,7 @@ pub(super) fn get_robust_list(k: &mut Kernel, tid: Pid, list_into: Addr, length_
 }
 
 pub(super) fn getrusage(k: &mut Kernel, who: i32, into: Addr) -> SysResult {
+    k.charge_cpu_reading();
     let time = match who {
         libc::RUSAGE_SELF => k.process().cpu_time,
         libc::RUSAGE_CHILDREN => k.process().children_cpu_time,
@@ -250,6 +252,7 @@ pub(super) fn getrusage(k: &mut Kernel, who: i32, into: Addr) -> SysResult {
 }
 
 pub(super) fn times(k: &mut Kernel, into: Addr) -> SysResult {
+    k.charge_cpu_reading();
     let ticks = |time: Nanos| (time / (SECOND / 100)) as u64;
     k.write_optional(into, &[k.process().cpu_time, 0, k.process().children_cpu_time, 0].map(ticks))?;
     Ok(ticks(k.clock.uptime()))

@@ -14,6 +14,8 @@ const GROUPS_MAX: i32 = 65_536;
 /// `fs.nr_open`
 const FILES_MAX: u64 = 1 << 20;
 const UTS_BYTES: usize = 65;
+const CAPABILITY_VERSION_1: u32 = 0x1998_0330;
+const CAPABILITY_VERSION_2: u32 = 0x2007_1026;
 const CAPABILITY_VERSION: u32 = 0x2008_0522;
 
 pub(super) fn get_ids(k: &mut Kernel, ids: Ids, into: [Addr; 3]) -> SysResult {
@@ -59,32 +61,38 @@ pub(super) fn setgroups(k: &mut Kernel, count: i32, at: Addr) -> SysResult {
     Ok(0)
 }
 
-/// The effective, permitted and inheritable sets of the process that a header names, in two halves.
-fn capabilities(k: &mut Kernel, header: Addr) -> Result<[u32; 6], Errno> {
+/// The effective, permitted and inheritable sets of the process that a header names, in two halves. Version 1 has only the first.
+fn capabilities(k: &mut Kernel, header: Addr) -> Result<Vec<u32>, Errno> {
     let [version, pid]: [u32; 2] = k.read(header)?;
-    if version != CAPABILITY_VERSION {
-        k.write(header, &CAPABILITY_VERSION)?;
-        return Err(Errno::INVAL);
-    }
+    let words = match version {
+        CAPABILITY_VERSION_1 => 3,
+        CAPABILITY_VERSION_2 | CAPABILITY_VERSION => 6,
+        _ => {
+            k.write(header, &CAPABILITY_VERSION)?;
+            return Err(Errno::INVAL);
+        }
+    };
+
     let own = &k.find_process(pid.cast_signed())?.1.credentials;
     let is_permitted = own.user.to_array().contains(&0) || own.keeps_capabilities;
     let (effective, permitted) = (when(own.is_root(), u32::MAX), when(is_permitted, u32::MAX));
-    Ok([effective, permitted, 0, effective & 0x1ff, permitted & 0x1ff, 0])
+    Ok([effective, permitted, 0, effective & 0x1ff, permitted & 0x1ff, 0][..words].to_vec())
 }
 
 pub(super) fn capget(k: &mut Kernel, header: Addr, into: Addr) -> SysResult {
     match capabilities(k, header) {
         // The program has only asked for the version.
-        Err(Errno::INVAL) if into == 0 => Ok(0),
-        sets => done(k.write_optional(into, &sets?)),
+        Ok(_) | Err(Errno::INVAL) if into == 0 => Ok(0),
+        sets => done(k.write(into, &sets?[..])),
     }
 }
 
 pub(super) fn capset(k: &mut Kernel, header: Addr, at: Addr) -> SysResult {
     let own = capabilities(k, header)?;
-    match k.read::<[u32; 6]>(at)? {
-        wanted if wanted == own => Ok(0),
-        _ if own == [0; 6] => Err(Errno::PERM.into()),
+    let wanted: Vec<u32> = k.read_array(at, own.len())?;
+    match wanted[..] {
+        _ if wanted == own => Ok(0),
+        _ if own.iter().all(|set| *set == 0) => Err(Errno::PERM.into()),
         [effective @ (0 | u32::MAX), permitted @ (0 | u32::MAX), 0, ..]
             if effective <= permitted && !k.credentials().user.to_array().contains(&0) =>
         {
@@ -255,6 +263,8 @@ pub(super) fn sched_setscheduler(
 ) -> SysResult {
     let priority: i32 = k.read_optional(parameters)?.ok_or(Errno::INVAL)?;
     let policy = policy.unwrap_or(scheduling(k, tid)?.policy);
+    // Only `sched_setattr` has its parameters.
+    require(policy & !libc::SCHED_RESET_ON_FORK != libc::SCHED_DEADLINE, Errno::INVAL)?;
     let [least, most] = [
         priority_bound(policy & !libc::SCHED_RESET_ON_FORK, 1)?,
         priority_bound(policy & !libc::SCHED_RESET_ON_FORK, 99)?,
@@ -270,7 +280,7 @@ pub(super) fn sched_setscheduler(
 pub(super) fn priority_bound(policy: i32, of_real_time: u64) -> SysResult {
     match policy {
         libc::SCHED_FIFO | libc::SCHED_RR => Ok(of_real_time),
-        libc::SCHED_OTHER | libc::SCHED_BATCH | libc::SCHED_IDLE => Ok(0),
+        libc::SCHED_OTHER | libc::SCHED_BATCH | libc::SCHED_IDLE | libc::SCHED_DEADLINE => Ok(0),
         _ => Err(Errno::INVAL.into()),
     }
 }

@@ -8,18 +8,25 @@ use super::done;
 use crate::abi::{Addr, Fd, Nanos, SECOND, SigEvent, SigInfo, Timespec, Timeval, only, require};
 use crate::file::event::TimerFd;
 use crate::kernel::signal::SIGNALS;
-use crate::kernel::{Channel, Clock, ClockId, Kernel, Setting, SysResult, Target, TimerId, Wait};
+use crate::kernel::{Channel, ClockId, Kernel, Setting, SysResult, Target, TimerId, Wait};
 
 pub(super) fn clock_gettime(k: &mut Kernel, clock: i32, into: Addr) -> SysResult {
-    done(k.write(into, &Timespec::of(k.read_clock(k.clock_id(clock)?))))
+    let clock = k.clock_id(clock)?;
+    match clock {
+        ClockId::Wall | ClockId::Monotonic => k.charge_reading(),
+        ClockId::Process(_) | ClockId::Thread(_) => k.charge_cpu_reading(),
+    }
+    done(k.write(into, &Timespec::of(k.read_clock(clock))))
 }
 
 pub(super) fn gettimeofday(k: &mut Kernel, into: Addr, zone: Addr) -> SysResult {
+    k.charge_reading();
     k.write_optional(into, &Timeval::of(k.clock.wall()))?;
     done(k.write_optional(zone, &0_u64))
 }
 
 pub(super) fn time(k: &mut Kernel, into: Addr) -> SysResult {
+    k.charge_reading();
     let seconds = k.seconds();
     Ok(k.write_optional(into, &seconds).map(|()| seconds.cast_unsigned())?)
 }
@@ -65,7 +72,7 @@ pub(super) fn clock_nanosleep(
         return Err(k.refuse("sleeps by CPU time", Errno::INVAL));
     }
     let is_absolute = flags & libc::TIMER_ABSTIME != 0;
-    let until = if is_absolute { k.clock.when(clock, time) } else { Clock::after(k.call.began, time) };
+    let until = if is_absolute { k.clock.when(clock, time) } else { k.expiry(time) };
     if until <= k.clock.now() {
         // Even a sleep of no time lets others run.
         if !k.call.is_retry {
@@ -158,10 +165,13 @@ pub(super) fn timer_delete(k: &mut Kernel, number: i32) -> SysResult {
 
 pub(super) fn timerfd_create(k: &mut Kernel, clock: i32, flags: i32) -> SysResult {
     only(flags, libc::O_CLOEXEC | libc::O_NONBLOCK)?;
-    require(
-        matches!(clock, libc::CLOCK_REALTIME | libc::CLOCK_MONOTONIC | libc::CLOCK_BOOTTIME),
-        Errno::INVAL,
-    )?;
+    match clock {
+        libc::CLOCK_REALTIME | libc::CLOCK_MONOTONIC | libc::CLOCK_BOOTTIME => {}
+        libc::CLOCK_REALTIME_ALARM | libc::CLOCK_BOOTTIME_ALARM => {
+            require(k.credentials().is_root(), Errno::PERM)?
+        }
+        _ => return Err(Errno::INVAL.into()),
+    }
     let id = k.timers.create(k.clock_id(clock)?, Target::File);
     k.install_new(Rc::new(TimerFd(id)), flags)
 }

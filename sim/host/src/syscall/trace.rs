@@ -5,8 +5,9 @@ use std::io::Write as _;
 
 use firedrill_world::Instant;
 use rustix::io::Errno;
+use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use super::find;
+use super::{compare, find};
 use crate::abi::{SigInfo, Tid};
 use crate::inspect::recording::record;
 use crate::kernel::process::Death;
@@ -82,6 +83,7 @@ pub(crate) struct Trace {
     file: Option<File>,
     node: String,
     host: usize,
+    data_hash: Option<u64>,
 }
 
 impl Trace {
@@ -93,18 +95,31 @@ impl Trace {
                 panic!("{VARIABLE} names {}, which cannot be written: {error}", path.display())
             })
         });
-        let is_wanted = file.is_some() || record(|recording| recording.exports) == Some(true);
-        is_wanted.then(|| Self { file, node: node.to_owned(), host })
+        let is_wanted =
+            file.is_some() || compare::is_on() || record(|recording| recording.exports) == Some(true);
+        is_wanted.then(|| Self { file, node: node.to_owned(), host, data_hash: None })
     }
 
     fn write(&mut self, now: Instant, tid: Tid, text: &str) {
         record(|recording| {
             recording.calls.extend(recording.exports.then(|| (self.host, format!("[{tid}] {text}"))))
         });
-        let Some(file) = &mut self.file else { return };
         let (seconds, micros) = (now.as_micros() / 1_000_000, now.as_micros() % 1_000_000);
-        // A full disk need not end the drill.
-        let _ = file.write_all(format!("{seconds}.{micros:06} {} [{tid}] {text}\n", self.node).as_bytes());
+        let line = format!("{seconds}.{micros:06} {} [{tid}] {text}", self.node);
+        if let Some(file) = &mut self.file {
+            // A full disk need not end the drill.
+            let _ = file.write_all(format!("{line}\n").as_bytes());
+        }
+
+        compare::note(match self.data_hash.take() {
+            Some(hash) => format!("{line}, data hash {:08x}", hash as u32),
+            None => line,
+        });
+    }
+
+    /// The current call writes or sends these bytes. A line shows at most their start.
+    pub(crate) fn note_data(&mut self, bytes: &[u8]) {
+        self.data_hash = Some(xxh3_64_with_seed(bytes, self.data_hash.unwrap_or(0)));
     }
 
     pub(crate) fn resumed(&mut self, now: Instant, tid: Tid, number: u64, result: Result<u64, Errno>) {

@@ -6,7 +6,7 @@ use std::path::Path;
 use miette::GraphicalTheme;
 
 use crate::backend::Halt;
-use crate::command::called::unseeded;
+use crate::command::called::{divergence_advice, unseeded};
 use crate::command::played::Played;
 use crate::exit::Exit;
 use crate::file::Report;
@@ -79,10 +79,12 @@ pub(in crate::command) fn void(played: &Played) -> Option<String> {
 }
 
 /// Two runs of this seed differ, so nothing else is worth doing.
-pub(in crate::command) fn parted(seed: u64, difference: &Difference) -> Halt {
+pub(in crate::command) fn parted(outcome: &crate::backend::Outcome, difference: &Difference) -> Halt {
+    let seed = outcome.seed;
+    let advice = divergence_advice(outcome.differing_call.as_ref());
     let happening = difference.event.as_ref().and_then(|event| event.happening.as_ref());
     let at = happening.map_or_else(String::new, |it| format!(" at {}, where {}", moment(it.at_us), it.text));
-    Halt::NotDeterministic(format!("not deterministic: two runs of seed {seed} diverge{at}. {}", unseeded()))
+    Halt::NotDeterministic(format!("not deterministic: two runs of seed {seed} diverge{at}. {advice}"))
 }
 
 /// A seed failed once, and not again.

@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use crate::artifact::Artifact;
 use crate::backend::Outcome;
-use crate::command::called::unseeded;
+use crate::command::called::divergence_advice;
 use crate::exit::Exit;
 use crate::outcome::{Applied, Failure};
 use crate::replay::{Difference, EventDifference, FaultDifference, Finding};
@@ -144,7 +144,8 @@ impl Display for Page<'_> {
                 writeln!(page.f, "  {}", paint(BAD, title))?;
                 writeln!(page.f)?;
                 parted(page.f, difference, ["one run", "the other"], cells)?;
-                page.advice(&[unseeded().to_owned()])
+                let advice = divergence_advice(replayed.outcome.differing_call.as_ref());
+                page.advice(&advice.lines().map(str::to_owned).collect::<Vec<_>>())
             }
         }
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::{caret, replay};
 use crate::backend::Outcome;
 use crate::basis::Skipped;
-use crate::command::called::{is_test, unseeded};
+use crate::command::called::{divergence_advice, is_test};
 use crate::command::played::Played;
 use crate::exit::Exit;
 use crate::outcome::{EntryKind, ExpectationResult, Violation};
@@ -165,7 +165,9 @@ pub(super) fn verdict(f: &mut fmt::Formatter<'_>, played: &Played, cells: usize)
     if let Some(difference) = played.parted() {
         writeln!(f)?;
         replay::parted(f, difference, ["one run", "the other"], cells)?;
-        return writeln!(f, "\n  {}", hanging(unseeded(), 2, cells));
+        writeln!(f)?;
+        let advice = divergence_advice(outcome.differing_call.as_ref());
+        return advice.lines().try_for_each(|line| writeln!(f, "  {}", hanging(line, 2, cells)));
     }
     if outcome.is_incomplete() {
         let advice = "If that is meant, say why under [oracles.off]: checked = \"…\"";

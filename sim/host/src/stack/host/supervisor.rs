@@ -327,6 +327,8 @@ impl Host {
                 }
                 Err(why) => self.report(Report::Malformed(why), effects),
             },
+            Captured::Hidden(path) => self.report(Report::Hidden(path), effects),
+            Captured::Delay(delay) => self.report(Report::Delay(delay), effects),
             Captured::BlindSpot(spot) => self.report(Report::BlindSpot(spot), effects),
             Captured::Crash(crash) => self.report_crash(crash, effects),
             Captured::InterruptedAssertion(start) => {
