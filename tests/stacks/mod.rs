@@ -13,6 +13,7 @@ mod drivers;
 mod findings;
 mod language;
 mod look;
+mod machine;
 mod services;
 mod shorthand;
 mod suspects;

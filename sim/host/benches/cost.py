@@ -1,7 +1,7 @@
 """What drills of real servers cost in CPU time: `cost.py FIREDRILL EARLIER_FIREDRILL [PART...]`.
 
-Needs optimised builds, etcd, Redis and PostgreSQL. Call it as an ordinary user: the servers also run natively, on
-loopback. What is compared runs in turns, and the best time counts, since other load only ever adds to it.
+Needs optimised builds, etcd, Redis, PostgreSQL and MariaDB. Call it as an ordinary user: the servers also run natively,
+on loopback. What is compared runs in turns, and the best time counts, since other load only ever adds to it.
 """
 
 import argparse
@@ -18,6 +18,7 @@ from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 
+EXAMPLES = Path(__file__).resolve().parents[3] / "examples"
 ROUNDS = 3
 SEEDS = 32
 COMMITS = 6000
@@ -160,8 +161,16 @@ def postgresql(builds: list[str]) -> None:
     print(f"with the set-up: {times[0]:.2f} s, natively {times[2]:.2f} s, ratio {times[0] / times[2]:.2f}")
 
 
+def examples(builds: list[str]) -> None:
+    home = os.getcwd()
+    for name in ("etcd/etcd.toml", "postgresql.toml", "mariadb/mariadb.toml"):
+        os.chdir((EXAMPLES / name).parent)
+        compare(f"examples/{name}", builds, "run", Path(name).name, "--seeds=1..3", "--jobs=1", rounds=ROUNDS)
+    os.chdir(home)
+
+
 def main() -> None:
-    parts = {part.__name__: part for part in (drill, campaign, shrink, why, native, postgresql)}
+    parts = {part.__name__: part for part in (drill, campaign, shrink, why, native, postgresql, examples)}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("builds", nargs=2, type=os.path.realpath)
     parser.add_argument("parts", nargs="*", help=f"of {', '.join(parts)}; all by default")

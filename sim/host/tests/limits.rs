@@ -44,6 +44,8 @@ fn a_program_that_gives_up_on_what_it_was_refused_is_not_to_blame() {
     assert!(of_child.contains(expected), "{of_child}");
     let option = refused(&ask, &python("import socket\nsocket.socket().setsockopt(1, 60, 1)"));
     assert!(option.contains("sets the socket option 60 of level 1, which is not simulated"), "{option}");
+    let flag = refused(&ask, &python("import os\nos.memfd_create('huge', os.MFD_HUGETLB)"));
+    assert!(flag.contains("calls memfd_create with MFD_HUGETLB, which is not simulated"), "{flag}");
     let late = "import ctypes, time\nctypes.CDLL(None).ptrace(0, 0, 0, 0)\ntime.sleep(1)\nexit(1)";
     let broken = play(&drill(1, &ask, &python(late)), 1).violation.expect("it gives up much later");
     assert_eq!(broken.fact, "a exits with code 1");

@@ -357,7 +357,10 @@ impl Kernel {
                 Stop::Fault(fault) if self.resolve(fault) => {}
                 Stop::Fault(_) => return None,
                 Stop::Tick if !self.watch_real_resources(&mut computing) => return None,
-                Stop::Tick => search.tick(self.threads.len() > 1 || self.timers.next_wake().is_some()),
+                Stop::Tick => {
+                    let can_end = self.threads.len() > 1 || self.timers.next_wake().is_some();
+                    search.tick(self.thread().context.sigcontext(), can_end);
+                }
                 Stop::Cycle => {
                     if let Some(spin) = self.examine_cycle(&mut search, probed) {
                         self.thread_mut().slice.end_in(spin);

@@ -13,9 +13,11 @@ use crate::mm::Contents;
 
 /// After so many ticks without a system call, a thread is searched for a cycle of so many instructions. A single step costs as much
 /// as ten thousand instructions.
-const PROBES: [(u32, u32); 3] = [(2, 192), (8, 768), (32, 3072)];
+const PROBES: [(u32, u32); 4] = [(2, 192), (8, 768), (32, 3072), (ROUND_TICKS, 3072)];
 /// The probes then repeat, as a spin may follow any amount of work.
-const ROUND_TICKS: u32 = 128;
+const ROUND_TICKS: u32 = 64;
+/// If more registers differ between two ticks, the thread is probably at work, and gets only the last probe of the round.
+const CHANGED_MAX: usize = 8;
 /// The bytes below and above the stack pointer in which a loop may keep its counter.
 const FRAME: (u64, usize) = (128, 2048);
 
@@ -34,6 +36,8 @@ pub(super) struct Search {
     /// With how many single steps the thread goes on.
     pub(super) steps: u32,
     ticks: u32,
+    /// At the last tick.
+    registers: [u64; 18],
     /// The state of the spin in which the thread was last paused.
     known: Option<u64>,
     /// The state at the end of the last cycle, and the lead of the clocks, which each reading raises.
@@ -52,11 +56,14 @@ impl Search {
         }
     }
 
-    /// A spin `can_end` if there is another thread, or a timer with its signal.
-    pub(super) fn tick(&mut self, can_end: bool) {
-        let ticks = (self.ticks + 1) % ROUND_TICKS;
-        let probe = PROBES.iter().find(|(after, _)| *after == ticks && can_end);
-        *self = Self { steps: probe.map_or(0, |(_, steps)| *steps), ticks, ..Self::default() };
+    /// A tick has found the thread with these registers. A spin `can_end` if there is another thread, or a timer with its signal.
+    pub(super) fn tick(&mut self, registers: [u64; 18], can_end: bool) {
+        let ticks = self.ticks % ROUND_TICKS + 1;
+        let changed = registers.iter().zip(self.registers).filter(|(now, before)| *now != before).count();
+        let is_worth_probing = can_end && (changed <= CHANGED_MAX || ticks == ROUND_TICKS);
+
+        let probe = PROBES.iter().find(|(after, _)| *after == ticks && is_worth_probing);
+        *self = Self { steps: probe.map_or(0, |(_, steps)| *steps), ticks, registers, ..Self::default() };
     }
 }
 

@@ -17,6 +17,7 @@ pub(crate) mod ranges;
 mod segment;
 mod sites;
 mod view;
+mod view_index;
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -165,7 +166,7 @@ pub(crate) struct Memory {
     parked: BTreeSet<SegmentId>,
     free_parking: Ranges,
     /// The shared mappings of each file, by [`crate::fs::Pin::key`].
-    views: BTreeMap<usize, Vec<SegmentId>>,
+    views: BTreeMap<usize, view_index::ViewIndex>,
     /// The space whose segments are all in place.
     active: Option<SpaceId>,
     shared_objects: u64,

@@ -71,8 +71,12 @@ impl Segment {
 
 impl Memory {
     pub(super) fn open_view(&mut self, id: SegmentId) {
-        if let Segment { kind: Kind::View(_) | Kind::Direct, file: Some(file), .. } = &self.segments[id] {
-            self.views.entry(file.pin.key()).or_default().push(id);
+        if let Segment { kind: Kind::View(_) | Kind::Direct, file: Some(file), range, .. } =
+            &self.segments[id]
+        {
+            let views = self.views.entry(file.pin.key()).or_default();
+            views.has_direct |= matches!(self.segments[id].kind, Kind::Direct);
+            views.insert(id, file.offset, range.end - range.start);
         }
     }
 
@@ -80,17 +84,18 @@ impl Memory {
         let segment = &mut self.segments[id];
         let Segment { kind: Kind::View(_) | Kind::Direct, file: Some(file), .. } = segment else { return };
         let key = file.pin.key();
+        let offset = file.offset;
         segment.write_back(segment.range.clone(), fs);
         let views = self.views.entry(key).or_default();
-        views.retain(|view| *view != id);
-        if views.is_empty() {
+        views.remove(id, offset);
+        if views.count() == 0 {
             self.views.remove(&key);
         }
     }
 
     /// Another process's view of the same part of a file. Two processes with one view never pass pages back and forth.
     pub(super) fn joinable_view(&self, space: SpaceId, file: &MappedFile, length: u64) -> Option<SegmentId> {
-        self.views.get(&file.pin.key())?.iter().copied().find(|id| {
+        self.views.get(&file.pin.key())?.near(file.offset..file.offset + 1).find(|id| {
             let Segment { range, kind, file: theirs, role, .. } = &self.segments[*id];
             matches!(kind, Kind::View(_))
                 && *role == super::Role::Plain
@@ -125,10 +130,10 @@ impl Memory {
         if offset >= length {
             return None;
         }
-        let others: Vec<_> = self.views[&pin.key()].iter().copied().filter(|view| *view != id).collect();
-        let around = if is_write || !others.is_empty() { PAGE } else { READ_AROUND };
+        let views = &self.views[&pin.key()];
+        let around = if is_write || views.count() > 1 { PAGE } else { READ_AROUND };
         let offsets = offset / around * around..length.min((offset / around + 1) * around);
-        for other in others {
+        for other in views.near(offsets.clone()).filter(|view| *view != id) {
             let other = &mut self.segments[other];
             other.write_back(other.addresses(&offsets), fs);
             if is_write {
@@ -166,16 +171,19 @@ impl Memory {
 
     /// Writes dirty pages of a file back, before these offsets are read or synced.
     pub(crate) fn write_back(&mut self, file: &Pin, offsets: Range<u64>, fs: &mut FileSystem) {
-        for id in self.views.get(&file.key()).into_iter().flatten() {
-            let segment = &mut self.segments[*id];
+        for id in self.views.get(&file.key()).into_iter().flat_map(|views| views.near(offsets.clone())) {
+            let segment = &mut self.segments[id];
             segment.write_back(segment.addresses(&offsets), fs);
         }
     }
 
     /// Empties the views of a file, before these offsets change.
     pub(crate) fn invalidate(&mut self, file: &Pin, offsets: Range<u64>, fs: &mut FileSystem) {
-        for id in self.views.get(&file.key()).into_iter().flatten() {
-            let segment = &mut self.segments[*id];
+        let Some(views) = self.views.get_mut(&file.key()) else { return };
+        let affected = if std::mem::take(&mut views.has_direct) { 0..u64::MAX } else { offsets.clone() };
+
+        for id in views.near(affected) {
+            let segment = &mut self.segments[id];
             if let (Kind::Direct, Some(file)) = (&segment.kind, &mut segment.file) {
                 (file.real, segment.kind) = (None, Kind::View(BTreeMap::new()));
                 let replaced = host::map(segment.host_range(&segment.range), PROT_NONE, None);
@@ -188,7 +196,7 @@ impl Memory {
 
     /// Whether somebody can write to a file through a mapping.
     pub(crate) fn has_writable_view(&self, file: &Pin) -> bool {
-        let mut views = self.views.get(&file.key()).into_iter().flatten();
-        views.any(|id| self.segments[*id].file.as_ref().is_some_and(|file| file.may_write))
+        let mut views = self.views.get(&file.key()).into_iter().flat_map(|views| views.all());
+        views.any(|id| self.segments[id].file.as_ref().is_some_and(|file| file.may_write))
     }
 }

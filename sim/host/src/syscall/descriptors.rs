@@ -195,7 +195,12 @@ fn take_lock(k: &mut Kernel, lock: Lock, waits: bool) -> SysResult {
 }
 
 pub(super) fn flock(k: &mut Kernel, fd: Fd, operation: i32) -> SysResult {
+    const LOCK_MAND: i32 = 32;
     let (file, kind) = (k.file(fd)?, operation & !libc::LOCK_NB);
+    // Linux has ignored it since 5.15.
+    if kind & LOCK_MAND != 0 {
+        return Ok(0);
+    }
     require(matches!(kind, libc::LOCK_SH | libc::LOCK_EX | libc::LOCK_UN), Errno::INVAL)?;
     // Nobody opens anything else twice.
     let Some(ino) = file.ino() else { return Ok(0) };

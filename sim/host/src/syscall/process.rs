@@ -222,6 +222,9 @@ pub(super) fn arch_prctl(k: &mut Kernel, code: i32, address: Addr) -> SysResult 
     const SET_GS: i32 = 0x1001;
     const SET_FS: i32 = 0x1002;
     const GET_FS: i32 = 0x1003;
+    const GET_GS: i32 = 0x1004;
+    const GET_CPUID: i32 = 0x1011;
+    const SET_CPUID: i32 = 0x1012;
     match code {
         SET_FS => done(
             require(address < 1 << 47, Errno::PERM)
@@ -229,6 +232,9 @@ pub(super) fn arch_prctl(k: &mut Kernel, code: i32, address: Addr) -> SysResult 
         ),
         GET_FS => done(k.write(address, &k.thread().context.thread_pointer())),
         SET_GS => Err(k.refuse("sets the GS register", Errno::PERM)),
+        GET_GS => done(k.write(address, &0_u64)),
+        GET_CPUID => Ok(1),
+        SET_CPUID => Err(k.refuse("traps cpuid", Errno::NODEV)),
         // As a processor without the feature that the program asks about.
         _ => Err(Errno::INVAL.into()),
     }

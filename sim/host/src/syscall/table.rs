@@ -138,7 +138,7 @@ const NAMES: &[Syscall] = simulated! { k;
     SYS_unlinkat(at: Fd, path: Text, flags: Flags) Full => names::unlinkat(k, at, path, flags);
     SYS_rename(old: Text, new: Text) Full => names::renameat(k, (CWD, old), (CWD, new), 0);
     SYS_renameat(old_at: Fd, old: Text, new_at: Fd, new: Text) Full => names::renameat(k, (old_at, old), (new_at, new), 0);
-    SYS_renameat2(old_at: Fd, old: Text, new_at: Fd, new: Text, flags: Uint) Full => names::renameat(k, (old_at, old), (new_at, new), flags);
+    SYS_renameat2(old_at: Fd, old: Text, new_at: Fd, new: Text, flags: Uint) Partial("Whiteouts are refused.") => names::renameat(k, (old_at, old), (new_at, new), flags);
     SYS_readlink(path: Text, into: Output, room: Int) Full => names::readlinkat(k, CWD, path, into, room);
     SYS_readlinkat(at: Fd, path: Text, into: Output, room: Int) Full => names::readlinkat(k, at, path, into, room);
     SYS_getdents64(fd: Fd, into: Ptr, room: Uint) Full => names::getdents(k, fd, into, room, true);
@@ -152,7 +152,7 @@ const NAMES: &[Syscall] = simulated! { k;
     SYS_stat(path: Text, into: Ptr) Full => attributes::stat(k, Subject::Path(CWD, path, 0), into);
     SYS_lstat(path: Text, into: Ptr) Full => attributes::stat(k, Subject::Path(CWD, path, NOFOLLOW), into);
     SYS_fstat(fd: Fd, into: Ptr) Full => attributes::stat(k, Subject::Any(fd), into);
-    SYS_newfstatat(at: Fd, path: Text, into: Ptr, flags: Flags) Full => attributes::stat(k, Subject::Path(at, path, flags), into);
+    SYS_newfstatat(at: Fd, path: Text, into: Ptr, flags: Flags) Full => attributes::stat(k, Subject::Path(at, path, flags & !libc::AT_STATX_SYNC_TYPE), into);
     SYS_statx(at: Fd, path: Text, flags: Flags, _mask: Flags, into: Ptr) Partial("The basic fields, without the time of birth.")
         => attributes::statx(k, Subject::Path(at, path, flags & !libc::AT_STATX_SYNC_TYPE), into);
     SYS_statfs(path: Text, into: Ptr) Full => attributes::statfs(k, Subject::Path(CWD, path, 0), into);

@@ -197,3 +197,20 @@ def proc():
         status = dict(line.split(":\t") for line in open(at + "status"))
         tell(status["State"], int(status["PPid"]) == os.getpid(), len(open(at + "stat").read().split()))
     tell(checked(libc.prctl(15, b"a very long name of a thread")), open("/proc/self/comm").read(), os.path.exists(at))
+
+
+@case
+def versions_of_capabilities():
+    for version in (0x19980330, 0x20071026, 0x20080522, 7):
+        header = (ctypes.c_uint32 * 2)(version, 0)
+        sets = (ctypes.c_uint32 * 7)(*[0xDEAD] * 7)
+        tell(call(125, header, sets), hex(header[0]), list(sets).count(0xDEAD))
+
+
+@case
+def rare_arguments_are_no_errors():
+    file = os.open("file", os.O_RDWR | os.O_CREAT)
+    page = call(9, 0, 4096, 3, 0x22, -1, 0)
+    tell("PROT_SEM", call(10, page, 4096, 11), "SCHED_DEADLINE", call(146, 6), "ARCH_GET_GS", call(158, 0x1004, page))
+    tell("AT_STATX_DONT_SYNC", call(262, -100, b".", page, 0x4000))
+    tell("F_SET_RW_HINT", [call(72, file, 1036, struct.pack("Q", hint)) for hint in (2, 9)])
