@@ -284,8 +284,25 @@ impl<'a> Aim<'a> {
             let who = named.filter(|named| !named.is_empty() && verb.name == "kill");
             let action = Action::new(restart).with("target", who.map_or(Target::DOWN, Target::Hosts));
             let start = Start::AfterStep(StepIx(steps.len() - 1), lasts);
+            steps.extend(self.power_loss_after_crash(steps, lasts / 2));
             steps.push(Step { start, ..at(Duration::ZERO, action) });
         }
+    }
+
+    /// Now and then a machine loses power before its crashed program is back, and with it what that program had not synced.
+    fn power_loss_after_crash(&mut self, steps: &[Step<Trigger>], delay: Duration) -> Option<Step<Trigger>> {
+        let crashed = steps.last().filter(|step| step.action.is("crash"))?.action.args.hosts("target");
+        let kill = self.draw.words.verb("kill")?;
+
+        let mut hosts = self.hosts(kill);
+        hosts.retain(|host| crashed.contains(host));
+        if hosts.is_empty() {
+            return None;
+        }
+        self.draw.one_in(4)?;
+
+        let start = Start::AfterStep(StepIx(steps.len() - 1), delay);
+        Some(Step { start, ..at(Duration::ZERO, Action::new(kill).with("target", Target::Hosts(hosts))) })
     }
 
     fn action(&mut self, verb: &'static Verb, target: Target) -> Action {

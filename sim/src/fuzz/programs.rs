@@ -19,7 +19,7 @@ const SHOW_AT_BOOT: [&str; 6] =
 const REPEATED: [&str; 3] = ["restart", "reset", "half_open"];
 const REPETITIONS: usize = 4;
 /// Faults that may leave a program stuck, which its next start would hide.
-const HIDDEN_BY_RESTARTS: [&str; 3] = ["reset", "half_open", "dns_failure"];
+const HIDDEN_BY_RESTARTS: [&str; 4] = ["reset", "reset_mid_message", "half_open", "dns_failure"];
 /// Faults that only a program which serves its clients can feel.
 const NEED_LOAD: [&str; 3] = ["starve", "delay_connection", "disk"];
 
@@ -123,8 +123,9 @@ fn planned(
         };
         return (0..REPETITIONS).map(once).collect();
     }
-    // Nobody knows at which end a delay matters, and all hosts ask one name server.
-    let is_for_all = fault.is("delay_connection") || fault.is("dns_failure") || draw.one_in(3).is_some();
+    // Nobody knows at which end a delay or half a message matters, and all hosts ask one name server.
+    let is_for_all = ["delay_connection", "reset_mid_message", "dns_failure"].contains(&fault.verb.name)
+        || draw.one_in(3).is_some();
     let target = Target::Hosts(if is_for_all { all } else { vec![draw.host(hosts)] });
     let again = if fault.is("crash") {
         Some(Target::DOWN)

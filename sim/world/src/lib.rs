@@ -79,7 +79,7 @@ pub use disk::{Disk, DiskHealth, WriteId, Written};
 pub use fault_log::{FaultId, FaultLog};
 pub use faults::{Fault, Way};
 pub use host::{HostIx, HostSpec, HostState};
-pub use machine::{Boot, Effects, Input, Machine, RequestId, Source, Trigger};
+pub use machine::{Boot, Effects, Input, Machine, RequestId, Source, Trigger, Vacancy};
 pub use network::{Fate, LinkSpec, Network, Sieve};
 pub use observer::{Flow, Handled, Observer};
 pub use rng::{Rng, Seed};

@@ -50,6 +50,10 @@ pub trait Machine: Sized {
     #[doc(hidden)]
     fn disk_changed(&mut self, _health: DiskHealth, _fault: Option<FaultId>) {}
 
+    /// Brings the last record of a host up to date when no process runs there: at a power loss, and before a restart.
+    #[doc(hidden)]
+    fn update_record(_record: &Self::Record, _vacancy: Vacancy) {}
+
     /// Takes one input and leaves what follows from it, due timers included.
     fn handle(&mut self, now: Now, input: Input<Self>, effects: &mut Effects<Self>);
 
@@ -101,6 +105,21 @@ pub trait Machine: Sized {
     fn refuse(_message: &Self::Message) -> Option<Self::Message> {
         None
     }
+}
+
+/// A host that has had power until now, and whose process is gone.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy)]
+#[non_exhaustive]
+pub struct Vacancy {
+    /// The host.
+    pub host: crate::host::HostIx,
+    /// The monotonic clock of its last boot.
+    pub now: Instant,
+    /// The state of its disk.
+    pub health: DiskHealth,
+    /// Whether it loses power even if its process had ended before.
+    pub cuts_power: bool,
 }
 
 /// What a machine is told.

@@ -7,7 +7,7 @@ use firedrill::scenario::Operation;
 use rustix::io::Errno;
 
 use super::{File, OpenFile, Style};
-use crate::abi::{SigInfo, require};
+use crate::abi::{PAGE, SigInfo, require};
 use crate::fs::{FileSystem, Ino, Name, Pin};
 use crate::kernel::{Kernel, Place};
 
@@ -106,6 +106,9 @@ impl File for Regular {
     fn read(&self, k: &mut Kernel, file: &OpenFile, room: usize, at: Option<u64>) -> Result<Vec<u8>, Errno> {
         let (ino, from) = (self.pin.ino(), at.unwrap_or(self.offset.get()));
         k.check_read(ino)?;
+        if file.has(libc::O_DIRECT) {
+            k.evict_stale_pages(ino, from / PAGE * PAGE..from.saturating_add(room as u64));
+        }
         k.write_back_views(ino, from..from.saturating_add(room as u64));
         let bytes = k.fs.read(ino, from, room);
         if at.is_none() {
@@ -161,6 +164,7 @@ impl File for Regular {
     }
 
     fn release(&self, k: &mut Kernel) {
+        k.fs.note_close(self.pin.ino());
         k.fs.report(
             self.pin.ino(),
             if self.is_writer { libc::IN_CLOSE_WRITE } else { libc::IN_CLOSE_NOWRITE },

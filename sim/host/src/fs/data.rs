@@ -25,6 +25,8 @@ pub(crate) struct Data {
     pub(super) is_changed: bool,
     /// The blocks that it takes on the disk. Those with only zeros take no page.
     pub(super) allocated: Ranges,
+    /// Those of them that `fallocate` has reserved, and nothing has written yet.
+    unwritten: Ranges,
 }
 
 /// The whole pages around a range.
@@ -64,6 +66,9 @@ impl Data {
         }
         let end = at + bytes.len() as u64;
         self.allocated.insert(blocks(at..end));
+        if self.unwritten.size() > 0 {
+            self.unwritten.remove(blocks(at..end));
+        }
         self.is_changed = true;
         while !bytes.is_empty() {
             let (offset, within) = (at & !(PAGE - 1), (at % PAGE) as usize);
@@ -82,6 +87,24 @@ impl Data {
             (at, bytes) = (at + now.len() as u64, later);
         }
         self.length = self.length.max(end);
+    }
+
+    pub(super) fn allocate(&mut self, range: Range<u64>) {
+        let mut holes = Ranges::of(blocks(range));
+        self.allocated.iter().for_each(|extent| holes.remove(extent));
+
+        for hole in holes.iter() {
+            self.allocated.insert(hole.clone());
+            self.unwritten.insert(hole);
+        }
+    }
+
+    /// Whether all blocks of a range have been written before.
+    pub(super) fn has_written(&self, range: &Range<u64>) -> bool {
+        let covers = |extent: Range<u64>| extent.start <= range.start && range.end <= extent.end;
+        range.is_empty()
+            || self.allocated.at_or_after(range.start).is_some_and(covers)
+                && self.unwritten.at_or_after(range.start).is_none_or(|extent| extent.start >= range.end)
     }
 
     /// Returns the whole pages that are cut off.

@@ -4,22 +4,24 @@
 //! make its name durable: `man 2 fsync` tells programs to sync the directory too. The sync of a directory makes its entries durable,
 //! and those that lead to it, as every file system of Linux does.
 
+mod ext4;
+mod failure;
 mod loss;
+mod sectors;
+mod writeback;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
 
-use firedrill_world::{Duration, Instant};
-
+pub(crate) use self::ext4::Scope;
+use self::ext4::{Commits, DelayedAllocation};
 pub(crate) use self::loss::{Fate, Loss, Lost, LostKind, Promises, Protection};
+use self::writeback::Timers;
 use super::data::Pages;
 use super::{FileSystem, Ino, Name, Pin};
-use crate::abi::{Nanos, PAGE};
+use crate::abi::PAGE;
 use crate::inspect::recording::{Stamp, stamp};
 
-/// What is older, the machine has written by itself, as ext4 does with names. Linux takes longer for data, but a server that
-/// relies on that loses newer data too.
-const WRITE_BACK: Duration = Duration::from_secs(5);
 /// Beyond these the machine writes the oldest changes early, as Linux does when too much is dirty.
 const NAME_CHANGES_MAX: usize = 4096;
 const UNDO_BYTES_MAX: usize = 128 << 20;
@@ -29,7 +31,12 @@ type Moment = u64;
 
 /// What a program wants to be durable.
 pub(crate) enum Sync {
-    File(Ino, Moment),
+    File {
+        ino: Ino,
+        began: Moment,
+        /// Up to where it makes ext4 commit its journal.
+        commits: Moment,
+    },
     Parts(Vec<Part>),
     Directory(Ino, Moment),
     Everything(Moment),
@@ -38,7 +45,7 @@ pub(crate) enum Sync {
 impl Sync {
     pub(crate) fn ino(&self) -> Option<Ino> {
         match self {
-            Self::File(ino, _) | Self::Directory(ino, _) => Some(*ino),
+            Self::File { ino, .. } | Self::Directory(ino, _) => Some(*ino),
             Self::Parts(parts) => parts.first().map(|part| part.ino),
             Self::Everything(_) => None,
         }
@@ -46,8 +53,17 @@ impl Sync {
 
     pub(crate) fn began(&self) -> Moment {
         match self {
-            Self::File(_, began) | Self::Directory(_, began) | Self::Everything(began) => *began,
+            Self::File { began, .. } | Self::Directory(_, began) | Self::Everything(began) => *began,
             Self::Parts(parts) => parts.first().map_or(0, |part| part.began),
+        }
+    }
+
+    /// Up to where it makes ext4 commit its journal.
+    fn commits(&self) -> Moment {
+        match self {
+            Self::File { commits, .. } => *commits,
+            Self::Parts(parts) => parts.iter().map(|part| part.commits).max().unwrap_or(0),
+            Self::Directory(_, began) | Self::Everything(began) => *began,
         }
     }
 }
@@ -58,11 +74,16 @@ pub(crate) struct Part {
     at: u64,
     bytes: Vec<u8>,
     began: Moment,
+    commits: Moment,
 }
 
 impl Part {
+    const fn end(&self) -> u64 {
+        self.at + self.bytes.len() as u64
+    }
+
     const fn covers(&self, at: u64, bytes: &[u8]) -> bool {
-        self.at <= at && at + bytes.len() as u64 <= self.at + self.bytes.len() as u64
+        self.at <= at && at + bytes.len() as u64 <= self.end()
     }
 }
 
@@ -78,9 +99,23 @@ struct Change {
     bytes: Vec<u8>,
     /// What a truncation cut off.
     pages: Pages,
+    /// Whether it is the first write to one of its blocks.
+    fills_block: bool,
 }
 
 impl Change {
+    const fn is_resize(&self) -> bool {
+        self.written.start == self.written.end
+    }
+
+    const fn shortens(&self) -> bool {
+        self.is_resize() && self.written.start < self.length
+    }
+
+    const fn appends(&self) -> bool {
+        !self.is_resize() && self.written.end > self.length
+    }
+
     fn cost(&self) -> usize {
         size_of::<Self>() + self.bytes.len() + self.pages.len() * PAGE as usize
     }
@@ -91,8 +126,7 @@ struct Unsynced {
     changes: VecDeque<Change>,
     /// Parts that are durable whatever is undone.
     parts: Vec<Part>,
-    /// When it was last renamed over another file.
-    replaced_at: Option<Moment>,
+    allocation: DelayedAllocation,
 }
 
 impl Unsynced {
@@ -100,6 +134,7 @@ impl Unsynced {
     fn keep_until(&mut self, moment: Moment, undo_bytes: &mut usize) -> bool {
         while let Some(kept) = self.changes.pop_front_if(|change| change.moment < moment) {
             *undo_bytes -= kept.cost();
+            self.allocation.note_writeback();
         }
         let first = self.changes.front().map(|change| change.moment);
         self.parts.retain(|part| first.is_some_and(|first| first < part.began));
@@ -115,6 +150,8 @@ struct NameChange {
     entries: Vec<(Ino, Name, Option<Pin>)>,
     /// What the last entry leads to now.
     linked: Option<Ino>,
+    /// Whether that inode is new.
+    creates: bool,
     /// Such a change keeps its order with all others. Otherwise a directory could end up inside itself.
     moves_directory: bool,
     told: String,
@@ -133,17 +170,17 @@ pub(super) struct Journal {
     files: BTreeMap<Ino, Unsynced>,
     names: VecDeque<NameChange>,
     undo_bytes: usize,
-    /// Times, each with all that had changed by then.
-    write_backs: VecDeque<(Instant, Moment)>,
+    timers: Timers,
+    /// What the disk has in place of the cached pages whose sync [has failed](failure), by file and offset.
+    stale: BTreeMap<(Ino, u64), Vec<u8>>,
     /// Files that have dirty pages in views.
     dirty_in_memory: BTreeSet<Ino>,
-    /// Up to where ext4 would have made names durable.
-    committed: Moment,
+    commits: Commits,
     /// Whether the disk writes nothing for now, and the syncs that it has reported all the same.
     is_held_back: bool,
     postponed: Vec<Sync>,
-    /// The wall clock when the last programs ended. The machine has run on since.
-    ended_at: Option<Nanos>,
+    /// Whether the programs have ended, and the machine has kept its power since.
+    is_vacant: bool,
 }
 
 impl Journal {
@@ -152,9 +189,12 @@ impl Journal {
         self.next - 1
     }
 
-    fn note(&mut self, ino: Ino, change: Change) {
+    fn note(&mut self, ino: Ino, change: Change, ends_in_hole: bool) {
         self.undo_bytes += change.cost();
-        self.files.entry(ino).or_default().changes.push_back(change);
+        let file = self.files.entry(ino).or_default();
+        file.allocation.note(&change, ends_in_hole);
+        file.changes.push_back(change);
+
         while self.undo_bytes > UNDO_BYTES_MAX {
             let oldest =
                 self.files.values().filter_map(|file| file.changes.front()).map(|change| change.moment).min();
@@ -165,6 +205,7 @@ impl Journal {
     pub(super) fn forget(&mut self, ino: Ino) {
         self.keep_file(ino, Moment::MAX);
         self.dirty_in_memory.remove(&ino);
+        self.stale.retain(|(file, _), _| *file != ino);
     }
 
     fn keep_file(&mut self, ino: Ino, until: Moment) {
@@ -199,9 +240,10 @@ impl Journal {
     fn keep_part(&mut self, part: Part) {
         let ino = part.ino;
         let Some(file) = self.files.get_mut(&ino) else { return };
+        file.allocation.note_writeback();
         file.parts.retain(|old| old.began > part.began || !part.covers(old.at, &old.bytes));
         // Undoing these would change nothing any more.
-        let end = part.at + part.bytes.len() as u64;
+        let end = part.end();
         file.changes.retain(|change| {
             let Range { start, end: written_end } = change.written;
             let is_void =
@@ -225,17 +267,32 @@ impl FileSystem {
         let (moment, (first, last)) = (self.journal.tick(), (&entries[0], &entries[entries.len() - 1]));
         let is_directory = |pin: &Option<Pin>| pin.as_ref().is_some_and(|pin| self[pin.ino()].is_directory());
         let moves_directory = first.0 != last.0 && (is_directory(&first.2) || is_directory(&last.2));
+        let creates = entries.len() == 1 && linked.is_some_and(|ino| self[ino].links == 1);
+
         let journal = &mut self.journal;
         if let Some(file) = linked.filter(|_| last.2.is_some()).and_then(|ino| journal.files.get_mut(&ino)) {
-            file.replaced_at = Some(moment);
+            file.allocation.note_replacement(moment, journal.timers.now);
         }
-        journal.names.push_back(NameChange { moment, at: stamp(), entries, linked, moves_directory, told });
+        journal.names.push_back(NameChange {
+            moment,
+            at: stamp(),
+            entries,
+            linked,
+            creates,
+            moves_directory,
+            told,
+        });
         if journal.names.len() > NAME_CHANGES_MAX {
             journal.names.pop_front();
         }
     }
 
     pub(super) fn overwrite(&mut self, ino: Ino, at: u64, bytes: &[u8]) {
+        if bytes.is_empty() {
+            return;
+        }
+
+        self.redirty(ino, at..at + bytes.len() as u64);
         self.note_change(ino, at..at + bytes.len() as u64, bytes.len(), |fs| {
             fs.edit(ino, |data, base| data.write(at, bytes, base));
             Pages::new()
@@ -243,6 +300,9 @@ impl FileSystem {
     }
 
     pub(super) fn resize(&mut self, ino: Ino, length: u64) {
+        self.redirty(ino, length..length);
+        self.evict(ino, length..u64::MAX);
+
         let rest_of_page = (length.next_multiple_of(PAGE) - length) as usize;
         self.note_change(ino, length..length, rest_of_page, |fs| {
             fs.edit(ino, |data, _| data.set_length(length))
@@ -263,8 +323,13 @@ impl FileSystem {
         }
         let (length, real_length) = self.data(ino).map_or((0, 0), |data| (data.length, data.real_length));
         let bytes = self.peek(ino, written.start, saved);
-        let (moment, pages) = (self.journal.tick(), change(self));
-        self.journal.note(ino, Change { moment, at: stamp(), written, length, real_length, bytes, pages });
+        let fills_block = self.data(ino).is_some_and(|data| !data.has_written(&written));
+        let ends_in_hole = fills_block && self.allocated_from(ino, written.end - 1) == 0;
+
+        let moment = self.journal.tick();
+        let pages = change(self);
+        let change = Change { moment, at: stamp(), written, length, real_length, bytes, pages, fills_block };
+        self.journal.note(ino, change, ends_in_hole);
     }
 
     /// A page of a view has become dirty.
@@ -282,21 +347,24 @@ impl FileSystem {
     }
 
     /// What `fsync` of an inode has to wait for; `None` if that is durable already.
-    pub(crate) fn begin_sync(&mut self, ino: Ino) -> Option<Sync> {
-        let Journal { next, files, names, .. } = &self.journal;
-        let sync = if self[ino].is_directory() {
-            (!names.is_empty() && !self[ino].is_volatile).then_some(Sync::Directory(ino, *next))
-        } else {
-            files.contains_key(&ino).then_some(Sync::File(ino, *next))
-        };
-        // An empty file has nothing to sync but its name.
-        if sync.is_none()
-            && names.iter().any(|change| change.linked == Some(ino))
-            && !self.journal.is_held_back
-        {
-            self.journal.committed = self.journal.next;
+    pub(crate) fn begin_sync(&mut self, ino: Ino, scope: Scope) -> Option<Sync> {
+        if self[ino].is_volatile {
+            return None;
         }
-        sync
+
+        let began = self.journal.next;
+        let (sync, is_needed) = if self[ino].is_directory() {
+            (Sync::Directory(ino, began), !self.journal.names.is_empty())
+        } else {
+            let commits = self.journal.commit_needed_by(ino, &(0..u64::MAX), scope);
+            (Sync::File { ino, began, commits }, self.journal.files.contains_key(&ino))
+        };
+
+        // It may still commit the journal: an empty file has nothing to sync but its name.
+        if !is_needed && !self.journal.is_held_back {
+            self.journal.commit(sync.commits());
+        }
+        is_needed.then_some(sync)
     }
 
     pub(crate) const fn begin_sync_of_everything(&self) -> Sync {
@@ -304,7 +372,8 @@ impl FileSystem {
     }
 
     /// The parts of a range that are not durable.
-    pub(crate) fn unsynced_parts(&mut self, ino: Ino, range: Range<u64>) -> Vec<Part> {
+    pub(crate) fn unsynced_parts(&mut self, ino: Ino, range: Range<u64>, scope: Scope) -> Vec<Part> {
+        let commits = self.journal.commit_needed_by(ino, &range, scope);
         let mut dirty = crate::mm::ranges::Ranges::default();
         for change in self.journal.files.get(&ino).into_iter().flat_map(|file| &file.changes) {
             dirty.insert(change.written.start.max(range.start)..change.written.end.min(range.end));
@@ -324,15 +393,16 @@ impl FileSystem {
             at: at.start,
             bytes: self.peek(ino, at.start, (at.end - at.start) as usize),
             began,
+            commits,
         };
         dirty.iter().map(part).collect()
     }
 
     /// The disk has done a sync.
     pub(crate) fn end_sync(&mut self, sync: Sync) {
-        self.journal.committed = self.journal.committed.max(sync.began());
+        self.journal.commit(sync.commits());
         match sync {
-            Sync::File(ino, began) => self.journal.keep_file(ino, began),
+            Sync::File { ino, began, .. } => self.journal.keep_file(ino, began),
             Sync::Parts(parts) => parts.into_iter().for_each(|part| self.journal.keep_part(part)),
             Sync::Directory(ino, began) => {
                 let parent = |ino: &Ino| (*ino != Self::ROOT).then(|| self[*ino].parent);
@@ -344,13 +414,6 @@ impl FileSystem {
                 self.journal.keep_names(began);
             }
         }
-    }
-
-    /// The disk could not do a sync. Returns how many sectors are lost, and what.
-    pub(crate) fn fail_sync(&mut self, sync: &Sync) -> (usize, Option<Lost>) {
-        let Sync::File(ino, began) = *sync else { return (0, None) };
-        self[ino].failed_syncs += 1;
-        self.drop_pages(ino, began)
     }
 
     /// The disk has reported a sync, and does it when it no longer [holds back](Self::hold_back).
@@ -366,70 +429,8 @@ impl FileSystem {
     }
 
     pub(super) fn make_durable(&mut self, ino: Ino) {
+        self.evict(ino, 0..u64::MAX);
         self.journal.keep_file(ino, Moment::MAX);
-    }
-
-    /// Makes durable what changed long enough before `now`. Returns whether it is time to write back the views too.
-    pub(crate) fn pass_time(&mut self, now: Instant) -> bool {
-        let (journal, mut due) = (&mut self.journal, None);
-        if journal.is_held_back {
-            return false;
-        }
-        while let Some((_, moment)) =
-            journal.write_backs.pop_front_if(|(since, _)| now.since(*since) >= WRITE_BACK)
-        {
-            due = Some(moment);
-        }
-        let is_known = journal.write_backs.back().is_some_and(|(_, moment)| *moment == journal.next);
-        let is_durable =
-            journal.files.is_empty() && journal.names.is_empty() && journal.dirty_in_memory.is_empty();
-        if !is_known && !is_durable && due != Some(journal.next) {
-            journal.write_backs.push_back((now, journal.next));
-        }
-        due.into_iter().for_each(|moment| self.end_sync(Sync::Everything(moment)));
-        due.is_some()
-    }
-
-    /// When [`Self::pass_time`] has to be called at the latest. A machine that is busy comes by before.
-    pub(crate) fn next_write_back(&self) -> Option<Instant> {
-        self.journal
-            .write_backs
-            .back()
-            .filter(|_| !self.journal.is_held_back)
-            .map(|(since, _)| since.after(WRITE_BACK))
-    }
-
-    /// The programs have ended, and the machine runs on.
-    pub(crate) const fn shut_down(&mut self) {
-        self.journal.ended_at = Some(self.now);
-    }
-
-    /// Takes that back.
-    pub(crate) const fn stay_up(&mut self) {
-        self.journal.ended_at = None;
-    }
-
-    /// Programs start. Returns what is lost, if the power was gone. Otherwise the machine has written back what is old enough.
-    pub(crate) fn start(
-        &mut self,
-        promises: Promises,
-        fate: Option<Fate>,
-        rng: &mut firedrill_world::Rng,
-    ) -> Loss {
-        match self.journal.ended_at.take() {
-            Some(then) if (0..WRITE_BACK.as_nanos() as Nanos).contains(&(self.now - then)) => {
-                // They are times of another boot's clock.
-                self.journal.write_backs.clear();
-            }
-            Some(_) => self.journal = Journal::default(),
-            None if std::mem::replace(&mut self.has_started, true) => {
-                let loss = self.lose_power(promises, fate, rng);
-                self.mount_volatile();
-                return loss;
-            }
-            None => {}
-        }
-        Loss::default()
     }
 }
 

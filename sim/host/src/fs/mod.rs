@@ -27,11 +27,12 @@ pub(crate) use self::base::{forget_opened, hash_opened};
 pub(crate) use self::data::{Data, Page};
 pub(crate) use self::inode::{Body, Device, Directory, Ino, Inode, Name, Pin};
 use self::journal::Journal;
-pub(crate) use self::journal::{Fate, Loss, Lost, LostKind, Promises, Protection, Sync};
+pub(crate) use self::journal::{Fate, Loss, Lost, LostKind, Promises, Protection, Scope, Sync};
 pub(crate) use self::layout::{ALIASES, ASSERTIONS, USER, working_directory};
 use self::records::Records;
 pub(crate) use self::records::Writer;
 use crate::abi::{Nanos, PAGE, Stat, require};
+use crate::net::TimeWait;
 
 /// An open file of the real machine, and what tells it from all others.
 pub(crate) type RealFile = (Arc<File>, (u64, u64));
@@ -46,6 +47,8 @@ const FILE_BYTES_MAX: u64 = 16 << 40;
 pub struct Disk {
     /// A running kernel has taken it.
     pub(crate) fs: FileSystem,
+    /// Like the page cache, it outlasts the programs for as long as the machine has power.
+    pub(crate) time_wait: TimeWait,
 }
 
 impl Disk {
@@ -373,6 +376,7 @@ impl FileSystem {
 
     /// Takes a dirty page from a view.
     pub(crate) fn store_page(&mut self, ino: Ino, offset: u64, page: &Page) {
+        self.redirty(ino, offset..offset + PAGE);
         let count = self.length(ino).saturating_sub(offset).min(PAGE) as usize;
         if self.peek(ino, offset, count) != page[..count] {
             self.overwrite(ino, offset, &page[..count]);
@@ -391,7 +395,7 @@ impl FileSystem {
     /// Gives a range blocks, without changing what it holds.
     pub(crate) fn allocate(&mut self, ino: Ino, range: Range<u64>) -> Result<(), Errno> {
         self.reserve(&range)?;
-        self.edit(ino, |data, _| data.allocated.insert(data::blocks(range)));
+        self.edit(ino, |data, _| data.allocate(range));
         Ok(())
     }
 

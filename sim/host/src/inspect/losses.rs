@@ -92,7 +92,7 @@ fn told(recording: &Recording, (host, node): (usize, &str), lost: &Lost, failed:
         _ if lost.kind == LostKind::Truncated => {
             "loses power: the disk has the truncation, but not what was to follow it".to_owned()
         }
-        (Some(_), _) => "loses it: Linux drops the pages of a sync that fails".to_owned(),
+        (Some(_), _) => "loses it: Linux does not retry the pages of a sync that fails".to_owned(),
         (None, Some(_)) => "loses it with the power".to_owned(),
         (None, None) => "loses it with the power, before any sync of it".to_owned(),
     };

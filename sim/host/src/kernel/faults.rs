@@ -13,11 +13,12 @@ use rustix::io::Errno;
 
 use super::process::Death;
 use super::strikes::FailedCall;
+use super::sync::Eviction;
 use super::{End, Kernel, Wait};
 use crate::abi::{PAGE, Pid, Tid};
 use crate::fs::{Ino, Promises};
 use crate::net::arrivals::Arrivals;
-use crate::net::packet::{Body, Packet};
+use crate::net::packet::{Body, Packet, Segment};
 
 /// Begins the lines that the kernel adds to the story.
 pub(crate) const KERNEL_SAYS: &str = "kernel: ";
@@ -25,6 +26,8 @@ pub(crate) const KERNEL_SAYS: &str = "kernel: ";
 const STARVES: (u64, u64) = (16, 7);
 /// After so many system calls of kinds that have had their turn, all kinds get another.
 const ROUND_CALLS: u32 = 200;
+/// The share of messages that `reset_mid_message` cuts on new connections. If it cut all, none would get past its handshake.
+const CUT_MESSAGES_PPM: u32 = 250_000;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Victim {
@@ -60,6 +63,7 @@ pub(crate) enum Ailment {
     Starves,
     Delays { port: Option<u16>, by: Duration },
     Pieces,
+    ResetsMidMessage { port: Option<u16> },
     NoNames,
 }
 
@@ -75,7 +79,10 @@ pub(crate) struct Faults {
     calls_passed: u32,
     /// The own end of the connection that is delayed, and the peer's.
     delayed: Option<(SocketAddr, SocketAddr)>,
+    /// The connections that were open when `reset_mid_message` began, whose next message it cuts.
+    to_cut: BTreeSet<(SocketAddr, SocketAddr)>,
     pub(super) arrivals: Arrivals,
+    pub(super) evictions: Vec<Eviction>,
 }
 
 impl Faults {
@@ -108,6 +115,9 @@ impl Kernel {
 
     pub(crate) fn begin_ailment(&mut self, id: FaultId, ailment: Ailment, is_booting: bool) {
         self.faults.standing.insert(id, ailment);
+        if let Ailment::ResetsMidMessage { port } = ailment {
+            self.faults.to_cut.extend(self.net.connections(port));
+        }
         if ailment == Ailment::NoNames {
             self.install_names();
             self.feel(id, |_| "the names of the other hosts do not resolve".to_owned());
@@ -346,6 +356,10 @@ impl Kernel {
         if self.faults.standing.is_empty() && self.faults.arrivals.is_empty() {
             return self.net.deliver(packet);
         }
+        if self.cut_message(packet) {
+            return;
+        }
+
         let until = self.clock.now().after(self.delay_of(packet).unwrap_or_default());
         match self.faults.of(Ailment::Pieces) {
             Some(id) if self.faults.arrivals.keep_in_pieces(packet, until, &mut self.rng) => {
@@ -353,6 +367,36 @@ impl Kernel {
             }
             _ => self.faults.arrivals.keep(packet.clone(), until),
         }
+    }
+
+    /// Delivers the start of a segment and resets its connection, if a fault wants that. Returns whether it did.
+    fn cut_message(&mut self, packet: &Packet) -> bool {
+        let is_meant = |port: u16| [packet.to.port(), packet.from.port()].contains(&port);
+        let cuts =
+            |ailment| matches!(ailment, Ailment::ResetsMidMessage { port } if port.is_none_or(is_meant));
+        let Some((id, _)) = self.faults.find(cuts) else { return false };
+        let Body::Segment(whole) = &packet.body else { return false };
+
+        let ends = (packet.to, packet.from);
+        let length = whole.data.len();
+        if length < 2 || !self.net.is_next_segment(ends, whole) {
+            return false;
+        }
+        if !self.faults.to_cut.remove(&ends) && !self.rng.chance_ppm(CUT_MESSAGES_PPM) {
+            return false;
+        }
+
+        let count = self.rng.between(1, length as u64 - 1) as usize;
+        let start = Segment { data: whole.data[..count].into(), ends: false, ..whole.clone() };
+        self.net.deliver(&Packet { body: Body::Segment(start), ..*packet });
+        // The data itself resets a connection that its program has closed.
+        if self.net.connections(None).any(|open| open == ends) {
+            self.net.break_off(ends, true);
+        }
+
+        self.outbox.felt.push(id);
+        self.log(&format!("resets the connection from {} after {count} of {length} bytes", packet.from));
+        true
     }
 
     fn delay_of(&mut self, packet: &Packet) -> Option<Duration> {

@@ -212,7 +212,8 @@ pub(crate) struct Kernel {
 impl Kernel {
     /// Starts a machine on a disk. Returns also what the last power loss took back.
     pub(crate) fn boot(launch: &Launch, node: Node, mut rng: Rng, now: Now) -> (Self, Loss) {
-        let mut fs = std::mem::take(&mut launch.disk.lock().unwrap_or_else(PoisonError::into_inner).fs);
+        let Disk { mut fs, time_wait } =
+            std::mem::take(&mut *launch.disk.lock().unwrap_or_else(PoisonError::into_inner));
         if !fs.is_formatted() {
             fs.format(node.user, &launch.folder);
         }
@@ -259,6 +260,7 @@ impl Kernel {
             limits: limits::Usage::default(),
             outbox: Outbox::default(),
         };
+        kernel.net.time_wait = time_wait;
         kernel.install_names();
         kernel.interrupt_assertions(|_| true);
         (kernel, lost)
@@ -280,6 +282,7 @@ impl Kernel {
         self.breakpoints.is_hit = false;
         let is_stepped = self.clock.set(now);
         (self.net.now, self.fs.now) = (now.instant, self.clock.wall());
+        self.fs.set_uptime(now.instant);
         if is_stepped {
             self.follow_wall_clock();
         }
@@ -290,12 +293,15 @@ impl Kernel {
         while let Some(packet) = self.faults.arrivals.take_due(self.clock.now()) {
             self.net.deliver(&packet);
         }
+        self.evict_due_pages();
         self.net.fire_timers();
         self.fire_timers();
         self.settle();
         self.run_threads();
         if self.fs.pass_time(self.clock.now()) {
             self.write_back_all_views();
+            // Their pages age from now on.
+            self.fs.pass_time(self.clock.now());
         }
     }
 
@@ -390,6 +396,11 @@ impl Drop for Kernel {
             }
         }
         self.fs.events = None;
-        self.disk.lock().unwrap_or_else(PoisonError::into_inner).fs = std::mem::take(&mut self.fs);
+        // The next kernel would not know of them.
+        for eviction in &self.faults.evictions {
+            self.fs.evict(eviction.ino, 0..u64::MAX);
+        }
+        let disk = Disk { fs: std::mem::take(&mut self.fs), time_wait: self.net.take_time_wait() };
+        *self.disk.lock().unwrap_or_else(PoisonError::into_inner) = disk;
     }
 }

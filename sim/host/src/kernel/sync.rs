@@ -1,15 +1,28 @@
-//! Syncs between a thread's call and the answer of the disk.
+//! Syncs between a thread's call and the answer of the disk, and the page cache after a sync has failed or the programs have ended.
+
+use std::ops::Range;
 
 use firedrill::scenario::Operation;
 use firedrill::verdict::Cause;
+use firedrill_world::{DiskHealth, Duration, Instant, Vacancy};
 use rustix::io::Errno;
 
 use super::faults::Ailment;
 use super::strikes::FailedCall;
 use super::{Kernel, SysResult, Wait};
 use crate::abi::Tid;
-use crate::fs::{FileSystem, Ino, Sync};
+use crate::fs::{Disk, FileSystem, Ino, Sync};
 use crate::inspect::recording::{self, Synced, record};
+use crate::net::TimeWait;
+
+/// Memory pressure evicts the pages of every second failed sync: after a millisecond, doubled up to so many times.
+const EVICTION_DOUBLINGS_MAX: u64 = 10;
+
+/// When the pages of a failed sync leave the cache.
+pub(super) struct Eviction {
+    pub(super) ino: Ino,
+    due: Instant,
+}
 
 /// A sync that the disk works on.
 pub(super) struct Syncing {
@@ -21,7 +34,53 @@ pub(super) struct Syncing {
     failures: Option<(crate::fs::Pin, u32)>,
 }
 
+impl Disk {
+    /// The machine has run until now, and no kernel of ours has watched it.
+    pub(crate) fn catch_up(&mut self, vacancy: Vacancy) {
+        self.fs.hold_back(matches!(vacancy.health, DiskHealth::Unsynced(_) | DiskHealth::Dead));
+        self.fs.pass_time(vacancy.now);
+
+        if vacancy.cuts_power && self.fs.is_vacant() {
+            self.fs.stay_up();
+            record(|recording| recording.ends.push((vacancy.host.0, recording.now())));
+        }
+
+        if self.fs.is_vacant() {
+            self.time_wait.restart_clock(vacancy.now);
+        } else {
+            self.time_wait = TimeWait::default();
+        }
+    }
+}
+
 impl Kernel {
+    /// From now on, programs read what the disk has where a sync has failed.
+    pub(crate) fn evict_stale_pages(&mut self, ino: Ino, offsets: Range<u64>) {
+        if !self.fs.has_stale_pages(ino) {
+            return;
+        }
+
+        self.evict_views(ino);
+        if !self.fs.evict(ino, offsets).is_empty() {
+            self.log(&format!("the pages of the failed sync of {} leave the cache", self.fs.shown_path(ino)));
+        }
+    }
+
+    /// Needs no timer, as only a running program can notice an eviction.
+    pub(super) fn evict_due_pages(&mut self) {
+        while let Some(index) = self.faults.evictions.iter().position(|it| it.due <= self.clock.now()) {
+            let Eviction { ino, .. } = self.faults.evictions.swap_remove(index);
+            self.evict_stale_pages(ino, 0..u64::MAX);
+        }
+    }
+
+    fn plan_eviction(&mut self, ino: Ino) {
+        if self.rng.chance_ppm(500_000) {
+            let delay = Duration::from_millis(1 << self.rng.between(0, EVICTION_DOUBLINGS_MAX));
+            self.faults.evictions.push(Eviction { ino, due: self.clock.now().after(delay) });
+        }
+    }
+
     pub(crate) fn write_back_all_views(&mut self) {
         for file in self.fs.take_dirty_in_memory() {
             self.write_back_views(file.ino(), 0..u64::MAX);
@@ -71,7 +130,7 @@ impl Kernel {
     pub(crate) fn synced(&mut self, number: u64) {
         let Some(Syncing { sync, tid, value, failures }) = self.syncs.remove(&number) else { return };
         let ino = failures.as_ref().map(|(pin, _)| pin.ino());
-        // Another sync has dropped pages that this one was to write.
+        // Another sync has given up pages that this one was to write.
         let mut has_failed =
             failures.as_ref().is_some_and(|(pin, before)| self.fs[pin.ino()].failed_syncs != *before);
         let (host, mut how) = (self.net.hosts.own_index(), Synced::Done);
@@ -79,10 +138,11 @@ impl Kernel {
         if let Some((ino, id)) = ino.and_then(|ino| Some((ino, self.fails_sync()?))) {
             self.evict_views(ino);
             let (sectors, lost) = self.fs.fail_sync(&sync);
+            self.plan_eviction(ino);
             record(|recording| recording.losses.extend(lost.map(|lost| (host, lost, Some(recording.now())))));
             let dropped = match sectors {
                 0 => String::new(),
-                sectors => format!(", and drops {}", firedrill::say::counted(sectors, "sector")),
+                sectors => format!(", and leaves {} unwritten", firedrill::say::counted(sectors, "sector")),
             };
             self.feel(id, |k| format!("a sync of {} fails with EIO{dropped}", k.fs.shown_path(ino)));
             has_failed = true;

@@ -31,6 +31,8 @@ pub(super) struct Tcp {
     pub(super) stream: Option<Stream>,
     /// The listener that it came to, until it is open.
     came_to: Option<SocketId>,
+    /// Whether it came to a listener.
+    pub(super) is_passive: bool,
     /// Whether `connect` has said that it is open.
     is_known_open: bool,
     /// Whether it has no file any more.
@@ -80,7 +82,7 @@ impl Socket {
     }
 
     /// Whether it gets what is sent to `ip`, if it is bound to `bound`.
-    fn covers(&self, bound: IpAddr, ip: IpAddr) -> bool {
+    pub(super) fn covers(&self, bound: IpAddr, ip: IpAddr) -> bool {
         bound == ip
             || bound.is_unspecified()
                 && (bound.is_ipv4() == ip.is_ipv4() || bound.is_ipv6() && !self.options.is_v6_only())
@@ -136,11 +138,14 @@ impl Network {
             let ports = (self.last_port + 1..EPHEMERAL.end).chain(EPHEMERAL);
             self.last_port = ports
                 .into_iter()
-                .find(|port| !self.bound.contains_key(&(kind, *port)))
+                .find(|port| !self.bound.contains_key(&(kind, *port)) && !self.is_in_time_wait(kind, *port))
                 .ok_or(Errno::ADDRINUSE)?;
             address.set_port(self.last_port);
         }
-        require(!self.is_taken(id, address), Errno::ADDRINUSE)?;
+        require(
+            !self.is_taken(id, address) && !self.conflicts_with_time_wait(id, address),
+            Errno::ADDRINUSE,
+        )?;
         self.bound.entry((kind, address.port())).or_default().push(id);
         self[id].ends().into_iter().for_each(|ends| ends.local = Some(address));
         Ok(())
@@ -318,6 +323,7 @@ impl Network {
         self.segments = out;
         if is_over && self.streams.get(&(from, to)) == Some(&id) {
             self.streams.remove(&(from, to));
+            self.enter_time_wait(id);
         }
         if is_abandoned {
             self.remove(id);
@@ -407,6 +413,12 @@ impl Network {
         })
     }
 
+    /// Whether a segment continues what has arrived on a connection.
+    pub(crate) fn is_next_segment(&self, ends: (SocketAddr, SocketAddr), segment: &Segment) -> bool {
+        let protocol = self.streams.get(&ends).map(|id| &self[*id].protocol);
+        matches!(protocol, Some(Protocol::Tcp(Tcp { stream: Some(stream), .. })) if stream.expects(segment))
+    }
+
     pub(crate) fn connection_id(&self, id: SocketId) -> Option<ConnectionId> {
         let Protocol::Tcp(tcp) = &self.sockets.get(&id)?.protocol else { return None };
         Some(ConnectionId { local: tcp.ends.local?, peer: tcp.ends.peer?, stream: tcp.stream.as_ref()?.id() })
@@ -493,7 +505,7 @@ impl Network {
         }
         let (options, mut out) = (self[listener].options.clone(), Vec::new());
         let stream = Stream::accept(self.now, segment, options.tuning(), &mut out);
-        let tcp = Tcp { came_to: Some(listener), is_known_open: true, ..Tcp::default() };
+        let tcp = Tcp { came_to: Some(listener), is_passive: true, is_known_open: true, ..Tcp::default() };
         let id = self.add(self[listener].domain, libc::SOCK_STREAM, options, Protocol::Tcp(tcp));
         self.bound.entry((libc::SOCK_STREAM, packet.to.port())).or_default().push(id);
         self.start_stream(id, stream, (packet.to, packet.from), out);

@@ -10,6 +10,7 @@ pub(crate) mod netlink;
 mod options;
 pub(crate) mod packet;
 pub(crate) mod tcp;
+mod time_wait;
 mod udp;
 mod unix;
 
@@ -24,6 +25,7 @@ pub(crate) use self::address::Address;
 use self::inet::Tcp;
 pub(crate) use self::options::Options;
 use self::packet::{Hosts, Marks, Packet};
+pub(crate) use self::time_wait::TimeWait;
 use self::udp::Udp;
 use self::unix::Unix;
 pub(crate) use self::unix::UnixKey;
@@ -111,6 +113,7 @@ pub(crate) struct Network {
     bound: BTreeMap<(i32, u16), Vec<SocketId>>,
     /// By the own address and the peer's.
     streams: BTreeMap<(SocketAddr, SocketAddr), SocketId>,
+    pub(crate) time_wait: TimeWait,
     unix_names: BTreeMap<UnixKey, SocketId>,
     loopback: VecDeque<Packet>,
     /// Empty between calls, and kept for its allocation.
@@ -146,6 +149,7 @@ impl Network {
             last_id: 0,
             bound: BTreeMap::new(),
             streams: BTreeMap::new(),
+            time_wait: TimeWait::default(),
             unix_names: BTreeMap::new(),
             loopback: VecDeque::new(),
             segments: Vec::new(),

@@ -1,8 +1,7 @@
 //! One end of a stream: what TCP promises to programs, over a network that loses, repeats and reorders.
 //!
 //! As Linux does it: segments are acknowledged late or with the next data, lost ones are sent again after 200 ms and then ever
-//! later, and a peer that says nothing for a quarter of an hour ends the stream. Absent: congestion control, Nagle's algorithm
-//! and TIME_WAIT.
+//! later, and a peer that says nothing for a quarter of an hour ends the stream. Absent: congestion control and Nagle's algorithm.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -95,6 +94,8 @@ pub(crate) struct Stream {
     is_shut: bool,
     end_sent: bool,
     end_acknowledged: bool,
+    /// Whether it was shut before the peer's FIN arrived.
+    is_active_close: bool,
     may_send: u64,
     /// Acknowledgements in a row that said nothing new.
     repeated: u32,
@@ -150,6 +151,7 @@ impl Stream {
             is_shut: false,
             end_sent: false,
             end_acknowledged: false,
+            is_active_close: false,
             may_send: 0,
             repeated: 0,
             recovers: 0,
@@ -249,6 +251,16 @@ impl Stream {
         self.has_failed() || self.end_acknowledged && self.has_ended()
     }
 
+    /// The end that closes first goes through TIME_WAIT, unless the connection is reset.
+    pub(super) const fn needs_time_wait(&self) -> bool {
+        self.is_active_close && !self.has_failed()
+    }
+
+    /// Whether a segment continues what has arrived.
+    pub(super) const fn expects(&self, segment: &Segment) -> bool {
+        segment.stream == self.id && segment.at == self.arrived
+    }
+
     pub(crate) fn tune(&mut self, now: Instant, tuning: Tuning) {
         self.asks = tuning.keep_alive.map(|wanted| now.max(self.heard.after(wanted.idle)));
         self.tuning = tuning;
@@ -343,6 +355,7 @@ impl Stream {
     pub(crate) fn shut_down(&mut self, now: Instant, out: &mut Vec<Segment>) {
         if !self.is_shut && !self.has_failed() {
             self.is_shut = true;
+            self.is_active_close = !self.has_ended();
             self.send(now, out);
         }
     }

@@ -50,7 +50,7 @@ pub(super) const VERBS: &[Verb] = &[
         name: "fail_sync",
         keys: &[WHO],
         example: "fail_sync = \"b\"",
-        doc: "Syncs fail with EIO, and what they were to write is dropped: a later sync that succeeds does not bring it back.",
+        doc: "Syncs fail with EIO, and no later sync writes their pages. Those stay readable until they leave the cache.",
         ends: Some("ends"),
         ..Verb::PLAIN
     },
@@ -89,6 +89,14 @@ pub(super) const VERBS: &[Verb] = &[
         example: "reset = \"b\"",
         doc: "Resets its connections with other hosts and with clients: both ends get ECONNRESET.",
         need: Need::Up,
+        ..Verb::PLAIN
+    },
+    Verb {
+        name: "reset_mid_message",
+        keys: &[WHO, PORT],
+        example: "reset_mid_message = \"b\"",
+        doc: "It receives only the start of a message, and then both ends get ECONNRESET: on each open connection, and on some new ones.",
+        ends: Some("ends"),
         ..Verb::PLAIN
     },
     Verb {
@@ -175,6 +183,7 @@ impl Order {
             "truncate_file" => Self::Strike(Blow::TruncateFile(file(), args.count("bytes"))),
             "reset" => Self::Strike(Blow::Reset { port, tells_peer: true }),
             "half_open" => Self::Strike(Blow::Reset { port, tells_peer: false }),
+            "reset_mid_message" => Self::Begin(Ailment::ResetsMidMessage { port }),
             "starve" => Self::Begin(Ailment::Starves),
             "fail_sync" => Self::Begin(Ailment::FailsSyncs),
             "disk_error" => {

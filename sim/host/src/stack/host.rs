@@ -6,14 +6,14 @@ mod state;
 mod supervisor;
 
 use std::net::{Ipv4Addr, SocketAddr};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use firedrill::drill::CallWatch;
 use firedrill::orchestrator::{BlindSpot, Ending, Report, Task};
 use firedrill::scenario::Action;
 use firedrill_world::{
-    DiskHealth, Duration, Effects, FaultId, Input, Instant, Machine, Now, RequestId, Rng, WriteId,
+    DiskHealth, Duration, Effects, FaultId, Input, Instant, Machine, Now, RequestId, Rng, Vacancy, WriteId,
 };
 
 pub(crate) use self::guest::Awaits;
@@ -562,6 +562,10 @@ impl Machine for Host {
 
     fn disk_changed(&mut self, health: DiskHealth, fault: Option<FaultId>) {
         self.kernel.set_disk_health(health, fault);
+    }
+
+    fn update_record(disk: &SharedDisk, vacancy: Vacancy) {
+        disk.lock().unwrap_or_else(PoisonError::into_inner).catch_up(vacancy);
     }
 
     fn frame_bytes(packet: &Packet) -> Option<usize> {

@@ -312,6 +312,7 @@ impl Orchestrator<Host> for Orchestration {
                         );
                         self.findings.push(Finding::Warning("network", why));
                     }
+                    setup::make_durable(sim, host);
                     instruct(sim, host, Instruction::BeginDrill);
                     instruct(sim, host, self.start());
                     self.begin_checks_on(host, sim);

@@ -12,7 +12,7 @@ use crate::file::pipe::PipeEnd;
 use crate::file::regular::Regular;
 use crate::file::socket::SocketFile;
 use crate::file::{OpenFile, Style};
-use crate::fs::{Ino, Sync};
+use crate::fs::{Ino, Scope, Sync};
 use crate::kernel::{Channel, Error, Kernel, SysResult, Wait};
 
 /// The most that one call moves on Linux.
@@ -118,8 +118,17 @@ pub(super) fn write(k: &mut Kernel, fd: Fd, iovecs: &[Iovec], at: Option<i64>, f
     } else {
         at.map_or(regular.offset.get(), |at| at + written)
     };
-    let parts = k.fs.unsynced_parts(regular.pin.ino(), end - written..end);
+    let parts = k.fs.unsynced_parts(regular.pin.ino(), end - written..end, scope_of_write(&file, flags));
     if parts.is_empty() { Ok(written) } else { k.wait_for_disk(Sync::Parts(parts), written) }
+}
+
+/// What a synchronous write covers. `O_SYNC` includes the bit of `O_DSYNC`.
+fn scope_of_write(file: &OpenFile, flags: i32) -> Scope {
+    if file.has(libc::O_SYNC & !libc::O_DSYNC) || flags & libc::RWF_SYNC != 0 {
+        Scope::All
+    } else {
+        Scope::Data
+    }
 }
 
 fn check_transfer_flags(flags: i32) -> Result<(), Errno> {
@@ -233,7 +242,8 @@ fn copy(k: &mut Kernel, mut from: Side, mut to: Side, count: u64, may_wait: bool
             Err(error) => return unless_progress(k, error),
         }
     }
-    match target.ino().and_then(|ino| k.fs.begin_sync(ino)).filter(|_| target.has(libc::O_DSYNC)) {
+    let synced = target.ino().filter(|_| target.has(libc::O_DSYNC));
+    match synced.and_then(|ino| k.fs.begin_sync(ino, scope_of_write(&target, 0))) {
         Some(sync) => k.wait_for_disk(sync, k.call.progress),
         None => Ok(k.call.progress),
     }
@@ -318,7 +328,7 @@ pub(super) fn fallocate(k: &mut Kernel, fd: Fd, mode: i32, at: i64, length: i64)
     done(k.fs.set_length(ino, new_length).inspect(|()| k.did(Operation::Truncate, ino)))
 }
 
-pub(super) fn fsync(k: &mut Kernel, fd: Fd) -> SysResult {
+pub(super) fn fsync(k: &mut Kernel, fd: Fd, scope: Scope) -> SysResult {
     let file = k.file(fd)?;
     let ino = file
         .ino()
@@ -330,12 +340,24 @@ pub(super) fn fsync(k: &mut Kernel, fd: Fd) -> SysResult {
     }
     k.call.held = Some((fd, file));
     k.write_back_views(ino, 0..u64::MAX);
-    k.fs.begin_sync(ino).map_or(Ok(0), |sync| k.wait_for_disk(sync, 0))
+    k.fs.begin_sync(ino, scope).map_or(Ok(0), |sync| k.wait_for_disk(sync, 0))
 }
 
 pub(super) fn sync(k: &mut Kernel) -> SysResult {
     k.write_back_all_views();
     k.wait_for_disk(k.fs.begin_sync_of_everything(), 0)
+}
+
+pub(super) fn fadvise(k: &mut Kernel, fd: Fd, at: i64, length: i64, advice: i32) -> SysResult {
+    advise(k, fd, length, (0..=5).contains(&advice))?;
+
+    if let Some(ino) = k.file(fd)?.ino().filter(|_| advice == libc::POSIX_FADV_DONTNEED) {
+        let start = at.cast_unsigned();
+        let end = if length == 0 { u64::MAX } else { start.saturating_add(length.cast_unsigned()) };
+        k.fs.note_early_writeback(ino);
+        k.evict_stale_pages(ino, start..end);
+    }
+    Ok(0)
 }
 
 /// Checks the arguments of a call that only advises.

@@ -9,7 +9,7 @@ use super::done;
 use crate::abi::{Addr, Fd, PAGE, only, require};
 use crate::file::device::Special;
 use crate::file::regular::Regular;
-use crate::fs::{Device, Sync};
+use crate::fs::{Device, Scope, Sync};
 use crate::kernel::{Error, Kernel, MEMORY, SysResult};
 use crate::mm::{Backing, Inherit, MappedFile, Placement, Region};
 use crate::platform::{GUESTS, memory as host};
@@ -315,7 +315,7 @@ pub(super) fn msync(k: &mut Kernel, at: Addr, length: u64, flags: i32) -> SysRes
         let Some(MappedFile { pin, offset, .. }) = region.file else { continue };
         let offsets = offset..offset + (region.range.end - region.range.start);
         k.write_back_views(pin.ino(), offsets.clone());
-        parts.extend(k.fs.unsynced_parts(pin.ino(), offsets));
+        parts.extend(k.fs.unsynced_parts(pin.ino(), offsets, Scope::Data));
     }
     if parts.is_empty() { Ok(0) } else { k.wait_for_disk(Sync::Parts(parts), 0) }
 }

@@ -10,6 +10,7 @@ use super::{
     settings, signals, sockets, time,
 };
 use crate::abi::{Fd, Iovec};
+use crate::fs::Scope;
 use crate::kernel::futex::Futex;
 
 pub(super) static PARTS: [&[Syscall]; 10] =
@@ -71,13 +72,14 @@ const FILES: &[Syscall] = simulated! { k;
     SYS_fallocate(fd: Fd, mode: Flags, at: Long, length: Long)
         Partial("Collapsing and inserting a range fail with `EOPNOTSUPP`, as on many file systems.")
         => io::fallocate(k, fd, mode, at, length);
-    SYS_fsync(fd: Fd) Full => io::fsync(k, fd);
-    SYS_fdatasync(fd: Fd) Full => io::fsync(k, fd);
+    SYS_fsync(fd: Fd) Full => io::fsync(k, fd, Scope::All);
+    SYS_fdatasync(fd: Fd) Full => io::fsync(k, fd, Scope::Data);
     SYS_sync() Full => io::sync(k);
     SYS_syncfs(fd: Fd) Full => k.file(fd).map_err(Into::into).and_then(|_| io::sync(k));
     SYS_sync_file_range(fd: Fd, at: Long, length: Long, flags: Flags) Inert("Linux promises no durability for it.")
         => io::advise(k, fd, at.min(length), flags & !7 == 0);
-    SYS_fadvise64(fd: Fd, _at: Long, length: Long, advice: Int) NO_CACHE => io::advise(k, fd, length, (0..=5).contains(&advice));
+    SYS_fadvise64(fd: Fd, at: Long, length: Long, advice: Int) Partial("Only `POSIX_FADV_DONTNEED` has an effect: it evicts the pages of a failed sync.")
+        => io::fadvise(k, fd, at, length, advice);
     SYS_readahead(fd: Fd, _at: Long, _count: Size) NO_CACHE => io::advise(k, fd, 0, true);
 
     SYS_close(fd: Fd) Full => descriptors::close(k, fd);
@@ -203,7 +205,7 @@ const SOCKETS: &[Syscall] = simulated! { k;
         Partial("TCP, UDP and Unix sockets, and netlink to list interfaces. IPv6 has only the loopback address.")
         => sockets::socket(k, domain, kind, protocol);
     SYS_socketpair(domain: Int, kind: Flags, protocol: Int, into: Ptr) Full => sockets::socketpair(k, domain, kind, protocol, into);
-    SYS_bind(fd: Fd, address: Input, length: Int) Partial("Any user may bind any port. There is no `TIME_WAIT`.") => sockets::bind(k, fd, address, length);
+    SYS_bind(fd: Fd, address: Input, length: Int) Partial("Any user may bind any port. `TIME_WAIT` does not hold the ephemeral port of a client.") => sockets::bind(k, fd, address, length);
     SYS_listen(fd: Fd, backlog: Int) Full => sockets::listen(k, fd, backlog);
     SYS_accept(fd: Fd, address: Ptr, length: Ptr) Full => sockets::accept(k, fd, address, length, 0);
     SYS_accept4(fd: Fd, address: Ptr, length: Ptr, flags: Flags) Full => sockets::accept(k, fd, address, length, flags);

@@ -1,6 +1,6 @@
 //! What the conductor pulls: time, faults, targets and expectations.
 
-use firedrill_world::{Fault, FaultId, HostIx, Instant, Rng};
+use firedrill_world::{Fault, FaultId, HostIx, HostState, Instant, Rng};
 
 use super::{Simulated, Turn};
 use crate::drill::agenda::Agenda;
@@ -66,8 +66,15 @@ impl<S: System> Levers for Simulated<'_, S> {
     }
 
     fn settle(&self, action: &Action, rng: &mut Rng) -> Action {
-        let states =
-            self.booted.iter().enumerate().map(|(host, booted)| (self.sim.state(HostIx(host)), *booted));
+        // A machine whose program has ended can still lose power. Like a paused one, it is not drawn for `any`.
+        let state = |host| {
+            if action.is("kill") && self.sim.is_vacant(host) {
+                HostState::Paused
+            } else {
+                self.sim.state(host)
+            }
+        };
+        let states = self.booted.iter().enumerate().map(|(host, booted)| (state(HostIx(host)), *booted));
         let is = |symbol: &str, host| {
             let own = self.words.symbols.iter().find(|(name, _)| *name == symbol);
             own.zip(self.sim.machine(host)).is_some_and(|((_, is), node)| is(node))

@@ -6,7 +6,7 @@ use crate::file::{Entry, Kind, Problems, suggestion, texts};
 const KINDS: [(&str, &str); 5] = [
     (
         "network",
-        "partition isolate cut hold link corrupt_frames replay_frames reset half_open delay_connection short_reads dns_failure",
+        "partition isolate cut hold link corrupt_frames replay_frames reset reset_mid_message half_open delay_connection short_reads dns_failure",
     ),
     ("power", "kill restart"),
     ("process", "crash stop pause starve"),

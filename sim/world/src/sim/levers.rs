@@ -16,7 +16,7 @@ use crate::disk::DiskHealth;
 use crate::fault_log::FaultId;
 use crate::faults::{Fault, Way};
 use crate::host::{HostIx, HostState};
-use crate::machine::{Input, Source};
+use crate::machine::{Input, Source, Vacancy};
 use crate::network::{LinkSpec, Sieve};
 use crate::observer::Observer;
 use crate::queue::What;
@@ -122,13 +122,42 @@ impl<M: Uses<S>, S: Service> Sim<M, S> {
         true
     }
 
-    /// Power loss. True when the host ran.
+    /// Whether the process of a host has ended, and its machine still has a page cache to lose.
+    #[doc(hidden)]
+    pub fn is_vacant(&self, host: HostIx) -> bool {
+        M::HAS_FILE_SYSTEM
+            && self.hosts.get(host.0).is_some_and(|slot| slot.running.is_none() && slot.has_power)
+    }
+
+    /// The newest durable record of a host.
+    #[doc(hidden)]
+    pub fn last_record(&self, host: HostIx) -> Option<&M::Record> {
+        self.hosts.get(host.0)?.disk.durable().last()
+    }
+
+    /// Power loss. True when the host had anything to lose.
     fn kill(&mut self, host: HostIx, observer: &mut impl Observer<M, S>) -> bool {
-        let ran = self.state(host) != HostState::Down;
-        if ran {
-            self.end(host.0, false, observer);
+        let had_power = self.vacate(host, true, observer);
+        if had_power {
+            self.hosts[host.0].has_power = false;
         }
-        ran
+        had_power
+    }
+
+    /// Ends the process of a host abruptly, if it has one. True when it had one, or was vacant.
+    fn vacate(&mut self, host: HostIx, cuts_power: bool, observer: &mut impl Observer<M, S>) -> bool {
+        if self.state(host) != HostState::Down {
+            self.end(host.0, false, observer);
+        } else if !self.is_vacant(host) {
+            return false;
+        }
+
+        if let Some(record) = self.last_record(host) {
+            let slot = &self.hosts[host.0];
+            let now = slot.clock.read(self.now).instant;
+            M::update_record(record, Vacancy { host, now, health: slot.health.0, cuts_power });
+        }
+        true
     }
 
     /// Boots a host, otherwise than it was where that is given. One that runs loses power first.
@@ -139,7 +168,7 @@ impl<M: Uses<S>, S: Service> Sim<M, S> {
         fault: FaultId,
         observer: &mut impl Observer<M, S>,
     ) -> bool {
-        self.kill(host, observer);
+        self.vacate(host, false, observer);
         let lost = lose_disk && self.lose_disk(host);
         if let Some(by_us) = wall_step_us {
             self.step_clock(host, by_us, fault);

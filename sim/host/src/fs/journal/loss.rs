@@ -1,22 +1,18 @@
-//! What a power loss, or a sync that fails, leaves of the changes that are not durable.
+//! What a power loss leaves of the changes that are not durable.
 //!
 //! POSIX promises nothing of them. A file keeps any of its lengths, each sector any of its contents, and each directory the first
 //! changes of its names. ext4 keeps more. Both draw the same numbers, so a run differs only where ext4 rules a loss out.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::ops::Range;
 
 use firedrill_world::{Rng, Seed};
 use serde::Deserialize;
 
-use super::{Change, Journal, Moment, NameChange, Part, Unsynced};
-use crate::abi::PAGE;
-use crate::fs::base::Base;
-use crate::fs::data::blocks;
-use crate::fs::{Data, FileSystem, Ino, Pin};
+use super::sectors::{Choices, Damage, Guarantees, roll_back};
+use super::{Change, Journal, Moment, NameChange, Unsynced};
+use crate::fs::{FileSystem, Ino, Pin};
 use crate::inspect::recording::{Stamp, stamp};
-
-/// What a disk writes as a whole.
-const SECTOR: u64 = 512;
 
 /// What a program may rely on after a power loss.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
@@ -24,8 +20,7 @@ const SECTOR: u64 = 512;
 pub(crate) enum Promises {
     #[default]
     Posix,
-    /// With `data=ordered` and `auto_da_alloc`, its defaults: names keep their order, and every sync commits them. A file grows
-    /// only over data that was written, and replaces another only with its data.
+    /// What [ext4](super::ext4) does with its default options.
     Ext4,
 }
 
@@ -53,7 +48,7 @@ pub(crate) enum Protection {
 }
 
 impl Protection {
-    fn covers(&self, path: impl FnOnce() -> String) -> bool {
+    pub(super) fn covers(&self, path: impl FnOnce() -> String) -> bool {
         match self {
             Self::Nothing => false,
             Self::AllExcept(paths) => !paths.contains(&path()),
@@ -118,7 +113,11 @@ impl Lost {
         }
     }
 
-    fn of<'a>(ino: Ino, path: String, changes: impl Iterator<Item = &'a Change> + Clone) -> Option<Self> {
+    pub(super) fn of<'a>(
+        ino: Ino,
+        path: String,
+        changes: impl Iterator<Item = &'a Change> + Clone,
+    ) -> Option<Self> {
         let (first, last) = (changes.clone().next()?, changes.clone().last()?);
         let ranges = changes.map(|change| &change.written).filter(|range| !range.is_empty());
         let bytes =
@@ -142,81 +141,68 @@ impl Lost {
     }
 }
 
-impl Change {
-    const fn shortens(&self) -> bool {
-        self.written.start == self.written.end && self.written.start < self.length
-    }
-
-    fn sectors(&self) -> std::ops::Range<u64> {
-        if self.written.is_empty() {
-            0..0
-        } else {
-            self.written.start / SECTOR..self.written.end.div_ceil(SECTOR)
-        }
-    }
-
-    fn touches(&self, sectors: &BTreeSet<u64>) -> bool {
-        sectors.range(self.sectors()).next().is_some()
-    }
-
-    fn undo(&mut self, data: &mut Data, base: &mut Base) {
-        data.set_length(self.length);
-        data.allocated.insert(blocks(0..self.real_length));
-        self.pages.keys().for_each(|offset| data.allocated.insert(*offset..offset + PAGE));
-        data.real_length = self.real_length;
-        data.pages.append(&mut self.pages);
-        data.write(self.written.start, &self.bytes, base);
-    }
-}
-
-/// Takes single sectors back through `changes`, as long as `is_lost` says so, except for those that are `written`. Where the file
-/// has grown they become zeros, if it `has_holes`. Returns those that differ.
-fn revert_sectors(
-    (data, base): (&mut Data, &mut Base),
-    changes: &[Change],
-    mut written: BTreeSet<u64>,
-    has_holes: bool,
-    mut is_lost: impl FnMut() -> bool,
-) -> BTreeSet<u64> {
-    let mut reverted = BTreeSet::new();
-    // What a truncation has cut off does not come back by sectors.
-    for change in changes.iter().rev().take_while(|change| !change.shortens()) {
-        let end =
-            change.written.end.min(if has_holes { data.length } else { change.length.min(data.length) });
-        for sector in change.sectors() {
-            // The sector with the old end is written as a whole before the file grows into it.
-            let has_grown =
-                !has_holes && change.length < change.written.end.min(data.length).min((sector + 1) * SECTOR);
-            if written.contains(&sector) || !is_lost() || has_grown {
-                written.insert(sector);
-                continue;
-            }
-            let (from, to) = (change.written.start.max(sector * SECTOR), end.min((sector + 1) * SECTOR));
-            let before =
-                |at: u64| change.bytes.get((at - change.written.start) as usize).copied().unwrap_or(0);
-            let before: Vec<u8> = (from..to).map(before).collect();
-            if !before.is_empty() && data.read(from, before.len(), base) != before {
-                data.write(from, &before, base);
-                reverted.insert(sector);
-            }
-        }
-    }
-    reverted
-}
-
-fn sectors_of(parts: &[Part]) -> BTreeSet<u64> {
-    parts
-        .iter()
-        .flat_map(|part| part.at / SECTOR..(part.at + part.bytes.len() as u64).div_ceil(SECTOR))
-        .collect()
-}
-
 /// How many of so many changes have reached a disk that lost power.
 fn reached(changes: usize, fate: Fate, rng: &mut Rng) -> usize {
     match (fate, rng.between(0, 2)) {
         (Fate::Lost, _) | (Fate::Mixed, 0) => 0,
         (Fate::Mixed, 1) => rng.between(0, changes as u64) as usize,
         (Fate::Kept | Fate::Torn | Fate::Mixed, _) => changes,
+    }
+}
+
+/// The choices for one file, by its fate and the seed. With [`Fate::Mixed`] every combination can come up.
+struct Draws {
+    fate: Fate,
+    rng: Rng,
+    lag_ppm: u32,
+    lead_ppm: u32,
+    /// Whether the previous sector of a torn write was lost.
+    was_lost: bool,
+}
+
+impl Draws {
+    const fn new(fate: Fate, rng: Rng) -> Self {
+        Self { fate, rng, lag_ppm: 0, lead_ppm: 0, was_lost: false }
+    }
+}
+
+impl Choices for Draws {
+    fn kept(&mut self, changes: &[Change]) -> usize {
+        let kept = reached(changes.len(), self.fate, &mut self.rng);
+
+        // A length without any of its data is what a commit of the journal usually leaves.
+        const LAG_PPM: [u32; 8] = [0, 0, 100_000, 100_000, 500_000, 500_000, 500_000, 1_000_000];
+        const LEAD_PPM: [u32; 4] = [0, 0, 0, 500_000];
+        if self.fate == Fate::Mixed {
+            self.lag_ppm = LAG_PPM[self.rng.between(0, 7) as usize];
+            self.lead_ppm = LEAD_PPM[self.rng.between(0, 3) as usize];
+        }
+
+        // A torn write loses its odd or its even sectors. If it has only one, it loses that.
+        let has_sectors = changes.last().is_some_and(|last| last.sectors().nth(1).is_some());
+        self.was_lost = self.fate == Fate::Torn && has_sectors && self.rng.chance_ppm(500_000);
+        kept
+    }
+
+    fn cut(&mut self, sectors: Range<u64>) -> Option<u64> {
+        let is_cut = self.fate == Fate::Torn || self.fate == Fate::Mixed && self.rng.chance_ppm(333_333);
+        is_cut.then(|| self.rng.between(sectors.start, sectors.end - 1))
+    }
+
+    fn lags(&mut self, _: &Change, _: u64) -> bool {
+        match self.fate {
+            Fate::Lost => true,
+            Fate::Kept => false,
+            Fate::Mixed => self.rng.chance_ppm(self.lag_ppm),
+            Fate::Torn => {
+                self.was_lost = !self.was_lost;
+                self.was_lost
+            }
+        }
+    }
+
+    fn leads(&mut self, _: &Change, _: u64) -> bool {
+        self.lead_ppm > 0 && self.rng.chance_ppm(self.lead_ppm)
     }
 }
 
@@ -232,34 +218,76 @@ impl FileSystem {
         let seed = Seed::from_u64(rng.u64() ^ salt);
         let fate = fate.unwrap_or(Fate::Mixed);
 
-        let Journal { files, names, committed, .. } = std::mem::take(&mut self.journal);
+        let mut rng = seed.fork("names").rng();
+        self.lose_power_by(
+            promises,
+            |_, changes| reached(changes, fate, &mut rng),
+            // Not by its inode, which depends on how deep the working directory lies, and on what else is in it.
+            |_, path| Draws::new(fate, seed.fork("file").fork(path).rng()),
+        )
+    }
+
+    /// `names_kept` says how many of its changes a directory keeps, and `choices` decides for a file with its path.
+    pub(super) fn lose_power_by<C: Choices>(
+        &mut self,
+        promises: Promises,
+        names_kept: impl FnMut(Ino, usize) -> usize,
+        choices: impl Fn(Ino, &str) -> C,
+    ) -> Loss {
+        let mut loss = Loss::default();
+        while let Some(&(ino, _)) = self.journal.stale.keys().next() {
+            self.evict(ino, 0..u64::MAX);
+            if self[ino].links > 0 {
+                loss.files.push(format!("{} loses the pages of its failed sync", self.shown_path(ino)));
+            }
+        }
+
+        let Journal { files, names, commits, .. } = std::mem::take(&mut self.journal);
         let is_protected = |change: &NameChange| {
             change
                 .directories()
                 .last()
                 .is_some_and(|ino| self.protection.covers(|| self.shown_directory(ino)))
         };
-        let mut lost = lost_names(&names, fate, is_protected, &mut seed.fork("names").rng());
+        let mut lost = lost_names(&names, is_protected, names_kept);
         if promises == Promises::Ext4 {
-            let first = lost.range(committed..).next().copied().unwrap_or(Moment::MAX);
+            let first = lost.range(commits.at_least..).next().copied().unwrap_or(Moment::MAX);
             lost = names.iter().map(|change| change.moment).filter(|moment| *moment >= first).collect();
         }
-        let (mut loss, mut damaged) = (Loss::default(), Vec::new());
+
+        let mut damaged = Vec::new();
         for (ino, file) in files {
-            let is_flushed = |moment: &Moment| promises == Promises::Ext4 && !lost.contains(moment);
-            let flushed = file.replaced_at.filter(is_flushed).unwrap_or(0);
-            // Not by its inode, which depends on how deep the working directory lies, and on what else is in it.
             let path = if self[ino].links > 0 { self.shown_path(ino) } else { String::new() };
             if self.protection.covers(|| path.clone()) {
                 self.keep_intact(ino, file);
                 continue;
             }
 
-            let mut rng = seed.fork("file").fork(&path).rng();
-            damaged.extend(self.lose_data((ino, path), file, (promises, flushed), fate, &mut rng));
+            let guarantees = match promises {
+                Promises::Posix => Guarantees::NONE,
+                Promises::Ext4 => commits.guarantees(&file, &lost),
+            };
+            let length = self.length(ino);
+            let damage = self
+                .edit(ino, |data, base| roll_back(data, base, file, guarantees, &mut choices(ino, &path)));
+            damaged.extend(self.describe(ino, path, length, damage));
         }
+
         let undone: Vec<NameChange> =
             names.into_iter().filter(|change| lost.contains(&change.moment)).collect();
+        self.undo_names(&undone, &mut loss);
+
+        // Nobody misses the data of a file that has no name, or has just lost it.
+        for (told, lost) in
+            damaged.into_iter().filter(|(_, lost)| !lost.path.is_empty() && self[lost.ino].links > 0)
+        {
+            loss.files.extend((!told.is_empty()).then(|| format!("{} {told}", lost.path)));
+            loss.details.push(lost);
+        }
+        loss
+    }
+
+    fn undo_names(&mut self, undone: &[NameChange], loss: &mut Loss) {
         let mut before = BTreeMap::new();
         for (parent, name, old) in undone.iter().flat_map(|change| &change.entries).rev() {
             let old = old.as_ref().map(Pin::ino);
@@ -284,14 +312,6 @@ impl FileSystem {
                 .into_iter()
                 .map(|(ino, changes)| Lost::of_names(ino, self.shown_directory(ino), &changes)),
         );
-        // Nor of one that has no name, or has just lost it.
-        for (told, lost) in
-            damaged.into_iter().filter(|(_, lost)| !lost.path.is_empty() && self[lost.ino].links > 0)
-        {
-            loss.files.extend((!told.is_empty()).then(|| format!("{} {told}", lost.path)));
-            loss.details.push(lost);
-        }
-        loss
     }
 
     /// Keeps every change of a file, except for a truncation that nothing has followed yet.
@@ -301,52 +321,10 @@ impl FileSystem {
         }
     }
 
-    /// The changes before `flushed` stay. Returns what became of the file, if anything did.
-    fn lose_data(
-        &mut self,
-        (ino, path): (Ino, String),
-        Unsynced { changes, parts, .. }: Unsynced,
-        (promises, flushed): (Promises, Moment),
-        fate: Fate,
-        rng: &mut Rng,
-    ) -> Option<(String, Lost)> {
-        let mut kept = Vec::from(changes);
-        let flushed = kept.partition_point(|change| change.moment < flushed);
-        let mut undone = kept.split_off(reached(kept.len(), fate, rng).max(flushed));
-        let (first_undone, count) = (undone.first().map(|change| change.moment), undone.len());
-        let lost_ppm = [0, 100_000, 500_000, 500_000][rng.between(0, 3) as usize];
-        // The last write may have been under way.
-        let appended =
-            kept[flushed..].last().filter(|last| last.written.end > last.length && parts.is_empty());
-        let cut = appended.and_then(|last| {
-            let (first, end) = (last.length / SECTOR + 1, last.written.end.div_ceil(SECTOR));
-            let mut is_cut = || fate == Fate::Torn || (fate == Fate::Mixed && rng.chance_ppm(333_333));
-            (first < end && !last.written.is_empty() && is_cut())
-                .then(|| rng.between(first, end - 1) * SECTOR)
-        });
-
-        // A torn write loses its odd or its even sectors. If it has only one, it loses that.
-        let has_sectors = kept.last().is_some_and(|last| last.sectors().nth(1).is_some());
-        let mut was_lost = fate == Fate::Torn && has_sectors && rng.chance_ppm(500_000);
-        let is_lost = || match fate {
-            Fate::Lost | Fate::Kept => false,
-            Fate::Mixed => rng.chance_ppm(lost_ppm),
-            Fate::Torn => {
-                was_lost = !was_lost;
-                was_lost
-            }
-        };
-
-        let before = self.length(ino);
-        let torn = self.edit(ino, |data, base| {
-            undone.iter_mut().rev().for_each(|change| change.undo(data, base));
-            cut.map(|length| data.set_length(length));
-            for part in parts.iter().filter(|part| first_undone.is_some_and(|first| part.began > first)) {
-                data.write(part.at, &part.bytes, base);
-            }
-            let has_holes = promises == Promises::Posix;
-            revert_sectors((data, base), &kept[flushed..], sectors_of(&parts), has_holes, is_lost)
-        });
+    /// Says what became of a file that had `before` bytes, if anything did.
+    fn describe(&self, ino: Ino, path: String, before: u64, damage: Damage) -> Option<(String, Lost)> {
+        let Damage { kept, undone, cut, torn } = damage;
+        let count = undone.len();
         let told = [
             (count > 0).then(|| format!("loses its last {}", firedrill::say::counted(count, "write"))),
             (self.length(ino) != before)
@@ -357,52 +335,29 @@ impl FileSystem {
         let is_damaged =
             |change: &&Change| change.touches(&torn) || cut.is_some_and(|cut| change.written.end > cut);
         let told = told.into_iter().flatten().collect::<Vec<_>>().join(", ");
-        let lost = match kept[flushed..].iter().find(|change| change.shortens()) {
+        let lost = match kept.iter().find(|change| change.shortens()) {
             Some(truncation) if !told.is_empty() || self.length(ino) == truncation.written.start => {
                 Lost::by_truncation(ino, path, truncation)
             }
             _ if told.is_empty() => return None,
-            Some(_) | None => Lost::of(ino, path, kept[flushed..].iter().filter(is_damaged).chain(&undone))?,
+            Some(_) | None => Lost::of(ino, path, kept.iter().filter(is_damaged).chain(&undone))?,
         };
         Some((told, lost))
-    }
-
-    /// A sync has failed. Linux marks its pages as clean, so no later sync writes them, and here they are evicted at once. Returns
-    /// how many sectors that changes, and what was in them.
-    pub(super) fn drop_pages(&mut self, ino: Ino, began: Moment) -> (usize, Option<Lost>) {
-        if self.protection.covers(|| self.shown_path(ino)) {
-            self.journal.keep_file(ino, began);
-            return (0, None);
-        }
-
-        let Some(mut file) = self.journal.files.remove(&ino) else { return (0, None) };
-        let changes = file.changes.make_contiguous();
-        let (failed, later) = changes.split_at(changes.partition_point(|change| change.moment < began));
-        let mut written = sectors_of(&file.parts);
-        written.extend(later.iter().flat_map(Change::sectors));
-        let dropped =
-            self.edit(ino, |data, base| revert_sectors((data, base), failed, written, true, || true));
-        let lost =
-            Lost::of(ino, self.shown_path(ino), failed.iter().filter(|change| change.touches(&dropped)));
-        self.journal.files.insert(ino, file);
-        self.journal.keep_file(ino, began);
-        (dropped.len(), lost)
     }
 }
 
 /// The changes of names that do not reach the disk: in each directory the last ones, and what builds on those.
 fn lost_names(
     names: &VecDeque<NameChange>,
-    fate: Fate,
     is_protected: impl Fn(&NameChange) -> bool,
-    rng: &mut Rng,
+    mut kept: impl FnMut(Ino, usize) -> usize,
 ) -> BTreeSet<Moment> {
     let mut left: BTreeMap<Ino, usize> = BTreeMap::new();
     names
         .iter()
         .flat_map(NameChange::directories)
         .for_each(|directory| *left.entry(directory).or_default() += 1);
-    left.values_mut().for_each(|changes| *changes = reached(*changes, fate, rng));
+    left.iter_mut().for_each(|(directory, changes)| *changes = kept(*directory, *changes));
 
     // After the draws, so that the other directories lose what they would have lost.
     let protected = names.iter().filter(|change| is_protected(change)).flat_map(NameChange::directories);

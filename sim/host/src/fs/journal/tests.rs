@@ -1,12 +1,17 @@
 //! A power loss leaves of each directory and each sector what was there at some moment since the last sync.
 
+mod properties;
+mod real_ext4;
+mod search;
+mod sequence;
+
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use firedrill_world::{Rng, Seed};
 
-use crate::fs::{Body, Data, Directory, Fate, FileSystem, Ino, Inode, Name, Promises};
+use crate::fs::{Body, Data, Directory, Fate, FileSystem, Ino, Inode, Name, Promises, Scope};
 
 /// A disk over a real directory with `a/a` and `b`, and that directory.
 fn over_real_files(real: &Path) -> (FileSystem, Ino) {
@@ -66,7 +71,7 @@ fn on_ext4_all_names_are_as_at_one_moment_since_a_directory_was_synced() {
         let (mut rng, (mut fs, top)) = (Seed::from_u64(seed).rng(), over_real_files(&real));
         let mut moments = vec![tree(&mut fs, top)];
         for _ in 0..rng.between(1, 20) {
-            if let Some(sync) = fs.begin_sync(top).filter(|_| rng.chance_ppm(100_000)) {
+            if let Some(sync) = fs.begin_sync(top, Scope::All).filter(|_| rng.chance_ppm(100_000)) {
                 fs.end_sync(sync);
                 moments = vec![tree(&mut fs, top)];
             }
@@ -96,7 +101,7 @@ fn each_directory_is_as_at_some_moment_since_it_was_synced() {
                 tree(&mut fs, top).into_values().chain([top]).filter(|ino| fs[*ino].is_directory()).collect();
             directories.iter().for_each(|ino| moments.entry(*ino).or_default().push(fs.list(*ino)));
             let synced = directories[rng.between(0, directories.len() as u64 - 1) as usize];
-            if let Some(sync) = fs.begin_sync(synced).filter(|_| rng.chance_ppm(200_000)) {
+            if let Some(sync) = fs.begin_sync(synced, Scope::All).filter(|_| rng.chance_ppm(200_000)) {
                 fs.end_sync(sync);
                 moments.insert(synced, vec![fs.list(synced)]);
             }
@@ -115,7 +120,7 @@ fn each_directory_is_as_at_some_moment_since_it_was_synced() {
 }
 
 #[test]
-fn only_posix_leaves_holes_in_what_was_appended() {
+fn before_a_commit_only_posix_leaves_holes_in_what_was_appended() {
     let real = real_files("holes");
     let has_hole = |promises, seed| {
         let (mut fs, top) = over_real_files(&real);
@@ -130,27 +135,27 @@ fn only_posix_leaves_holes_in_what_was_appended() {
 }
 
 #[test]
-fn an_overwrite_that_grows_a_file_within_a_sector_is_whole_or_gone_on_ext4() {
+fn an_overwrite_that_grows_a_file_has_its_data_before_its_length_on_ext4() {
     let real = real_files("grown");
     let found = |seed| {
         let (mut fs, top) = over_real_files(&real);
         let file = fs.lookup(top, b"b").unwrap();
         fs.set_length(file, 0).unwrap();
         fs.write(file, 0, b"old").unwrap();
-        fs.begin_sync(file).into_iter().for_each(|sync| fs.end_sync(sync));
+        fs.begin_sync(file, Scope::All).into_iter().for_each(|sync| fs.end_sync(sync));
         fs.write(file, 0, b"longer").unwrap();
         fs.lose_power(Promises::Ext4, None, &mut Seed::from_u64(seed).rng());
         String::from_utf8(fs.peek(file, 0, usize::MAX)).unwrap()
     };
     assert_eq!(
         Vec::from_iter((0..100).map(found).collect::<std::collections::BTreeSet<_>>()),
-        ["longer", "old"]
+        ["lon", "longer", "old"]
     );
     fs::remove_dir_all(real).unwrap();
 }
 
 #[test]
-fn only_posix_replaces_a_file_without_its_data() {
+fn before_a_commit_only_posix_replaces_a_file_without_its_data() {
     let real = real_files("replaced");
     let is_empty = |promises, seed| {
         let (mut fs, top) = over_real_files(&real);
@@ -181,9 +186,12 @@ fn each_sector_is_as_at_some_moment_since_the_file_was_synced() {
                 0 => {
                     fs.set_length(file, at as u64).unwrap();
                     model.resize(at, 0);
+                    // The truncation may survive while the writes before it do not.
+                    let cut = moments.iter().map(|moment| moment[..at.min(moment.len())].to_vec());
+                    moments.extend(cut.collect::<Vec<_>>());
                 }
                 1 => {
-                    fs.begin_sync(file).into_iter().for_each(|sync| fs.end_sync(sync));
+                    fs.begin_sync(file, Scope::All).into_iter().for_each(|sync| fs.end_sync(sync));
                     moments.clear();
                 }
                 _ => {
@@ -202,8 +210,7 @@ fn each_sector_is_as_at_some_moment_since_the_file_was_synced() {
             let was = |moment: &Vec<u8>| {
                 (0..sector.len()).all(|at| moment.get(nth * 512 + at).unwrap_or(&0) == &sector[at])
             };
-            // On ext4 a sector may have its end from an append, and its beginning from before an overwrite.
-            assert!(moments.iter().any(was) || seed % 2 == 1, "seed {seed}, sector {nth}");
+            assert!(moments.iter().any(was), "seed {seed}, sector {nth}");
         }
         assert!(found.len() >= moments.iter().map(Vec::len).min().unwrap(), "seed {seed}");
         assert!(moments.len() > 1 || found == moments[0], "seed {seed}");

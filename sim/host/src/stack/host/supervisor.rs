@@ -164,10 +164,7 @@ impl Host {
                 (it.may_prepare, it.may_start, it.clients, it.keeps_probing) =
                     (true, true, clients, keeps_probing);
             }
-            Instruction::BeginDrill => {
-                self.kernel.flush_disk();
-                self.kernel.draw_turns();
-            }
+            Instruction::BeginDrill => self.kernel.draw_turns(),
             Instruction::EndFaults => {
                 self.kernel.fs.install_file(DRILL_OVER.as_ref(), "");
                 // A probe that hangs by now must not count by its last success.

@@ -1,5 +1,7 @@
 //! Brings a stack up: each service after those it depends on, and then the clients' disks and the driver.
 
+use std::sync::PoisonError;
+
 use firedrill::orchestrator::Task;
 use firedrill::say::time;
 use firedrill::scenario::stack::{SETUP, START_WITHIN, Section, Service, Stack};
@@ -38,6 +40,17 @@ impl Progress {
             .iter_mut()
             .filter(|stage| **stage == Stage::Bootstraps(host))
             .for_each(|stage| *stage = Stage::Done);
+    }
+}
+
+/// Syncs what a host wrote during the set-up. An instruction would come too late for a power loss at 0 s, and would not reach a host
+/// whose program has finished.
+pub(super) fn make_durable(sim: &mut Sim, host: HostIx) {
+    if !sim.change_machine(host, |node| node.kernel().flush_disk())
+        && let Some(disk) = sim.last_record(host)
+    {
+        let fs = &mut disk.lock().unwrap_or_else(PoisonError::into_inner).fs;
+        fs.end_sync(fs.begin_sync_of_everything());
     }
 }
 

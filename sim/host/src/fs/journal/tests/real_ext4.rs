@@ -1,0 +1,222 @@
+//! Every state that real ext4 leaves after a power loss is one that the model can produce. `.ci/nightly ext4` runs this.
+//!
+//! Sequences run on an image behind a loop device. A copy of that image is what the disk has at that moment, and mounting the copy
+//! replays its journal. The test touches no other device or mount, and changes no setting of the machine.
+//!
+//! Absent: cuts within a system call, and the expiry of dirty pages, which is a setting of the whole machine.
+
+use std::fs::{self, File};
+use std::io;
+use std::os::unix::fs::{FileExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::thread::sleep;
+
+use firedrill_world::{Duration, Seed};
+use rustix::fs::{Advice, FallocateFlags};
+
+use super::search::{can_produce, describe};
+use super::sequence::{Model, Operation, SYNC_TIME, State, sequence};
+use crate::fs::journal::writeback::COMMIT_INTERVAL;
+use crate::fs::{Promises, Scope};
+
+/// The seeds, such as `1000..1300`.
+const SEEDS: &str = "FIREDRILL_TEST_EXT4";
+/// The kernel rounds the timer of a commit up to a whole second, and the commit takes time too.
+const COMMIT_SLACK: Duration = Duration::from_secs(2);
+
+fn run(command: &mut Command) {
+    let help = "this test needs e2fsprogs, root and a free loop device; give a container `--privileged`";
+    let output =
+        command.output().unwrap_or_else(|error| panic!("{command:?} does not start: {error}; {help}"));
+    assert!(output.status.success(), "{command:?} fails: {}{help}", String::from_utf8_lossy(&output.stderr));
+}
+
+/// A temporary directory with an image and its mount point.
+struct Scratch(PathBuf);
+
+impl Scratch {
+    fn new() -> Self {
+        let scratch = Self(std::env::temp_dir().join(format!("firedrill-ext4-{}", std::process::id())));
+        fs::create_dir_all(scratch.0.join("mount")).unwrap();
+        scratch
+    }
+
+    fn image(&self) -> PathBuf {
+        self.0.join("image")
+    }
+
+    /// An empty file system, with the blocks and inodes of a large one.
+    fn format(&self) -> Vec<u8> {
+        let options = "-q -T default -b 4096 -E lazy_itable_init=0,lazy_journal_init=0";
+        run(Command::new("mkfs.ext4").args(options.split(' ')).arg(self.image()).arg("12M"));
+        self.snapshot()
+    }
+
+    fn mount(&self, image: &[u8], options: &str) -> Mount {
+        // A new file, as the last loop device may still have the old one.
+        fs::remove_file(self.image()).unwrap();
+        fs::write(self.image(), image).unwrap();
+
+        let point = self.0.join("mount");
+        run(Command::new("mount").args(["-t", "ext4", "-o", options]).arg(self.image()).arg(&point));
+        Mount(point)
+    }
+
+    /// Two equal readings show that no write came in between.
+    fn snapshot(&self) -> Vec<u8> {
+        loop {
+            let image = fs::read(self.image()).unwrap();
+            if image == fs::read(self.image()).unwrap() {
+                return image;
+            }
+        }
+    }
+}
+
+impl Drop for Scratch {
+    fn drop(&mut self) {
+        _ = fs::remove_dir_all(&self.0);
+    }
+}
+
+/// Unmounting it also frees its loop device.
+struct Mount(PathBuf);
+
+impl Drop for Mount {
+    fn drop(&mut self) {
+        run(Command::new("umount").arg(&self.0));
+    }
+}
+
+impl Mount {
+    /// Returns a file that has to stay open.
+    fn apply(&self, operation: &Operation) -> io::Result<Option<File>> {
+        let at = |path| self.0.join(path);
+        let open = |path, flags| File::options().write(true).custom_flags(flags).open(at(path));
+
+        match *operation {
+            Operation::Create(path) => drop(File::create_new(at(path))?),
+            Operation::Mkdir(path) => fs::create_dir(at(path))?,
+            Operation::Write { path, ref range, byte, sync } => {
+                let flags =
+                    sync.map_or(0, |scope| if scope == Scope::All { libc::O_SYNC } else { libc::O_DSYNC });
+                open(path, flags)?.write_all_at(&vec![byte; range.clone().count()], range.start)?;
+            }
+            Operation::Truncate(path, length) => {
+                let file = open(path, 0)?;
+                file.set_len(length)?;
+                return Ok(Some(file));
+            }
+            Operation::Fallocate(path, length) => {
+                rustix::fs::fallocate(open(path, 0)?, FallocateFlags::empty(), 0, length)?
+            }
+            Operation::Rename(from, to) => fs::rename(at(from), at(to))?,
+            Operation::Link(from, to) => fs::hard_link(at(from), at(to))?,
+            Operation::Unlink(path) => fs::remove_file(at(path))?,
+            Operation::Sync(path, Scope::All) => File::open(at(path))?.sync_all()?,
+            Operation::Sync(path, Scope::Data) => File::open(at(path))?.sync_data()?,
+            Operation::Writeback(path, from) => {
+                rustix::fs::fadvise(open(path, 0)?, from, None, Advice::DontNeed)?
+            }
+            Operation::Wait(time) => sleep(time + time.min(COMMIT_SLACK)),
+        }
+
+        // As long as on the simulated disk. Within one tick of the clock, a write would not change the times of its file.
+        if matches!(
+            operation,
+            Operation::Sync(..) | Operation::Writeback(..) | Operation::Write { sync: Some(_), .. }
+        ) {
+            sleep(SYNC_TIME);
+        }
+        Ok(None)
+    }
+
+    fn state(&self) -> State {
+        let mut state = State::new();
+        self.collect(&self.0, &mut state);
+        state.remove("lost+found");
+        state
+    }
+
+    fn collect(&self, directory: &Path, state: &mut State) {
+        for entry in fs::read_dir(directory).unwrap() {
+            let path = entry.unwrap().path();
+            let name = path.strip_prefix(&self.0).unwrap().display().to_string();
+            state.insert(name, path.is_file().then(|| fs::read(&path).unwrap()));
+            if path.is_dir() {
+                self.collect(&path, state);
+            }
+        }
+    }
+}
+
+/// What a power loss leaves after each of these numbers of operations.
+fn states_at(
+    scratch: &Scratch,
+    empty: &[u8],
+    operations: &[Operation],
+    cuts: &[usize],
+) -> Vec<(usize, State)> {
+    // A slow machine must not add a commit to a sequence that takes no time.
+    let waits = operations.contains(&Operation::Wait(COMMIT_INTERVAL));
+    let mount = scratch.mount(empty, if waits { "loop" } else { "loop,commit=600" });
+    let mut open_files = Vec::new();
+    let mut images = Vec::new();
+
+    for (done, operation) in (1..).zip(operations) {
+        open_files
+            .extend(mount.apply(operation).unwrap_or_else(|error| panic!("{operation:?} fails: {error}")));
+        if cuts.contains(&done) {
+            images.push((done, scratch.snapshot()));
+        }
+    }
+    assert!(
+        mount.state() == Model::after(operations).state(),
+        "they differ with the power on: {operations:?}"
+    );
+    drop(open_files);
+    drop(mount);
+
+    images.into_iter().map(|(done, image)| (done, scratch.mount(&image, "loop").state())).collect()
+}
+
+#[test]
+#[ignore = "needs root and a loop device"]
+#[expect(clippy::print_stderr, reason = "it says what was compared, or that nothing was")]
+fn the_model_can_produce_every_state_that_real_ext4_leaves() {
+    let Ok(seeds) = std::env::var(SEEDS) else { return eprintln!("skipped: {SEEDS} names no seeds") };
+    let (first, end) = seeds.split_once("..").expect("a range of seeds, such as 0..300");
+    let scratch = Scratch::new();
+    let empty = scratch.format();
+
+    let mut compared = 0;
+    let mut with_loss = 0;
+    let mut disagreements = 0;
+    for seed in first.parse::<u64>().unwrap()..end.parse().unwrap() {
+        let operations = sequence(seed);
+        let mut rng = Seed::from_u64(seed).fork("cuts").rng();
+        let mut cut = || rng.between(3, operations.len() as u64) as usize;
+
+        for (done, state) in states_at(&scratch, &empty, &operations, &[cut(), cut(), operations.len()]) {
+            let done = &operations[..done];
+            compared += 1;
+            with_loss += u32::from(state != Model::after(done).state());
+
+            for promises in [Promises::Ext4, Promises::Posix] {
+                if !can_produce(done, promises, &state) {
+                    disagreements += 1;
+                    eprintln!(
+                        "seed {seed}: the model {promises:?} cannot produce\n{}after",
+                        describe(&state)
+                    );
+                    done.iter().for_each(|operation| eprintln!("  {operation:?}"));
+                }
+            }
+        }
+    }
+
+    eprintln!("seeds {seeds}: {compared} states, {with_loss} with a loss, {disagreements} disagreements");
+    assert_eq!(disagreements, 0);
+    assert!(with_loss > 0, "no cut has lost anything, so nothing was tested");
+}
