@@ -53,7 +53,8 @@ jobs:
     container:
       image: rust:1-bookworm
       # Orphaned processes have to be reaped, and PostgreSQL needs more shared memory than Docker's default.
-      options: --init --shm-size 1g
+      # The part `ext4` mounts a loop device.
+      options: --init --shm-size 1g --privileged
     timeout-minutes: 300
     steps:
       - uses: actions/checkout@v4

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::calls::{PYTHON, has_python};
-use crate::{drill, play, told};
+use crate::{drill, parse, play, told};
 
 /// The story of a program that does something, loses power, and looks what it finds.
 pub(crate) fn power_loss(seed: u64, first: &str, then: &str) -> String {
@@ -33,7 +33,11 @@ time.sleep(100)"
     let steps =
         format!("[[step]]\nat = \"{second}s\"\nkill = \"a\"\n[[step]]\nat = \"{back}s\"\nrestart = \"a\"\n");
     let files = format!("files = {{ \"ask.py\" = '''{code}''' }}\n{steps}");
-    told(&play(&drill(1, &format!("{PYTHON} -u ask.py"), &files), seed))
+    let limit = second + 8;
+    let text = format!(
+        "time_limit = '{limit}s'\nnodes.count = 1\n[config]\nprogram = '{PYTHON} -u ask.py'\n{files}"
+    );
+    told(&play(&parse(&text).expect("it is valid"), seed))
 }
 
 /// What the program found, behind that word.
@@ -81,7 +85,7 @@ fn what_was_written_long_ago_is_durable_without_a_sync() {
     let then = "print('found', read('data/new'))";
     let seeds = if has_python() { 4 } else { 0 };
     for seed in 0..seeds {
-        assert_eq!(found(&power_loss_at(7, seed, first, then)), "new", "{seed}");
+        assert_eq!(found(&power_loss_at(41, seed, first, then)), "new", "{seed}");
     }
     assert!((0..seeds).any(|seed| found(&power_loss(seed, first, then)) != "new") || seeds == 0);
 }

@@ -72,3 +72,14 @@ fn shrinking_keeps_the_full_disk_of_a_server_that_also_syncs_too_little() {
         assert!((0..8).any(|seed| shrunk("short_reads = 'a'", seed) == Some(vec!["restart"])));
     }
 }
+
+#[test]
+fn some_drills_cut_the_power_between_a_crash_and_its_restart() {
+    let is_meant = |steps: &[Step<Trigger>]| {
+        steps.iter().map(|step| step.action.verb.name).eq(["crash", "kill", "restart"])
+            && matches!(steps[1].start, Start::AfterStep(..))
+    };
+    if has_python() {
+        assert!(drawn(&server(1, "none", ""), 100).iter().any(|drill| drill.steps.windows(3).any(is_meant)));
+    }
+}

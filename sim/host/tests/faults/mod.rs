@@ -1,6 +1,7 @@
 //! The faults of real machines.
 
 mod aimed;
+mod machine;
 mod random_drills;
 mod steps;
 

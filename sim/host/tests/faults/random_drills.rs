@@ -59,6 +59,7 @@ found! {
     a_starved_thread_finds_a_shared_variable: "starve", 1, "shares_answer", "";
     short_reads_find_who_reads_once: "short_reads", 1, "reads_once", "";
     a_reset_finds_who_does_not_expect_it: "reset", 2, "fears_reset", "";
+    a_reset_in_a_message_finds_who_keeps_its_start: "reset_mid_message", 2, "keeps_fragment", "";
     a_half_open_connection_finds_who_waits_for_ever: "half_open", 2, "one_peer", "";
     a_delayed_connection_finds_who_takes_a_late_answer_for_the_next: "delay_connection", 2, "takes_late_answer", "";
     a_name_that_does_not_resolve_finds_who_remembers_that: "dns_failure", 2, "caches_no_name", "";

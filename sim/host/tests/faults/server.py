@@ -135,9 +135,14 @@ def resolve():
 
 
 def read_line(connection):
-    line = b""
+    line = shared.pop("fragment", b"")
     while not line.endswith(b"\n"):
-        more = connection.recv(999)
+        try:
+            more = connection.recv(999)
+        except ConnectionResetError:
+            if DEFECT == "keeps_fragment":
+                shared["fragment"] = line
+            raise
         if not more or DEFECT == "reads_once":
             return more
         line += more

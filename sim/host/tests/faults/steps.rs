@@ -95,14 +95,14 @@ os.write(os.open('log', os.O_RDWR | os.O_CREAT | os.O_DSYNC), b'x'); print('sync
 }
 
 #[test]
-fn a_failed_sync_drops_its_pages_and_tells_each_open_file_once() {
+fn a_failed_sync_leaves_its_pages_unwritten_and_tells_each_open_file_once() {
     let code = "one, other = (os.open('log', os.O_RDWR | os.O_CREAT) for _ in range(2))
 os.write(one, b'old'); os.fsync(one); until(2); os.pwrite(one, b'newer', 0)
-print('first', attempt(os.fsync, one)); until(4)
+print('first', attempt(os.fsync, one), os.pread(one, 9, 0)); until(4); os.posix_fadvise(one, 0, 0, os.POSIX_FADV_DONTNEED)
 print('again', attempt(os.fsync, one), 'other', attempt(os.fsync, other), attempt(os.fsync, other), os.pread(one, 9, 0))";
     let expected = [
-        "kernel: a sync of log fails with EIO, and drops 1 sector",
-        "first Input/output error",
+        "kernel: a sync of log fails with EIO, and leaves 1 sector unwritten",
+        "first Input/output error b'newer'",
         "again done other Input/output error done b'old\\x00\\x00'",
     ];
     assert_story(1, code, &["'1s'; fail_sync = 'a'; for = '2s'"], &expected);
@@ -153,6 +153,29 @@ fn a_reset_reaches_both_ends_and_a_half_open_connection_one() {
         .replace("peer.send(b'x')", "attempt(peer.send, b'x')");
     let half_open = ["a Connection reset by peer 1001", "b None 1004", "b sends Connection reset by peer"];
     assert_story(2, &code, &["'1s'; half_open = { target = 'a', port = 9000 }"], &half_open);
+}
+
+#[test]
+fn a_reset_in_a_message_delivers_its_start() {
+    let code = format!(
+        "{CONNECTED}if me == 'b': until(2); peer.sendall(b'xy')
+else: print('reads', peer.recv(9))
+print(me, attempt(peer.recv, 9))"
+    );
+    let expected =
+        ["after 1 of 2 bytes", "reads b'x'", "a Connection reset by peer", "b Connection reset by peer"];
+    assert_story(2, &code, &["'1s'; reset_mid_message = 'a'"], &expected);
+}
+
+#[test]
+#[ignore = "slow"]
+fn time_wait_lets_a_client_have_more_connections_than_there_are_ports() {
+    let code = "server = socket.create_server(('127.0.0.1', 9000))
+for _ in range(30000):
+  with socket.socket() as client: client.connect(('127.0.0.1', 9000))
+  server.accept()[0].close()
+print('has connected')";
+    assert_story(1, code, &[], &["has connected"]);
 }
 
 #[test]

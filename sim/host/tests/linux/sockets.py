@@ -195,3 +195,39 @@ def epoll():
     copy = one.dup()
     poll.register(one, select.EPOLLOUT)
     tell(one.close(), len(poll.poll(0)), copy.close(), until(lambda: not poll.poll(0)))
+
+
+def with_option(option: int) -> socket.socket:
+    one = socket.socket()
+    one.setsockopt(SOL_SOCKET, option, 1)
+    return one
+
+
+def served_port(option: int, ending: str) -> int:
+    """The port of a server that has had one connection, and is gone."""
+    with with_option(option) as server:
+        server.bind(("127.0.0.1", 0))
+        server.listen()
+        client = socket.create_connection(server.getsockname())
+        accepted = server.accept()[0]
+        port: int = server.getsockname()[1]
+
+    if ending == "reset":
+        accepted.setsockopt(SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+    for end in (client, accepted) if ending == "client first" else (accepted, client):
+        end.close()
+        time.sleep(0.02)
+    return port
+
+
+@case
+def time_wait() -> None:
+    # The first has nothing to do with ports.
+    options = socket.SO_KEEPALIVE, socket.SO_REUSEADDR, socket.SO_REUSEPORT
+    for ending in "server first", "client first", "reset":
+        for old in options:
+            for new in options:
+                port = served_port(old, ending)
+                for host in "127.0.0.1", "127.0.0.2":
+                    with with_option(new) as again:
+                        tell(ending, old, new, host, attempt(again.bind, (host, port)) or attempt(again.listen))

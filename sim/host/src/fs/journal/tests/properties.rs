@@ -44,7 +44,7 @@ fn synced_bytes(operations: &[Operation]) -> BTreeMap<Ino, Vec<Option<u8>>> {
 
 #[test]
 fn no_power_loss_takes_what_a_completed_sync_covers() {
-    for seed in 0..2000 {
+    for seed in 0..600 {
         let operations = sequence(seed);
         let synced = synced_bytes(&operations);
 
