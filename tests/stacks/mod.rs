@@ -8,12 +8,15 @@ mod blame;
 mod campaigns;
 mod causes;
 mod checks;
+mod compose;
 mod diagnostics;
 mod drivers;
 mod findings;
+mod images;
 mod language;
 mod look;
 mod machine;
+mod ready_made;
 mod services;
 mod shorthand;
 mod suspects;
@@ -58,6 +61,7 @@ impl Stack {
             .args(args.split(' '))
             .current_dir(&self.0)
             .env_remove("GITHUB_STEP_SUMMARY")
+            .env("FIREDRILL_CACHE", self.0.join("cache"))
             .output()
             .unwrap();
         let [out, err] = [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
@@ -100,4 +104,15 @@ pub(crate) fn has_python() -> bool {
         eprintln!("skipped: there is no /usr/bin/python3");
     }
     has
+}
+
+/// Whether a command succeeds, such as `busybox true`. `.ci/servers` installs what the tests ask for.
+#[expect(clippy::print_stderr, reason = "a test says that it was skipped")]
+fn works(command: &str) -> bool {
+    let works = Command::new("sh").args(["-c", command]).output().unwrap().status.success();
+    if !works {
+        assert!(std::env::var_os("FIREDRILL_TEST_SERVERS_REQUIRED").is_none(), "`{command}` fails");
+        eprintln!("skipped: `{command}` fails");
+    }
+    works
 }

@@ -14,6 +14,7 @@
 )]
 
 mod abi;
+mod container;
 mod file;
 mod fs;
 mod id_map;

@@ -401,6 +401,9 @@ pub(crate) struct InitArgs {
     /// Write a stack, and a driver in Python for this workload
     #[arg(long, value_name = "WORKLOAD", conflicts_with = "system", value_parser = WORKLOADS)]
     pub(crate) driver: Option<String>,
+    /// Write a drill of the services of this Compose file, or of the saved output of `docker compose config --format json`
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["system", "program", "driver", "turmoil"])]
+    pub(crate) compose: Option<String>,
     /// Write a test target that drills a state machine of your own, not the cluster that comes with firedrill
     #[arg(long)]
     pub(crate) system: bool,

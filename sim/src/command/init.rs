@@ -3,6 +3,7 @@
 //! An existing file stays as it is and is named, unless `--force` is given. Each file is written completely, or the
 //! command ends with the error; files written until then stay, and are reported.
 
+mod compose;
 mod driver;
 mod package;
 mod source;
@@ -89,7 +90,17 @@ enum Became {
 
 /// Writes the files and prints what to do next.
 pub(super) fn init(context: &mut Context<'_>, args: &InitArgs) -> Result<Exit, Halt> {
-    let (Starter { mut templates, next, program, advice }, subject) = choose(context, args);
+    let (starter, subject, translation) = match &args.compose {
+        Some(file) => {
+            let (starter, translation) = compose::starter(file)?;
+            (starter, Subject::Programs(compose::DRILL), translation)
+        }
+        None => {
+            let (starter, subject) = choose(context, args);
+            (starter, subject, Default::default())
+        }
+    };
+    let Starter { mut templates, next, program, advice } = starter;
     let folder = args.folder.as_deref().unwrap_or(Path::new(""));
     let out = &mut *context.out;
 
@@ -134,7 +145,7 @@ pub(super) fn init(context: &mut Context<'_>, args: &InitArgs) -> Result<Exit, H
     if let Some(note) = note_on_source(source.git(), package.as_ref()) {
         writeln!(out, "{note}")?;
     }
-    Ok(Exit::Pass)
+    Ok(compose::report(&translation, out)?)
 }
 
 fn choose<'a>(context: &Context<'_>, args: &'a InitArgs) -> (Starter, Subject<'a>) {

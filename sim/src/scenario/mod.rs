@@ -9,6 +9,7 @@ mod belief;
 mod breakpoint;
 mod claim;
 mod clients;
+pub(crate) mod compose;
 mod demands;
 mod dialect;
 mod expects;

@@ -30,12 +30,22 @@ pub(super) fn age() -> Nanos {
 }
 
 /// A regular file of the real machine.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct RealFile {
-    path: Arc<Path>,
+    pub(super) path: Arc<Path>,
     /// Its device and inode.
     pub(crate) id: (u64, u64),
     source_time: Option<SourceTime>,
+    /// Whether it is in the cache of images, where the digest of its image stands for it.
+    is_cached: bool,
+}
+
+impl RealFile {
+    pub(super) fn cached(path: &Path) -> Self {
+        // If it is gone, opening it will fail.
+        let id = path.metadata().map_or((0, 0), |real| (real.dev(), real.ino()));
+        Self { path: path.into(), id, source_time: None, is_cached: true }
+    }
 }
 
 #[derive(Debug, Default)]
@@ -46,14 +56,21 @@ pub(super) struct Base {
 thread_local! {
     /// The files that programs have opened in the run on this thread.
     static OPENED: RefCell<BTreeSet<Arc<Path>>> = const { RefCell::new(BTreeSet::new()) };
+    /// The digests of its images.
+    static IMAGES: RefCell<BTreeMap<String, String>> = const { RefCell::new(BTreeMap::new()) };
 }
 
 /// A new run begins on this thread.
 pub(crate) fn forget_opened() {
     OPENED.take();
+    IMAGES.take();
 }
 
-/// The files that the last run opened, each with a hash. Those in `folder` are named from there.
+pub(crate) fn note_image(source: &str, digest: &str) {
+    IMAGES.with_borrow_mut(|images| images.insert(source.to_owned(), digest.to_owned()));
+}
+
+/// The files and images that the last run opened, each with a hash. Those in `folder` are named from there.
 pub(crate) fn hash_opened(folder: &Path) -> BTreeMap<String, String> {
     let hashed = |path: &Arc<Path>| {
         let (mut file, mut hasher, mut chunk) = (File::open(path).ok()?, Xxh3::new(), vec![0; 1 << 16]);
@@ -65,7 +82,7 @@ pub(crate) fn hash_opened(folder: &Path) -> BTreeMap<String, String> {
             format!("{:016x}", hasher.digest()),
         ))
     };
-    OPENED.with_borrow(|opened| opened.iter().filter_map(hashed).collect())
+    OPENED.with_borrow(|opened| opened.iter().filter_map(hashed).chain(IMAGES.with_borrow(Clone::clone)).collect())
 }
 
 fn errno(error: &std::io::Error) -> Errno {
@@ -83,7 +100,9 @@ impl Base {
         let open = Arc::new(open.map_err(|error| errno(&error))?);
         self.open.truncate(OPEN_MAX - 1);
         self.open.push_front((file.id, Arc::clone(&open)));
+if !file.is_cached {
         OPENED.with_borrow_mut(|opened| opened.insert(Arc::clone(&file.path)));
+}
         Ok(open)
     }
 
@@ -115,7 +134,7 @@ pub(super) fn inode(directory: &Path, name: &[u8], owner: u32) -> Option<Inode> 
     } else if kind.is_file() {
         let source_time = if is_installed(&path) { None } else { SourceTime::of(&path) };
         Body::File(Data::over(
-            RealFile { path: path.as_path().into(), id: (real.dev(), real.ino()), source_time },
+            RealFile { path: path.as_path().into(), id: (real.dev(), real.ino()), source_time, is_cached: false },
             real.len(),
         ))
     } else if kind.is_symlink() {

@@ -13,7 +13,7 @@ pub(super) type Pages = BTreeMap<u64, Box<Page>>;
 
 const ZEROS: Page = [0; PAGE as usize];
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Data {
     pub(super) length: u64,
     /// Zeros behind `length`.

@@ -57,20 +57,28 @@ impl Device {
     }
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Directory {
     /// `None` for a name that is known not to be there, whatever the real directory has.
     pub(super) entries: BTreeMap<Name, Option<Ino>>,
-    /// The real directory below it, until all its names are in `entries`.
-    pub(super) real: Option<Arc<Path>>,
+    /// The directory below it, until all its names are in `entries`.
+    pub(super) lower: Option<Lower>,
+}
+
+/// A read-only directory that shows through one of a disk.
+#[derive(Clone)]
+pub(super) enum Lower {
+    Real(Arc<Path>),
+    Image(firedrill_image::NodeId),
 }
 
 impl Directory {
     pub(crate) fn over(real: Option<Arc<Path>>) -> Self {
-        Self { entries: BTreeMap::new(), real }
+        Self { entries: BTreeMap::new(), lower: real.map(Lower::Real) }
     }
 }
 
+#[derive(Clone)]
 pub(crate) enum Body {
     File(Data),
     Directory(Directory),
@@ -85,6 +93,8 @@ pub(crate) enum Body {
 pub(crate) struct Inode {
     pub(crate) body: Body,
     pub(crate) permissions: u32,
+    /// Those that executing it grants. Only the files of images have any.
+    pub(crate) capabilities: u64,
     pub(crate) uid: u32,
     pub(crate) gid: u32,
     pub(crate) atime: Nanos,
@@ -115,6 +125,7 @@ impl Inode {
         Self {
             body,
             permissions,
+            capabilities: 0,
             uid,
             gid,
             atime: time,

@@ -1,10 +1,16 @@
 //! What a new disk has in place of the real machine's devices, accounts, names and time zone.
 
 use std::os::unix::ffi::OsStrExt;
+use std::ffi::OsStr;
 use std::path::Path;
 
+use firedrill_image::{Image, Kind};
+
 use super::base::age;
-use super::{Body, Data, Device, Directory, FileSystem, Ino, Inode};
+use super::{Body, Data, Device, Directory, FileSystem, Ino, Inode, Name, Pin};
+use super::inode::Lower;
+use crate::container::Root;
+use crate::net::dns;
 
 /// The user and the group that programs run as, unless the drill asks for root.
 pub(crate) const USER: u32 = 1000;
@@ -29,21 +35,16 @@ const DEVICES: [(&str, Device); 7] = [
     ("tty", Device::Terminal),
     ("ptmx", Device::Pseudoterminals),
 ];
-const LINKS: [(&str, &str); 6] = [
+const LINKS: [(&str, &str); 5] = [
     ("/dev/fd", "/proc/self/fd"),
     ("/dev/stdin", "/proc/self/fd/0"),
     ("/dev/stdout", "/proc/self/fd/1"),
     ("/dev/stderr", "/proc/self/fd/2"),
     ("/etc/mtab", "/proc/self/mounts"),
-    ("/etc/localtime", "/usr/share/zoneinfo/Etc/UTC"),
 ];
-const TEXTS: [(&str, &str); 4] = [
-    // For a machine that cannot trap `cpuid`.
-    ("/etc/gcrypt/hwf.deny", "intel-rdrand\n"),
+const TEXTS: [(&str, &str); 2] = [
     ("/etc/timezone", "Etc/UTC\n"),
-    // No name server answers. Without `dns`, Go finds no address and no error either, which no outage of one does.
     ("/etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files dns\n"),
-    ("/etc/resolv.conf", "options attempts:1 timeout:1\n"),
 ];
 
 impl FileSystem {
@@ -69,6 +70,59 @@ impl FileSystem {
             self.aliased.push(directory);
             directory = self[directory].parent;
         }
+        self.mount_kernel();
+        self.mount_volatile();
+        self.install(Path::new("/etc/localtime"), Body::Symlink(b"/usr/share/zoneinfo/Etc/UTC".into()), 0o777);
+        let home = working_directory();
+        let passwd = accounts("/etc/passwd") + &format!("drill:x:{USER}:{USER}::{home}:/bin/sh\n");
+        let group = accounts("/etc/group") + &format!("drill:x:{USER}:\n");
+        for (path, text) in TEXTS.into_iter().chain([("/etc/passwd", &*passwd), ("/etc/group", &*group)]) {
+            self.install_file(Path::new(path), text);
+        }
+    }
+
+    /// Sets up the disk of a container. What it gets of the real machine belongs to `owner`.
+    pub(crate) fn format_container(&mut self, root: &Root, owner: u32) {
+        self.root = Some(root.clone());
+        self.add(super::lower::inode_of(&root.image, Image::ROOT));
+        self[Self::ROOT].links = 1;
+        self.mount_kernel();
+
+        self.owner = owner;
+        for (target, source) in &root.mounts {
+            self.bind(source, target);
+        }
+        for path in &root.volumes {
+            self.mount_volume(path, root);
+        }
+        self.mount_volatile();
+
+        let working_dir = self.make_directories(&root.working_dir);
+        self.aliased.push(working_dir);
+    }
+
+    /// A volume begins with what the image has at its path, also within a mount: `node_modules` is often kept that way.
+    fn mount_volume(&mut self, path: &Path, root: &Root) {
+        if root.mounts.contains_key(path) {
+            return;
+        }
+        let ino = self.make_directories(path);
+        if !root.mounts.keys().any(|target| path.starts_with(target)) {
+            return;
+        }
+
+        let child = |id, name: &OsStr| match &root.image.node(id).kind {
+            Kind::Directory(entries) => entries.get(name.as_bytes()).copied(),
+            Kind::File { .. } | Kind::Symlink(_) | Kind::Fifo | Kind::Device => None,
+        };
+        let lower = path.iter().skip(1).try_fold(Image::ROOT, child).map(Lower::Image);
+        if let Some(directory) = self.directory(ino) {
+            directory.lower = lower;
+        }
+    }
+
+    /// What every node has in place of the files below its disk.
+    fn mount_kernel(&mut self) {
         for path in ["/proc", "/sys"] {
             self.install(Path::new(path), Body::Generated, 0o555);
         }
@@ -77,16 +131,12 @@ impl FileSystem {
             self.install(&Path::new("/dev").join(name), Body::Device(device), 0o666);
         }
         self.mount_assertions();
-        self.mount_volatile();
         for (path, target) in LINKS {
             self.install(Path::new(path), Body::Symlink(target.into()), 0o777);
         }
-        let home = working_directory();
-        let passwd = accounts("/etc/passwd") + &format!("drill:x:{USER}:{USER}::{home}:/bin/sh\n");
-        let group = accounts("/etc/group") + &format!("drill:x:{USER}:\n");
-        for (path, text) in TEXTS.into_iter().chain([("/etc/passwd", &*passwd), ("/etc/group", &*group)]) {
-            self.install_file(Path::new(path), text);
-        }
+        self.install_file(Path::new("/etc/resolv.conf"), &format!("nameserver {}\noptions attempts:1 timeout:1\n", dns::SERVER.ip()));
+        // For a machine that cannot trap `cpuid`.
+        self.install_file(Path::new("/etc/gcrypt/hwf.deny"), "intel-rdrand\n");
     }
 
     /// The directory of assertions is a file system in memory, so no fault of the disk reaches it.
@@ -101,23 +151,55 @@ impl FileSystem {
         }
     }
 
-    /// `/dev/shm` and `/run`, as they are when the machine starts.
-    pub(super) fn mount_volatile(&mut self) {
-        for (parent, name, permissions) in [("/dev", "shm", 0o1777), ("/", "run", 0o755)] {
-            let directory = self.make_directories(Path::new(parent));
-            if let Some(old) = self.lookup(directory, name.as_bytes()).filter(|old| self[*old].is_volatile) {
-                let names: Vec<_> =
-                    self.directory(old).into_iter().flat_map(|old| old.entries.keys().cloned()).collect();
-                names.iter().for_each(|name| _ = self.set_entry(old, name, None));
+    /// The file systems in memory, as they are when the machine or the container starts.
+    pub(crate) fn mount_volatile(&mut self) {
+        let shared_memory = Path::new("/dev/shm");
+        let Some(root) = self.root.clone() else {
+            for (path, permissions) in [(shared_memory, 0o1777), (Path::new("/run"), 0o755)] {
+                self.mount_tmpfs(path, Directory::over(Some(path.into())), permissions);
             }
-            let path = Path::new(parent).join(name);
-            let ino = self.install(
-                &path,
-                Body::Directory(Directory::over(Some(path.as_path().into()))),
-                permissions,
-            );
-            self[ino].is_volatile = true;
+            return;
+        };
+
+        self.mount_tmpfs(shared_memory, Directory::default(), 0o1777);
+        for path in &root.tmpfs {
+            self.mount_tmpfs(path, Directory::default(), 0o1777);
+            for (target, source) in root.mounts.iter().filter(|(target, _)| target.starts_with(path)) {
+                self.bind(source, target);
+            }
         }
+    }
+
+    fn mount_tmpfs(&mut self, path: &Path, directory: Directory, permissions: u32) {
+        let (parent, name) = self.mount_point(path);
+        if let Some(old) = self.lookup(parent, &name).filter(|old| self[*old].is_volatile) {
+            let names: Vec<_> = self.directory(old).into_iter().flat_map(|old| old.entries.keys().cloned()).collect();
+            names.iter().for_each(|name| _ = self.set_entry(old, name, None));
+        }
+
+        let ino = self.install_in(parent, &name, Body::Directory(directory), permissions);
+        self[ino].is_volatile = true;
+    }
+
+    /// Shows a real file or directory at a path.
+    fn bind(&mut self, source: &Path, target: &Path) {
+        let (parent, name) = self.mount_point(target);
+        let pin = source.parent().zip(source.file_name()).and_then(|(directory, name)| self.add_real(directory, name.as_bytes()));
+        self.set_entry(parent, &name, pin.as_ref().map(Pin::ino));
+    }
+
+    /// The entry that a mount replaces. Like Linux, it follows a symbolic link.
+    pub(super) fn mount_point(&mut self, path: &Path) -> (Ino, Name) {
+        match self.find(path).filter(|ino| *ino != Self::ROOT && self[*ino].links == 1) {
+            Some(ino) => (self[ino].parent, self[ino].name.clone()),
+            None => (self.make_directories(path.parent().unwrap_or(path)), path.file_name().unwrap_or_default().as_bytes().to_vec()),
+        }
+    }
+
+    pub(crate) fn read_text(&mut self, path: &Path) -> Option<String> {
+        let ino = self.find(path)?;
+        let length = self.data(ino)?.length;
+        Some(String::from_utf8_lossy(&self.peek(ino, 0, length as usize)).into_owned())
     }
 
     /// Puts a durable file on the disk, with the directories above it. A script is executable.
@@ -147,6 +229,15 @@ impl FileSystem {
 
     /// The directory with a path, which is absolute or from the working directory. What is missing is made.
     fn make_directories(&mut self, path: &Path) -> Ino {
+        self.walk(path, true).expect("what is missing is made")
+    }
+
+    /// What such a path leads to, whatever its permissions are.
+    pub(crate) fn find(&mut self, path: &Path) -> Option<Ino> {
+        self.walk(path, false)
+    }
+
+    fn walk(&mut self, path: &Path, makes_directories: bool) -> Option<Ino> {
         const LINKS_MAX: u32 = 40;
         let parts =
             |path: &[u8]| path.split(|byte| *byte == b'/').rev().map(<[u8]>::to_vec).collect::<Vec<_>>();
@@ -165,10 +256,11 @@ impl FileSystem {
                     left.extend(parts(target));
                     links += 1;
                 }
+                _ if !makes_directories => return found.filter(|_| left.is_empty()),
                 _ => at = self.install_in(at, &name, Body::Directory(Directory::default()), 0o755),
             }
         }
-        at
+        Some(at)
     }
 }
 

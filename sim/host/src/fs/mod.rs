@@ -10,9 +10,11 @@ mod data;
 mod inode;
 mod journal;
 mod layout;
+mod lower;
 pub(crate) mod locks;
 mod records;
 mod temporary;
+mod tree;
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -25,7 +27,7 @@ use std::sync::Arc;
 use rustix::io::Errno;
 
 use self::base::Base;
-pub(crate) use self::base::{forget_opened, hash_opened};
+pub(crate) use self::base::{forget_opened, hash_opened, note_image};
 pub(crate) use self::data::{Data, Page};
 pub(crate) use self::inode::{Body, Device, Directory, Ino, Inode, Name, Pin};
 use self::journal::Journal;
@@ -82,6 +84,10 @@ pub(crate) struct Event {
 pub(crate) struct FileSystem {
     inodes: Vec<Option<Box<Inode>>>,
     base: Base,
+    /// What lies below the disk of a container, in place of the real machine.
+    pub(crate) root: Option<crate::container::Root>,
+    /// The files of its image that have several names.
+    hard_links: std::collections::BTreeMap<firedrill_image::NodeId, Pin>,
     pub(crate) temporary: temporary::Temporary,
     journal: Journal,
     pub(crate) protection: Protection,
@@ -180,55 +186,10 @@ impl FileSystem {
         if let Body::Directory(directory) = &mut self[ino].body { Some(directory) } else { None }
     }
 
-    pub(crate) fn lookup(&mut self, parent: Ino, name: &[u8]) -> Option<Ino> {
-        let directory = self.directory(parent)?;
-        if let Some(known) = directory.entries.get(name) {
-            return *known;
-        }
-        let real = directory.real.clone()?;
-        if self.temporary.hides(&real, name) {
-            self.temporary.note_miss(&real, name);
-            return None;
-        }
-
-        let inode = base::inode(&real, name, self.owner);
-        if let Some(Body::Symlink(target)) = inode.as_ref().map(|inode| &inode.body) {
-            self.temporary.show_target(&real, target);
-        }
-        let pin = inode.map(|inode| self.add(inode));
-        let ino = pin.as_ref().map(Pin::ino);
-        self.set_entry(parent, name, ino);
-        ino
-    }
-
-    /// A program has come to an entry by a path relative to the working directory, so it belongs to the drill.
-    pub(crate) fn show_neighbour(&mut self, parent: Ino, name: &[u8]) {
-        let real = self.directory(parent).and_then(|directory| directory.real.clone());
-        if let Some(real) = real.filter(|real| temporary::is_temporary(real)) {
-            self.temporary.show_target(&real, name);
-        }
-    }
-
-    /// The entries of a directory, in the order of their names.
-    pub(crate) fn list(&mut self, parent: Ino) -> Vec<(Name, Ino)> {
-        let real = self.directory(parent).and_then(|directory| directory.real.clone());
-        // In their order, so that the indexes do not depend on the real file system.
-        let temporary = &self.temporary;
-        let names =
-            real.iter().flat_map(|real| base::names(real).filter(|name| !temporary.hides(real, name)));
-        for name in names.collect::<BTreeSet<_>>() {
-            self.lookup(parent, &name);
-        }
-        let Some(directory) = self.directory(parent) else { return Vec::new() };
-        // The drill may still refer to a hidden entry.
-        directory.real = real.filter(|real| temporary::is_temporary(real));
-        directory.entries.iter().filter_map(|(name, ino)| Some((name.clone(), (*ino)?))).collect()
-    }
-
     /// Changes an entry that was looked up, without the journal. Returns what it was.
     fn set_entry(&mut self, parent: Ino, name: &[u8], new: Option<Ino>) -> Option<Ino> {
         let directory = self.directory(parent)?;
-        let old = if new.is_none() && directory.real.is_none() {
+        let old = if new.is_none() && directory.lower.is_none() {
             directory.entries.remove(name)
         } else {
             directory.entries.insert(name.to_vec(), new)

@@ -38,7 +38,8 @@ pub(super) struct Core {
 
 /// Where the real machine has a file.
 fn real_path(kernel: &Kernel, ino: Ino) -> PathBuf {
-    crate::stack::config::folder().join(kernel.fs.shown_path(ino))
+    let cached = kernel.container.as_ref().and_then(|_| kernel.fs.real_path(ino));
+    cached.unwrap_or_else(|| crate::stack::config::folder().join(kernel.fs.shown_path(ino)))
 }
 
 fn note(kind: NoteType, description: &[u8]) -> Vec<u8> {

@@ -38,7 +38,7 @@ pub(super) fn command_line(kernel: &mut Kernel, pid: Pid) -> String {
     } else {
         line
     };
-    line.chars().take(COMMAND_CHARS_MAX).collect()
+    kernel.secrets.hide(line).chars().take(COMMAND_CHARS_MAX).collect()
 }
 
 /// The processes of a node that have not ended, the main one first.

@@ -27,6 +27,9 @@ pub(crate) struct Breakpoints {
     pub(crate) is_hit: bool,
 }
 
+/// glibc, its two files before 2.34, and musl.
+const C_LIBRARIES: [&str; 4] = ["libc.so", "libc-2.", "libpthread-2.", "ld-musl-"];
+
 impl Kernel {
     pub(crate) fn did(&mut self, operation: Operation, ino: Ino) {
         self.note_success(operation, ino);
@@ -71,7 +74,7 @@ impl Kernel {
                 continue;
             };
             let name = String::from_utf8_lossy(&self.fs[file.pin.ino()].name);
-            if !name.starts_with("libc.so") {
+            if !C_LIBRARIES.iter().any(|library| name.starts_with(library)) {
                 return Some(format!("{name}+{:#x}", file.offset));
             }
         }

@@ -11,7 +11,7 @@ use super::signal::bit;
 use super::{End, Kernel};
 use crate::abi::{Addr, Pid, SigInfo, Tid};
 
-const CRASH_SIGNALS: u64 = bit(libc::SIGSEGV)
+pub(super) const CRASH_SIGNALS: u64 = bit(libc::SIGSEGV)
     | bit(libc::SIGBUS)
     | bit(libc::SIGILL)
     | bit(libc::SIGFPE)

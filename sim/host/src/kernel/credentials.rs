@@ -1,10 +1,9 @@
 //! Users and groups, and what they may do.
-//!
-//! Absent: single capabilities. A process has all of them, or none.
 
 use rustix::io::Errno;
 
 use super::Kernel;
+use super::capabilities::{ALL, Capabilities, Capability};
 use crate::abi::{Ucred, require};
 use crate::fs::Inode;
 
@@ -60,24 +59,20 @@ pub(crate) struct Credentials {
     pub(crate) user: Ids,
     pub(crate) group: Ids,
     pub(crate) groups: Vec<u32>,
-    /// Whether root's capabilities stay permitted for another user, by `PR_SET_KEEPCAPS`, and whether they are effective again.
-    pub(crate) keeps_capabilities: bool,
-    pub(crate) uses_capabilities: bool,
+    pub(crate) capabilities: Capabilities,
 }
 
 impl Credentials {
     pub(super) fn of(user: u32) -> Self {
-        Self {
-            user: Ids::all(user),
-            group: Ids::all(user),
-            groups: vec![user],
-            keeps_capabilities: false,
-            uses_capabilities: false,
-        }
+        Self::new(user, user, vec![user], ALL)
     }
 
-    pub(crate) const fn is_root(&self) -> bool {
-        self.user.effective == 0 || self.uses_capabilities
+    pub(crate) fn new(user: u32, group: u32, groups: Vec<u32>, bounding: u64) -> Self {
+        Self { user: Ids::all(user), group: Ids::all(group), groups, capabilities: Capabilities::of(user, bounding) }
+    }
+
+    pub(crate) const fn can(&self, capability: Capability) -> bool {
+        self.capabilities.effective & capability.bits() != 0
     }
 
     pub(crate) fn is_in(&self, group: u32) -> bool {
@@ -85,27 +80,29 @@ impl Credentials {
     }
 
     pub(crate) const fn owns(&self, inode: &Inode) -> bool {
-        self.is_root() || self.user.effective == inode.uid
+        self.can(Capability::FOWNER) || self.user.effective == inode.uid
     }
 
     /// Whether permissions grant `wanted`, of `R_OK`, `W_OK` and `X_OK`.
     pub(crate) fn is_granted(&self, permissions: u32, (uid, gid): (u32, u32), wanted: i32) -> bool {
         let shift = if self.user.effective == uid { 6 } else { 3 * u32::from(self.is_in(gid)) };
-        self.is_root() || (permissions >> shift).cast_signed() & wanted == wanted
+        self.can(Capability::DAC_OVERRIDE) || (permissions >> shift).cast_signed() & wanted == wanted
     }
 
     pub(crate) fn check(&self, inode: &Inode, wanted: i32) -> Result<(), Errno> {
         // Not even root runs a file that nobody may run.
         let is_runnable = wanted & libc::X_OK == 0 || inode.is_directory() || inode.permissions & 0o111 != 0;
+        let only_reads = wanted == libc::R_OK || inode.is_directory() && wanted & libc::W_OK == 0;
+        let may_read_all = only_reads && self.can(Capability::DAC_READ_SEARCH);
         require(
-            is_runnable && self.is_granted(inode.permissions, (inode.uid, inode.gid), wanted),
+            may_read_all || is_runnable && self.is_granted(inode.permissions, (inode.uid, inode.gid), wanted),
             Errno::ACCESS,
         )
     }
 
     /// Whether it may send a signal to a process, or change its settings.
     pub(crate) fn controls(&self, other: &Self) -> bool {
-        self.is_root()
+        self.can(Capability::KILL)
             || [self.user.real, self.user.effective]
                 .iter()
                 .any(|id| [other.user.real, other.user.saved].contains(id))

@@ -24,15 +24,21 @@ const STACK_BYTES_MIN: u64 = 128 << 10;
 
 impl Kernel {
     /// Makes a child of init without a program, and switches to it.
-    pub(super) fn add_first_process(&mut self) -> Pid {
-        let pid = self.new_pid();
+    pub(super) fn add_first_process(&mut self, is_main: bool) -> Pid {
+        // The parent of a container's first processes is outside of it.
+        let parent = if self.container.as_ref().is_some_and(|container| !container.has_init) { 0 } else { INIT };
+        let pid = if is_main && parent != INIT { INIT } else { self.new_pid() };
+
+        let credentials = self.container.as_ref().map(|container| container.credentials.clone());
+        // It may lie in a tmpfs, which each start replaces.
+        let working_dir = self.container.as_ref().and_then(|container| self.fs.find(&container.root.working_dir));
         let inherited = Inherited {
             group: pid,
             session: INIT,
-            credentials: Credentials::of(self.init.node.user),
+            credentials: credentials.unwrap_or_else(|| Credentials::of(self.init.node.user)),
             job: None,
             root: Place::on_disk(FileSystem::ROOT),
-            cwd: Place::Disk { ino: self.fs.aliased[0], is_aliased: true },
+            cwd: Place::Disk { ino: working_dir.unwrap_or(self.fs.aliased[0]), is_aliased: self.fs.root.is_none() },
             umask: 0o022,
             limits: super::limits::initial(),
             actions: Actions::new(),
@@ -42,14 +48,14 @@ impl Kernel {
         };
         let space = self.memory.borrow_mut().create_space();
         self.processes
-            .insert(pid, Box::new(Process::new(inherited, INIT, space, Rc::default(), self.clock.uptime())));
+            .insert(pid, Box::new(Process::new(inherited, parent, space, Rc::default(), self.clock.uptime())));
         self.add_thread(pid, Thread::new(pid, Context::new(0, 0)));
         self.switch_to(pid);
         pid
     }
 
     pub(super) fn start_first_process(&mut self, launch: &Launch) -> Result<(), Errno> {
-        self.init.main = self.add_first_process();
+        self.init.main = self.add_first_process(true);
         let null = self.resolve_path(Fd::CWD, b"/dev/null", true)?;
         let standard = [
             self.open_place(null, libc::O_RDONLY)?,
@@ -57,6 +63,9 @@ impl Kernel {
             self.open_console(Outlet::Story),
         ];
         standard.into_iter().enumerate().for_each(|(fd, file)| self.install_at(fd, file, 0));
+        if self.container.is_some() {
+            return self.exec_words(&launch.args, launch);
+        }
         // As it was named, so that the program does not see where firedrill was called.
         let program = &launch.program;
         let is_found =
@@ -67,6 +76,21 @@ impl Kernel {
         // A drill may name a file that nobody has made executable.
         place.ino().into_iter().for_each(|ino| self.fs[ino].permissions |= 0o100);
         self.exec(place, name, args, &launch.variables())
+    }
+
+    /// Executes a command line with the environment of the node, in whose `PATH` a bare name is looked for.
+    pub(super) fn exec_words(&mut self, words: &[String], launch: &Launch) -> Result<(), Errno> {
+        let mut name = words[0].clone();
+        if !name.contains('/') {
+            let path = launch.environment.iter().find(|(variable, _)| variable == "PATH").map_or("", |(_, path)| path);
+            let mut candidates = path.split(':').map(|directory| format!("{directory}/{name}"));
+            let found = candidates.find(|file| self.resolve_program(file.as_bytes()).and_then(|place| self.open_executable(&place)).is_ok());
+            name = found.ok_or(Errno::NOENT)?;
+        }
+
+        let place = self.resolve_program(name.as_bytes())?;
+        let args = words.iter().map(|word| word.clone().into_bytes()).collect();
+        self.exec(place, name.as_bytes(), args, &launch.variables())
     }
 
     fn resolve_program(&mut self, path: &[u8]) -> Result<Place, Errno> {
@@ -135,6 +159,9 @@ impl Kernel {
             ids.effective = if inode.permissions & bit != 0 && gains { owner } else { ids.effective };
             ids.saved = ids.effective;
         }
+        let has_changed_ids = [credentials.user, credentials.group].iter().any(|ids| ids.effective != ids.real);
+        credentials.capabilities.follow_exec(credentials.user, if gains { inode.capabilities } else { 0 }, has_changed_ids);
+
         let start = Start {
             program: (ino, &program),
             linker: linker.as_ref().map(|(ino, elf)| (*ino, elf)),

@@ -82,6 +82,9 @@ impl Kernel {
     fn shut_down_if_over(&mut self) {
         if self.processes.is_empty() && self.init.end.is_some() {
             self.fs.shut_down();
+            if self.container.is_some() {
+ self.fs.mount_volatile();
+}
             self.outbox.end = self.init.end.take();
         }
     }
@@ -96,8 +99,13 @@ impl Kernel {
     fn terminate(&mut self, pid: Pid) {
         // As systemd does, for a process that is stopped.
         let is_stopped = self.processes.get(&pid).is_some_and(|process| process.life == Life::Stopped);
-        for signal in [Some(libc::SIGTERM), is_stopped.then_some(libc::SIGCONT)].into_iter().flatten() {
-            self.signal_process(pid, SigInfo::of_process(signal, libc::SI_USER, INIT, 0, 0));
+        let stop_signal = self.container.as_ref().map_or(libc::SIGTERM, |container| container.stop_signal);
+        if stop_signal == libc::SIGKILL {
+            return self.kill(pid, Death::Signal(stop_signal, None));
+        }
+        let sender = if pid == INIT { 0 } else { INIT };
+        for signal in [Some(stop_signal), is_stopped.then_some(libc::SIGCONT)].into_iter().flatten() {
+            self.signal_process(pid, SigInfo::of_process(signal, libc::SI_USER, sender, 0, 0));
         }
     }
 
@@ -133,7 +141,6 @@ impl Kernel {
         }
         self.memory.borrow_mut().release_space(self.current.space, &mut self.fs);
         let process = self.process_mut();
-        (process.credentials.keeps_capabilities, process.credentials.uses_capabilities) = (false, false);
         process.settings.remove(&libc::PR_SET_KEEPCAPS);
         for timer in std::mem::take(&mut self.process_mut().posix_timers).into_values() {
             self.timers.delete(timer);
@@ -232,6 +239,9 @@ impl Kernel {
         while let Some(ancestor) = self.processes.get(&heir).filter(|ancestor| !ancestor.is_subreaper) {
             heir = ancestor.parent;
         }
+        if heir == 0 && pid != INIT && self.processes.contains_key(&INIT) {
+ heir = INIT;
+}
         for orphan in self.children_of(pid) {
             let Some(child) = self.processes.get_mut(&orphan) else { continue };
             (child.parent, child.exit_signal) = (heir, libc::SIGCHLD);
@@ -290,8 +300,10 @@ impl Kernel {
     /// A process that takes the last open port with it was the server, and no launcher of a daemon.
     fn lose_main(&mut self, end: End, was_server: bool) {
         let end = self.init.failure.take().unwrap_or(end);
-        let mut orphans = self.children_of(INIT);
-        orphans.retain(|pid| self.processes[pid].job.is_none());
+        let mut orphans = self.children_of(if self.init.main == INIT { 0 } else { INIT });
+        // A container ends with its program. Only for a test does it matter what that cuts short.
+        let is_container = self.container.is_some();
+        orphans.retain(|pid| self.processes[pid].job.is_none() && (!is_container || self.init.node.ends));
         let has_daemonized = end == End::Exit(0) && !self.init.node.ends && !was_server;
 
         let oldest = orphans.iter().min_by_key(|pid| self.processes[pid].began);
@@ -301,7 +313,7 @@ impl Kernel {
         }
 
         match oldest {
-            Some(oldest) if self.init.end.is_none() && (has_daemonized || self.init.is_stopping) => {
+            Some(oldest) if !is_container && self.init.end.is_none() && (has_daemonized || self.init.is_stopping) => {
                 self.init.main = *oldest;
                 if self.init.is_stopping {
                     self.init.failure = Some(end).filter(|end| *end != End::Exit(0) && !end.is_terminated());

@@ -243,7 +243,11 @@ impl Kernel {
 
     /// Writes `/etc/hosts`. Resolvers that keep it in memory look at its time.
     pub(super) fn install_names(&mut self) {
-        let text = self.net.hosts.names(self.faults.of(Ailment::NoNames).is_none());
+        self.net.resolves_names = self.faults.of(Ailment::NoNames).is_none();
+        let mut text = self.net.hosts.names(self.net.resolves_names);
+        if let Some(hostname) = self.container.as_ref().and_then(|container| container.hostname.as_ref()) {
+            text.insert_str(0, &format!("{} {hostname}\n", self.net.hosts.own_address()));
+        }
         let ino = self.fs.install_file(Path::new("/etc/hosts"), &text);
         self.fs[ino].mtime = self.fs.now;
         self.strikes.names = ino;

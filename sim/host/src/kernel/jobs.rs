@@ -61,7 +61,7 @@ impl Kernel {
 
     /// Makes the first process of a job the current one.
     pub(crate) fn add_job(&mut self) -> JobId {
-        let job = self.add_first_process();
+        let job = self.add_first_process(false);
         self.process_mut().job = Some(job);
         job
     }
@@ -76,12 +76,7 @@ impl Kernel {
         let job = self.current.pid;
         standard.into_iter().enumerate().for_each(|(fd, file)| self.install_at(fd, file, 0));
         args.iter().for_each(|arg| self.fs.temporary.show_named_in(arg));
-        let name = args[0].as_bytes();
-        let args = args.iter().map(|arg| arg.clone().into_bytes()).collect();
-        let started = self
-            .resolve_path(Fd::CWD, name, true)
-            .and_then(|place| self.exec(place, name, args, &launch.variables()));
-        started.inspect_err(|_| self.kill_job(job))
+        self.exec_words(args, launch).inspect_err(|_| self.kill_job(job))
     }
 
     /// Writes at most a page to a job. It is lost if the job does not read.
@@ -101,7 +96,7 @@ impl Kernel {
     pub(crate) fn emit(&mut self, outlet: Outlet, line: &[u8]) {
         let line = String::from_utf8_lossy(line).into_owned();
         if outlet == Outlet::Story {
-            self.print(line)
+            self.print(self.secrets.hide(line))
         } else {
             self.outbox.captured.push(Captured::Line(outlet, line))
         }
@@ -114,7 +109,7 @@ impl Kernel {
             let fds = process.fds.borrow();
             lines.extend(fds.iter().filter_map(|(_, fd)| fd.file.as_kind::<Console>()?.unfinished_line()));
         }
-        lines.into_iter().collect()
+        lines.into_iter().map(|line| self.secrets.hide(line)).collect()
     }
 
     /// Makes everything durable at once: no fault takes a set-up back.

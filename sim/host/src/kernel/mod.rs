@@ -6,6 +6,7 @@
 
 mod assertions;
 mod breakpoints;
+pub(crate) mod capabilities;
 mod clock;
 mod clone;
 mod crashes;
@@ -51,6 +52,7 @@ pub(crate) use self::procfs::RESIDENT;
 pub(crate) use self::scheduler::{Call, Channel, OnSignal, Wait};
 pub(crate) use self::timers::{Setting, Target, TimerId};
 use crate::abi::{ANY, IN, Pid, SigInfo, Tid};
+use crate::container::{Container, Secrets};
 use crate::file::Files;
 use crate::fs::locks::{Holder, Locks};
 use crate::fs::{Disk, Fate, FileSystem, Loss, Promises};
@@ -200,6 +202,8 @@ pub(crate) struct Kernel {
     pub(crate) current: Current,
     /// The system call of the current thread.
     pub(crate) call: Call,
+    pub(crate) container: Option<Arc<Container>>,
+    pub(crate) secrets: Secrets,
     pub(crate) hostname: Vec<u8>,
     boot_id: [u8; 16],
     init: exit::Init,
@@ -230,7 +234,9 @@ impl Kernel {
         let mut lost = fs.start(node.promises, node.power_loss, &mut rng);
         record(|recording| recording.losses.extend(lost.details.drain(..).map(|lost| (host, lost, None))));
         record(|recording| recording.hosts = Some(launch.hosts.clone()));
-        let hostname = launch.hosts.own_name().to_owned();
+        let container = launch.program.container.clone();
+        let hostname = container.as_ref().and_then(|container| container.hostname.clone());
+        let hostname = hostname.unwrap_or_else(|| launch.hosts.own_name().to_owned());
         fs.install_file(Path::new("/etc/hostname"), &format!("{hostname}\n"));
         fs.install_file(Path::new("/etc/machine-id"), &format!("{:032x}\n", launch.hosts.own_index() + 1));
         if fs.last_pid == 0 {
@@ -258,8 +264,10 @@ impl Kernel {
             threads: IdMap::new(),
             current: Current::default(),
             call: Call::default(),
-            trace: Trace::if_wanted(&hostname, host),
+            trace: Trace::if_wanted(launch.hosts.own_name(), host),
             breakpoints: breakpoints::Breakpoints::default(),
+            container,
+            secrets: Secrets::default(),
             hostname: hostname.into_bytes(),
             init: exit::Init::new(node),
             forks_paid_at: now.instant,
@@ -276,7 +284,13 @@ impl Kernel {
     /// Starts the main process of the node.
     pub(crate) fn start_program(&mut self, launch: &Launch) {
         self.strikes.started_without_names = self.faults.of(Ailment::NoNames).map(|_| self.clock.now());
-        if let Err(error) = self.start_first_process(launch) {
+        let started = self.start_first_process(launch);
+        if self.fs.root.as_ref() != self.container.as_ref().map(|container| &container.root) {
+            self.give_up(
+                "restarts with another image or other mounts, which is not simulated",
+                "Put both versions into one image, and change `program` in the step.",
+            );
+        } else if let Err(error) = started {
             self.give_up(
                 &format!("does not start: {} cannot be loaded: {error}", launch.program.path().display()),
                 "Check that it runs outside of a drill.",
@@ -352,6 +366,9 @@ impl Kernel {
             file.release(self);
         }
         self.net.deliver_loopback();
+        if std::mem::take(&mut self.net.has_refused_query) && self.processes.contains_key(&self.current.pid) {
+            self.note_read(self.strikes.names);
+        }
         while let Some((socket, events)) = self.net.events.pop_front() {
             self.notify(Channel::Socket(socket), events);
         }

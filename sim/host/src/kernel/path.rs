@@ -165,7 +165,7 @@ impl Kernel {
                     .get(level + 1)
                     .map_or(ino == FileSystem::ROOT, |above| is_aliased && ino == *above)
         };
-        if let Some(level) = (0..ALIASES.len()).find(is_alias) {
+        if let Some(level) = (0..ALIASES.len()).find(is_alias).filter(|_| self.fs.root.is_none()) {
             return Ok(Some(Place::Disk { ino: self.fs.aliased[level], is_aliased: true }));
         }
         if is_aliased {
@@ -243,7 +243,7 @@ impl Kernel {
     /// How a file is shown whose path nobody remembers: by its alias if it lies in the drill's directory.
     pub(super) fn usual_place(&self, ino: Ino) -> Place {
         let work = self.fs.aliased[0];
-        Place::Disk { ino, is_aliased: work != FileSystem::ROOT && self.fs.is_within(ino, work) }
+        Place::Disk { ino, is_aliased: self.fs.root.is_none() && work != FileSystem::ROOT && self.fs.is_within(ino, work) }
     }
 
     /// The absolute path of a place.

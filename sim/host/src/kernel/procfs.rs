@@ -9,6 +9,7 @@ use zerocopy::IntoBytes;
 
 use super::process::{COMM_BYTES, Inherited, Life, Process, State};
 use super::{Current, Kernel, MEMORY, PROCESSORS, Place};
+use crate::kernel::capabilities::Capability;
 use crate::abi::{Fd, Nanos, PAGE, Pid, SECOND, Tid, require};
 use crate::file::OpenFile;
 use crate::mm::{Region, Role};
@@ -227,7 +228,7 @@ impl Kernel {
         let number: i64 =
             std::str::from_utf8(data).ok().and_then(|text| text.trim().parse().ok()).ok_or(Errno::INVAL)?;
         require(number.abs() <= 1000, Errno::INVAL)?;
-        require(number >= 0 || self.credentials().is_root(), Errno::ACCESS)?;
+        require(number >= 0 || self.credentials().can(Capability::SYS_RESOURCE), Errno::ACCESS)?;
         self.find_process(pid)?.1.settings.insert(Inherited::OOM_SCORE_ADJ, number.cast_unsigned());
         Ok(())
     }
@@ -351,14 +352,16 @@ impl Kernel {
             "status" => {
                 let [uids, gids] = [credentials.user, credentials.group].map(|ids| format!("{}\t{}\t{}\t{1}", ids.real, ids.effective, ids.saved));
                 let groups: String = credentials.groups.iter().map(|group| format!("{group} ")).collect();
-                let (size, resident, capabilities) = (mapped / 1024, resident / 1024, u64::from(credentials.is_root()) * ((1 << 41) - 1));
+                let (size, resident) = (mapped / 1024, resident / 1024);
+                let super::capabilities::Capabilities { effective, permitted, inheritable, ambient, bounding, .. } = credentials.capabilities;
                 format!(
                     "Name:\t{comm}\nUmask:\t{umask:04o}\nState:\t{state}\nTgid:\t{pid}\nNgid:\t0\nPid:\t{tid}\nPPid:\t{parent}\n\
                      TracerPid:\t0\nUid:\t{uids}\nGid:\t{gids}\nFDSize:\t64\nGroups:\t{groups}\n\
                      VmPeak:\t{size:>8} kB\nVmSize:\t{size:>8} kB\nVmLck:\t       0 kB\nVmHWM:\t{resident:>8} kB\n\
                      VmRSS:\t{resident:>8} kB\nVmData:\t{resident:>8} kB\nVmSwap:\t       0 kB\nThreads:\t{threads}\n\
                      SigPnd:\t{own_pending:016x}\nShdPnd:\t{:016x}\nSigBlk:\t{mask:016x}\nSigIgn:\t{ignored:016x}\nSigCgt:\t{caught:016x}\n\
-                     CapEff:\t{capabilities:016x}\nCpus_allowed:\t3\nCpus_allowed_list:\t0-1\n\
+                     CapInh:\t{inheritable:016x}\nCapPrm:\t{permitted:016x}\nCapEff:\t{effective:016x}\nCapBnd:\t{bounding:016x}\n\
+                     CapAmb:\t{ambient:016x}\nCpus_allowed:\t3\nCpus_allowed_list:\t0-1\n\
                      voluntary_ctxt_switches:\t0\nnonvoluntary_ctxt_switches:\t0\n",
                     process.pending.set,
                 )

@@ -185,6 +185,13 @@ impl Kernel {
         self.send_signal(pid, None, info);
     }
 
+    /// The first process of a container gets only the signals that it handles. Those of a crash stay fatal, so that they name it.
+    fn disposition(&self, pid: Pid, signal: i32) -> Disposition {
+        let disposition = self.processes[&pid].actions.disposition(signal);
+        let is_immune = pid == super::process::INIT && bit(signal) & super::crashes::CRASH_SIGNALS == 0;
+        if is_immune && disposition != Disposition::Handle { Disposition::Ignore } else { disposition }
+    }
+
     fn send_signal(&mut self, pid: Pid, to: Option<Tid>, info: SigInfo) {
         let signal = info.signal;
         if self.processes.get(&pid).is_none_or(|process| process.is_zombie() || process.killed.is_some()) {
@@ -203,7 +210,7 @@ impl Kernel {
         let is_kept = to.or(process.threads.first().copied()).is_some_and(|tid| !is_open(&tid));
         let is_taken_now =
             process.threads.iter().any(is_open) && (process.life != Life::Stopped || signal == libc::SIGKILL);
-        match process.actions.disposition(signal) {
+        match self.disposition(pid, signal) {
             Disposition::Ignore if !is_kept => return,
             Disposition::Terminate if is_taken_now => return self.kill(pid, Death::Signal(signal, None)),
             Disposition::Ignore | Disposition::Terminate | Disposition::Stop | Disposition::Handle => {}
@@ -362,7 +369,7 @@ impl Kernel {
         if let Some(trace) = &mut self.trace {
             trace.signal(self.clock.now(), self.current.tid, &info);
         }
-        match self.process().actions.disposition(info.signal) {
+        match self.disposition(self.current.pid, info.signal) {
             Disposition::Ignore => {}
             Disposition::Handle => self.enter_handler(info, 0),
             Disposition::Terminate => self.kill(self.current.pid, Death::Signal(info.signal, None)),

@@ -6,6 +6,7 @@ use std::fs::File;
 use std::io::Read;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use libc::{PROT_EXEC, PROT_NONE, PROT_READ, PROT_WRITE};
 use rustix::io::Errno;
@@ -13,6 +14,7 @@ use zerocopy::IntoBytes;
 
 use self::elf::Elf;
 use crate::abi::PAGE;
+use crate::container::Container;
 use crate::fs::{FileSystem, Ino};
 use crate::mm::{Backing, MappedFile, Memory, Placement, Role, SpaceId};
 use crate::platform::vdso;
@@ -27,9 +29,16 @@ pub struct Program {
     path: PathBuf,
     /// What it was called.
     pub(crate) name: PathBuf,
+    /// With one, the node itself looks for the program.
+    pub(crate) container: Option<Arc<Container>>,
 }
 
 impl Program {
+    /// A program that is not on the real machine.
+    pub(crate) fn unopened(name: &str, container: Option<Container>) -> Self {
+        Self { path: name.into(), name: name.into(), container: container.map(Arc::new) }
+    }
+
     /// Reads the headers of an executable file.
     ///
     /// # Errors
@@ -40,7 +49,7 @@ impl Program {
         let read = File::open(path).and_then(|file| file.take(elf::HEAD_BYTES as u64).read_to_end(&mut head));
         read.map_err(|error| format!("{shown} cannot be read: {error}"))?;
         Elf::parse(&head).map_err(|problem| format!("{shown} {problem}"))?;
-        Ok(Self { path: path.canonicalize().unwrap_or_else(|_| path.to_owned()), name: path.to_owned() })
+        Ok(Self { path: path.canonicalize().unwrap_or_else(|_| path.to_owned()), name: path.to_owned(), container: None })
     }
 
     /// Where it lies on disk.

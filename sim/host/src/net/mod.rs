@@ -5,6 +5,7 @@
 
 mod address;
 pub(crate) mod arrivals;
+pub(crate) mod dns;
 mod inet;
 pub(crate) mod netlink;
 mod options;
@@ -102,6 +103,9 @@ impl Received {
 
 pub(crate) struct Network {
     pub(crate) hosts: Hosts,
+    /// Whether the name server answers, and whether it has just failed to.
+    pub(crate) resolves_names: bool,
+    pub(crate) has_refused_query: bool,
     pub(crate) now: Instant,
     /// Sockets that something has happened to, with the events of `poll` that it may concern.
     pub(crate) events: VecDeque<(SocketId, u32)>,
@@ -142,6 +146,8 @@ impl Network {
     pub(crate) fn new(hosts: Hosts, now: Instant, rng: &mut Rng) -> Self {
         Self {
             hosts,
+            resolves_names: true,
+            has_refused_query: false,
             now,
             events: VecDeque::new(),
             outgoing: Vec::new(),

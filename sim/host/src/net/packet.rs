@@ -104,12 +104,14 @@ pub struct Hosts {
     own: HostIx,
     /// The services with several replicas.
     balanced: Vec<(String, Vec<usize>)>,
+    /// Further names, each with the service that it stands for.
+    pub(crate) aliases: Vec<(String, String)>,
 }
 
 impl Hosts {
     /// Names and addresses, and which of them is its own.
     pub const fn new(names: Arc<[(String, Ipv4Addr)]>, own: HostIx) -> Self {
-        Self { names, own, balanced: Vec::new() }
+        Self { names, own, balanced: Vec::new(), aliases: Vec::new() }
     }
 
     /// Gives each of these services an address of its own, as a load balancer has.
@@ -172,18 +174,25 @@ impl Hosts {
         self.is_own(address) || self.names.iter().any(|(_, known)| *known == address)
     }
 
+    /// Those of hosts, then of services with several, then aliases.
+    pub(super) fn all_names(&self) -> Vec<(&str, Ipv4Addr)> {
+        let mut names: Vec<_> = self.names.iter().map(|(name, address)| (name.as_str(), *address)).collect();
+        names.extend(self.balancers().map(|(address, (name, _))| (name.as_str(), address)));
+
+        for (alias, service) in &self.aliases {
+            let address = names.iter().find(|(name, _)| name == service).map(|(_, address)| *address);
+            names.extend(address.map(|address| (alias.as_str(), address)));
+        }
+        names
+    }
+
     /// As `/etc/hosts` has them: all, or only its own.
     pub(crate) fn names(&self, with_others: bool) -> String {
         let mut text = "127.0.0.1 localhost\n".to_owned();
-        for (name, address) in self.names.iter().filter(|(name, _)| with_others || name == self.own_name()) {
+        for (name, address) in self.all_names().into_iter().filter(|(name, _)| with_others || *name == self.own_name()) {
             // Writing to a string never fails.
             let _ = writeln!(text, "{address} {name}");
         }
-        text.extend(
-            self.balancers()
-                .filter(|_| with_others)
-                .map(|(address, (name, _))| format!("{address} {name}\n")),
-        );
         text
     }
 }

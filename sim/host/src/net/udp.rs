@@ -130,6 +130,9 @@ impl Network {
 
     pub(super) fn deliver_datagram(&mut self, packet: &Packet, data: &Arc<[u8]>, marks: Marks) {
         let Packet { from, to, .. } = *packet;
+        if to == super::dns::SERVER {
+            return self.answer_query(packet, data, marks);
+        }
         let is_member =
             |socket: &Socket| matches!(&socket.protocol, Protocol::Udp(udp) if udp.groups.contains(&to.ip()));
         // Once one socket has joined a group, all at the port hear it, unless they ask not to.
@@ -158,6 +161,17 @@ impl Network {
                 self.events.push_back((id, IN));
             }
         }
+    }
+
+    fn answer_query(&mut self, packet: &Packet, query: &[u8], marks: Marks) {
+        let reply = if self.resolves_names {
+            let answer = super::dns::answer(query, &self.hosts.all_names());
+            answer.map(|answer| Packet { from: packet.to, to: packet.from, body: Body::Datagram(answer.into(), marks) })
+        } else {
+            self.has_refused_query = true;
+            packet.refusal()
+        };
+        reply.into_iter().for_each(|reply| self.launch(reply));
     }
 
     /// Nobody is at a port: whoever is connected to it is told.

@@ -21,6 +21,8 @@ pub(super) const ADD_TO_PATH: &str = "; if it is installed, add its directory to
 pub(super) struct Command {
     pub(super) task: Task,
     pub(super) text: String,
+    /// The command line, unless a shell reads the text.
+    pub(super) args: Option<Vec<String>>,
     /// What was replaced in the text, for the message of a failure.
     pub(super) substitutions: String,
     pub(super) delay: Duration,
@@ -34,6 +36,7 @@ impl Command {
         Self {
             task,
             text: text.to_owned(),
+            args: None,
             substitutions: String::new(),
             delay: Duration::ZERO,
             timeout,
@@ -93,6 +96,20 @@ pub(super) struct Commands {
     drivers: BTreeMap<JobId, Driver>,
 }
 
+fn command_line(text: &str, kernel: &mut Kernel) -> Vec<String> {
+    const SHELL: &str = "/bin/sh";
+    let lacks_shell = kernel.container.is_some() && kernel.fs.find(SHELL.as_ref()).is_none();
+    if lacks_shell
+        && !text.trim().contains(|char| "|&;<>()$`*\n".contains(char))
+        && let Some(words) = shlex::split(text).filter(|words| !words.is_empty())
+    {
+        return words;
+    }
+
+    // A line that fails in the middle of a check must not pass.
+    [SHELL, "-ec", text].map(str::to_owned).into()
+}
+
 fn start(
     args: &[String],
     is_fed: bool,
@@ -100,7 +117,11 @@ fn start(
     kernel: &mut Kernel,
 ) -> Option<(JobId, Rc<OpenFile>)> {
     let started = kernel.start_job(args, launch, is_fed);
-    let to_do = "Check that it runs outside of a drill.";
+    let to_do = if kernel.container.is_some() {
+        "Its image lacks that program. Without a shell, a command has to be one program with its arguments; run others on a client."
+    } else {
+        "Check that it runs outside of a drill."
+    };
     started.inspect_err(|error| kernel.give_up(&format!("cannot start {}: {error}", args[0]), to_do)).ok()
 }
 
@@ -142,8 +163,7 @@ impl Commands {
     pub(super) fn pass_time(&mut self, launch: &Launch, kernel: &mut Kernel) {
         let now = kernel.clock.now();
         for (_, command) in self.waiting.extract_if(.., |(due, _)| *due <= now) {
-            // A line that fails in the middle of a check must not pass.
-            let args = ["/bin/sh", "-ec", &command.text].map(str::to_owned);
+            let args = command.args.clone().unwrap_or_else(|| command_line(&command.text, kernel));
             let Some((job, _)) = start(&args, false, launch, kernel) else { continue };
             let deadline = Some(now.after(command.timeout));
             self.running.insert(

@@ -1,10 +1,7 @@
 //! `[config]` of a drill: which program runs on the nodes, and how clients speak with it.
 
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::io::Read;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::time::Duration;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
@@ -15,103 +12,30 @@ use serde::Deserialize;
 
 use super::placeholders::{self, Syntax};
 use crate::fs::{Fate, Promises};
-use crate::loader::{Program, elf};
+use crate::container::{self, Container, Secrets};
+use super::health::{HealthCheck, HealthKeys};
+use super::program::CommandLine;
 use crate::net::packet::Hosts;
 
 /// How long a service gets to end on `SIGTERM`, as under Kubernetes. PostgreSQL would wait for its last client.
 const STOP_GRACE: Duration = Duration::from_secs(30);
-
-/// The keys of [`Config`], for people.
-pub(crate) const KEYS: &[(&str, &str)] = &[
-    (
-        "program",
-        "The command line, in which {node}, {index}, {ip}, {nodes} and {peers:PORT} are filled in. {literal:node} gives {node}.",
-    ),
-    (
-        "program_lookup",
-        "Whose PATH finds the program: that of the \"host\", or of the \"caller\" of firedrill [default: host; with [nodes], caller].",
-    ),
-    ("env", "Environment variables. The program inherits none."),
-    (
-        "default_env",
-        "Whether PATH, HOME, USER and PYTHONUNBUFFERED are set [default: true; with [nodes], false].",
-    ),
-    (
-        "path",
-        "Directories to put in front of its PATH, such as \".venv/bin\" or \"/usr/lib/postgresql/*/bin\".",
-    ),
-    ("setup", "A shell command that runs before the program, once for each disk."),
-    (
-        "restart",
-        "When a supervisor starts it again, a second after its end: \"no\", \"after-fault\", \"on-failure\" or \"always\" [default: no].",
-    ),
-    (
-        "stop_grace",
-        "How long `stop` waits after SIGTERM before it kills the program [default: 30s; with [nodes], \"unlimited\"].",
-    ),
-    (
-        "keep_host_up",
-        "Whether the host stays up when a program that `ends` has finished [default: true; with [nodes], only if a check runs there].",
-    ),
-    (
-        "wait_for_setup",
-        "Only in [config]: whether the drill begins once all programs are ready [default: true if there is a service, client or driver].",
-    ),
-    ("files", "Files to create in its working directory, by name."),
-    ("root", "Whether it starts as root. Otherwise it is an ordinary user, who owns all files."),
-    (
-        "ends",
-        "Whether it ends by itself, as a test does: then it has to, and with exit code 0. Random drills spare it.",
-    ),
-    (
-        "file_system",
-        "What survives a power loss: what \"posix\" promises, or what \"ext4\" keeps [default: posix].",
-    ),
-    (
-        "power_loss",
-        "Whether a power loss leaves unsynced data \"lost\", \"kept\", \"torn\" or \"mixed\" [default: the seed decides].",
-    ),
-    ("preempt", "Whether threads switch at any system call, and not only when they wait [default: true]."),
-    (
-        "survives",
-        "Faults of a broken disk that random drills draw too: \"unsynced\", \"disk_error\", \"corrupt_file\", \"truncate_file\".",
-    ),
-    (
-        "shared_boot",
-        "Up to this moment, eight neighbouring seeds run as the first of them, so `fuzz` boots once for all. It sets this by itself \
-         unless a program `ends`; \"0s\" turns that off.",
-    ),
-    (
-        "ready",
-        "A request that succeeds once it can serve: \"GET /health\", \"REDIS PING\" or \"TCP :11211 version\". Or a shell \
-         command: { run = \"pg_isready\" }. Or { port = 5432 }, once it listens.",
-    ),
-    ("state", "Named requests whose responses show its state, such as its role."),
-    ("write", "How clients write {value} under {key}: \"PUT /keys/{key} {value}\"."),
-    ("read", "How clients read what is under {key}: \"GET /keys/{key}\"."),
-    (
-        "headers",
-        "HTTP headers of all these requests. In `write`, `read` and `value`, {key:base64} and {value:base64} are encoded.",
-    ),
-    ("value", "The pattern around {value} in the response to a read [default: its last number]."),
-    (
-        "refused",
-        "Texts in a response that mean that the request had no effect and never will, such as \"503\" or \"not leader\". \
-         \"not listening\" stands for a closed port.",
-    ),
-];
+/// As under Docker.
+const CONTAINER_STOP_GRACE: Duration = Duration::from_secs(10);
 
 /// How a node is set up.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Config {
     /// The command line.
+    #[serde(default = "CommandLine::missing")]
     pub(crate) program: CommandLine,
     /// Variables of its environment; it sees no others.
     #[serde(default)]
     pub(crate) env: BTreeMap<String, String>,
     #[serde(default)]
     pub(crate) path: Vec<String>,
+    #[serde(default)]
+    requires: BTreeMap<String, String>,
     pub(crate) setup: Option<String>,
     #[serde(default)]
     pub(crate) restart: Restart,
@@ -145,9 +69,13 @@ pub struct Config {
     #[serde(default, rename = "survives")]
     _survives: Vec<Survived>,
     #[serde(rename = "shared_boot")]
-    _shared_boot: Option<Moment>,
+    _shared_boot: Option<Period>,
     /// A request that is answered with success once the program can serve.
     pub(crate) ready: Option<Probe>,
+    health_check: Option<HealthKeys>,
+    /// With one, `ready` has its text.
+    #[serde(skip)]
+    pub(super) health: Option<HealthCheck>,
     /// Requests whose answers say what the program is up to, by names for people.
     #[serde(default)]
     pub(crate) state: BTreeMap<String, Exchange>,
@@ -165,6 +93,50 @@ pub struct Config {
 impl Config {
     pub(super) fn read(table: &Table, host: HostIx, stack: &Stack, problems: &mut Problems) -> Option<Self> {
         let service = stack.service_of(host);
+        let mut config = match table.get("image") {
+            Some(_) => Self::read_container(table, problems)?,
+            None => Self::read_installed(table, service, problems)?,
+        };
+
+        config.member = service.map(|service| Member::new(host, service, stack, problems));
+        if let Err(why) = config.choose_health_check() {
+            problems.add(table.get("health_check").map_or(table.span, |entry| entry.key_span), why, "here");
+        }
+        Some(config)
+    }
+
+    fn read_container(table: &Table, problems: &mut Problems) -> Option<Self> {
+        for (key, help) in [("root", "write user = \"0\""), ("path", "set PATH in `env`"), ("program_lookup", "remove it"), ("requires", "remove it")] {
+            if let Some(entry) = table.get(key) {
+                problems
+                    .add(entry.key_span, format!("`{key}` does not go with `image`"), "is for programs of this machine")
+                    .help(format!("{help}; if it is in [config], move it to the services and clients that need it"));
+            }
+        }
+
+        let mut rest = table.clone();
+        let is_own = |key: &str| key == "program" || container::keys::NAMES.contains(&key);
+        let entries = rest.entries.extract_if(.., |entry| is_own(&entry.key)).collect();
+        let config: Self = configured(&rest, problems)?;
+        let keys: container::keys::Keys = configured(&Table { span: table.span, entries }, problems)?;
+
+        match keys.into_container() {
+            Ok((container, args)) => Some(Self { program: CommandLine::in_container(container, args), ..config }),
+            Err(why) => {
+                problems.add(table.get("image")?.key_span, why, "for this image");
+                None
+            }
+        }
+    }
+
+    fn read_installed(table: &Table, service: Option<&Service>, problems: &mut Problems) -> Option<Self> {
+        if let Some(entry) = container::keys::NAMES.iter().find_map(|key| table.get(key)) {
+            problems
+                .add(entry.key_span, format!("`{}` is a setting of a container", entry.key), "needs `image`")
+                .help("name an `image`, or remove this key");
+            return None;
+        }
+
         let looks_on_host = match table.get("program_lookup") {
             Some(entry) => entry.node.value != Value::Text("caller".to_owned()),
             None => service.is_some_and(|service| !service.is_shorthand),
@@ -179,13 +151,39 @@ impl Config {
         }
 
         let mut config: Self = configured(&table, problems)?;
+        if config.program.args.is_empty() {
+            problems.add(table.span, "the configuration cannot be read: missing field `program`", "here");
+            return None;
+        }
+        for (program, package) in config.requires.iter().filter(|(program, _)| !super::environment::finds(&config, program)) {
+            problems
+                .add(table.get("requires")?.key_span, format!("`{program}` is not installed"), "needs it")
+                .help(format!("install the package {package}, or name its directory in `path`"));
+        }
         if looks_on_host
             && let Some(name) = config.program.args.get(1).and_then(|path| Path::new(path).file_name())
         {
             config.program.name = name.display().to_string();
         }
-        config.member = service.map(|service| Member::new(host, service, stack, problems));
         Some(config)
+    }
+
+    /// `ready` takes precedence, so that a drill can replace the check of an image.
+    fn choose_health_check(&mut self) -> Result<(), String> {
+        if self.ready.is_none() {
+            let of_image = self.container().and_then(|container| container.root.image.config.health_check.as_ref());
+            self.health = HealthCheck::new(self.health_check.clone(), of_image.filter(|_| !self.ends))?;
+            self.ready = self.health.as_ref().map(|health| Probe::Run(self.secrets().hide(health.text())));
+        }
+        Ok(())
+    }
+
+    pub(crate) fn secrets(&self) -> Secrets {
+        Secrets(self.member.as_ref().map(|member| member.secrets.clone()).unwrap_or_default())
+    }
+
+    pub(crate) fn container(&self) -> Option<&Container> {
+        self.program.program.container.as_deref()
     }
 
     /// Whether the host is one of `[nodes]`, and so has the defaults of that form.
@@ -201,6 +199,7 @@ impl Config {
     pub(crate) fn stop_grace(&self) -> Option<Duration> {
         match self.stop_grace {
             Some(Grace(grace)) => grace,
+            None if self.container().is_some() => Some(CONTAINER_STOP_GRACE),
             None => (!self.is_shorthand()).then_some(STOP_GRACE),
         }
     }
@@ -247,6 +246,9 @@ pub(crate) struct Member {
     runs_checks: bool,
     /// The hosts of every service.
     pub(crate) services: BTreeMap<String, Vec<usize>>,
+    pub(crate) secrets: Vec<String>,
+    /// Further names, each with its service.
+    pub(crate) aliases: Vec<(String, String)>,
     pub(crate) roles: BTreeMap<String, Probe>,
 }
 
@@ -267,6 +269,8 @@ impl Member {
             is_shorthand: service.is_shorthand,
             runs_checks: stack.checks.iter().any(|check| check.host == host),
             services: stack.services.iter().map(replicas).collect(),
+            secrets: stack.composed.secrets.clone(),
+            aliases: stack.aliases.clone(),
             roles: roles.collect(),
         }
     }
@@ -344,13 +348,13 @@ enum Survived {
 
 #[derive(Debug, Clone, Deserialize)]
 #[serde(try_from = "String")]
-struct Moment;
+pub(super) struct Period(pub(super) Duration);
 
-impl TryFrom<String> for Moment {
+impl TryFrom<String> for Period {
     type Error = String;
 
     fn try_from(text: String) -> Result<Self, String> {
-        firedrill::file::values::duration(&text).map(|_| Self)
+        firedrill::file::values::duration(&text).map(Self)
     }
 }
 
@@ -418,91 +422,6 @@ impl Around {
             })
             .next()
     }
-}
-
-/// An executable file and its arguments.
-#[derive(Debug, Clone, Deserialize)]
-#[serde(try_from = "String")]
-pub(crate) struct CommandLine {
-    pub(crate) program: Arc<Program>,
-    pub(crate) args: Vec<String>,
-    /// The name of the file that the line names: of a script, not of its interpreter.
-    pub(crate) name: String,
-}
-
-impl TryFrom<String> for CommandLine {
-    type Error = String;
-
-    fn try_from(line: String) -> Result<Self, String> {
-        let mut args = shlex::split(&line).ok_or("it has an unclosed quote")?;
-        let name = args.first().ok_or("it names no program")?;
-        args.iter().try_for_each(|arg| {
-            placeholders::check(arg, Syntax::Shell, &["node", "ip", "index", "nodes", "peers"])
-        })?;
-        // The lines of a stack begin so. Any other file may mean such a word literally.
-        if let Some(word) = args
-            .iter()
-            .find(|arg| name == "/usr/bin/env" && ["&&", "||", "|", ">", ">>", "2>&1"].contains(&&***arg))
-        {
-            return Err(format!(
-                "no shell reads this line, so {word} would be an argument; write sh -c '…; exec PROGRAM'"
-            ));
-        }
-        let mut path = find(name)?;
-        let file = path.file_name().unwrap_or_default().display().to_string();
-        if !name.contains('/') {
-            // Some programs look for their files beside themselves, and have no `PATH` here.
-            args[0] = path.display().to_string();
-        }
-        for _ in 0..SCRIPTS_MAX {
-            let Some(interpreter) = interpreter(&path)? else { break };
-            args.splice(..1, interpreter.into_iter().chain([path.display().to_string()]));
-            path = find(&args[0])?;
-        }
-        Ok(Self { program: Arc::new(Program::open(&path)?), args, name: file })
-    }
-}
-
-/// How many scripts may be each other's interpreters: as many as Linux allows.
-const SCRIPTS_MAX: usize = 4;
-
-/// What a script says runs it, with an argument at most; nothing for other files.
-fn interpreter(path: &Path) -> Result<Option<Vec<String>>, String> {
-    let mut head = Vec::new();
-    let file = File::open(path).map_err(|error| format!("{}: {error}", path.display()))?;
-    // What cannot be read is reported by who needs more of it.
-    let _ = file.take(elf::HEAD_BYTES as u64).read_to_end(&mut head);
-    let Some(words) = elf::shebang(&head) else { return Ok(None) };
-    let line = String::from_utf8_lossy(&words.join(&b' ')).into_owned();
-    let (name, argument) =
-        line.trim().split_once(' ').map_or((line.trim(), None), |(name, argument)| (name, Some(argument)));
-    Ok(Some(match argument {
-        // `env` would look in the node's `PATH`, and the drill means ours.
-        Some(program) if name.ends_with("/env") => {
-            let words = program.strip_prefix("-S").unwrap_or(program).split_whitespace().map(str::to_owned);
-            let mut words: Vec<String> = words.collect();
-            let first =
-                words.first_mut().ok_or_else(|| format!("{}: {line} names no program", path.display()))?;
-            *first = find(first)?.display().to_string();
-            words
-        }
-        _ => [name].into_iter().chain(argument).map(str::to_owned).collect(),
-    }))
-}
-
-/// Where a program lies: at its path, or in a folder of `PATH`.
-fn find(name: &str) -> Result<PathBuf, String> {
-    if let Some((variable, _)) = name.split_once('=').filter(|_| !Path::new(name).exists()) {
-        return Err(format!("no shell reads this line; set {variable} in `env`, or write sh -c '…'"));
-    }
-    if name.contains('/') {
-        return Ok(name.into());
-    }
-    let folders = std::env::var_os("PATH").unwrap_or_default();
-    let mut places = std::env::split_paths(&folders).map(|folder| folder.join(name));
-    places.find(|place| place.is_file()).ok_or_else(|| {
-        format!("there is no program {name} on this machine; for one in this folder, write ./{name}")
-    })
 }
 
 /// Something that a client sends, and how it speaks.

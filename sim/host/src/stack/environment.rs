@@ -15,7 +15,15 @@ const NO_RDRAND: (&str, &str) = ("OPENSSL_ia32cap", "~0x4000000000000000:~0x4000
 pub(super) fn environment(config: &Config, place: &Place<'_>) -> Vec<(String, String)> {
     let mut all = BTreeMap::from(assertion::variables());
     all.insert(NO_RDRAND.0.to_owned(), NO_RDRAND.1.to_owned());
-    if config.has_default_env() {
+    if let Some(container) = config.container() {
+        let hostname = container.hostname.clone().unwrap_or_else(|| place.fill("{node}"));
+        let usual = [("PATH", PATH), ("HOME", &container.home), ("HOSTNAME", &hostname)];
+        let usual = usual.into_iter().chain(config.has_default_env().then_some(("PYTHONUNBUFFERED", "1")));
+        all.extend(usual.map(|(name, value)| (name.to_owned(), value.to_owned())));
+        all.extend(container.root.image.config.env.iter().cloned());
+        // An image that was built for the SDKs would send its assertions elsewhere.
+        all.extend(assertion::variables());
+    } else if config.has_default_env() {
         let user = if config.root { "root" } else { "drill" };
         // Python holds lines back unless it prints to a terminal, and the story would get them late or never.
         let usual =
@@ -38,4 +46,10 @@ fn matches(pattern: &str) -> Vec<PathBuf> {
         entries.map(|entry| entry.path().join(rest)).filter(|path| path.is_dir()).collect();
     found.sort();
     found
+}
+
+/// Whether the real machine has a program in the `PATH` of a service.
+pub(super) fn finds(config: &Config, program: &str) -> bool {
+    let usual = std::env::split_paths(config.env.get("PATH").map_or(PATH, String::as_str));
+    config.path.iter().flat_map(|pattern| matches(pattern)).chain(usual).any(|directory| directory.join(program).is_file())
 }

@@ -116,7 +116,8 @@ impl Host {
             power_loss: config.power_loss,
             preempts,
         };
-        let (kernel, lost) = Kernel::boot(&launch, node, rng, now);
+        let (mut kernel, lost) = Kernel::boot(&launch, node, rng, now);
+        kernel.secrets = config.secrets();
         let mut supervisor = Supervisor::default();
         // The hosts of a stack wait for each other.
         let is_free = config.starts_at_boot() && record(|recording| recording.holds_programs) != Some(true);

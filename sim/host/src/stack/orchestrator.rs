@@ -83,6 +83,7 @@ impl Orchestration {
         let stack = scenario.stack.clone().unwrap_or_default();
         let is_on_ready =
             |expect: &Expect| matches!(&expect.fact, Fact::Claim(claim) if claim.subject == "ready");
+        let warnings = stack.composed.warnings.iter().map(|warning| Finding::Warning("compose", warning.clone()));
         Self {
             names: scenario.hosts.iter().map(|host| host.name.clone()).collect(),
             clients: scenario.clients.count,
@@ -103,7 +104,7 @@ impl Orchestration {
             fragments: BTreeMap::new(),
             has_dequeued: false,
             unknown_dequeue: None,
-            findings: vec![Finding::Checked(NO_CRASH.name)],
+            findings: [Finding::Checked(NO_CRASH.name)].into_iter().chain(warnings).collect(),
             stack,
         }
     }

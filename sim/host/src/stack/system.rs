@@ -51,11 +51,13 @@ impl System for Programs {
         let names = boot.names.iter().cloned().zip(boot.hosts.iter().map(ip)).collect();
         let (mut hosts, config) = (Hosts::new(names, boot.host), boot.config.clone());
         hosts.balance(config.member.iter().flat_map(|member| member.services.clone()));
+        hosts.aliases = config.member.iter().flat_map(|member| member.aliases.clone()).collect();
         let place = Place::of(&hosts, &config);
+        let of_image = config.container().into_iter().flat_map(|container| container.args.clone());
         let disk = boot.recovered.last().cloned().unwrap_or_else(|| new_disk(&config, &place));
         let launch = Launch {
             program: Arc::clone(&config.program.program),
-            args: config.program.args.iter().map(|arg| place.fill(arg)).collect(),
+            args: of_image.chain(config.program.args.iter().map(|arg| place.fill(arg))).collect(),
             environment: environment(&config, &place),
             folder: folder(),
             disk,
@@ -116,7 +118,7 @@ impl System for Programs {
     }
 
     fn config_keys() -> &'static [(&'static str, &'static str)] {
-        super::config::KEYS
+        super::keys::KEYS
     }
 
     fn role(config: &Config) -> Role {
@@ -245,7 +247,13 @@ impl System for Programs {
 /// A disk with the files that the configuration gives.
 fn new_disk(config: &Config, place: &Place<'_>) -> SharedDisk {
     let mut disk = Disk::default();
-    disk.fs.format(config.user(), &folder());
+    match config.container() {
+        Some(container) => {
+            crate::fs::note_image(&container.source, &container.root.image.digest);
+            disk.fs.format_container(&container.root, container.credentials.user.real);
+        }
+        None => disk.fs.format(config.user(), &folder()),
+    }
     for (name, text) in &config.files {
         disk.fs.install_file(name.as_ref(), &place.fill(text));
     }

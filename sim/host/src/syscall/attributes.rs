@@ -4,6 +4,7 @@ use libc::{AT_EMPTY_PATH, AT_SYMLINK_NOFOLLOW, R_OK, W_OK};
 use rustix::io::Errno;
 
 use super::done;
+use crate::kernel::capabilities::Capability;
 use crate::abi::{
     Addr, Fd, NAME_MAX, Nanos, PAGE, SECOND, Stat, Statfs, Statx, Timespec, Timeval, only, require, when,
 };
@@ -119,6 +120,7 @@ pub(super) fn access(k: &mut Kernel, at: Fd, path: Addr, wanted: i32, flags: i32
     if flags & libc::AT_EACCESS == 0 {
         let own = &mut k.process_mut().credentials;
         (own.user.effective, own.group.effective) = (own.user.real, own.group.real);
+        own.capabilities.effective = if own.user.real == 0 { own.capabilities.permitted } else { 0 };
     }
     let found = Subject::Path(at, path, flags & !libc::AT_EACCESS).place(k);
     let result = found.and_then(|place| place.map_or(Ok(()), |place| k.check_access(&place, wanted)));
@@ -140,7 +142,7 @@ pub(super) fn chmod(k: &mut Kernel, subject: Subject, mode: u32) -> SysResult {
     let own = k.credentials();
     require(k.fs[ino].kind() != libc::S_IFLNK, Errno::OPNOTSUPP)?;
     require(own.owns(&k.fs[ino]), Errno::PERM)?;
-    let kept = 0o7777 & !when(!own.is_root() && !own.is_in(k.fs[ino].gid), libc::S_ISGID);
+    let kept = 0o7777 & !when(!own.can(Capability::FSETID) && !own.is_in(k.fs[ino].gid), libc::S_ISGID);
     k.fs[ino].permissions = mode & kept;
     k.fs.touch_metadata(ino);
     Ok(0)
@@ -151,7 +153,7 @@ pub(super) fn chown(k: &mut Kernel, subject: Subject, user: u32, group: u32) -> 
     let (own, inode) = (k.credentials(), &k.fs[ino]);
     let keeps_user = user == UNCHANGED || own.owns(inode) && user == inode.uid;
     let may_take_group = group == UNCHANGED || own.owns(inode) && (group == inode.gid || own.is_in(group));
-    require(own.is_root() || keeps_user && may_take_group, Errno::PERM)?;
+    require(own.can(Capability::CHOWN) || keeps_user && may_take_group, Errno::PERM)?;
     let inode = &mut k.fs[ino];
     inode.uid = if user == UNCHANGED { inode.uid } else { user };
     inode.gid = if group == UNCHANGED { inode.gid } else { group };

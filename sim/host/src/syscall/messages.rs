@@ -9,6 +9,7 @@ use zerocopy::{FromBytes, IntoBytes};
 
 use super::io::{CHUNK, block, total, unless_progress};
 use super::sockets::{read_target, socket_of, write_address};
+use crate::kernel::capabilities::Capability;
 use crate::abi::{Addr, CmsgHdr, Fd, IN, Iovec, MsgHdr, OUT, RDHUP, Timeval, Ucred, require, when};
 use crate::kernel::{Error, Kernel, SysResult};
 use crate::net::packet::Marks;
@@ -133,7 +134,7 @@ fn parse_control(k: &mut Kernel, id: SocketId, bytes: &[u8]) -> Result<Control, 
                 let is_true = claimed.pid == k.current.pid
                     && own.user.to_array().contains(&claimed.uid)
                     && own.group.to_array().contains(&claimed.gid);
-                require(is_true || own.is_root(), Errno::PERM)?;
+                require(is_true || own.can(Capability::SETUID), Errno::PERM)?;
                 control.sender = claimed;
             }
             // Linux ignores these for other sockets, and those of other levels for Unix sockets.

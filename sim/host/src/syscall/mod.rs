@@ -3,6 +3,7 @@
 //! No call, flag or option succeeds without its effect, unless its row says why no program can tell.
 
 mod attributes;
+mod capabilities;
 pub(crate) mod compare;
 mod descriptors;
 mod io;
@@ -24,6 +25,7 @@ use std::sync::OnceLock;
 use rustix::io::Errno;
 
 use self::trace::Show;
+use crate::kernel::capabilities::Capability;
 use crate::kernel::{Kernel, SysResult};
 
 /// How far a call is simulated.
@@ -104,7 +106,7 @@ fn carry_out(k: &mut Kernel) -> SysResult {
     };
     match (call.handler, call.support) {
         (Some(handler), _) => handler(k, request.args),
-        (None, Support::Privileged) if !k.credentials().is_root() => Err(Errno::PERM.into()),
+        (None, Support::Privileged) if !k.credentials().can(Capability::SYS_ADMIN) => Err(Errno::PERM.into()),
         (None, Support::Privileged) => Err(k.refuse(&format!("calls {}", call.name()), Errno::PERM)),
         (None, Support::Absent) => Err(Errno::NOSYS.into()),
         (None, Support::Optional) => {

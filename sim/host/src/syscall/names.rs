@@ -6,6 +6,7 @@ use rustix::io::Errno;
 
 use super::attributes::Subject;
 use super::done;
+use crate::kernel::capabilities::Capability;
 use crate::abi::{ANY, Addr, Fd, only, require, when};
 use crate::file::pipe::PipeEnd;
 use crate::file::regular::Directory;
@@ -143,7 +144,7 @@ pub(super) fn mknodat(k: &mut Kernel, at: Fd, path: Addr, mode: u32) -> SysResul
         0 | libc::S_IFREG => Body::File(Data::default()),
         libc::S_IFIFO => Body::Fifo,
         libc::S_IFSOCK => Body::Socket,
-        libc::S_IFCHR | libc::S_IFBLK if k.credentials().is_root() => {
+        libc::S_IFCHR | libc::S_IFBLK if k.credentials().can(Capability::MKNOD) => {
             return Err(k.refuse("makes a device", Errno::PERM));
         }
         libc::S_IFCHR | libc::S_IFBLK | S_IFDIR => return Err(Errno::PERM.into()),
@@ -326,7 +327,7 @@ pub(super) fn chdir(k: &mut Kernel, subject: Subject) -> SysResult {
 
 pub(super) fn chroot(k: &mut Kernel, path: Addr) -> SysResult {
     let root = enterable(k, Subject::Path(Fd::CWD, path, 0))?;
-    require(k.credentials().is_root(), Errno::PERM)?;
+    require(k.credentials().can(Capability::SYS_CHROOT), Errno::PERM)?;
     k.process_mut().root = root;
     Ok(0)
 }

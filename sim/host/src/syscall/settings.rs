@@ -2,8 +2,9 @@
 
 use rustix::io::Errno;
 
-use super::done;
+use super::{capabilities, done};
 use super::io::CHUNK;
+use crate::kernel::capabilities::Capability;
 use crate::abi::{Addr, Pid, Rlimit, SECOND, Tid, only, require, when};
 use crate::kernel::credentials::{Credentials, Ids, UNCHANGED};
 use crate::kernel::process::{COMM_BYTES, INIT, Inherited, Scheduling};
@@ -14,9 +15,6 @@ const GROUPS_MAX: i32 = 65_536;
 /// `fs.nr_open`
 const FILES_MAX: u64 = 1 << 20;
 const UTS_BYTES: usize = 65;
-const CAPABILITY_VERSION_1: u32 = 0x1998_0330;
-const CAPABILITY_VERSION_2: u32 = 0x2007_1026;
-const CAPABILITY_VERSION: u32 = 0x2008_0522;
 
 pub(super) fn get_ids(k: &mut Kernel, ids: Ids, into: [Addr; 3]) -> SysResult {
     done(into.into_iter().zip(ids.to_array()).try_for_each(|(at, id)| k.write(at, &id)))
@@ -33,11 +31,16 @@ pub(super) fn change_ids(
     if change(&mut forced, true).is_ok() && ids(&forced) == ids(own) {
         return Ok(0);
     }
-    done(change(own, own.is_root()))
+
+    let old = own.user;
+    let needed = if forced.user.to_array() == old.to_array() { Capability::SETGID } else { Capability::SETUID };
+    change(own, own.can(needed))?;
+    own.capabilities.follow_setuid(old, own.user);
+    Ok(0)
 }
 
 pub(super) fn set_file_system_id(k: &mut Kernel, ids: Ids, id: u32) -> SysResult {
-    if id != ids.effective && id != UNCHANGED && (k.credentials().is_root() || ids.to_array().contains(&id)) {
+    if id != ids.effective && id != UNCHANGED && (k.credentials().can(Capability::SETUID) || ids.to_array().contains(&id)) {
         k.refuse("sets an ID for the file system alone", Errno::PERM);
     }
     Ok(ids.effective.into())
@@ -53,56 +56,12 @@ pub(super) fn getgroups(k: &mut Kernel, room: i32, into: Addr) -> SysResult {
 }
 
 pub(super) fn setgroups(k: &mut Kernel, count: i32, at: Addr) -> SysResult {
-    require(k.credentials().is_root(), Errno::PERM)?;
+    require(k.credentials().can(Capability::SETGID), Errno::PERM)?;
     require((0..=GROUPS_MAX).contains(&count), Errno::INVAL)?;
     let mut groups = k.read_array(at, count as usize)?;
     groups.sort_unstable();
     k.process_mut().credentials.groups = groups;
     Ok(0)
-}
-
-/// The effective, permitted and inheritable sets of the process that a header names, in two halves. Version 1 has only the first.
-fn capabilities(k: &mut Kernel, header: Addr) -> Result<Vec<u32>, Errno> {
-    let [version, pid]: [u32; 2] = k.read(header)?;
-    let words = match version {
-        CAPABILITY_VERSION_1 => 3,
-        CAPABILITY_VERSION_2 | CAPABILITY_VERSION => 6,
-        _ => {
-            k.write(header, &CAPABILITY_VERSION)?;
-            return Err(Errno::INVAL);
-        }
-    };
-
-    let own = &k.find_process(pid.cast_signed())?.1.credentials;
-    let is_permitted = own.user.to_array().contains(&0) || own.keeps_capabilities;
-    let (effective, permitted) = (when(own.is_root(), u32::MAX), when(is_permitted, u32::MAX));
-    Ok([effective, permitted, 0, effective & 0x1ff, permitted & 0x1ff, 0][..words].to_vec())
-}
-
-pub(super) fn capget(k: &mut Kernel, header: Addr, into: Addr) -> SysResult {
-    match capabilities(k, header) {
-        // The program has only asked for the version.
-        Ok(_) | Err(Errno::INVAL) if into == 0 => Ok(0),
-        sets => done(k.write(into, &sets?[..])),
-    }
-}
-
-pub(super) fn capset(k: &mut Kernel, header: Addr, at: Addr) -> SysResult {
-    let own = capabilities(k, header)?;
-    let wanted: Vec<u32> = k.read_array(at, own.len())?;
-    match wanted[..] {
-        _ if wanted == own => Ok(0),
-        _ if own.iter().all(|set| *set == 0) => Err(Errno::PERM.into()),
-        [effective @ (0 | u32::MAX), permitted @ (0 | u32::MAX), 0, ..]
-            if effective <= permitted && !k.credentials().user.to_array().contains(&0) =>
-        {
-            let credentials = &mut k.process_mut().credentials;
-            (credentials.uses_capabilities, credentials.keeps_capabilities) =
-                (effective != 0, permitted != 0);
-            Ok(0)
-        }
-        _ => Err(k.refuse("changes its capabilities", Errno::PERM)),
-    }
 }
 
 pub(super) fn prlimit(k: &mut Kernel, pid: Pid, resource: u32, new: Addr, old: Addr) -> SysResult {
@@ -114,7 +73,7 @@ pub(super) fn prlimit(k: &mut Kernel, pid: Pid, resource: u32, new: Addr, old: A
     if let Some(new) = new {
         require(new.soft <= new.hard, Errno::INVAL)?;
         require(
-            (new.hard <= before.hard || own.is_root())
+            (new.hard <= before.hard || own.can(Capability::SYS_RESOURCE))
                 && (resource != libc::RLIMIT_NOFILE || new.hard <= FILES_MAX),
             Errno::PERM,
         )?;
@@ -123,7 +82,7 @@ pub(super) fn prlimit(k: &mut Kernel, pid: Pid, resource: u32, new: Addr, old: A
     done(k.write_optional(old, &before))
 }
 
-pub(super) fn prctl(k: &mut Kernel, option: i32, argument: u64) -> SysResult {
+pub(super) fn prctl(k: &mut Kernel, option: i32, argument: u64, second: u64) -> SysResult {
     const PR_GET_AUXV: i32 = 0x4155_5856;
     const PR_SET_VMA: i32 = 0x5356_4d41;
     /// Options that read back, each with the one that reads it, and its default.
@@ -148,8 +107,8 @@ pub(super) fn prctl(k: &mut Kernel, option: i32, argument: u64) -> SysResult {
             },
             Errno::INVAL,
         )?;
-        if set == libc::PR_SET_KEEPCAPS && k.credentials().user.to_array().contains(&0) {
-            k.process_mut().credentials.keeps_capabilities = argument == 1;
+        if set == libc::PR_SET_KEEPCAPS {
+            k.process_mut().credentials.capabilities.survive_setuid = argument == 1;
         }
         k.process_mut().settings.insert(set, argument);
         return Ok(0);
@@ -171,11 +130,11 @@ pub(super) fn prctl(k: &mut Kernel, option: i32, argument: u64) -> SysResult {
         libc::PR_GET_PDEATHSIG => k.write(argument, &k.process().parent_death_signal.clone())?,
         libc::PR_SET_CHILD_SUBREAPER => k.process_mut().is_subreaper = argument != 0,
         libc::PR_GET_CHILD_SUBREAPER => k.write(argument, &i32::from(k.process().is_subreaper))?,
-        libc::PR_CAPBSET_READ => return Ok(require(argument <= 40, Errno::INVAL).map(|()| 1)?),
+        libc::PR_CAPBSET_READ => return capabilities::read_bounding(k, argument),
+        libc::PR_CAPBSET_DROP => return capabilities::drop_bounding(k, argument),
+        libc::PR_CAP_AMBIENT => return capabilities::ambient(k, argument as i32, second),
         // No filter is set, no bit either, and no debugger comes.
         libc::PR_GET_SECCOMP | libc::PR_GET_SECUREBITS | libc::PR_SET_PTRACER => {}
-        // The ambient set is empty, and stays so.
-        libc::PR_CAP_AMBIENT => require(argument != libc::PR_CAP_AMBIENT_RAISE as u64, Errno::PERM)?,
         // Many kernels are built without names for mappings.
         PR_SET_VMA => return Err(Errno::INVAL.into()),
         // As before Linux 6.4. Callers then read `/proc/self/auxv`.
@@ -223,7 +182,7 @@ pub(super) fn getpriority(k: &Kernel, which: u32, who: i32) -> SysResult {
 }
 
 pub(super) fn setpriority(k: &mut Kernel, which: u32, who: i32, nice: i32) -> SysResult {
-    let is_root = k.credentials().is_root();
+    let is_root = k.credentials().can(Capability::SYS_NICE);
     for tid in prioritized(k, which, who)? {
         let scheduling = scheduling(k, tid)?;
         require(is_root || nice >= scheduling.nice, Errno::ACCESS)?;
@@ -300,7 +259,7 @@ pub(super) fn uname(k: &mut Kernel, into: Addr) -> SysResult {
 }
 
 pub(super) fn sethostname(k: &mut Kernel, at: Addr, length: u64) -> SysResult {
-    require(k.credentials().is_root(), Errno::PERM)?;
+    require(k.credentials().can(Capability::SYS_ADMIN), Errno::PERM)?;
     require(length < UTS_BYTES as u64, Errno::INVAL)?;
     k.hostname = k.read_array(at, length as usize)?;
     Ok(0)

@@ -6,6 +6,7 @@ use std::rc::Rc;
 use rustix::io::Errno;
 
 use super::done;
+use crate::kernel::capabilities::Capability;
 use crate::abi::{Addr, Fd, Pid, SigAction, SigInfo, SigStack, Tid, only, require};
 use crate::file::event::{PidFd, SignalFd};
 use crate::kernel::process::INIT;
@@ -104,7 +105,7 @@ fn permitted(
 ) -> Result<Option<SigInfo>, Errno> {
     let own = SigInfo::of_process(signal, code, k.current.pid, k.credentials().user.real, 0);
     let info = k.read_optional(given)?.map_or(own, |given| SigInfo { signal, ..given });
-    require(pid != INIT || k.credentials().is_root(), Errno::PERM)?;
+    require(pid != INIT || k.processes.contains_key(&pid) || k.credentials().can(Capability::KILL), Errno::PERM)?;
     let Some(target) = k.processes.get(&pid) else { return require(pid == INIT, Errno::SRCH).map(|()| None) };
     require((0..=SIGNALS).contains(&signal), Errno::INVAL)?;
     // Nobody may pose as the kernel, or as `kill`, to another process.
@@ -128,7 +129,7 @@ pub(super) fn kill(k: &mut Kernel, pid: Pid, signal: i32) -> SysResult {
     let targets = match pid {
         1.. => vec![pid],
         0 => k.members_of(k.process().group),
-        -1 => k.processes.keys().copied().filter(|pid| *pid != k.current.pid).collect(),
+        -1 => k.processes.keys().copied().filter(|pid| ![INIT, k.current.pid].contains(pid)).collect(),
         _ => k.members_of(pid.wrapping_neg()),
     };
     // It succeeds if any process gets the signal.

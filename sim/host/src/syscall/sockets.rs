@@ -7,6 +7,7 @@ use libc::{SOCK_CLOEXEC, SOCK_NONBLOCK};
 use rustix::io::Errno;
 
 use super::{descriptors, done, io, names};
+use crate::kernel::capabilities::Capability;
 use crate::abi::{ANY, Addr, Fd, IN, only, require};
 use crate::file::OpenFile;
 use crate::file::socket::SocketFile;
@@ -35,7 +36,7 @@ fn create(k: &mut Kernel, domain: i32, kind: i32, protocol: i32) -> Result<(Sock
     only(kind, 0xf | SOCK_NONBLOCK | SOCK_CLOEXEC)?;
     // A Linux without such a module says the same, so programs probe for it.
     let id = k.net.create(domain, kind & 0xf, protocol).inspect_err(|error| {
-        if *error != Errno::INVAL && domain != libc::AF_NETLINK && (*error != Errno::PERM || k.credentials().is_root()) {
+        if *error != Errno::INVAL && domain != libc::AF_NETLINK && (*error != Errno::PERM || k.credentials().can(Capability::NET_RAW)) {
             k.note_refusal(format!("opens a socket of domain {domain}, type {} and protocol {protocol}, which is not simulated", kind & 0xf), false);
         }
     })?;

@@ -322,14 +322,14 @@ const PROCESSES: &[Syscall] = simulated! { k;
     SYS_setfsgid(id: Uint) FILE_SYSTEM_IDS => settings::set_file_system_id(k, k.credentials().group, id);
     SYS_getgroups(room: Int, into: Ptr) Full => settings::getgroups(k, room, into);
     SYS_setgroups(count: Int, groups: Ptr) WHOLE_PROCESS => settings::setgroups(k, count, groups);
-    SYS_capget(header: Ptr, into: Ptr) CAPABILITIES => settings::capget(k, header, into);
-    SYS_capset(header: Ptr, sets: Ptr) CAPABILITIES => settings::capset(k, header, sets);
+    SYS_capget(header: Ptr, into: Ptr) CAPABILITIES => super::capabilities::capget(k, header, into);
+    SYS_capset(header: Ptr, sets: Ptr) CAPABILITIES => super::capabilities::capset(k, header, sets);
     SYS_getrlimit(resource: Uint, old: Ptr) LIMITS => settings::prlimit(k, 0, resource, 0, old);
     SYS_setrlimit(resource: Uint, new: Ptr) LIMITS => settings::prlimit(k, 0, resource, new, 0);
     SYS_prlimit64(pid: Int, resource: Uint, new: Ptr, old: Ptr) LIMITS => settings::prlimit(k, pid, resource, new, old);
-    SYS_prctl(option: Int, argument: Ptr)
-        Partial("Names, the parent's death, subreapers, `keep_caps` and `no_new_privs` work. Options for dumps, debuggers, huge pages and timer slack read back. The rest is refused.")
-        => settings::prctl(k, option, argument);
+    SYS_prctl(option: Int, argument: Ptr, second: Ptr)
+        Partial("Names, the parent's death, subreapers, capabilities and `no_new_privs` work. Options for dumps, debuggers, huge pages and timer slack read back. The rest is refused.")
+        => settings::prctl(k, option, argument, second);
     SYS_personality(persona: Uint) Inert("It reads back. Addresses are never random.") => settings::personality(k, persona);
     SYS_sched_yield() Full => { k.yield_now(); Ok(0) };
     SYS_getpriority(which: Uint, who: Int) READS_BACK => settings::getpriority(k, which, who);
@@ -354,7 +354,7 @@ const PROCESSES: &[Syscall] = simulated! { k;
 
 const FILE_SYSTEM_IDS: Support = Partial("Another ID than the effective one is refused.");
 const CAPABILITIES: Support =
-    Partial("Root has all capabilities, and others have none. Changing that is refused.");
+    Partial("All threads of a process have the same capabilities.");
 
 const SIGNALS_AND_TIME: &[Syscall] = simulated! { k;
     SYS_rt_sigaction(signal: Int, new: Ptr, old: Ptr) Partial("A handler finds no vector registers in its context.") => signals::sigaction(k, signal, new, old);

@@ -5,6 +5,7 @@ use std::rc::Rc;
 use rustix::io::Errno;
 
 use super::done;
+use crate::kernel::capabilities::Capability;
 use crate::abi::{Addr, Fd, Nanos, SECOND, SigEvent, SigInfo, Timespec, Timeval, only, require};
 use crate::file::event::TimerFd;
 use crate::kernel::signal::SIGNALS;
@@ -32,7 +33,7 @@ pub(super) fn time(k: &mut Kernel, into: Addr) -> SysResult {
 }
 
 fn set_wall_clock(k: &mut Kernel, time: Option<Nanos>) -> SysResult {
-    require(k.credentials().is_root(), Errno::PERM)?;
+    require(k.credentials().can(Capability::SYS_TIME), Errno::PERM)?;
     time.into_iter().for_each(|time| k.set_wall_clock(time));
     Ok(0)
 }
@@ -51,7 +52,7 @@ pub(super) fn settimeofday(k: &mut Kernel, at: Addr) -> SysResult {
 pub(super) fn adjtimex(k: &mut Kernel, at: Addr) -> SysResult {
     match k.read::<u32>(at)? {
         0 | libc::ADJ_OFFSET_SS_READ => {}
-        _ if k.credentials().is_root() => return Err(k.refuse("adjusts the clock", Errno::PERM)),
+        _ if k.credentials().can(Capability::SYS_TIME) => return Err(k.refuse("adjusts the clock", Errno::PERM)),
         _ => return Err(Errno::PERM.into()),
     }
     // `struct timex`: no offset and no error, the time, and the length of a tick.
@@ -168,7 +169,7 @@ pub(super) fn timerfd_create(k: &mut Kernel, clock: i32, flags: i32) -> SysResul
     match clock {
         libc::CLOCK_REALTIME | libc::CLOCK_MONOTONIC | libc::CLOCK_BOOTTIME => {}
         libc::CLOCK_REALTIME_ALARM | libc::CLOCK_BOOTTIME_ALARM => {
-            require(k.credentials().is_root(), Errno::PERM)?
+            require(k.credentials().can(Capability::WAKE_ALARM), Errno::PERM)?
         }
         _ => return Err(Errno::INVAL.into()),
     }

@@ -2,6 +2,7 @@
 //!
 //! Absent: what a node runs. Those keys are the configuration of the system that plays programs.
 
+mod defaults;
 mod faults;
 mod keys;
 mod nodes;
@@ -12,6 +13,8 @@ use std::time::Duration;
 
 use firedrill_world::HostIx;
 
+pub(crate) use self::defaults::list_ready_made;
+pub use super::compose::{Composed, VolumeCopy};
 pub use self::faults::{FaultVerb, Faults};
 #[doc(hidden)]
 pub use self::keys::START_WITHIN;
@@ -46,6 +49,8 @@ pub struct Stack {
     pub services: Vec<Service>,
     /// The name of each host, and the faults that may be drawn for it.
     pub hosts: Vec<(String, Faults)>,
+    /// Further names that programs can resolve, each with its service.
+    pub aliases: Vec<(String, String)>,
     /// `[driver]`
     pub driver: Option<Driver>,
     /// `[role.NAME]`
@@ -56,6 +61,8 @@ pub struct Stack {
     pub(crate) commands: Vec<Offered>,
     /// Whether the drill waits until all services are ready. Otherwise it begins while they boot.
     pub has_setup: bool,
+    /// `[compose]`
+    pub composed: Composed,
     /// The sections as they were written, to write them again.
     pub(crate) sections: Table,
 }
@@ -85,6 +92,8 @@ pub struct Service {
     pub bootstrap: Option<String>,
     /// How long its set-up may take.
     pub start_within: Duration,
+    /// Whether it is something that the application relies on, and is not under test itself.
+    pub is_dependency: bool,
     /// Whether it is written as `[nodes]`, which has defaults of its own.
     pub is_shorthand: bool,
     table: Table,
@@ -210,10 +219,8 @@ impl Stack {
 
         let span = service.table.span;
         if service.section == Section::Client {
-            config.merge(table(
-                span,
-                [("ends", Value::Bool(true)), ("program", Value::Text("true".to_owned()))],
-            ));
+            let program = service.table.get("image").is_none().then(|| ("program", Value::Text("true".to_owned())));
+            config.merge(table(span, [("ends", Value::Bool(true))].into_iter().chain(program)));
         }
         let mut own = service.table.clone();
         own.entries.retain(|entry| keys::of(service.section).iter().all(|key| key.name != entry.key));

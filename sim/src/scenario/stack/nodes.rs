@@ -44,7 +44,8 @@ impl Stack {
             depends_on: Vec::new(),
             bootstrap: None,
             start_within: START_WITHIN,
-            is_shorthand: true,
+            is_dependency: false,
+is_shorthand: true,
             table: Table::default(),
         });
     }

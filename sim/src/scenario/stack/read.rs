@@ -9,7 +9,7 @@ use super::keys::{self, CHECK, COMMAND, FAULTS, ROLE, STACK_TOP, START_WITHIN, W
 use super::nodes::{SERVICE_NAME, Surroundings, refuse_misplaced_setup};
 use super::{ANY_OF, Check, Driver, Faults, Offered, Role, RoleProbe, Section, Service, Stack};
 use crate::file::{Entry, Fields, Kind, Problems, Span, Table, Value, entry_table, id, suggestion, texts};
-use crate::scenario::{HOSTS_MAX, SYMBOLS, Target};
+use crate::scenario::{HOSTS_MAX, SYMBOLS, Target, compose};
 
 const CHECK_EVERY: Duration = Duration::from_secs(1);
 
@@ -21,9 +21,13 @@ pub(crate) fn sections(file: &Table, config: &Table) -> Option<Table> {
 }
 
 pub(crate) fn read(sections: &Table, file: Surroundings<'_>, problems: &mut Problems) -> Stack {
-    let top = Fields::open(sections, STACK_TOP, "a stack", sections.span, problems);
     let mut stack = Stack { sections: sections.clone(), ..Stack::default() };
+    let mut expanded = sections.clone();
+    let Some(composed) = compose::expand(&mut expanded, problems) else { return stack };
+    stack.composed = composed;
+    super::defaults::expand(&mut expanded, problems);
 
+    let top = Fields::open(&expanded, STACK_TOP, "a stack", sections.span, problems);
     let services = named(&top, "service", problems);
     if !services.is_empty() {
         services.iter().for_each(|service| stack.add_service(Section::Service, *service, problems));
@@ -52,6 +56,7 @@ pub(crate) fn read(sections: &Table, file: Surroundings<'_>, problems: &mut Prob
     if let Some(driver) = top.table("driver", problems) {
         stack.add_service(Section::Driver, driver, problems);
     }
+    services.iter().for_each(|service| stack.read_aliases(*service, problems));
     if stack.hosts.len() > HOSTS_MAX {
         problems.add(
             sections.span,
@@ -127,7 +132,7 @@ impl Stack {
         // The system reads the other keys. It would not know what a misspelt one of these was meant to be.
         let mut own = table.clone();
         let all = || [Section::Service, Section::Driver].into_iter().flat_map(keys::of);
-        own.entries.retain(|entry| all().any(|key| strsim::osa_distance(key.name, &entry.key) <= 1));
+        own.entries.retain(|entry| entry.key != "user" && all().any(|key| strsim::osa_distance(key.name, &entry.key) <= 1));
         let fields = Fields::open(&own, keys, &format!("a {}", keys::name(section)), span, problems);
         if let Some(survives) = table.get("survives") {
             problems
@@ -169,6 +174,7 @@ impl Stack {
                 .then(|| fields.period("start_within", problems))
                 .flatten()
                 .unwrap_or(START_WITHIN),
+            is_dependency: is_service && fields.bool("dependency", problems) == Some(true),
             is_shorthand: false,
             table: Table { span, ..table.clone() },
         });
@@ -196,6 +202,24 @@ impl Stack {
                     }
                     Some(other) => self.services[place].depends_on.push(other),
                 }
+            }
+        }
+    }
+
+    fn read_aliases(&mut self, (service, table): (&Entry, &Table), problems: &mut Problems) {
+        let Some(entry) = table.get("aliases") else { return };
+        let is_label = |label: &str| {
+            (1..64).contains(&label.len()) && label.chars().all(|char| char.is_ascii_alphanumeric() || "-_".contains(char))
+        };
+
+        for (alias, span) in texts(entry, Kind::TEXTS, true, problems).unwrap_or_default() {
+            let aliases = self.aliases.iter().map(|(alias, _)| alias.as_str());
+            if !alias.split('.').all(is_label) {
+                problems.add(span, format!("{alias:?} is no host name"), "here").help("write letters, digits, `-`, `_` and dots");
+            } else if self.names().chain(aliases).chain(["localhost"]).any(|taken| taken.eq_ignore_ascii_case(alias)) {
+                problems.add(span, format!("the name `{alias}` is taken"), "leads elsewhere").help("give each alias to one service");
+            } else {
+                self.aliases.push((alias.to_owned(), service.key.clone()));
             }
         }
     }

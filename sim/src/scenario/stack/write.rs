@@ -12,7 +12,7 @@ pub(in crate::scenario) fn write_sections(sections: &Table, page: &mut Page) {
         let (key, value) = (&section.key, &section.node.value);
         if let Value::List(tables) = value {
             tables.iter().for_each(|table| write(format!("[[{key}]]"), &table.value));
-        } else if let (Value::Table(named), false) = (value, key == "driver") {
+        } else if let (Value::Table(named), false) = (value, key == "driver" || key == "compose") {
             named
                 .entries
                 .iter()

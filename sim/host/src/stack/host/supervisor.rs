@@ -81,6 +81,9 @@ pub(super) struct Supervisor {
     pub(super) kills_at: Option<Instant>,
     clients: usize,
     failed_probes: u32,
+    started_at: Option<Instant>,
+    /// Whether faults are over. The interval of a health check must not use up the time for recovery.
+    is_recovering: bool,
 }
 
 /// A program that ends in the same way after each restart.
@@ -166,6 +169,7 @@ impl Host {
             }
             Instruction::BeginDrill => self.kernel.draw_turns(),
             Instruction::EndFaults => {
+                self.supervisor.is_recovering = true;
                 self.kernel.fs.install_file(DRILL_OVER.as_ref(), "");
                 // A probe that hangs by now must not count by its last success.
                 if self.is_running() && self.has_ready_command() {
@@ -257,13 +261,23 @@ impl Host {
         }
         self.supervisor.was_ready = false;
         self.is_ready = self.config.ready.is_none();
-        self.probe_by_command(PROBE_EVERY);
+        self.supervisor.started_at = Some(self.kernel.clock.now());
+        self.probe_by_command(self.health_pause().unwrap_or(PROBE_EVERY));
+    }
+
+    /// The pause before the next run of a health check that has not succeeded.
+    fn health_pause(&self) -> Option<Duration> {
+        let health = self.config.health.as_ref().filter(|_| !self.supervisor.is_recovering)?;
+        Some(health.pause(self.kernel.clock.now().since(self.supervisor.started_at?)))
     }
 
     /// If `ready` is a command, the node is not ready until that has succeeded once more.
     fn probe_by_command(&mut self, delay: Duration) {
         if let Some(Probe::Run(text)) = &self.config.ready {
-            let command = Command { delay, ..Command::new(Task::Ready, text, PROBE_TIMEOUT) };
+            let health = self.config.health.as_ref();
+            let timeout = health.map_or(PROBE_TIMEOUT, |health| health.timeout);
+            let args = health.map(|health| health.args.clone());
+            let command = Command { delay, args, ..Command::new(Task::Ready, text, timeout) };
             self.commands.cancel(Task::Ready, &mut self.kernel);
             self.add_command(command);
             self.is_ready = false;
@@ -315,10 +329,10 @@ impl Host {
                 {
                     return self.report(Report::Reply(id, line), effects);
                 }
-                let line = self.commands.hear(job, line, outlet == Outlet::Stdout(job), now);
+                let line = self.commands.hear(job, self.kernel.secrets.hide(line), outlet == Outlet::Stdout(job), now);
                 line.into_iter().for_each(|line| effects.event(Seen::Line(line)));
             }
-            Captured::Line(Outlet::Assertions | Outlet::Story, line) => match assertion::parse(&line) {
+            Captured::Line(Outlet::Assertions | Outlet::Story, line) => match assertion::parse(&self.kernel.secrets.hide_in_json(line)) {
                 Ok(all) => {
                     all.into_iter().for_each(|assertion| self.report(Report::Assertion(assertion), effects))
                 }
@@ -366,9 +380,10 @@ impl Host {
         self.supervisor.was_ready = false;
         self.supervisor.failed_probes += u32::from(!ending.is_success());
         if !ending.is_success() {
-            self.probe_by_command((PROBE_EVERY * self.supervisor.failed_probes).min(PROBE_READY_EVERY * 2));
+            let backoff = (PROBE_EVERY * self.supervisor.failed_probes).min(PROBE_READY_EVERY * 2);
+self.probe_by_command(self.health_pause().unwrap_or(backoff));
         } else if self.supervisor.keeps_probing {
-            self.probe_by_command(PROBE_READY_EVERY);
+            self.probe_by_command(self.config.health.as_ref().map_or(PROBE_READY_EVERY, |health| health.interval));
         }
         (self.is_ready, self.probed) =
             (ending.is_success(), format!("it {}{}", ending.how, ending.substitutions));

@@ -4,7 +4,7 @@ use std::sync::PoisonError;
 
 use firedrill::orchestrator::Task;
 use firedrill::say::time;
-use firedrill::scenario::stack::{SETUP, START_WITHIN, Section, Service, Stack};
+use firedrill::scenario::stack::{SETUP, START_WITHIN, Section, Service, Stack, VolumeCopy};
 use firedrill_world::{Duration, HostIx, Instant};
 
 use super::{Orchestration, Sim, instruct};
@@ -110,11 +110,28 @@ impl Orchestration {
         })
     }
 
+    fn copy_volume(&self, copy: &VolumeCopy, reader: &Service, sim: &mut Sim) -> Option<()> {
+        let mut services = self.stack.services.iter().zip(&self.setup.0);
+        let (writer, _) = services.find(|(service, stage)| service.name == copy.writer && **stage == Stage::Done)?;
+        let tree = sim.machine_mut(writer.hosts[0])?.kernel().fs.copy_tree(copy.source.as_ref())?;
+
+        for host in &reader.hosts {
+            sim.machine_mut(*host)?.kernel().fs.mount_tree(copy.target.as_ref(), &tree);
+        }
+        Some(())
+    }
+
     fn next_stage(&self, place: usize, sim: &mut Sim) -> Result<Stage, (HostIx, String)> {
         let (service, stage, now) = (&self.stack.services[place], self.setup.0[place], sim.now());
         let first = service.hosts[0];
         Ok(match stage {
             Stage::Waits if service.depends_on.iter().all(|other| self.setup.0[*other] == Stage::Done) => {
+                for copy in self.stack.composed.copies.iter().filter(|copy| copy.reader == service.name) {
+                    self.copy_volume(copy, service, sim).ok_or_else(|| {
+                        let VolumeCopy { writer, target, .. } = copy;
+                        (first, format!("cannot get {target} from {writer}; keep that in its `depends_on`, and its host up"))
+                    })?;
+                }
                 for host in &service.hosts {
                     instruct(
                         sim,

@@ -1,0 +1,60 @@
+//! `use` and `dependency`.
+
+use super::{IDLE, Stack, lines, works};
+
+/// Each with a command that writes, and one that prints `kept` if that write is there.
+const SERVERS: [(&str, &str, &str); 6] = [
+    ("redis", "redis-cli -h db set key kept", "redis-cli -h db get key"),
+    ("postgresql", "psql -h db -U postgres -c 'create table kept ()'", r"psql -h db -U postgres -c '\dt'"),
+    ("mariadb", "mariadb -h db -u app app -e 'create table kept (n int)'", "mariadb -h db -u app app -e 'show tables'"),
+    ("etcd", "etcdctl --endpoints db:2379 put key kept", "etcdctl --endpoints db:2379 get key"),
+    (
+        "nats",
+        r#"(printf 'CONNECT {}\r\nPUB $JS.API.STREAM.CREATE.kept r 15\r\n{"name":"kept"}\r\n'; sleep 1) | busybox nc db 4222"#,
+        "busybox wget -qO- 'db:8222/jsz?streams=1'",
+    ),
+    (
+        "rabbitmq",
+        r#"python3 -c 'import pika; pika.BlockingConnection(pika.URLParameters("amqp://db")).channel().queue_declare("kept", durable=True)'"#,
+        r#"python3 -c 'import pika; print(pika.BlockingConnection(pika.URLParameters("amqp://db")).channel().queue_declare("kept", True))'"#,
+    ),
+];
+
+fn assert_survives((name, write, read): (&str, &str, &str)) {
+    let steps = "[[step]]\nat = '2s'\nrestart = 'db'\n[[step]]\nat = '2100ms'\ncrash = 'db'";
+    let text = format!("service.db.use = '{name}'\nclient.app.program = 'sh write'\n{steps}\n[[check]]\nname = 'kept'\nafter_recovery = 'sh read | grep kept'");
+    Stack::new(&text).with("write", write).with("read", read).run(0);
+}
+
+#[test]
+fn one_line_gives_a_server_that_keeps_what_it_has_acknowledged() {
+    if works("redis-server --version") {
+        assert_survives(SERVERS[0]);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn so_do_the_other_ready_made_services() {
+    SERVERS[1..].iter().copied().for_each(assert_survives);
+}
+
+#[test]
+fn a_missing_server_names_its_package_and_the_printed_services_are_a_stack() {
+    let stack = Stack::new("[service.db]\nuse = 'postgresql'\npath = []\nenv.PATH = '/none'");
+    stack.assert_refused("run stack.toml", "install the package postgresql");
+
+    let (_, services, _) = stack.call("list services");
+    let without_requirements: Vec<&str> = services.lines().filter(|line| !line.starts_with("requires")).collect();
+    let (code, out, err) = Stack::new(&without_requirements.join("\n")).call("validate stack.toml");
+    assert_eq!(code, 0, "{out}{err}");
+
+    Stack::new("service.db.use = 'postgres'").assert_refused("run stack.toml", "postgresql");
+}
+
+#[test]
+fn a_dependency_comes_back_and_has_a_sound_disk() {
+    let stack = Stack::new(&format!("[service.db]\n{IDLE}\ndependency = true\n[[step]]\nat = '1s'\ncrash = 'db'"));
+    assert!(lines(&stack.run(0), "has left").is_empty());
+    stack.assert_refused("fuzz stack.toml --faults disk", "disk");
+}
