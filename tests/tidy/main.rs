@@ -263,7 +263,8 @@ fn packages_depend_only_downwards() {
         ("src/daemon", &["firedrill-core", "firedrill-runtime"]),
         ("sim/world", &[]),
         ("sim", &["firedrill-world"]),
-        ("sim/host", &["firedrill", "firedrill-world"]),
+        ("sim/image", &[]),
+        ("sim/host", &["firedrill", "firedrill-image", "firedrill-world"]),
         ("sim/turmoil", &["firedrill", "firedrill-world"]),
         (
             "sim/cluster",
@@ -287,7 +288,7 @@ fn packages_depend_only_downwards() {
     }
     report(
         &offences,
-        "Arrows between packages: command → drills → sim → sim/world, command → sim, sim/host → sim, drills → sim/turmoil → sim, drills → runtime → core, daemon → runtime, sim/node → runtime and sim/turmoil, no others.",
+        "Arrows between packages: command → drills → sim → sim/world, command → sim, sim/host → sim and sim/image, drills → sim/turmoil → sim, drills → runtime → core, daemon → runtime, sim/node → runtime and sim/turmoil, no others.",
     );
 }
 
