@@ -20,6 +20,8 @@ const REPEATED: [&str; 3] = ["restart", "reset", "half_open"];
 const REPETITIONS: usize = 4;
 /// Faults that may leave a program stuck, which its next start would hide.
 const HIDDEN_BY_RESTARTS: [&str; 4] = ["reset", "reset_mid_message", "half_open", "dns_failure"];
+/// Faults that make a program give up its connections, so that none is left to be half open.
+const END_CONNECTIONS: [&str; 3] = ["reset", "reset_mid_message", "delay_connection"];
 /// Faults that only a program which serves its clients can feel.
 const NEED_LOAD: [&str; 3] = ["starve", "delay_connection", "disk"];
 
@@ -70,8 +72,11 @@ pub(super) fn in_turn(
 
 /// Whether another fault would hide what the first in turn does.
 pub(super) fn hides(first: &[Planned], other: &Action) -> bool {
-    first.first().is_some_and(|(_, _, first)| HIDDEN_BY_RESTARTS.contains(&first.verb.name))
-        && (other.is("restart") || fells(other.verb.name))
+    let Some((_, _, first)) = first.first() else { return false };
+    let restarts = other.is("restart") || fells(other.verb.name);
+
+    restarts && HIDDEN_BY_RESTARTS.contains(&first.verb.name)
+        || first.is("half_open") && END_CONNECTIONS.contains(&other.verb.name)
 }
 
 /// Until when other faults have to leave the programs alone, for the first in turn to show.

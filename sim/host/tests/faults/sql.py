@@ -40,9 +40,17 @@ class Postgresql:
         self.socket.close()
 
 
+def drop_cached_pages() -> None:
+    """After a failed sync, SQLite would recover from pages that are in the cache and not on the disk."""
+    for name in filter(os.path.exists, ["kv.db", "kv.db-wal"]):
+        with open(name, "rb") as file:
+            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
+
 def connect():
     if sys.argv[1] == "postgresql":
         return Postgresql(sys.argv[2])
+    drop_cached_pages()
     database = sqlite3.connect("kv.db", isolation_level=None, check_same_thread=False)
     for statement in f"pragma synchronous = {sys.argv[3]}", f"pragma journal_mode = {sys.argv[2]}", SCHEMA:
         database.execute(statement)
