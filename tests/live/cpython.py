@@ -58,6 +58,7 @@ about = "-"
 time_limit = "15min"
 nodes.count = 1
 oracles.off.supported = "refusals are counted"
+oracles.off.no_crash = "some tests make a child abort, and any other crash fails its test"
 config = {{ program = "{program}", ends = true, env.PATH = "/usr/bin:/usr/sbin" }}
 """
 

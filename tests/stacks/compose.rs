@@ -50,7 +50,8 @@ fn nobody_gets_a_separate_copy_of_a_shared_volume_silently() {
     let user = |volumes: Value| service("sleep 100", json!({ "volumes": volumes }));
     let services = json!({ "a": user(volume("/x", false)), "b": user(volume("/y", true)) });
     stack(&services, "").assert_refused("run stack.toml", "`a`, `b` share the writable volume `static`");
-    stack(&services, "omit = ['b']\n[service.a]\nreplicas = 2").assert_refused("run stack.toml", "the replicas of `a` share");
+    stack(&services, "omit = ['b']\n[service.a]\nreplicas = 2")
+        .assert_refused("run stack.toml", "the replicas of `a` share");
     stack(&services, "separate = ['static']").run(0);
 
     let source = user(json!([{ "type": "bind", "source": ".", "target": "/src" }]));
@@ -67,7 +68,10 @@ fn a_key_that_is_not_simulated_is_an_error_unless_the_drill_accepts_that() {
     let services = json!({ "web": service("sleep 100", json!({ "network_mode": "host", "ports": [{ "target": 80 }] })) });
     let refused = stack(&services, "");
     refused.assert_refused("run stack.toml", "`network_mode` of the service `web` is not simulated");
-    refused.assert_refused("init --compose compose.json --force", "no effect in a drill: ports. stack.toml does not run");
+    refused.assert_refused(
+        "init --compose compose.json --force",
+        "no effect in a drill: ports. stack.toml does not run",
+    );
 
     stack(&services, "ignore = ['web.network_mode']").run(0);
     stack(&services, "omit = ['wb']").assert_refused("run stack.toml", "compose.json has no service `wb`");
@@ -75,13 +79,15 @@ fn a_key_that_is_not_simulated_is_an_error_unless_the_drill_accepts_that() {
 
 /// Fuzzes a stack whose `db` fails after a restart, and searches all that is printed and kept.
 fn assert_keeps_password(stack: &Stack) {
-    let (code, mut said, _) = stack.call("fuzz stack.toml --seeds 0..8 --faults kill --fail-fast --shrink-for 0s --keep found");
+    let (code, mut said, _) =
+        stack.call("fuzz stack.toml --seeds 0..8 --faults kill --fail-fast --shrink-for 0s --keep found");
     assert_eq!(code, 1, "{said}");
 
     let kept = || fs::read_dir(stack.0.join("found")).unwrap().map(|file| file.unwrap().path());
     let finding = kept().find(|file| file.extension().is_some_and(|extension| extension == "toml")).unwrap();
     for command in ["explain", "report --out found/page.html", "look --at 0s"] {
-        let (code, out, err) = stack.call(&format!("{command} found/{}", finding.file_name().unwrap().display()));
+        let (code, out, err) =
+            stack.call(&format!("{command} found/{}", finding.file_name().unwrap().display()));
         assert!(code < 2, "{out}{err}");
         said.extend([out, err]);
     }
@@ -97,7 +103,9 @@ fn values_of_the_env_file_stay_out_of_findings_artifacts_and_pages() {
         return;
     }
 
-    let script = format!("test ! -e /used || {{ echo wrong {PASSWORD}; exit 1; }}; touch /used; sync; sleep 1000; echo $URL");
+    let script = format!(
+        "test ! -e /used || {{ echo wrong {PASSWORD}; exit 1; }}; touch /used; sync; sleep 1000; echo $URL"
+    );
     let services = json!({ "db": service(&script, json!({ "environment": { "URL": format!("db://app:{PASSWORD}@db") } })) });
     assert_keeps_password(&stack(&services, "").with(".env", &format!("PASSWORD={PASSWORD}\n")));
 }
@@ -118,11 +126,21 @@ fn init_writes_a_drill_of_a_compose_file() {
     let (code, out, err) = stack.call("init --compose compose.yaml --force");
     assert!(code == 0 && out.contains("No data is checked"), "{out}{err}");
     let drill = stack.read("stack.toml");
-    assert!(drill.contains("\n[service.db]\ndependency = true") && !drill.contains("[service.web]"), "{drill}");
+    assert!(
+        drill.contains("\n[service.db]\ndependency = true") && !drill.contains("[service.web]"),
+        "{drill}"
+    );
 
-    let stack = stack.with("stack.toml", &drill.replace("dependency = true\n", "").replace("kill = \"db\"", "kill = \"web\""));
+    let stack = stack.with(
+        "stack.toml",
+        &drill.replace("dependency = true\n", "").replace("kill = \"db\"", "kill = \"web\""),
+    );
     let run = stack.run(0);
-    assert_has(&run["timeline"], "took 9.");
-    assert_eq!(printed(&run), ["0", "6"].map(|second| format!("{second} web packed abc *** abc packed {{node}} it's")));
+    // The first health check, and a second for each of three hosts.
+    assert_has(&run["timeline"], "took 10.");
+    assert_eq!(
+        printed(&run),
+        ["0", "6"].map(|second| format!("{second} web packed abc *** abc packed {{node}} it's"))
+    );
     assert_keeps_password(&stack);
 }

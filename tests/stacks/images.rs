@@ -10,7 +10,7 @@ const LAYER: &str = r#"
     rm -rf root; mkdir -p root/bin root/etc root/app/modules root/var root/run; cd root
     cp /bin/busybox bin
     for name in sh cat sleep; do ln -s busybox bin/$name; done
-    printf 'root:x:0:0::/root:\napp:x:70:71::/home/app:\n' >etc/passwd
+    printf 'root:x:0:0::/root:\napp:x:70:71::/srv:\n' >etc/passwd
     printf 'app:x:71:\nstaff:x:50:other,app\n' >etc/group
     echo packed >app/modules/one; ln app/modules/one app/two; touch -d @1234567 app/two
     ln -s /run var/run
@@ -24,7 +24,8 @@ pub(super) fn has_busybox() -> bool {
 
 impl Stack {
     fn shell(&self, script: &str, argument: &str) -> String {
-        let output = Command::new("sh").args(["-ec", script, argument]).current_dir(&self.0).output().unwrap();
+        let output =
+            Command::new("sh").args(["-ec", script, argument]).current_dir(&self.0).output().unwrap();
         assert!(output.status.success(), "{output:?}");
         String::from_utf8(output.stdout).unwrap()
     }
@@ -33,9 +34,11 @@ impl Stack {
     pub(super) fn with_image(self, config: &Value, edit: &str) -> Self {
         let layer = format!("sha256:{}", &self.shell(LAYER, edit)[..64]);
         let config = json!({ "architecture": "amd64", "os": "linux", "config": config, "rootfs": { "type": "layers", "diff_ids": [layer] } });
-        let manifest = json!([{ "Config": "config.json", "RepoTags": ["test:latest"], "Layers": ["layer.tar"] }]);
+        let manifest =
+            json!([{ "Config": "config.json", "RepoTags": ["test:latest"], "Layers": ["layer.tar"] }]);
 
-        let stack = self.with("config.json", &config.to_string()).with("manifest.json", &manifest.to_string());
+        let stack =
+            self.with("config.json", &config.to_string()).with("manifest.json", &manifest.to_string());
         stack.shell("tar -cf image.tar manifest.json config.json layer.tar", "");
         stack
     }
@@ -50,7 +53,9 @@ impl Stack {
 
 /// A service `box` whose program is a script, and further keys.
 fn script(text: &str, more: &str) -> Stack {
-    Stack::new(&format!("[service.box]\nimage = 'image.tar'\nprogram = 'sh -e /start'\nfiles.'/start' = '''{text}\n'''\n{more}"))
+    Stack::new(&format!(
+        "[service.box]\nimage = 'image.tar'\nprogram = 'sh -e /start'\nfiles.'/start' = '''{text}\n'''\n{more}"
+    ))
 }
 
 /// The lines that begin with `=`, each as `SECOND HOST TEXT`.
@@ -68,13 +73,19 @@ fn an_image_gives_its_command_environment_user_and_directory() {
         "Entrypoint": ["sh", "-c", "echo = $0 $$ $PPID $(id -u) $(id -G) $PWD $HOME $A $(hostname)"],
         "Cmd": ["{node}"], "Env": ["A=image"], "User": "app", "WorkingDir": "/app",
     });
-    let overrides = "program = '{node}'\nuser = '5:staff'\nworking_dir = '/new'\nenv.A = 'own'\nhostname = 'h'";
-    let services = [("a", ""), ("b", overrides), ("c", "entrypoint = 'sh -c \"echo = $0 $PPID\"'\ninit = true")];
-    let services = services.map(|(name, keys)| format!("[service.{name}]\nimage = 'image.tar'\nends = true\n{keys}\n"));
+    let overrides =
+        "program = '{node}'\nuser = '5:staff'\nworking_dir = '/new'\nenv.A = 'own'\nhostname = 'h'";
+    let services =
+        [("a", ""), ("b", overrides), ("c", "entrypoint = 'sh -c \"echo = $0 $PPID\"'\ninit = true")];
+    let services =
+        services.map(|(name, keys)| format!("[service.{name}]\nimage = 'image.tar'\nends = true\n{keys}\n"));
 
     let mut printed = printed(&Stack::new(&services.concat()).with_image(&config, "").run(0));
     printed.sort();
-    assert_eq!(printed, ["0 a {node} 1 0 70 71 50 /app /home/app image a", "0 b b 1 0 5 50 /new / own h", "0 c sh 1"]);
+    assert_eq!(
+        printed,
+        ["0 a {node} 1 0 70 71 50 /app /srv image a", "0 b b 1 0 5 50 /new / own h", "0 c sh 1"]
+    );
 }
 
 #[test]
@@ -86,10 +97,12 @@ fn only_the_image_and_the_mounts_are_there_and_writes_stay_inside() {
     let text = "echo = $(ls /); test ! -e /drill -a ! -e /_cwd
         stat -c '= %h %Y %u' /app/two; echo changed >/app/two; echo = $(cat /app/modules/one)
         echo = $(cat /src/outside) $(ls /src/..); echo overwritten >/src/outside";
-    let stack = script(text, "ends = true\nmounts.'/src' = '.'").with("outside", "real").with_image(&json!({}), "");
+    let stack =
+        script(text, "ends = true\nmounts.'/src' = '.'").with("outside", "real").with_image(&json!({}), "");
 
     let root = "app bin dev etc proc run src start sys var";
-    let expected = [root, "2 1234567 0", "changed", &format!("real {root}")].map(|line| format!("0 box {line}"));
+    let expected =
+        [root, "2 1234567 0", "changed", &format!("real {root}")].map(|line| format!("0 box {line}"));
     assert_eq!(printed(&stack.run(0)), expected);
     assert_eq!(stack.read("outside"), "real");
 }
@@ -120,7 +133,7 @@ fn the_first_process_adopts_orphans_and_gets_only_signals_that_it_handles() {
     assert_eq!(printed(&run), ["0 box PPid: 1", "2 box stopped", "3 box PPid: 1"]);
 
     let daemon = script("sleep 100 &", "").with_image(&json!({}), "");
-    assert_has(&daemon.run(1)["violation"], "box exits with code 0");
+    assert_has(&daemon.run(3)["violation"], "box exits with code 0");
 }
 
 #[test]
@@ -129,8 +142,11 @@ fn root_has_the_capabilities_of_docker() {
         return;
     }
 
-    let text = "echo = $(grep CapEff /proc/self/status) $(chown 5 /app && echo chown) $(hostname x && echo admin)";
-    for (keys, expected) in [("", "a80425fb chown"), ("cap_drop = ['ALL']\ncap_add = ['sys_admin']", "00200000 admin")] {
+    let text =
+        "echo = $(grep CapEff /proc/self/status) $(chown 5 /app && echo chown) $(hostname x && echo admin)";
+    for (keys, expected) in
+        [("", "a80425fb chown"), ("cap_drop = ['ALL']\ncap_add = ['sys_admin']", "00200000 admin")]
+    {
         let run = script(text, &format!("ends = true\n{keys}")).with_image(&json!({}), "").run(0);
         assert_eq!(printed(&run), [format!("0 box CapEff: 00000000{expected}")]);
     }
@@ -146,7 +162,10 @@ fn the_name_server_knows_the_names_of_the_drill_and_denies_others() {
         ask BOX.; ask db.internal; ask $(hostname -i); ask nobody; sleep 3.5; ask box; exec sleep 100";
     let keys = "aliases = ['db.internal']\n[[step]]\nat = '2s'\ndns_failure = 'box'\nfor = '2s'";
     let run = script(text, keys).with_image(&json!({}), "").run(0);
-    assert_eq!(printed(&run)[..4], ["0 box Address: 10.0.0.1", "0 box Address: 10.0.0.1", "0 box box", "0 box NXDOMAIN"]);
+    assert_eq!(
+        printed(&run)[..4],
+        ["0 box Address: 10.0.0.1", "0 box Address: 10.0.0.1", "0 box box", "0 box NXDOMAIN"]
+    );
     assert!(printed(&run)[4..].iter().all(|line| line.ends_with("refused")), "{run}");
 }
 
@@ -158,15 +177,23 @@ fn a_health_check_keeps_its_interval_and_needs_no_shell() {
 
     let config = json!({ "Cmd": ["sleep", "1000"], "Healthcheck": { "Test": ["CMD", "cat", "/etc/passwd"], "Interval": 70_000_000_000_u64 } });
     let stack = |keys: &str, check: &str| {
-        let text = format!("[service.box]\nimage = 'image.tar'\n{keys}\n[[check]]\nname = 'it'\nafter_recovery = '{check}'");
+        let text = format!(
+            "[service.box]\nimage = 'image.tar'\n{keys}\n[[check]]\nname = 'it'\nafter_recovery = '{check}'"
+        );
         Stack::new(&text).with_image(&config, "rm bin/sh")
     };
 
     // The recovery does not wait for the interval, which is longer than its limit.
-    for (keys, took) in [("[[step]]\nat = '4s'\nrestart = 'box'", "took 71."), ("health_check.start_period = '1min'", "took 6.")] {
+    for (keys, took) in [
+        ("[[step]]\nat = '4s'\nrestart = 'box'", "took 71."),
+        ("health_check.start_period = '1min'", "took 6."),
+    ] {
         assert_has(&stack(keys, "cat /app/two").run(0)["timeline"], took);
     }
-    assert_eq!(stack("", "cat /app/two").call("look stack.toml --at 1s --on box -- cat /app/two").1, "packed\n");
+    assert_eq!(
+        stack("", "cat /app/two").call("look stack.toml --at 1s --on box -- cat /app/two").1,
+        "packed\n"
+    );
     stack("", "cat /app/two && cat /none").assert_refused("run stack.toml", "Without a shell");
 }
 
@@ -184,7 +211,10 @@ fn what_a_container_cannot_have_is_refused() {
         ("mounts.'/data' = 'none'", "none cannot be mounted"),
         ("root = true", "`root` does not go with `image`"),
         ("entrypoint = 'none'", "none cannot be loaded"),
-        ("[[step]]\nat = '1s'\nrestart = { target = 'box', config.tmpfs = ['/x'] }", "another image or other mounts"),
+        (
+            "[[step]]\nat = '1s'\nrestart = { target = 'box', config.tmpfs = ['/x'] }",
+            "another image or other mounts",
+        ),
         ("[client.other]\nuser = 'app'", "`user` is a setting of a container"),
     ] {
         script("sleep 100", keys).with_image(&json!({}), "").assert_refused("run stack.toml", message);

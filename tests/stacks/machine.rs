@@ -8,6 +8,8 @@ use serde_json::Value;
 
 use super::{Stack, assert_has, has_python};
 
+const TEMPORARY: &str = "/tmp";
+
 fn drill(program: &str) -> String {
     format!("time_limit = '3s'\nnodes.count = 1\n[config]\nends = true\nprogram = \"{program}\"\n")
 }
@@ -111,16 +113,16 @@ fn unrelated_temporary_files_change_nothing() {
 fn temporary_files_that_the_drill_refers_to_are_there() {
     let [project, tools] =
         ["project", "tools"].map(|name| format!("firedrill {name}-{}", std::process::id()));
-    let [inside, beside] = [&project, &tools].map(|name| Stack(format!("/tmp/{name}").into()));
+    let [inside, beside] = [&project, &tools].map(|name| Stack(format!("{TEMPORARY}/{name}").into()));
     fs::create_dir(&inside.0).unwrap();
     fs::create_dir(&beside.0).unwrap();
     fs::copy("/bin/true", beside.0.join("true")).unwrap();
     std::os::unix::fs::symlink(&beside.0, inside.0.join("link")).unwrap();
 
     let inside = inside
-        .with("runs", &format!("ls /tmp; '/tmp/{tools}/true'"))
+        .with("runs", &format!("ls /tmp; '{TEMPORARY}/{tools}/true'"))
         .with("climbs", &format!("test -f '../{tools}/true'"));
-    let named = [format!("'/tmp/{tools}/true'"), format!("test -f '/tmp/{tools}/true'")];
+    let named = [format!("'{TEMPORARY}/{tools}/true'"), format!("test -f '{TEMPORARY}/{tools}/true'")];
     for program in [&named[0], &named[1], "test -f link/true", "sh runs", "sh climbs"] {
         inside.run_program(program, 0);
     }

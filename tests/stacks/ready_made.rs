@@ -1,12 +1,16 @@
 //! `use` and `dependency`.
 
-use super::{IDLE, Stack, lines, works};
+use super::{IDLE, Stack, assert_has, lines, works};
 
 /// Each with a command that writes, and one that prints `kept` if that write is there.
 const SERVERS: [(&str, &str, &str); 6] = [
     ("redis", "redis-cli -h db set key kept", "redis-cli -h db get key"),
     ("postgresql", "psql -h db -U postgres -c 'create table kept ()'", r"psql -h db -U postgres -c '\dt'"),
-    ("mariadb", "mariadb -h db -u app app -e 'create table kept (n int)'", "mariadb -h db -u app app -e 'show tables'"),
+    (
+        "mariadb",
+        "mariadb -h db -u app app -e 'create table kept (n int)'",
+        "mariadb -h db -u app app -e 'show tables'",
+    ),
     ("etcd", "etcdctl --endpoints db:2379 put key kept", "etcdctl --endpoints db:2379 get key"),
     (
         "nats",
@@ -22,7 +26,9 @@ const SERVERS: [(&str, &str, &str); 6] = [
 
 fn assert_survives((name, write, read): (&str, &str, &str)) {
     let steps = "[[step]]\nat = '2s'\nrestart = 'db'\n[[step]]\nat = '2100ms'\ncrash = 'db'";
-    let text = format!("service.db.use = '{name}'\nclient.app.program = 'sh write'\n{steps}\n[[check]]\nname = 'kept'\nafter_recovery = 'sh read | grep kept'");
+    let text = format!(
+        "service.db.use = '{name}'\nclient.app.program = 'sh write'\n{steps}\n[[check]]\nname = 'kept'\nafter_recovery = 'sh read | grep kept'"
+    );
     Stack::new(&text).with("write", write).with("read", read).run(0);
 }
 
@@ -45,7 +51,8 @@ fn a_missing_server_names_its_package_and_the_printed_services_are_a_stack() {
     stack.assert_refused("run stack.toml", "install the package postgresql");
 
     let (_, services, _) = stack.call("list services");
-    let without_requirements: Vec<&str> = services.lines().filter(|line| !line.starts_with("requires")).collect();
+    let without_requirements: Vec<&str> =
+        services.lines().filter(|line| !line.starts_with("requires")).collect();
     let (code, out, err) = Stack::new(&without_requirements.join("\n")).call("validate stack.toml");
     assert_eq!(code, 0, "{out}{err}");
 
@@ -54,7 +61,36 @@ fn a_missing_server_names_its_package_and_the_printed_services_are_a_stack() {
 
 #[test]
 fn a_dependency_comes_back_and_has_a_sound_disk() {
-    let stack = Stack::new(&format!("[service.db]\n{IDLE}\ndependency = true\n[[step]]\nat = '1s'\ncrash = 'db'"));
+    let stack =
+        Stack::new(&format!("[service.db]\n{IDLE}\ndependency = true\n[[step]]\nat = '1s'\ncrash = 'db'"));
     assert!(lines(&stack.run(0), "has left").is_empty());
     stack.assert_refused("fuzz stack.toml --faults disk", "disk");
+}
+
+#[test]
+fn a_slow_recovery_is_told_from_none() {
+    let stack = |seconds: u32, more: &str| {
+        let check = format!("[[check]]\nname = 'done'\nafter_recovery = 'test -e done || exit 75'\n{more}");
+        Stack::new(&format!(
+            "[service.db]\nprogram = 'sh -c \"sleep {seconds}; touch done; sleep 9999\"'\ndependency = true\n{check}"
+        ))
+    };
+
+    assert_has(&stack(200, "").run(0)["basis"], "held only after up to 4 minutes");
+    assert_has(&stack(9999, "").run(1)["violation"], "still undecided after 20 min");
+    assert_has(
+        &stack(200, "[liveness]\nsettle_within = '2min'").run(1)["violation"],
+        "still undecided after 2 min",
+    );
+}
+
+#[test]
+fn some_random_drills_take_a_dependency_away_for_a_minute_unless_the_file_limits_them() {
+    let text =
+        format!("[service.db]\n{IDLE}\ndependency = true\n[service.app]\nprogram = 'sleep 60'\nfaults = []");
+    let campaign = "fuzz stack.toml --seeds 0..4 --shrink-for 0s --keep found";
+    assert_eq!(Stack::new(&text).call(campaign).0, 0);
+
+    let (code, out, _) = Stack::new("").with("stack.toml", &text).call(campaign);
+    assert!(code == 1 && out.contains("stop db"), "{out}");
 }

@@ -50,6 +50,10 @@ pub(crate) fn drawn(
     scenario.about = format!("Drawn from seed {seed}.");
     (scenario.seed, scenario.steps, scenario.expects) = (seed, Vec::new(), Vec::new());
     (scenario.fails, scenario.campaign) = (None, None);
+    if let Some(outage) = super::outage::draw(&scenario, words, tuning) {
+        return outage;
+    }
+
     let limit_ms = match like {
         Some(like) => u64::try_from(like.time_limit.as_millis()).unwrap_or(u64::MAX),
         None => draw.between(LASTS_MS),

@@ -7,6 +7,7 @@ mod confine;
 mod crash_points;
 mod draw;
 mod drill;
+mod outage;
 mod possible;
 mod programs;
 mod recovery;

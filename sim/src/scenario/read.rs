@@ -90,6 +90,7 @@ pub(super) fn scenario(files: &Files, words: &Dialect, problems: &mut Problems) 
         Scope { words, hosts: names, stack, later, steps: ids(&tables, problems), time_limit: None };
     let header = header(&top, files, &scope, problems);
     scope.time_limit = header.time_limit;
+    scope.stack.may_run_longer = top.entry("time_limit").is_none();
 
     let Steps { steps, earliest, .. } = steps_with(&tables, &scope, &Scope::TRIGGERS, problems);
     let expects = expects(&top, &scope, &earliest, problems);

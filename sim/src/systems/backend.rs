@@ -157,8 +157,15 @@ impl<S: Driver> Backend for Systems<S> {
             PROGRAMS => (PROGRAMS, "The keys, verbs, facts and events for drills of programs"),
             _ => ("words", "The keys, verbs, facts and events of this system"),
         };
-        let services = Listing { name: "services", about: "The ready-made services of stacks", write: crate::scenario::stack::list_ready_made };
-        [Listing { name, about, write: list::<S> }].into_iter().chain((self.name == PROGRAMS).then_some(services)).collect()
+        let services = Listing {
+            name: "services",
+            about: "The ready-made services of stacks",
+            write: crate::scenario::stack::list_ready_made,
+        };
+        [Listing { name, about, write: list::<S> }]
+            .into_iter()
+            .chain((self.name == PROGRAMS).then_some(services))
+            .collect()
     }
 
     fn topics(&self) -> &'static [Topic] {

@@ -24,7 +24,8 @@ fn find<'f>(wanted: &str, file: &'f str) -> Option<(u32, Option<Vec<&'f str>>)> 
 
 impl Account {
     pub(super) fn find(written: &str, passwd: &str, group_file: &str) -> Result<Self, String> {
-        let unknown = |name: &str, file: &str| format!("{file} of the image has no `{name}`; write a number in `user`");
+        let unknown =
+            |name: &str, file: &str| format!("{file} of the image has no `{name}`; write a number in `user`");
         let (user, group) = written.split_once(':').unwrap_or((written, ""));
         let user = if user.is_empty() { "0" } else { user };
 
@@ -38,8 +39,10 @@ impl Account {
         }
 
         let gid = field(3).and_then(|gid| gid.parse().ok()).unwrap_or(0);
-        let memberships = records(group_file).filter(|fields| fields[3].split(',').any(|member| Some(member) == field(0)));
-        let mut groups: Vec<u32> = memberships.filter_map(|fields| fields[2].parse().ok()).chain([gid]).collect();
+        let memberships =
+            records(group_file).filter(|fields| fields[3].split(',').any(|member| Some(member) == field(0)));
+        let mut groups: Vec<u32> =
+            memberships.filter_map(|fields| fields[2].parse().ok()).chain([gid]).collect();
         groups.sort_unstable();
         groups.dedup();
         Ok(Self { uid, gid, groups, home })

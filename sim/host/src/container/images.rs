@@ -22,7 +22,9 @@ pub(crate) fn open(source: &str) -> Result<Arc<Image>, String> {
             Some(opened) => slot = &opened.next,
             None => {
                 let image = Arc::new(load(source).map_err(|error| error.to_string())?);
-                slot.get_or_init(|| Box::new(Opened { source: source.to_owned(), image, next: OnceLock::new() }));
+                slot.get_or_init(|| {
+                    Box::new(Opened { source: source.to_owned(), image, next: OnceLock::new() })
+                });
             }
         }
     }

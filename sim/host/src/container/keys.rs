@@ -16,7 +16,18 @@ use crate::stack::program::Words;
 
 /// The keys that mean nothing without an image.
 pub(crate) const NAMES: [&str; 12] = [
-    "image", "entrypoint", "user", "working_dir", "hostname", "stop_signal", "init", "mounts", "volumes", "tmpfs", "cap_add", "cap_drop",
+    "image",
+    "entrypoint",
+    "user",
+    "working_dir",
+    "hostname",
+    "stop_signal",
+    "init",
+    "mounts",
+    "volumes",
+    "tmpfs",
+    "cap_add",
+    "cap_drop",
 ];
 
 /// What Docker grants by default.
@@ -85,11 +96,15 @@ impl TryFrom<String> for RealPath {
     type Error = String;
 
     fn try_from(written: String) -> Result<Self, String> {
-        let path = Path::new(&written).canonicalize().map_err(|error| format!("{written} cannot be mounted: {error}"))?;
+        let path = Path::new(&written)
+            .canonicalize()
+            .map_err(|error| format!("{written} cannot be mounted: {error}"))?;
         let is_of_kernel = ["/proc", "/sys"].iter().any(|directory| path.starts_with(directory));
 
         if is_of_kernel || path.parent().is_none() || !path.is_file() && !path.is_dir() {
-            return Err(format!("{written} cannot be mounted: a drill has no access to the real kernel, sockets or devices"));
+            return Err(format!(
+                "{written} cannot be mounted: a drill has no access to the real kernel, sockets or devices"
+            ));
         }
         Ok(Self(path))
     }
@@ -107,7 +122,8 @@ impl Keys {
             (None, Some(_)) => config.entrypoint.clone(),
             (None, None) => [&config.entrypoint[..], &config.cmd].concat(),
         };
-        let own_args: Vec<String> = [self.entrypoint, self.program].into_iter().flatten().flat_map(|words| words.0).collect();
+        let own_args: Vec<String> =
+            [self.entrypoint, self.program].into_iter().flatten().flat_map(|words| words.0).collect();
         if args.is_empty() && own_args.is_empty() {
             return Err(format!("the image {source} has no command; name one in `program`"));
         }
@@ -115,17 +131,25 @@ impl Keys {
         let mounts = self.mounts.into_iter().map(|(target, real)| Ok((mount_point(&target)?, real.0)));
         let root = Root {
             image: Arc::clone(&image),
-            working_dir: Path::new("/").join(self.working_dir.as_ref().or(config.working_dir.as_ref()).map_or("", String::as_str)),
+            working_dir: Path::new("/")
+                .join(self.working_dir.as_ref().or(config.working_dir.as_ref()).map_or("", String::as_str)),
             mounts: mounts.collect::<Result<_, String>>()?,
-            volumes: config.volumes.iter().chain(&self.volumes).map(|path| Path::new("/").join(path)).collect(),
+            volumes: config
+                .volumes
+                .iter()
+                .chain(&self.volumes)
+                .map(|path| Path::new("/").join(path))
+                .collect(),
             tmpfs: self.tmpfs.iter().map(|path| mount_point(path)).collect::<Result<_, _>>()?,
         };
 
         let mut files = FileSystem::default();
         files.format_container(&root, 0);
-        let [passwd, group] = ["/etc/passwd", "/etc/group"].map(|path| files.read_text(Path::new(path)).unwrap_or_default());
+        let [passwd, group] =
+            ["/etc/passwd", "/etc/group"].map(|path| files.read_text(Path::new(path)).unwrap_or_default());
         let user = self.user.as_ref().or(config.user.as_ref());
-        let Account { uid, gid, groups, home } = Account::find(user.map_or("", String::as_str), &passwd, &group)?;
+        let Account { uid, gid, groups, home } =
+            Account::find(user.map_or("", String::as_str), &passwd, &group)?;
 
         let stop_signal = self.stop_signal.as_ref().or(config.stop_signal.as_ref());
         let container = Container {
@@ -145,10 +169,13 @@ impl Keys {
 fn mount_point(written: &str) -> Result<PathBuf, String> {
     let path = Path::new(written);
     let climbs = path.components().any(|component| component == Component::ParentDir);
-    let is_of_kernel = path == Path::new("/dev") || ["/proc", "/sys", "/dev/assertions"].iter().any(|directory| path.starts_with(directory));
+    let is_of_kernel = path == Path::new("/dev")
+        || ["/proc", "/sys", "/dev/assertions"].iter().any(|directory| path.starts_with(directory));
 
     if path.is_relative() || path.parent().is_none() || climbs || is_of_kernel {
-        return Err(format!("nothing can be mounted at {written:?}; write an absolute path in the container, such as \"/data\""));
+        return Err(format!(
+            "nothing can be mounted at {written:?}; write an absolute path in the container, such as \"/data\""
+        ));
     }
     Ok(path.to_owned())
 }
@@ -160,8 +187,11 @@ fn signal(written: &str) -> Result<i32, String> {
 
     let standard = (1..).zip(SIGNALS.split(' ')).find(|(_, known)| *known == name).map(|(number, _)| number);
     let real_time = || RTMIN.checked_add(name.strip_prefix("RTMIN+")?.parse().ok()?);
-    let number = standard.or_else(real_time).or_else(|| name.parse().ok()).filter(|number| (1..=64).contains(number));
-    number.map(i32::from).ok_or_else(|| format!("{written:?} is no signal; set `stop_signal` to one such as \"SIGINT\""))
+    let number =
+        standard.or_else(real_time).or_else(|| name.parse().ok()).filter(|number| (1..=64).contains(number));
+    number
+        .map(i32::from)
+        .ok_or_else(|| format!("{written:?} is no signal; set `stop_signal` to one such as \"SIGINT\""))
 }
 
 fn bounding_set(added: &[String], dropped: &[String]) -> Result<u64, String> {
@@ -177,7 +207,9 @@ fn capabilities(names: &[String]) -> Result<u64, String> {
         match Capability::from_name(upper.strip_prefix("CAP_").unwrap_or(&upper)) {
             Some(capability) => Ok(set | capability.bits()),
             None if upper == "ALL" => Ok(ALL),
-            None => Err(format!("{written:?} is no capability; write a name such as \"NET_ADMIN\", or \"ALL\"")),
+            None => {
+                Err(format!("{written:?} is no capability; write a name such as \"NET_ADMIN\", or \"ALL\""))
+            }
         }
     })
 }

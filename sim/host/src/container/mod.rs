@@ -63,7 +63,10 @@ impl Secrets {
             match value {
                 Json::String(text) => *text = secrets.hide(std::mem::take(text)),
                 Json::Array(items) => items.iter_mut().for_each(|item| visit(secrets, item)),
-                Json::Object(fields) => fields.iter_mut().filter(|(key, _)| !key.ends_with("_type")).for_each(|(_, field)| visit(secrets, field)),
+                Json::Object(fields) => fields
+                    .iter_mut()
+                    .filter(|(key, _)| !key.ends_with("_type"))
+                    .for_each(|(_, field)| visit(secrets, field)),
                 Json::Null | Json::Bool(_) | Json::Number(_) => {}
             }
         }
@@ -77,6 +80,8 @@ impl Secrets {
     }
 
     pub(crate) fn hide(&self, text: String) -> String {
-        self.0.iter().fold(text, |text, secret| if text.contains(secret) { text.replace(secret, "***") } else { text })
+        self.0
+            .iter()
+            .fold(text, |text, secret| if text.contains(secret) { text.replace(secret, "***") } else { text })
     }
 }

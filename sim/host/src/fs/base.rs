@@ -82,7 +82,9 @@ pub(crate) fn hash_opened(folder: &Path) -> BTreeMap<String, String> {
             format!("{:016x}", hasher.digest()),
         ))
     };
-    OPENED.with_borrow(|opened| opened.iter().filter_map(hashed).chain(IMAGES.with_borrow(Clone::clone)).collect())
+    OPENED.with_borrow(|opened| {
+        opened.iter().filter_map(hashed).chain(IMAGES.with_borrow(Clone::clone)).collect()
+    })
 }
 
 fn errno(error: &std::io::Error) -> Errno {
@@ -100,9 +102,9 @@ impl Base {
         let open = Arc::new(open.map_err(|error| errno(&error))?);
         self.open.truncate(OPEN_MAX - 1);
         self.open.push_front((file.id, Arc::clone(&open)));
-if !file.is_cached {
-        OPENED.with_borrow_mut(|opened| opened.insert(Arc::clone(&file.path)));
-}
+        if !file.is_cached {
+            OPENED.with_borrow_mut(|opened| opened.insert(Arc::clone(&file.path)));
+        }
         Ok(open)
     }
 
@@ -134,7 +136,12 @@ pub(super) fn inode(directory: &Path, name: &[u8], owner: u32) -> Option<Inode> 
     } else if kind.is_file() {
         let source_time = if is_installed(&path) { None } else { SourceTime::of(&path) };
         Body::File(Data::over(
-            RealFile { path: path.as_path().into(), id: (real.dev(), real.ino()), source_time, is_cached: false },
+            RealFile {
+                path: path.as_path().into(),
+                id: (real.dev(), real.ino()),
+                source_time,
+                is_cached: false,
+            },
             real.len(),
         ))
     } else if kind.is_symlink() {

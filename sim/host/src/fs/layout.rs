@@ -1,14 +1,14 @@
 //! What a new disk has in place of the real machine's devices, accounts, names and time zone.
 
-use std::os::unix::ffi::OsStrExt;
 use std::ffi::OsStr;
+use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
 use firedrill_image::{Image, Kind};
 
 use super::base::age;
-use super::{Body, Data, Device, Directory, FileSystem, Ino, Inode, Name, Pin};
 use super::inode::Lower;
+use super::{Body, Data, Device, Directory, FileSystem, Ino, Inode, Name, Pin};
 use crate::container::Root;
 use crate::net::dns;
 
@@ -72,7 +72,11 @@ impl FileSystem {
         }
         self.mount_kernel();
         self.mount_volatile();
-        self.install(Path::new("/etc/localtime"), Body::Symlink(b"/usr/share/zoneinfo/Etc/UTC".into()), 0o777);
+        self.install(
+            Path::new("/etc/localtime"),
+            Body::Symlink(b"/usr/share/zoneinfo/Etc/UTC".into()),
+            0o777,
+        );
         let home = working_directory();
         let passwd = accounts("/etc/passwd") + &format!("drill:x:{USER}:{USER}::{home}:/bin/sh\n");
         let group = accounts("/etc/group") + &format!("drill:x:{USER}:\n");
@@ -134,7 +138,10 @@ impl FileSystem {
         for (path, target) in LINKS {
             self.install(Path::new(path), Body::Symlink(target.into()), 0o777);
         }
-        self.install_file(Path::new("/etc/resolv.conf"), &format!("nameserver {}\noptions attempts:1 timeout:1\n", dns::SERVER.ip()));
+        self.install_file(
+            Path::new("/etc/resolv.conf"),
+            &format!("nameserver {}\noptions attempts:1 timeout:1\n", dns::SERVER.ip()),
+        );
         // For a machine that cannot trap `cpuid`.
         self.install_file(Path::new("/etc/gcrypt/hwf.deny"), "intel-rdrand\n");
     }
@@ -173,7 +180,8 @@ impl FileSystem {
     fn mount_tmpfs(&mut self, path: &Path, directory: Directory, permissions: u32) {
         let (parent, name) = self.mount_point(path);
         if let Some(old) = self.lookup(parent, &name).filter(|old| self[*old].is_volatile) {
-            let names: Vec<_> = self.directory(old).into_iter().flat_map(|old| old.entries.keys().cloned()).collect();
+            let names: Vec<_> =
+                self.directory(old).into_iter().flat_map(|old| old.entries.keys().cloned()).collect();
             names.iter().for_each(|name| _ = self.set_entry(old, name, None));
         }
 
@@ -184,7 +192,10 @@ impl FileSystem {
     /// Shows a real file or directory at a path.
     fn bind(&mut self, source: &Path, target: &Path) {
         let (parent, name) = self.mount_point(target);
-        let pin = source.parent().zip(source.file_name()).and_then(|(directory, name)| self.add_real(directory, name.as_bytes()));
+        let pin = source
+            .parent()
+            .zip(source.file_name())
+            .and_then(|(directory, name)| self.add_real(directory, name.as_bytes()));
         self.set_entry(parent, &name, pin.as_ref().map(Pin::ino));
     }
 
@@ -192,7 +203,10 @@ impl FileSystem {
     pub(super) fn mount_point(&mut self, path: &Path) -> (Ino, Name) {
         match self.find(path).filter(|ino| *ino != Self::ROOT && self[*ino].links == 1) {
             Some(ino) => (self[ino].parent, self[ino].name.clone()),
-            None => (self.make_directories(path.parent().unwrap_or(path)), path.file_name().unwrap_or_default().as_bytes().to_vec()),
+            None => (
+                self.make_directories(path.parent().unwrap_or(path)),
+                path.file_name().unwrap_or_default().as_bytes().to_vec(),
+            ),
         }
     }
 

@@ -90,7 +90,9 @@ impl FileSystem {
     /// Sorted, so that the indexes of inodes do not depend on the real file system.
     fn names_in(&self, lower: &Lower) -> Option<BTreeSet<Name>> {
         match lower {
-            Lower::Real(real) => Some(base::names(real).filter(|name| !self.temporary.hides(real, name)).collect()),
+            Lower::Real(real) => {
+                Some(base::names(real).filter(|name| !self.temporary.hides(real, name)).collect())
+            }
             Lower::Image(id) => {
                 let Kind::Directory(entries) = &self.root.as_ref()?.image.node(*id).kind else { return None };
                 Some(entries.keys().cloned().collect())
@@ -107,8 +109,12 @@ impl FileSystem {
 pub(super) fn inode_of(image: &Image, id: NodeId) -> Inode {
     let node = image.node(id);
     let body = match &node.kind {
-        Kind::Directory(_) => Body::Directory(Directory { lower: Some(Lower::Image(id)), ..Directory::default() }),
-        Kind::File { content, size } => Body::File(Data::over(RealFile::cached(&image.content_path(content)), *size)),
+        Kind::Directory(_) => {
+            Body::Directory(Directory { lower: Some(Lower::Image(id)), ..Directory::default() })
+        }
+        Kind::File { content, size } => {
+            Body::File(Data::over(RealFile::cached(&image.content_path(content)), *size))
+        }
         Kind::Symlink(target) => Body::Symlink(target.clone()),
         Kind::Fifo => Body::Fifo,
         Kind::Device => Body::Device(Device::Absent),

@@ -33,7 +33,9 @@ impl FileSystem {
         let mut children = Vec::new();
         if let Body::Directory(directory) = &mut body {
             let entries = std::mem::take(&mut directory.entries);
-            children.extend(entries.into_iter().map(|(name, child)| (name, child.map(|child| self.tree_of(child)))));
+            children.extend(
+                entries.into_iter().map(|(name, child)| (name, child.map(|child| self.tree_of(child)))),
+            );
         }
 
         let Inode { permissions, uid, gid, mtime, .. } = self[ino];

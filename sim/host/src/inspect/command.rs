@@ -48,7 +48,8 @@ pub(super) fn run(
         (true, true) => format!("export PS1='{node}$ '; exec sh -i +m"),
     };
     // An image may have no shell, and its kernel searches `PATH` by itself.
-    let is_direct = !args.is_empty() && held.sim.machine_mut(host).is_some_and(|machine| machine.kernel().container.is_some());
+    let is_direct = !args.is_empty()
+        && held.sim.machine_mut(host).is_some_and(|machine| machine.kernel().container.is_some());
     let shell = ["/bin/sh", "-c", &script, "sh"].map(str::to_owned).into_iter().filter(|_| !is_direct);
     let line = shell.chain(args).collect();
     held.sim.change_machine(host, |machine| machine.invite(line));

@@ -35,7 +35,13 @@ impl Capabilities {
         let excess = effective & !permitted | permitted & !self.permitted | inheritable & !may_inherit;
         require(excess == 0, Errno::PERM)?;
 
-        *self = Self { effective, permitted, inheritable, ambient: self.ambient & permitted & inheritable, ..*self };
+        *self = Self {
+            effective,
+            permitted,
+            inheritable,
+            ambient: self.ambient & permitted & inheritable,
+            ..*self
+        };
         Ok(())
     }
 

@@ -68,7 +68,12 @@ impl Credentials {
     }
 
     pub(crate) fn new(user: u32, group: u32, groups: Vec<u32>, bounding: u64) -> Self {
-        Self { user: Ids::all(user), group: Ids::all(group), groups, capabilities: Capabilities::of(user, bounding) }
+        Self {
+            user: Ids::all(user),
+            group: Ids::all(group),
+            groups,
+            capabilities: Capabilities::of(user, bounding),
+        }
     }
 
     pub(crate) const fn can(&self, capability: Capability) -> bool {

@@ -26,19 +26,24 @@ impl Kernel {
     /// Makes a child of init without a program, and switches to it.
     pub(super) fn add_first_process(&mut self, is_main: bool) -> Pid {
         // The parent of a container's first processes is outside of it.
-        let parent = if self.container.as_ref().is_some_and(|container| !container.has_init) { 0 } else { INIT };
+        let parent =
+            if self.container.as_ref().is_some_and(|container| !container.has_init) { 0 } else { INIT };
         let pid = if is_main && parent != INIT { INIT } else { self.new_pid() };
 
         let credentials = self.container.as_ref().map(|container| container.credentials.clone());
         // It may lie in a tmpfs, which each start replaces.
-        let working_dir = self.container.as_ref().and_then(|container| self.fs.find(&container.root.working_dir));
+        let working_dir =
+            self.container.as_ref().and_then(|container| self.fs.find(&container.root.working_dir));
         let inherited = Inherited {
             group: pid,
             session: INIT,
             credentials: credentials.unwrap_or_else(|| Credentials::of(self.init.node.user)),
             job: None,
             root: Place::on_disk(FileSystem::ROOT),
-            cwd: Place::Disk { ino: working_dir.unwrap_or(self.fs.aliased[0]), is_aliased: self.fs.root.is_none() },
+            cwd: Place::Disk {
+                ino: working_dir.unwrap_or(self.fs.aliased[0]),
+                is_aliased: self.fs.root.is_none(),
+            },
             umask: 0o022,
             limits: super::limits::initial(),
             actions: Actions::new(),
@@ -47,8 +52,10 @@ impl Kernel {
             settings: Default::default(),
         };
         let space = self.memory.borrow_mut().create_space();
-        self.processes
-            .insert(pid, Box::new(Process::new(inherited, parent, space, Rc::default(), self.clock.uptime())));
+        self.processes.insert(
+            pid,
+            Box::new(Process::new(inherited, parent, space, Rc::default(), self.clock.uptime())),
+        );
         self.add_thread(pid, Thread::new(pid, Context::new(0, 0)));
         self.switch_to(pid);
         pid
@@ -82,9 +89,15 @@ impl Kernel {
     pub(super) fn exec_words(&mut self, words: &[String], launch: &Launch) -> Result<(), Errno> {
         let mut name = words[0].clone();
         if !name.contains('/') {
-            let path = launch.environment.iter().find(|(variable, _)| variable == "PATH").map_or("", |(_, path)| path);
+            let path = launch
+                .environment
+                .iter()
+                .find(|(variable, _)| variable == "PATH")
+                .map_or("", |(_, path)| path);
             let mut candidates = path.split(':').map(|directory| format!("{directory}/{name}"));
-            let found = candidates.find(|file| self.resolve_program(file.as_bytes()).and_then(|place| self.open_executable(&place)).is_ok());
+            let found = candidates.find(|file| {
+                self.resolve_program(file.as_bytes()).and_then(|place| self.open_executable(&place)).is_ok()
+            });
             name = found.ok_or(Errno::NOENT)?;
         }
 
@@ -159,8 +172,13 @@ impl Kernel {
             ids.effective = if inode.permissions & bit != 0 && gains { owner } else { ids.effective };
             ids.saved = ids.effective;
         }
-        let has_changed_ids = [credentials.user, credentials.group].iter().any(|ids| ids.effective != ids.real);
-        credentials.capabilities.follow_exec(credentials.user, if gains { inode.capabilities } else { 0 }, has_changed_ids);
+        let has_changed_ids =
+            [credentials.user, credentials.group].iter().any(|ids| ids.effective != ids.real);
+        credentials.capabilities.follow_exec(
+            credentials.user,
+            if gains { inode.capabilities } else { 0 },
+            has_changed_ids,
+        );
 
         let start = Start {
             program: (ino, &program),

@@ -83,8 +83,8 @@ impl Kernel {
         if self.processes.is_empty() && self.init.end.is_some() {
             self.fs.shut_down();
             if self.container.is_some() {
- self.fs.mount_volatile();
-}
+                self.fs.mount_volatile();
+            }
             self.outbox.end = self.init.end.take();
         }
     }
@@ -240,8 +240,8 @@ impl Kernel {
             heir = ancestor.parent;
         }
         if heir == 0 && pid != INIT && self.processes.contains_key(&INIT) {
- heir = INIT;
-}
+            heir = INIT;
+        }
         for orphan in self.children_of(pid) {
             let Some(child) = self.processes.get_mut(&orphan) else { continue };
             (child.parent, child.exit_signal) = (heir, libc::SIGCHLD);
@@ -313,7 +313,9 @@ impl Kernel {
         }
 
         match oldest {
-            Some(oldest) if !is_container && self.init.end.is_none() && (has_daemonized || self.init.is_stopping) => {
+            Some(oldest)
+                if !is_container && self.init.end.is_none() && (has_daemonized || self.init.is_stopping) =>
+            {
                 self.init.main = *oldest;
                 if self.init.is_stopping {
                     self.init.failure = Some(end).filter(|end| *end != End::Exit(0) && !end.is_terminated());

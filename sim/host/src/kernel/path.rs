@@ -243,7 +243,10 @@ impl Kernel {
     /// How a file is shown whose path nobody remembers: by its alias if it lies in the drill's directory.
     pub(super) fn usual_place(&self, ino: Ino) -> Place {
         let work = self.fs.aliased[0];
-        Place::Disk { ino, is_aliased: self.fs.root.is_none() && work != FileSystem::ROOT && self.fs.is_within(ino, work) }
+        Place::Disk {
+            ino,
+            is_aliased: self.fs.root.is_none() && work != FileSystem::ROOT && self.fs.is_within(ino, work),
+        }
     }
 
     /// The absolute path of a place.

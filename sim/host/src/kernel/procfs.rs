@@ -9,9 +9,9 @@ use zerocopy::IntoBytes;
 
 use super::process::{COMM_BYTES, Inherited, Life, Process, State};
 use super::{Current, Kernel, MEMORY, PROCESSORS, Place};
-use crate::kernel::capabilities::Capability;
 use crate::abi::{Fd, Nanos, PAGE, Pid, SECOND, Tid, require};
 use crate::file::OpenFile;
+use crate::kernel::capabilities::Capability;
 use crate::mm::{Region, Role};
 use crate::platform::cpuid::{self, BRAND, MODEL, VENDOR};
 

@@ -49,7 +49,11 @@ impl Program {
         let read = File::open(path).and_then(|file| file.take(elf::HEAD_BYTES as u64).read_to_end(&mut head));
         read.map_err(|error| format!("{shown} cannot be read: {error}"))?;
         Elf::parse(&head).map_err(|problem| format!("{shown} {problem}"))?;
-        Ok(Self { path: path.canonicalize().unwrap_or_else(|_| path.to_owned()), name: path.to_owned(), container: None })
+        Ok(Self {
+            path: path.canonicalize().unwrap_or_else(|_| path.to_owned()),
+            name: path.to_owned(),
+            container: None,
+        })
     }
 
     /// Where it lies on disk.

@@ -37,7 +37,11 @@ impl<'q> Question<'q> {
         }
 
         let [0, high, low, _, _, ref after @ ..] = *rest else { return None };
-        Some(Self { name: labels.join("."), kind: u16::from_be_bytes([high, low]), bytes: &section[..section.len() - after.len()] })
+        Some(Self {
+            name: labels.join("."),
+            kind: u16::from_be_bytes([high, low]),
+            bytes: &section[..section.len() - after.len()],
+        })
     }
 }
 
@@ -48,7 +52,8 @@ pub(super) fn answer(query: &[u8], names: &[(&str, Ipv4Addr)]) -> Option<Vec<u8>
     let question = Question::parse(rest).filter(|_| flags & RESPONSE == 0 && questions == 1)?;
 
     let by_name = names.iter().find(|(name, _)| name.eq_ignore_ascii_case(&question.name));
-    let by_address = names.iter().find(|(_, address)| reverse_name(*address).eq_ignore_ascii_case(&question.name));
+    let by_address =
+        names.iter().find(|(_, address)| reverse_name(*address).eq_ignore_ascii_case(&question.name));
     let data = match question.kind {
         TYPE_A => by_name.map(|(_, address)| address.octets().to_vec()),
         TYPE_PTR => by_address.map(|(name, _)| encode(name)),
@@ -62,7 +67,11 @@ pub(super) fn answer(query: &[u8], names: &[(&str, Ipv4Addr)]) -> Option<Vec<u8>
     response.extend(question.bytes);
 
     if let Some(data) = data {
-        response.extend([QUESTION_NAME, question.kind, CLASS_IN, 0, TTL_SECONDS, data.len() as u16].map(u16::to_be_bytes).concat());
+        response.extend(
+            [QUESTION_NAME, question.kind, CLASS_IN, 0, TTL_SECONDS, data.len() as u16]
+                .map(u16::to_be_bytes)
+                .concat(),
+        );
         response.extend(data);
     }
     Some(response)
@@ -73,7 +82,10 @@ fn reverse_name(address: Ipv4Addr) -> String {
 }
 
 fn encode(name: &str) -> Vec<u8> {
-    name.split('.').chain([""]).flat_map(|label| [label.len() as u8].into_iter().chain(label.bytes())).collect()
+    name.split('.')
+        .chain([""])
+        .flat_map(|label| [label.len() as u8].into_iter().chain(label.bytes()))
+        .collect()
 }
 
 #[cfg(test)]

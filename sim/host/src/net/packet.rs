@@ -189,7 +189,9 @@ impl Hosts {
     /// As `/etc/hosts` has them: all, or only its own.
     pub(crate) fn names(&self, with_others: bool) -> String {
         let mut text = "127.0.0.1 localhost\n".to_owned();
-        for (name, address) in self.all_names().into_iter().filter(|(name, _)| with_others || *name == self.own_name()) {
+        for (name, address) in
+            self.all_names().into_iter().filter(|(name, _)| with_others || *name == self.own_name())
+        {
             // Writing to a string never fails.
             let _ = writeln!(text, "{address} {name}");
         }

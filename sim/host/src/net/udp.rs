@@ -166,7 +166,11 @@ impl Network {
     fn answer_query(&mut self, packet: &Packet, query: &[u8], marks: Marks) {
         let reply = if self.resolves_names {
             let answer = super::dns::answer(query, &self.hosts.all_names());
-            answer.map(|answer| Packet { from: packet.to, to: packet.from, body: Body::Datagram(answer.into(), marks) })
+            answer.map(|answer| Packet {
+                from: packet.to,
+                to: packet.from,
+                body: Body::Datagram(answer.into(), marks),
+            })
         } else {
             self.has_refused_query = true;
             packet.refusal()

@@ -10,11 +10,11 @@ use firedrill::file::{Problems, Table, Value, configured};
 use firedrill::scenario::stack::{RoleProbe, Section, Service, Stack};
 use serde::Deserialize;
 
-use super::placeholders::{self, Syntax};
-use crate::fs::{Fate, Promises};
-use crate::container::{self, Container, Secrets};
 use super::health::{HealthCheck, HealthKeys};
+use super::placeholders::{self, Syntax};
 use super::program::CommandLine;
+use crate::container::{self, Container, Secrets};
+use crate::fs::{Fate, Promises};
 use crate::net::packet::Hosts;
 
 /// How long a service gets to end on `SIGTERM`, as under Kubernetes. PostgreSQL would wait for its last client.
@@ -106,11 +106,22 @@ impl Config {
     }
 
     fn read_container(table: &Table, problems: &mut Problems) -> Option<Self> {
-        for (key, help) in [("root", "write user = \"0\""), ("path", "set PATH in `env`"), ("program_lookup", "remove it"), ("requires", "remove it")] {
+        for (key, help) in [
+            ("root", "write user = \"0\""),
+            ("path", "set PATH in `env`"),
+            ("program_lookup", "remove it"),
+            ("requires", "remove it"),
+        ] {
             if let Some(entry) = table.get(key) {
                 problems
-                    .add(entry.key_span, format!("`{key}` does not go with `image`"), "is for programs of this machine")
-                    .help(format!("{help}; if it is in [config], move it to the services and clients that need it"));
+                    .add(
+                        entry.key_span,
+                        format!("`{key}` does not go with `image`"),
+                        "is for programs of this machine",
+                    )
+                    .help(format!(
+                        "{help}; if it is in [config], move it to the services and clients that need it"
+                    ));
             }
         }
 
@@ -121,7 +132,9 @@ impl Config {
         let keys: container::keys::Keys = configured(&Table { span: table.span, entries }, problems)?;
 
         match keys.into_container() {
-            Ok((container, args)) => Some(Self { program: CommandLine::in_container(container, args), ..config }),
+            Ok((container, args)) => {
+                Some(Self { program: CommandLine::in_container(container, args), ..config })
+            }
             Err(why) => {
                 problems.add(table.get("image")?.key_span, why, "for this image");
                 None
@@ -155,7 +168,9 @@ impl Config {
             problems.add(table.span, "the configuration cannot be read: missing field `program`", "here");
             return None;
         }
-        for (program, package) in config.requires.iter().filter(|(program, _)| !super::environment::finds(&config, program)) {
+        for (program, package) in
+            config.requires.iter().filter(|(program, _)| !super::environment::finds(&config, program))
+        {
             problems
                 .add(table.get("requires")?.key_span, format!("`{program}` is not installed"), "needs it")
                 .help(format!("install the package {package}, or name its directory in `path`"));
@@ -171,7 +186,8 @@ impl Config {
     /// `ready` takes precedence, so that a drill can replace the check of an image.
     fn choose_health_check(&mut self) -> Result<(), String> {
         if self.ready.is_none() {
-            let of_image = self.container().and_then(|container| container.root.image.config.health_check.as_ref());
+            let of_image =
+                self.container().and_then(|container| container.root.image.config.health_check.as_ref());
             self.health = HealthCheck::new(self.health_check.clone(), of_image.filter(|_| !self.ends))?;
             self.ready = self.health.as_ref().map(|health| Probe::Run(self.secrets().hide(health.text())));
         }

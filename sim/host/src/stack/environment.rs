@@ -51,5 +51,10 @@ fn matches(pattern: &str) -> Vec<PathBuf> {
 /// Whether the real machine has a program in the `PATH` of a service.
 pub(super) fn finds(config: &Config, program: &str) -> bool {
     let usual = std::env::split_paths(config.env.get("PATH").map_or(PATH, String::as_str));
-    config.path.iter().flat_map(|pattern| matches(pattern)).chain(usual).any(|directory| directory.join(program).is_file())
+    config
+        .path
+        .iter()
+        .flat_map(|pattern| matches(pattern))
+        .chain(usual)
+        .any(|directory| directory.join(program).is_file())
 }

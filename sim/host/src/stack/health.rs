@@ -35,8 +35,12 @@ pub(super) struct HealthCheck {
 
 impl HealthCheck {
     /// Lays the keys of a drill over the check of an image.
-    pub(super) fn new(keys: Option<HealthKeys>, image: Option<&firedrill_image::HealthCheck>) -> Result<Option<Self>, String> {
-        let Some(keys) = keys.or_else(|| image.map(|_| HealthKeys::default())).filter(|keys| !keys.disable) else {
+    pub(super) fn new(
+        keys: Option<HealthKeys>,
+        image: Option<&firedrill_image::HealthCheck>,
+    ) -> Result<Option<Self>, String> {
+        let Some(keys) = keys.or_else(|| image.map(|_| HealthKeys::default())).filter(|keys| !keys.disable)
+        else {
             return Ok(None);
         };
 
@@ -44,7 +48,10 @@ impl HealthCheck {
             (Some(script), None, _) => vec!["/bin/sh".to_owned(), "-c".to_owned(), script],
             (None, Some(command), _) if !command.is_empty() => command,
             (None, None, Some(image)) => image.command.clone(),
-            _ => return Err("`health_check` needs either `run` with a shell command, or `command` with a list of words".to_owned()),
+            _ => return Err(
+                "`health_check` needs either `run` with a shell command, or `command` with a list of words"
+                    .to_owned(),
+            ),
         };
 
         // As in Docker, zero stands for no setting.
@@ -53,8 +60,12 @@ impl HealthCheck {
             args,
             timeout: own(keys.timeout).or(image.map(|image| image.timeout)).unwrap_or(TIMEOUT),
             interval: own(keys.interval).or(image.map(|image| image.interval)).unwrap_or(INTERVAL),
-            start_period: own(keys.start_period).or(image.map(|image| image.start_period)).unwrap_or_default(),
-            start_interval: own(keys.start_interval).or(image.map(|image| image.start_interval)).unwrap_or(START_INTERVAL),
+            start_period: own(keys.start_period)
+                .or(image.map(|image| image.start_period))
+                .unwrap_or_default(),
+            start_interval: own(keys.start_interval)
+                .or(image.map(|image| image.start_interval))
+                .unwrap_or(START_INTERVAL),
         }))
     }
 

@@ -19,7 +19,10 @@ pub(crate) const KEYS: &[(&str, &str)] = &[
         "path",
         "Directories to put in front of its PATH, such as \".venv/bin\" or \"/usr/lib/postgresql/*/bin\".",
     ),
-    ("requires", "Programs that have to be in its PATH, each with the package that has it: { initdb = \"postgresql\" }."),
+    (
+        "requires",
+        "Programs that have to be in its PATH, each with the package that has it: { initdb = \"postgresql\" }.",
+    ),
     ("setup", "A shell command that runs before the program, once for each disk."),
     (
         "restart",
@@ -101,4 +104,3 @@ pub(crate) const KEYS: &[(&str, &str)] = &[
     ("cap_add", "Capabilities beside Docker's default ones."),
     ("cap_drop", "Capabilities to take away, or \"ALL\"."),
 ];
-

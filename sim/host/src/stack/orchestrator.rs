@@ -50,6 +50,8 @@ pub(super) struct Orchestration {
     keeps_probing: bool,
     /// How long a check may take.
     timeout: Duration,
+    /// How long a check that cannot tell is tried again.
+    patience: Duration,
     phase: Phase,
     setup: setup::Progress,
     checks: checks::Progress,
@@ -83,12 +85,14 @@ impl Orchestration {
         let stack = scenario.stack.clone().unwrap_or_default();
         let is_on_ready =
             |expect: &Expect| matches!(&expect.fact, Fact::Claim(claim) if claim.subject == "ready");
-        let warnings = stack.composed.warnings.iter().map(|warning| Finding::Warning("compose", warning.clone()));
+        let warnings =
+            stack.composed.warnings.iter().map(|warning| Finding::Warning("compose", warning.clone()));
         Self {
             names: scenario.hosts.iter().map(|host| host.name.clone()).collect(),
             clients: scenario.clients.count,
             keeps_probing: scenario.expects.iter().any(is_on_ready),
             timeout: scenario.settle_within.unwrap_or_default().max(TIMEOUT),
+            patience: checks::patience(scenario, &stack),
             phase: if stack.has_setup { Phase::Setup } else { Phase::Drill },
             setup: setup::Progress::new(&stack),
             checks: checks::Progress::default(),

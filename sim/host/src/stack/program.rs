@@ -123,4 +123,3 @@ fn find(name: &str) -> Result<PathBuf, String> {
         format!("there is no program {name} on this machine; for one in this folder, write ./{name}")
     })
 }
-

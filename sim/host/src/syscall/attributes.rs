@@ -4,11 +4,11 @@ use libc::{AT_EMPTY_PATH, AT_SYMLINK_NOFOLLOW, R_OK, W_OK};
 use rustix::io::Errno;
 
 use super::done;
-use crate::kernel::capabilities::Capability;
 use crate::abi::{
     Addr, Fd, NAME_MAX, Nanos, PAGE, SECOND, Stat, Statfs, Statx, Timespec, Timeval, only, require, when,
 };
 use crate::fs::{DISK_BYTES, Ino};
+use crate::kernel::capabilities::Capability;
 use crate::kernel::credentials::UNCHANGED;
 use crate::kernel::{Error, Kernel, Place, SysResult};
 

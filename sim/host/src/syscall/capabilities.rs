@@ -29,7 +29,8 @@ pub(super) fn capget(k: &mut Kernel, header: Addr, into: Addr) -> SysResult {
     };
 
     let own = k.find_process(pid)?.1.credentials.capabilities;
-    let data = [0, 32].map(|shift| [own.effective, own.permitted, own.inheritable].map(|set| (set >> shift) as u32));
+    let data =
+        [0, 32].map(|shift| [own.effective, own.permitted, own.inheritable].map(|set| (set >> shift) as u32));
     done(k.write(into, &data[..halves]))
 }
 

@@ -7,8 +7,8 @@ use rustix::io::Errno;
 use zerocopy::IntoBytes;
 
 use super::{descriptors, done};
-use crate::kernel::capabilities::Capability;
 use crate::abi::{ANY, Addr, IpcPerm, PAGE, SemBuf, require, when};
+use crate::kernel::capabilities::Capability;
 use crate::kernel::ipc::{Content, Kind, SEMAPHORE_MAX, Semaphore};
 use crate::kernel::{Channel, Kernel, MEMORY, SysResult, Wait};
 use crate::mm::{MappedFile, Placement, Role};
@@ -95,11 +95,13 @@ pub(super) fn control(k: &mut Kernel, kind: Kind, id: i32, command: i32, buffer:
     let object = k.ipc_object(kind, id, 0)?;
     let permissions = &mut object.permissions;
     require(
-        own.can(Capability::SYS_ADMIN) || [permissions.uid, permissions.creator_uid].contains(&own.user.effective),
+        own.can(Capability::SYS_ADMIN)
+            || [permissions.uid, permissions.creator_uid].contains(&own.user.effective),
         Errno::PERM,
     )?;
     if let (Some(wanted), Content::Queue(_, capacity)) = (capacity, &mut object.content) {
-        *capacity = require(wanted <= QUEUE_BYTES || own.can(Capability::SYS_RESOURCE), Errno::PERM).map(|()| wanted)?;
+        *capacity = require(wanted <= QUEUE_BYTES || own.can(Capability::SYS_RESOURCE), Errno::PERM)
+            .map(|()| wanted)?;
     }
     if let Some(IpcPerm { uid, gid, mode, .. }) = wanted {
         (*permissions, object.times[2]) =

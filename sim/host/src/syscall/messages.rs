@@ -9,8 +9,8 @@ use zerocopy::{FromBytes, IntoBytes};
 
 use super::io::{CHUNK, block, total, unless_progress};
 use super::sockets::{read_target, socket_of, write_address};
-use crate::kernel::capabilities::Capability;
 use crate::abi::{Addr, CmsgHdr, Fd, IN, Iovec, MsgHdr, OUT, RDHUP, Timeval, Ucred, require, when};
+use crate::kernel::capabilities::Capability;
 use crate::kernel::{Error, Kernel, SysResult};
 use crate::net::packet::Marks;
 use crate::net::{Control, Received, SocketId, Target};

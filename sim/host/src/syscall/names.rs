@@ -6,11 +6,11 @@ use rustix::io::Errno;
 
 use super::attributes::Subject;
 use super::done;
-use crate::kernel::capabilities::Capability;
 use crate::abi::{ANY, Addr, Fd, only, require, when};
 use crate::file::pipe::PipeEnd;
 use crate::file::regular::Directory;
 use crate::fs::{self, Body, Data, Ino, Inode, Pin};
+use crate::kernel::capabilities::Capability;
 use crate::kernel::{Follow, Kernel, Lookup, Place, SysResult, Wait};
 
 /// The bit that `O_TMPFILE` has beside `O_DIRECTORY`.

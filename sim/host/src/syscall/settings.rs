@@ -2,10 +2,10 @@
 
 use rustix::io::Errno;
 
-use super::{capabilities, done};
 use super::io::CHUNK;
+use super::{capabilities, done};
+use crate::abi::{Addr, Pid, Rlimit, SECOND, Tid, only, require};
 use crate::kernel::capabilities::Capability;
-use crate::abi::{Addr, Pid, Rlimit, SECOND, Tid, only, require, when};
 use crate::kernel::credentials::{Credentials, Ids, UNCHANGED};
 use crate::kernel::process::{COMM_BYTES, INIT, Inherited, Scheduling};
 use crate::kernel::{Kernel, MEMORY, PROCESSORS, SysResult};
@@ -33,14 +33,18 @@ pub(super) fn change_ids(
     }
 
     let old = own.user;
-    let needed = if forced.user.to_array() == old.to_array() { Capability::SETGID } else { Capability::SETUID };
+    let needed =
+        if forced.user.to_array() == old.to_array() { Capability::SETGID } else { Capability::SETUID };
     change(own, own.can(needed))?;
     own.capabilities.follow_setuid(old, own.user);
     Ok(0)
 }
 
 pub(super) fn set_file_system_id(k: &mut Kernel, ids: Ids, id: u32) -> SysResult {
-    if id != ids.effective && id != UNCHANGED && (k.credentials().can(Capability::SETUID) || ids.to_array().contains(&id)) {
+    if id != ids.effective
+        && id != UNCHANGED
+        && (k.credentials().can(Capability::SETUID) || ids.to_array().contains(&id))
+    {
         k.refuse("sets an ID for the file system alone", Errno::PERM);
     }
     Ok(ids.effective.into())

@@ -6,9 +6,9 @@ use std::rc::Rc;
 use rustix::io::Errno;
 
 use super::done;
-use crate::kernel::capabilities::Capability;
 use crate::abi::{Addr, Fd, Pid, SigAction, SigInfo, SigStack, Tid, only, require};
 use crate::file::event::{PidFd, SignalFd};
+use crate::kernel::capabilities::Capability;
 use crate::kernel::process::INIT;
 use crate::kernel::signal::{SIGNALS, SS_AUTODISARM, UNBLOCKABLE, bit};
 use crate::kernel::{Channel, Error, Kernel, SysResult, Wait};
@@ -105,7 +105,10 @@ fn permitted(
 ) -> Result<Option<SigInfo>, Errno> {
     let own = SigInfo::of_process(signal, code, k.current.pid, k.credentials().user.real, 0);
     let info = k.read_optional(given)?.map_or(own, |given| SigInfo { signal, ..given });
-    require(pid != INIT || k.processes.contains_key(&pid) || k.credentials().can(Capability::KILL), Errno::PERM)?;
+    require(
+        pid != INIT || k.processes.contains_key(&pid) || k.credentials().can(Capability::KILL),
+        Errno::PERM,
+    )?;
     let Some(target) = k.processes.get(&pid) else { return require(pid == INIT, Errno::SRCH).map(|()| None) };
     require((0..=SIGNALS).contains(&signal), Errno::INVAL)?;
     // Nobody may pose as the kernel, or as `kill`, to another process.

@@ -7,11 +7,11 @@ use libc::{SOCK_CLOEXEC, SOCK_NONBLOCK};
 use rustix::io::Errno;
 
 use super::{descriptors, done, io, names};
-use crate::kernel::capabilities::Capability;
 use crate::abi::{ANY, Addr, Fd, IN, only, require};
 use crate::file::OpenFile;
 use crate::file::socket::SocketFile;
 use crate::fs::Body;
+use crate::kernel::capabilities::Capability;
 use crate::kernel::{Channel, Error, Follow, Kernel, SysResult, Wait};
 use crate::net::netlink::{LOOPBACK, NETWORK};
 use crate::net::{Address, SocketId, Target, UnixKey};

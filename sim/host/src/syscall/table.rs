@@ -353,8 +353,7 @@ const PROCESSES: &[Syscall] = simulated! { k;
 };
 
 const FILE_SYSTEM_IDS: Support = Partial("Another ID than the effective one is refused.");
-const CAPABILITIES: Support =
-    Partial("All threads of a process have the same capabilities.");
+const CAPABILITIES: Support = Partial("All threads of a process have the same capabilities.");
 
 const SIGNALS_AND_TIME: &[Syscall] = simulated! { k;
     SYS_rt_sigaction(signal: Int, new: Ptr, old: Ptr) Partial("A handler finds no vector registers in its context.") => signals::sigaction(k, signal, new, old);

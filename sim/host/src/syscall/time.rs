@@ -5,9 +5,9 @@ use std::rc::Rc;
 use rustix::io::Errno;
 
 use super::done;
-use crate::kernel::capabilities::Capability;
 use crate::abi::{Addr, Fd, Nanos, SECOND, SigEvent, SigInfo, Timespec, Timeval, only, require};
 use crate::file::event::TimerFd;
+use crate::kernel::capabilities::Capability;
 use crate::kernel::signal::SIGNALS;
 use crate::kernel::{Channel, ClockId, Kernel, Setting, SysResult, Target, TimerId, Wait};
 
@@ -52,7 +52,9 @@ pub(super) fn settimeofday(k: &mut Kernel, at: Addr) -> SysResult {
 pub(super) fn adjtimex(k: &mut Kernel, at: Addr) -> SysResult {
     match k.read::<u32>(at)? {
         0 | libc::ADJ_OFFSET_SS_READ => {}
-        _ if k.credentials().can(Capability::SYS_TIME) => return Err(k.refuse("adjusts the clock", Errno::PERM)),
+        _ if k.credentials().can(Capability::SYS_TIME) => {
+            return Err(k.refuse("adjusts the clock", Errno::PERM));
+        }
         _ => return Err(Errno::PERM.into()),
     }
     // `struct timex`: no offset and no error, the time, and the length of a tick.

@@ -16,18 +16,32 @@ pub(super) fn starter(file: &str) -> Result<(Starter, Translation), String> {
 
     // A worker often names the image that another service builds.
     let image = |name: &str| &translation.services[name]["image"];
-    let built: Vec<_> = project.services().filter(|(_, service)| !service["build"].is_null()).map(|(name, _)| image(name)).collect();
-    let servers = translation.services.iter().filter(|(_, keys)| !keys.contains_key("ends")).map(|(name, _)| name);
+    let built: Vec<_> = project
+        .services()
+        .filter(|(_, service)| !service["build"].is_null())
+        .map(|(name, _)| image(name))
+        .collect();
+    let servers =
+        translation.services.iter().filter(|(_, keys)| !keys.contains_key("ends")).map(|(name, _)| name);
     let dependencies: Vec<_> = servers.clone().filter(|name| !built.contains(&image(name))).collect();
 
-    let marks: String = dependencies.iter().map(|name| format!("[service.{}]\ndependency = true\n\n", bare(name))).collect();
+    let marks: String =
+        dependencies.iter().map(|name| format!("[service.{}]\ndependency = true\n\n", bare(name))).collect();
     let victim = dependencies.first().copied().or(servers.clone().next()).map_or("any", String::as_str);
     let quoted = |text: &str| toml::Value::String(text.to_owned()).to_string();
-    let text = format!(include_str!("compose.txt"), file = quoted(file), marks = marks, victim = quoted(victim));
+    let text =
+        format!(include_str!("compose.txt"), file = quoted(file), marks = marks, victim = quoted(victim));
 
     let starter = Starter {
-        templates: vec![Template::new(DRILL, "a drill of your services, with a client and a check to fill in", text)],
-        next: &[("run DRILL", "brings the stack up, and cuts the power of one service"), ("fuzz DRILL", "random drills of it")],
+        templates: vec![Template::new(
+            DRILL,
+            "a drill of your services, with a client and a check to fill in",
+            text,
+        )],
+        next: &[
+            ("run DRILL", "brings the stack up, and cuts the power of one service"),
+            ("fuzz DRILL", "random drills of it"),
+        ],
         program: None,
         advice: "Run `docker compose pull` and `docker compose build` first, also in the workflow: firedrill only reads images.\n\
                  No data is checked until you fill in the client and the check. Until then, drills find only crashes and services that stay down.",

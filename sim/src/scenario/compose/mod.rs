@@ -11,16 +11,26 @@ mod sharing;
 
 use serde_json::Value as Json;
 
-pub(crate) use self::project::Project;
 pub(crate) use self::model::{Choices, Obstacle, Translation};
 pub use self::model::{Composed, VolumeCopy};
-use crate::file::{Entry, Fields, Key, Kind, Node, Problems, Span, Table, Value, key, need, suggestion, texts};
+pub(crate) use self::project::Project;
+use crate::file::{
+    Entry, Fields, Key, Kind, Node, Problems, Span, Table, Value, key, need, suggestion, texts,
+};
 
 pub(super) const KEYS: &[Key] = &[
     need("file", Kind::TEXT, "A Compose file, or the saved output of `docker compose config --format json`."),
-    key("omit", Kind::TEXTS, "Services to leave out. A [service.NAME] of the same name takes the place of one."),
+    key(
+        "omit",
+        Kind::TEXTS,
+        "Services to leave out. A [service.NAME] of the same name takes the place of one.",
+    ),
     key("ignore", Kind::TEXTS, "Keys that are not simulated and may be left out, as \"SERVICE.KEY\"."),
-    key("separate", Kind::TEXTS, "Shared volumes, or targets of shared bind mounts, of which each host may have its own copy."),
+    key(
+        "separate",
+        Kind::TEXTS,
+        "Shared volumes, or targets of shared bind mounts, of which each host may have its own copy.",
+    ),
 ];
 
 pub(crate) fn translate(project: &Project, choices: &Choices<'_>) -> Translation {
@@ -38,7 +48,9 @@ pub(crate) fn translate(project: &Project, choices: &Choices<'_>) -> Translation
 pub(super) fn expand(sections: &mut Table, problems: &mut Problems) -> Option<Composed> {
     let Some(entry) = sections.get("compose") else { return Some(Composed::default()) };
     let Value::Table(table) = &entry.node.value else {
-        problems.add(entry.node.span, "`compose` is a table", "here").help("write [compose], and below it file = \"compose.yaml\"");
+        problems
+            .add(entry.node.span, "`compose` is a table", "here")
+            .help("write [compose], and below it file = \"compose.yaml\"");
         return None;
     };
 
@@ -47,21 +59,30 @@ pub(super) fn expand(sections: &mut Table, problems: &mut Problems) -> Option<Co
     let span = fields.entry("file")?.node.span;
     let project = Project::load(file).map_err(|why| _ = problems.add(span, why, "this Compose file")).ok()?;
 
-    let lists = ["omit", "ignore", "separate"].map(|key| fields.entry(key).and_then(|list| texts(list, Kind::TEXTS, false, problems)).unwrap_or_default());
+    let lists = ["omit", "ignore", "separate"].map(|key| {
+        fields.entry(key).and_then(|list| texts(list, Kind::TEXTS, false, problems)).unwrap_or_default()
+    });
     let known = || project.services().map(|(name, _)| name);
     for (name, span) in lists[0].iter().filter(|(name, _)| known().all(|known| known != *name)) {
-        problems.add(*span, format!("{file} has no service `{name}`"), "here").help(suggestion(name, known, "its services"));
+        problems.add(*span, format!("{file} has no service `{name}`"), "here").help(suggestion(
+            name,
+            known,
+            "its services",
+        ));
     }
 
     let [omit, ignore, separate] = lists.map(|list| list.into_iter().map(|(name, _)| name).collect());
-    let overrides = sections.get("service").and_then(|entry| if let Value::Table(all) = &entry.node.value { Some(all) } else { None });
+    let overrides = sections
+        .get("service")
+        .and_then(|entry| if let Value::Table(all) = &entry.node.value { Some(all) } else { None });
     let translation = translate(&project, &Choices { omit, ignore, separate, overrides });
     for Obstacle { what, help } in translation.obstacles {
         problems.add(span, what, "in this Compose file").help(help);
     }
 
     let services = node(&serde_json::json!(translation.services), span);
-    let mut expanded = Table { span, entries: vec![Entry { key: "service".to_owned(), key_span: span, node: services }] };
+    let mut expanded =
+        Table { span, entries: vec![Entry { key: "service".to_owned(), key_span: span, node: services }] };
     expanded.merge(std::mem::take(sections));
     *sections = expanded;
     Some(translation.composed)
@@ -76,7 +97,11 @@ pub(super) fn node(json: &Json, span: Span) -> Node {
         Json::String(text) => Value::Text(text.clone()),
         Json::Array(items) => Value::List(items.iter().map(|item| node(item, span)).collect()),
         Json::Object(fields) => {
-            let entries = fields.iter().map(|(key, value)| Entry { key: key.clone(), key_span: span, node: node(value, span) });
+            let entries = fields.iter().map(|(key, value)| Entry {
+                key: key.clone(),
+                key_span: span,
+                node: node(value, span),
+            });
             Value::Table(Table { span, entries: entries.collect() })
         }
     };

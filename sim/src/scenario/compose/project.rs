@@ -46,7 +46,12 @@ impl Project {
     fn read(path: &Path) -> Result<Self, String> {
         let mut text = fs::read_to_string(path).map_err(|error| refusal::reading(path, &error))?;
         let (output, origin) = if path.extension().is_some_and(|extension| extension == "json") {
-            (text, Origin::Saved { private: fs::read_to_string(path.with_file_name(".env")).unwrap_or_default() })
+            (
+                text,
+                Origin::Saved {
+                    private: fs::read_to_string(path.with_file_name(".env")).unwrap_or_default(),
+                },
+            )
         } else {
             // `docker compose up` would read this one too.
             let overrides = ["override.yaml", "override.yml"].map(|extension| path.with_extension(extension));
@@ -56,7 +61,9 @@ impl Project {
         };
 
         // Compose doubles every dollar sign, so that its output can be read again.
-        let not_output = |why: &str| format!("{} gives no output of `docker compose config --format json`: {why}", path.display());
+        let not_output = |why: &str| {
+            format!("{} gives no output of `docker compose config --format json`: {why}", path.display())
+        };
         let json = serde_json::from_str(&output.trim_start_matches('\u{feff}').replace("$$", "$"));
         let project = Self { json: json.map_err(|error| not_output(&error.to_string()))?, origin };
         if project.services().next().is_none() {
@@ -76,7 +83,8 @@ fn resolve(file: &Path, overrides: Option<&Path>) -> Result<String, String> {
         command.args(&words[1..]).stdin(Stdio::null());
         command
     };
-    let is_installed = |words: &&[&str]| call(words).arg("version").output().is_ok_and(|output| output.status.success());
+    let is_installed =
+        |words: &&[&str]| call(words).arg("version").output().is_ok_and(|output| output.status.success());
     let words = COMMANDS.into_iter().find(is_installed).ok_or(
         "neither `docker compose` nor `docker-compose` is installed; install one, or name a .json file with the output of \
          `docker compose config --format json`",
@@ -86,7 +94,10 @@ fn resolve(file: &Path, overrides: Option<&Path>) -> Result<String, String> {
     for file in [file].into_iter().chain(overrides) {
         command.arg("--file").arg(file);
     }
-    let output = command.args(["config", "--format", "json"]).output().map_err(|error| format!("{} does not start: {error}", words[0]))?;
+    let output = command
+        .args(["config", "--format", "json"])
+        .output()
+        .map_err(|error| format!("{} does not start: {error}", words[0]))?;
     if !output.status.success() {
         let said = String::from_utf8_lossy(&output.stderr);
         let errors: Vec<&str> = said.lines().filter(|line| !line.contains("level=warning")).collect();

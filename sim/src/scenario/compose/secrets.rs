@@ -22,19 +22,26 @@ pub(super) fn find(project: &Project) -> Vec<String> {
 
     // A password may be a part of a URL or of a script.
     let lines = values.iter().flat_map(|value| value.lines());
-    let words = lines.clone().flat_map(|line| line.split(|char: char| char.is_whitespace() || ":/@=&?;,'\"".contains(char)));
+    let words = lines
+        .clone()
+        .flat_map(|line| line.split(|char: char| char.is_whitespace() || ":/@=&?;,'\"".contains(char)));
     let is_private = |part: &&str| match &project.origin {
-        Origin::Resolved { public } => !public.contains(part) && !public.contains(&part.replace('$', "$$")) && *part != "CMD-SHELL",
+        Origin::Resolved { public } => {
+            !public.contains(part) && !public.contains(&part.replace('$', "$$")) && *part != "CMD-SHELL"
+        }
         Origin::Saved { private } => private.contains(part) && !private.contains(&format!("\n{part}=")),
     };
     let mut secrets: BTreeSet<String> = lines.chain(words).filter(is_private).map(str::to_owned).collect();
 
     for (_, secret) in fields(&project.json["secrets"]) {
-        let content = std::fs::read_to_string(text(&secret["file"])).ok().or_else(|| std::env::var(secret["environment"].as_str()?).ok());
+        let content = std::fs::read_to_string(text(&secret["file"]))
+            .ok()
+            .or_else(|| std::env::var(secret["environment"].as_str()?).ok());
         secrets.extend(content.iter().flat_map(|content| content.lines()).map(str::to_owned));
     }
 
-    let mut secrets: Vec<String> = secrets.into_iter().filter(|secret| secret.trim().len() >= CHARS_MIN).collect();
+    let mut secrets: Vec<String> =
+        secrets.into_iter().filter(|secret| secret.trim().len() >= CHARS_MIN).collect();
     secrets.sort_by_key(|secret| Reverse(secret.len()));
     secrets
 }

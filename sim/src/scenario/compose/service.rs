@@ -21,7 +21,13 @@ struct Service<'a> {
     translation: &'a mut Translation,
 }
 
-pub(super) fn translate(name: &str, definition: &Json, project: &Project, choices: &Choices<'_>, translation: &mut Translation) {
+pub(super) fn translate(
+    name: &str,
+    definition: &Json,
+    project: &Project,
+    choices: &Choices<'_>,
+    translation: &mut Translation,
+) {
     let mut service = Service { name, project, choices, keys: Map::new(), translation };
     // The name that `docker compose build` gives it.
     service.set("image", format!("{}-{name}", text(&project.json["name"])));
@@ -29,7 +35,9 @@ pub(super) fn translate(name: &str, definition: &Json, project: &Project, choice
         service.add(key, value);
     }
 
-    let is_awaited = project.services().any(|(_, other)| other["depends_on"][name]["condition"] == "service_completed_successfully");
+    let is_awaited = project
+        .services()
+        .any(|(_, other)| other["depends_on"][name]["condition"] == "service_completed_successfully");
     if is_awaited {
         service.set("ends", true);
         service.set("faults", json!([]));
@@ -69,19 +77,34 @@ impl Service<'_> {
     fn add(&mut self, key: &str, value: &Json) {
         match (key, value) {
             ("build", _) => {}
-            ("image" | "user" | "working_dir" | "stop_signal" | "init" | "cap_add" | "cap_drop", _) => self.set(key, value.clone()),
+            ("image" | "user" | "working_dir" | "stop_signal" | "init" | "cap_add" | "cap_drop", _) => {
+                self.set(key, value.clone())
+            }
             ("stop_grace_period", _) => self.set("stop_grace", value.clone()),
             ("scale" | "deploy.replicas", _) if *value == 0 => self.refuse(key, "is 0"),
             ("scale" | "deploy.replicas", _) => self.set("replicas", value.clone()),
             ("command", Json::Array(words)) => self.set("program", command_line(words)),
             ("entrypoint", Json::Array(words)) => self.set(key, command_line(words)),
-            ("environment", Json::Object(_)) => fields(value).for_each(|(name, value)| self.set_within("env", name, literal(text(value)))),
+            ("environment", Json::Object(_)) => {
+                fields(value).for_each(|(name, value)| self.set_within("env", name, literal(text(value))))
+            }
             ("restart", Json::String(policy)) => self.add_restart(policy),
             ("deploy.restart_policy", _) => self.add_restart(text(&value["condition"])),
-            ("depends_on", Json::Object(_)) => fields(value).for_each(|(other, _)| self.add_dependency(other)),
-            ("deploy" | "healthcheck", Json::Object(_)) => fields(value).for_each(|(inner, value)| self.add(&format!("{key}.{inner}"), value)),
+            ("depends_on", Json::Object(_)) => {
+                fields(value).for_each(|(other, _)| self.add_dependency(other))
+            }
+            ("deploy" | "healthcheck", Json::Object(_)) => {
+                fields(value).for_each(|(inner, value)| self.add(&format!("{key}.{inner}"), value))
+            }
             ("healthcheck.test", Json::Array(test)) => self.add_health_test(test),
-            ("healthcheck.interval" | "healthcheck.timeout" | "healthcheck.start_period" | "healthcheck.start_interval" | "healthcheck.disable", _) => {
+            (
+                "healthcheck.interval"
+                | "healthcheck.timeout"
+                | "healthcheck.start_period"
+                | "healthcheck.start_interval"
+                | "healthcheck.disable",
+                _,
+            ) => {
                 self.set_within("health_check", &key["healthcheck.".len()..], value.clone());
             }
             ("hostname", Json::String(name)) => {
@@ -92,11 +115,17 @@ impl Service<'_> {
             ("networks", Json::Object(networks)) => self.add_networks(networks),
             ("links", _) => {}
             ("volumes", Json::Array(volumes)) => volumes.iter().for_each(|volume| self.add_volume(volume)),
-            ("tmpfs", Json::Array(paths)) => paths.iter().for_each(|path| self.push(key, text(path).split(':').next().unwrap_or_default())),
-            ("secrets", Json::Array(files)) => files.iter().for_each(|file| self.add_file(key, "/run/secrets", file)),
+            ("tmpfs", Json::Array(paths)) => {
+                paths.iter().for_each(|path| self.push(key, text(path).split(':').next().unwrap_or_default()))
+            }
+            ("secrets", Json::Array(files)) => {
+                files.iter().for_each(|file| self.add_file(key, "/run/secrets", file))
+            }
             ("configs", Json::Array(files)) => files.iter().for_each(|file| self.add_file(key, "/", file)),
             _ if key.starts_with("x-") || *value == false || *value == json!({}) => {}
-            _ if HARMLESS.split(' ').any(|harmless| harmless == key) => _ = self.translation.harmless.insert(key.to_owned()),
+            _ if HARMLESS.split(' ').any(|harmless| harmless == key) => {
+                _ = self.translation.harmless.insert(key.to_owned())
+            }
             _ => self.refuse(key, "is not simulated"),
         }
     }
@@ -111,7 +140,8 @@ impl Service<'_> {
     }
 
     fn add_dependency(&mut self, other: &str) {
-        let is_in_file = self.project.services().any(|(name, _)| name == other) && !self.choices.omit.contains(&other);
+        let is_in_file =
+            self.project.services().any(|(name, _)| name == other) && !self.choices.omit.contains(&other);
         if is_in_file || self.choices.service(other).is_some() {
             self.push("depends_on", other);
         }
@@ -122,7 +152,9 @@ impl Service<'_> {
         match words.split_first() {
             Some((&"NONE", _)) => self.set_within("health_check", "disable", true),
             Some((&"CMD", command)) => self.set_within("health_check", "command", command),
-            Some((&"CMD-SHELL", script)) => self.set_within("health_check", "command", [&["/bin/sh", "-c"], script].concat()),
+            Some((&"CMD-SHELL", script)) => {
+                self.set_within("health_check", "command", [&["/bin/sh", "-c"], script].concat())
+            }
             Some(_) => self.refuse("healthcheck.test", "begins with none of CMD, CMD-SHELL and NONE"),
             None => {}
         }
@@ -158,20 +190,29 @@ impl Service<'_> {
     fn add_volume(&mut self, volume: &Json) {
         let source = text(&volume["source"]);
         let target = text(&volume["target"]);
-        let is_of_machine = source == "/" || source.ends_with(".sock") || ["/proc", "/sys", "/dev"].iter().any(|top| Path::new(source).starts_with(top));
+        let is_of_machine = source == "/"
+            || source.ends_with(".sock")
+            || ["/proc", "/sys", "/dev"].iter().any(|top| Path::new(source).starts_with(top));
 
         match text(&volume["type"]) {
             "tmpfs" => self.push("tmpfs", target),
-            "volume" if !volume["volume"]["subpath"].is_null() => self.refuse("volumes", "has a `subpath`, which is not simulated"),
+            "volume" if !volume["volume"]["subpath"].is_null() => {
+                self.refuse("volumes", "has a `subpath`, which is not simulated")
+            }
             "volume" if !self.project.json["volumes"][source]["driver_opts"].is_null() => {
                 self.refuse("volumes", &format!("has `{source}`, whose `driver_opts` are not simulated"));
             }
             "volume" => self.push("volumes", target),
-            "bind" if is_of_machine => self.refuse("volumes", &format!("mounts {source}, but a drill has no access to the real machine")),
+            "bind" if is_of_machine => self.refuse(
+                "volumes",
+                &format!("mounts {source}, but a drill has no access to the real machine"),
+            ),
             "bind" if Path::new(source).exists() => self.set_within("mounts", target, source),
             "bind" => {
                 let name = self.name;
-                self.translation.composed.warnings.push(format!("the source of {target} in `{name}` does not exist, so that is an empty directory"));
+                self.translation.composed.warnings.push(format!(
+                    "the source of {target} in `{name}` does not exist, so that is an empty directory"
+                ));
                 self.push("volumes", target);
             }
             kind => self.refuse("volumes", &format!("has one of the type {kind:?}, which is not simulated")),

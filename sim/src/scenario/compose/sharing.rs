@@ -20,18 +20,26 @@ struct User<'p> {
 
 pub(super) fn resolve(project: &Project, choices: &Choices<'_>, translation: &mut Translation) {
     for (source, users) in users_by_source(project, choices, translation) {
-        let is_separate = choices.separate.iter().any(|name| *name == source || users.iter().any(|user| user.target == *name));
+        let is_separate = choices
+            .separate
+            .iter()
+            .any(|name| *name == source || users.iter().any(|user| user.target == *name));
         if is_separate {
             continue;
         }
 
-        let (mut writers, others): (Vec<&User<'_>>, Vec<_>) = users.iter().partition(|user| user.ends && user.may_write && !user.has_replicas);
-        let is_shared_live = others.iter().any(|user| user.may_write && (others.len() > 1 || user.has_replicas));
+        let (mut writers, others): (Vec<&User<'_>>, Vec<_>) =
+            users.iter().partition(|user| user.ends && user.may_write && !user.has_replicas);
+        let is_shared_live =
+            others.iter().any(|user| user.may_write && (others.len() > 1 || user.has_replicas));
 
         // Each writer hands the volume on to the next one.
-        writers.sort_by_key(|writer| users.iter().filter(|other| waits_for(writer.service, other.service, translation)).count());
+        writers.sort_by_key(|writer| {
+            users.iter().filter(|other| waits_for(writer.service, other.service, translation)).count()
+        });
         let mut handovers: Vec<_> = writers.windows(2).map(|pair| (pair[0], pair[1])).collect();
-        handovers.extend(writers.last().into_iter().flat_map(|last| others.iter().map(|reader| (*last, *reader))));
+        handovers
+            .extend(writers.last().into_iter().flat_map(|last| others.iter().map(|reader| (*last, *reader))));
 
         let mut is_too_late = false;
         for (writer, reader) in handovers {
@@ -43,11 +51,17 @@ pub(super) fn resolve(project: &Project, choices: &Choices<'_>, translation: &mu
     }
 }
 
-fn users_by_source<'p>(project: &'p Project, choices: &Choices<'_>, translation: &Translation) -> BTreeMap<&'p str, Vec<User<'p>>> {
+fn users_by_source<'p>(
+    project: &'p Project,
+    choices: &Choices<'_>,
+    translation: &Translation,
+) -> BTreeMap<&'p str, Vec<User<'p>>> {
     let mut users: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for (service, definition) in project.services() {
         let Some(keys) = translation.services.get(service) else { continue };
-        let ends = choices.overridden(service, "ends").map_or(keys.contains_key("ends"), |ends| *ends == Value::Bool(true));
+        let ends = choices
+            .overridden(service, "ends")
+            .map_or(keys.contains_key("ends"), |ends| *ends == Value::Bool(true));
         let has_replicas = match choices.overridden(service, "replicas") {
             Some(count) => *count != Value::Int(Some(1)),
             None => keys.get("replicas").is_some_and(|count| *count != 1),
@@ -105,7 +119,9 @@ fn add_copy(writer: &User<'_>, reader: &User<'_>, translation: &mut Translation)
 
 /// A shared bind mount is mostly source code that nobody writes to, so it only gets a warning.
 fn report_sharing(source: &str, users: &[User<'_>], translation: &mut Translation) {
-    let name = |user: &User<'_>| format!("{}`{}`", if user.has_replicas { "the replicas of " } else { "" }, user.service);
+    let name = |user: &User<'_>| {
+        format!("{}`{}`", if user.has_replicas { "the replicas of " } else { "" }, user.service)
+    };
     let names = users.iter().map(name).collect::<Vec<_>>().join(", ");
 
     if let Some(User { target, .. }) = users.iter().find(|user| user.is_bind) {

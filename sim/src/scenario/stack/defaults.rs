@@ -54,7 +54,11 @@ fn ready_made(keys: &Table, problems: &mut Problems) -> Option<(&'static str, Sp
     let found = READY_MADE.iter().find(|(known, _)| *known == name);
     if found.is_none() {
         let known = || READY_MADE.iter().map(|(known, _)| *known);
-        problems.add(span, format!("there is no ready-made service `{name}`"), "here").help(suggestion(name, known, "the services"));
+        problems.add(span, format!("there is no ready-made service `{name}`"), "here").help(suggestion(
+            name,
+            known,
+            "the services",
+        ));
     }
     Some((found?.1, span))
 }

@@ -31,8 +31,16 @@ pub(super) const FAULTS: Key = key(
 const SERVICE: &[Key] = &[
     REPLICAS,
     FAULTS,
-    key("use", Kind::TEXT, "A ready-made service, such as \"postgresql\", whose keys this one overrides. `list services` prints them."),
-    key("dependency", Kind::BOOL, "Whether it is not under test itself: it fails and comes back, but its disk and its clock are sound."),
+    key(
+        "use",
+        Kind::TEXT,
+        "A ready-made service, such as \"postgresql\", whose keys this one overrides. `list services` prints them.",
+    ),
+    key(
+        "dependency",
+        Kind::BOOL,
+        "Whether it is not under test itself: it fails and comes back, but its disk and its clock are sound.",
+    ),
     key("aliases", Kind::TEXTS, "Further names by which programs reach it, such as \"db.internal\"."),
     key("depends_on", Kind::TEXTS, "Services that are ready and bootstrapped before its first start."),
     key(
@@ -98,7 +106,11 @@ pub(crate) const STACK_TOP: &[Key] = &[
         named(&Kind::table(SERVICE)),
         "The services of a stack. Each also takes the keys of [config]. [nodes] is shorthand for one.",
     ),
-    key("compose", Kind::table(crate::scenario::compose::KEYS), "The services of a Compose file. [service.NAME] overrides their keys."),
+    key(
+        "compose",
+        Kind::table(crate::scenario::compose::KEYS),
+        "The services of a Compose file. [service.NAME] overrides their keys.",
+    ),
     key(
         "client",
         named(&Kind::table(CLIENT)),

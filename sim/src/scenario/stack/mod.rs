@@ -14,7 +14,6 @@ use std::time::Duration;
 use firedrill_world::HostIx;
 
 pub(crate) use self::defaults::list_ready_made;
-pub use super::compose::{Composed, VolumeCopy};
 pub use self::faults::{FaultVerb, Faults};
 #[doc(hidden)]
 pub use self::keys::START_WITHIN;
@@ -22,6 +21,7 @@ pub(crate) use self::keys::{TOP_OF_PROGRAMS, WORKLOADS};
 pub(crate) use self::nodes::{Surroundings, refuse_misplaced_setup};
 pub(crate) use self::read::{read, sections};
 pub(super) use self::write::{source, write_sections};
+pub use super::compose::{Composed, VolumeCopy};
 use super::words::InvariantRow;
 use crate::clients::Workload;
 use crate::file::{Entry, Node, Span, Table, Value};
@@ -61,6 +61,8 @@ pub struct Stack {
     pub(crate) commands: Vec<Offered>,
     /// Whether the drill waits until all services are ready. Otherwise it begins while they boot.
     pub has_setup: bool,
+    /// Whether the file leaves the length of a random drill open.
+    pub(crate) may_run_longer: bool,
     /// `[compose]`
     pub composed: Composed,
     /// The sections as they were written, to write them again.
@@ -219,7 +221,8 @@ impl Stack {
 
         let span = service.table.span;
         if service.section == Section::Client {
-            let program = service.table.get("image").is_none().then(|| ("program", Value::Text("true".to_owned())));
+            let program =
+                service.table.get("image").is_none().then(|| ("program", Value::Text("true".to_owned())));
             config.merge(table(span, [("ends", Value::Bool(true))].into_iter().chain(program)));
         }
         let mut own = service.table.clone();

@@ -45,7 +45,7 @@ impl Stack {
             bootstrap: None,
             start_within: START_WITHIN,
             is_dependency: false,
-is_shorthand: true,
+            is_shorthand: true,
             table: Table::default(),
         });
     }

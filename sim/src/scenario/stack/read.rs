@@ -132,7 +132,9 @@ impl Stack {
         // The system reads the other keys. It would not know what a misspelt one of these was meant to be.
         let mut own = table.clone();
         let all = || [Section::Service, Section::Driver].into_iter().flat_map(keys::of);
-        own.entries.retain(|entry| entry.key != "user" && all().any(|key| strsim::osa_distance(key.name, &entry.key) <= 1));
+        own.entries.retain(|entry| {
+            entry.key != "user" && all().any(|key| strsim::osa_distance(key.name, &entry.key) <= 1)
+        });
         let fields = Fields::open(&own, keys, &format!("a {}", keys::name(section)), span, problems);
         if let Some(survives) = table.get("survives") {
             problems
@@ -209,15 +211,25 @@ impl Stack {
     fn read_aliases(&mut self, (service, table): (&Entry, &Table), problems: &mut Problems) {
         let Some(entry) = table.get("aliases") else { return };
         let is_label = |label: &str| {
-            (1..64).contains(&label.len()) && label.chars().all(|char| char.is_ascii_alphanumeric() || "-_".contains(char))
+            (1..64).contains(&label.len())
+                && label.chars().all(|char| char.is_ascii_alphanumeric() || "-_".contains(char))
         };
 
         for (alias, span) in texts(entry, Kind::TEXTS, true, problems).unwrap_or_default() {
             let aliases = self.aliases.iter().map(|(alias, _)| alias.as_str());
             if !alias.split('.').all(is_label) {
-                problems.add(span, format!("{alias:?} is no host name"), "here").help("write letters, digits, `-`, `_` and dots");
-            } else if self.names().chain(aliases).chain(["localhost"]).any(|taken| taken.eq_ignore_ascii_case(alias)) {
-                problems.add(span, format!("the name `{alias}` is taken"), "leads elsewhere").help("give each alias to one service");
+                problems
+                    .add(span, format!("{alias:?} is no host name"), "here")
+                    .help("write letters, digits, `-`, `_` and dots");
+            } else if self
+                .names()
+                .chain(aliases)
+                .chain(["localhost"])
+                .any(|taken| taken.eq_ignore_ascii_case(alias))
+            {
+                problems
+                    .add(span, format!("the name `{alias}` is taken"), "leads elsewhere")
+                    .help("give each alias to one service");
             } else {
                 self.aliases.push((alias.to_owned(), service.key.clone()));
             }

@@ -329,15 +329,22 @@ impl Host {
                 {
                     return self.report(Report::Reply(id, line), effects);
                 }
-                let line = self.commands.hear(job, self.kernel.secrets.hide(line), outlet == Outlet::Stdout(job), now);
+                let line = self.commands.hear(
+                    job,
+                    self.kernel.secrets.hide(line),
+                    outlet == Outlet::Stdout(job),
+                    now,
+                );
                 line.into_iter().for_each(|line| effects.event(Seen::Line(line)));
             }
-            Captured::Line(Outlet::Assertions | Outlet::Story, line) => match assertion::parse(&self.kernel.secrets.hide_in_json(line)) {
-                Ok(all) => {
-                    all.into_iter().for_each(|assertion| self.report(Report::Assertion(assertion), effects))
+            Captured::Line(Outlet::Assertions | Outlet::Story, line) => {
+                match assertion::parse(&self.kernel.secrets.hide_in_json(line)) {
+                    Ok(all) => all
+                        .into_iter()
+                        .for_each(|assertion| self.report(Report::Assertion(assertion), effects)),
+                    Err(why) => self.report(Report::Malformed(why), effects),
                 }
-                Err(why) => self.report(Report::Malformed(why), effects),
-            },
+            }
             Captured::Hidden(path) => self.report(Report::Hidden(path), effects),
             Captured::Delay(delay) => self.report(Report::Delay(delay), effects),
             Captured::BlindSpot(spot) => self.report(Report::BlindSpot(spot), effects),
@@ -381,9 +388,11 @@ impl Host {
         self.supervisor.failed_probes += u32::from(!ending.is_success());
         if !ending.is_success() {
             let backoff = (PROBE_EVERY * self.supervisor.failed_probes).min(PROBE_READY_EVERY * 2);
-self.probe_by_command(self.health_pause().unwrap_or(backoff));
+            self.probe_by_command(self.health_pause().unwrap_or(backoff));
         } else if self.supervisor.keeps_probing {
-            self.probe_by_command(self.config.health.as_ref().map_or(PROBE_READY_EVERY, |health| health.interval));
+            self.probe_by_command(
+                self.config.health.as_ref().map_or(PROBE_READY_EVERY, |health| health.interval),
+            );
         }
         (self.is_ready, self.probed) =
             (ending.is_success(), format!("it {}{}", ending.how, ending.substitutions));

@@ -4,17 +4,29 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use firedrill::orchestrator::{Ending, Finding, Phase, Task};
 use firedrill::say::time;
-use firedrill::scenario::stack::{CHECK, Check, Section};
+use firedrill::scenario::DrillSpec;
+use firedrill::scenario::stack::{CHECK, Check, Section, Stack};
 use firedrill::verdict::Cause;
 use firedrill_world::{Duration, HostIx, Instant};
 
 use super::{Orchestration, Sim, instruct};
-use crate::stack::commands::Command;
+use crate::stack::commands::{Command, TIMEOUT};
 use crate::stack::host::{Host, Instruction};
 
 /// `EX_TEMPFAIL`: the check cannot tell yet.
 const TRY_AGAIN: i32 = 75;
 const TRY_AGAIN_AFTER: Duration = Duration::from_secs(1);
+/// Enough for the retransmission timeout of TCP, and for the 15 minutes after which several job queues deliver a job again.
+const PATIENCE_WITH_DEPENDENCIES: Duration = Duration::from_secs(20 * 60);
+
+pub(super) fn patience(scenario: &DrillSpec, stack: &Stack) -> Duration {
+    let has_dependency = stack.services.iter().any(|service| service.is_dependency);
+    scenario
+        .settle_within
+        .or(has_dependency.then_some(PATIENCE_WITH_DEPENDENCIES))
+        .unwrap_or_default()
+        .max(TIMEOUT)
+}
 
 #[derive(Default)]
 pub(super) struct Progress {
@@ -82,8 +94,22 @@ impl Orchestration {
         let Check { name, host, every, .. } = self.stack.checks[place].clone();
         let cannot_tell = ending.code == Some(TRY_AGAIN) || ending.is_killed;
         let is_of_drill = self.checks.faults_end.is_none_or(|end| self.checks.due[&place] < end);
-        if is_last && cannot_tell && self.waited(sim) < self.timeout {
-            return self.run_check(place, true, TRY_AGAIN_AFTER, sim);
+        let waited = self.waited(sim);
+        if is_last && cannot_tell && waited < self.patience {
+            let backoff = if waited < self.timeout { TRY_AGAIN_AFTER } else { waited / 8 };
+            return self.run_check(
+                place,
+                true,
+                backoff.min(self.patience - waited).max(TRY_AGAIN_AFTER),
+                sim,
+            );
+        }
+        if is_last && ending.is_success() && self.patience > self.timeout && waited > self.timeout {
+            let minutes = waited.as_secs().div_ceil(60);
+            let why = format!(
+                "{name:?} held only after up to {minutes} minutes; to fail on that, set `settle_within` in [liveness]"
+            );
+            self.findings.push(Finding::Warning("recovery", why));
         }
         if let Some(every) = every.filter(|_| self.phase < Phase::Checks) {
             self.run_check(place, false, every, sim);
@@ -103,7 +129,7 @@ impl Orchestration {
         if cannot_tell || ending.is_late {
             failure += &format!(
                 "; the check is still undecided after {}: if the system only needs more time, raise `settle_within` in [liveness]",
-                time(self.timeout)
+                time(if cannot_tell { self.patience } else { self.timeout })
             );
         }
 

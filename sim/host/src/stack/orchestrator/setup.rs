@@ -112,7 +112,8 @@ impl Orchestration {
 
     fn copy_volume(&self, copy: &VolumeCopy, reader: &Service, sim: &mut Sim) -> Option<()> {
         let mut services = self.stack.services.iter().zip(&self.setup.0);
-        let (writer, _) = services.find(|(service, stage)| service.name == copy.writer && **stage == Stage::Done)?;
+        let (writer, _) =
+            services.find(|(service, stage)| service.name == copy.writer && **stage == Stage::Done)?;
         let tree = sim.machine_mut(writer.hosts[0])?.kernel().fs.copy_tree(copy.source.as_ref())?;
 
         for host in &reader.hosts {
