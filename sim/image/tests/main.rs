@@ -1,1 +1,13 @@
-//! The tests of this package, in one binary.
+//! The tests of this package, in one binary. None needs a registry or a container engine.
+
+// Some compare with GNU tar and with Linux's file semantics.
+#![cfg(all(test, target_os = "linux"))]
+
+mod cache;
+mod config;
+mod damage;
+mod engines;
+mod fixture;
+mod layers;
+mod reference;
+mod sources;
