@@ -37,12 +37,8 @@ impl ContentHash {
     }
 
     pub(crate) fn hex(&self) -> String {
-        let mut hex = String::with_capacity(64);
-        for byte in self.0 {
-            hex.push(DIGITS[usize::from(byte >> 4)].into());
-            hex.push(DIGITS[usize::from(byte & 15)].into());
-        }
-        hex
+        let pairs = self.0.map(|byte| [DIGITS[usize::from(byte >> 4)], DIGITS[usize::from(byte & 15)]]);
+        str::from_utf8(pairs.as_flattened()).expect("digits are ASCII").to_owned()
     }
 
     /// Fails unless this is the value that the image records in `field`.

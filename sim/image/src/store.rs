@@ -14,6 +14,7 @@
 //! Absent: `fsync`, which would dominate unpacking. Readers notice the files that a power loss has truncated.
 
 use std::collections::BTreeSet;
+use std::ffi::OsStr;
 use std::fs::{self, DirBuilder, File, Permissions};
 use std::io::{self, Read};
 use std::os::unix::fs::{DirBuilderExt, FileExt, PermissionsExt};
@@ -115,7 +116,8 @@ impl Store {
     }
 
     fn path(&self, directory: &str, name: ContentHash) -> PathBuf {
-        self.root.join(directory).join(name.hex())
+        // A warm open comes here for every file, and `Path::join` would reallocate at each step.
+        [self.root.as_os_str(), directory.as_ref(), name.hex().as_ref()].join(OsStr::new("/")).into()
     }
 }
 
