@@ -20,7 +20,8 @@ fn are_installed(tools: &[&str]) -> bool {
 
     // The harness hides what `eprintln!` prints in a test that passes.
     let test = std::thread::current().name().unwrap().to_owned();
-    writeln!(std::io::stderr(), "skipped {test}: {tool} is missing; .ci/servers installs it").unwrap();
+    writeln!(std::io::stderr(), "skipped {test}: {tool} is missing; .ci/servers installs it")
+        .expect("standard error is open");
     false
 }
 
