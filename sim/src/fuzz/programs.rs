@@ -16,7 +16,7 @@ use crate::scenario::{Act, Action, Dialect, DrillSpec, FuzzOptions, Target};
 const SHOW_AT_BOOT: [&str; 6] =
     ["disk", "fail_sync", "disk_error", "corrupt_file", "truncate_file", "dns_failure"];
 /// Faults that matter only at certain moments, as a power loss does in the middle of a write. They come several times.
-const REPEATED: [&str; 3] = ["restart", "reset", "half_open"];
+const REPEATED: [&str; 2] = ["restart", "reset"];
 const REPETITIONS: usize = 4;
 /// Faults that may leave a program stuck, which its next start would hide.
 const HIDDEN_BY_RESTARTS: [&str; 4] = ["reset", "reset_mid_message", "half_open", "dns_failure"];
@@ -65,6 +65,9 @@ pub(super) fn in_turn(
     let turns = [place, (place + 1 + round % (kinds.len() as u64 - 1).max(1)) % kinds.len() as u64];
     let plan = |turn: u64| {
         let fault = kinds[usize::try_from(turn).unwrap_or(0)].clone();
+        if fault.is("half_open") {
+            return half_open(&fault, scenario.hosts.len(), round, (calm_ms, limit_ms), &mut draw);
+        }
         planned(fault, scenario.hosts.len(), (calm_ms, limit_ms), &mut draw)
     };
     turns.map(plan)
@@ -106,6 +109,24 @@ fn kinds(scenario: &DrillSpec, draw: &mut Draw<'_>) -> Vec<Action> {
     kinds
 }
 
+/// A connection is half open at one end, and nobody knows which matters. A later strike at the other end would close it, so the hosts
+/// take turns at being the last. That one is struck twice, as the peer finds out if it is about to send.
+fn half_open(
+    fault: &Action,
+    hosts: usize,
+    round: u64,
+    (calm_ms, limit_ms): (u64, u64),
+    draw: &mut Draw<'_>,
+) -> Vec<Planned> {
+    let mut moments = [(); REPETITIONS].map(|()| draw.between((calm_ms, limit_ms - limit_ms / 10)));
+    moments.sort_unstable();
+
+    let last = usize::try_from(round % hosts as u64).unwrap_or(0);
+    let struck: [usize; REPETITIONS] = [last + 2, last + 1, last, last];
+    let strike = |host: usize| fault.clone().with("target", Target::Hosts(vec![HostIx(host % hosts)]));
+    moments.into_iter().zip(struck).map(|(at_ms, host)| (at_ms, None, strike(host))).collect()
+}
+
 /// A fault with its target and its time, and the restart that shows what it did.
 fn planned(
     fault: Action,
@@ -118,11 +139,9 @@ fn planned(
     let lasts_ms = draw.between(((limit_ms - at_ms) / 4, (limit_ms - at_ms) * 3 / 4)).max(1);
     let all: Vec<HostIx> = (0..hosts).map(HostIx).collect();
     if REPEATED.contains(&fault.verb.name) {
-        let first = draw.host(hosts).0;
-        let is_for_all = !fault.is("half_open") && draw.one_in(3).is_some();
-        let once = |turn: usize| {
-            // A connection is half open at one end, and nobody knows which matters.
-            let one = HostIx(if fault.is("half_open") { (first + turn) % hosts } else { first });
+        let one = draw.host(hosts);
+        let is_for_all = draw.one_in(3).is_some();
+        let once = |_| {
             let target = Target::Hosts(if is_for_all { all.clone() } else { vec![one] });
             (draw.between((calm_ms, limit_ms - limit_ms / 10)), None, fault.clone().with("target", target))
         };

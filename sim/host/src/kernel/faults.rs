@@ -130,6 +130,7 @@ impl Kernel {
     pub(crate) fn end_ailment(&mut self, id: FaultId) {
         match self.faults.standing.remove(&id) {
             Some(Ailment::NoNames) => self.install_names(),
+            Some(Ailment::ResetsMidMessage { .. }) => self.faults.to_cut.clear(),
             Some(Ailment::Delays { .. }) => {
                 self.faults.delayed = None;
                 self.faults.arrivals.hurry(self.clock.now());

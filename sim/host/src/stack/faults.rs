@@ -92,14 +92,6 @@ pub(super) const VERBS: &[Verb] = &[
         ..Verb::PLAIN
     },
     Verb {
-        name: "reset_mid_message",
-        keys: &[WHO, PORT],
-        example: "reset_mid_message = \"b\"",
-        doc: "It receives only the start of a message, and then both ends get ECONNRESET: on each open connection, and on some new ones.",
-        ends: Some("ends"),
-        ..Verb::PLAIN
-    },
-    Verb {
         name: "half_open",
         keys: &[WHO, PORT],
         example: "half_open = \"b\"",
@@ -130,6 +122,14 @@ pub(super) const VERBS: &[Verb] = &[
         keys: &[WHO],
         example: "short_reads = \"b\"",
         doc: "What other hosts and clients send over TCP arrives in pieces, so that a read returns part of a message.",
+        ends: Some("ends"),
+        ..Verb::PLAIN
+    },
+    Verb {
+        name: "reset_mid_message",
+        keys: &[WHO, PORT],
+        example: "reset_mid_message = \"b\"",
+        doc: "It receives only the start of a message, and then both ends get ECONNRESET: on each open connection, and on some new ones.",
         ends: Some("ends"),
         ..Verb::PLAIN
     },
