@@ -85,7 +85,11 @@ pub(super) fn hides(first: &[Planned], other: &Action) -> bool {
 /// Until when other faults have to leave the programs alone, for the first in turn to show.
 pub(super) fn undisturbed_until(first: &[Planned]) -> Duration {
     let needs_load = first.first().filter(|(_, _, first)| NEED_LOAD.contains(&first.verb.name));
-    Duration::from_millis(needs_load.map_or(0, |(at_ms, lasts_ms, _)| at_ms + lasts_ms.unwrap_or(0) / 2))
+    let Some((at_ms, lasts_ms, fault)) = needs_load else { return Duration::ZERO };
+
+    // What is delayed may arrive only when the fault ends.
+    let lasts_ms = lasts_ms.unwrap_or(0);
+    Duration::from_millis(at_ms + if fault.is("delay_connection") { lasts_ms } else { lasts_ms / 2 })
 }
 
 fn kinds(scenario: &DrillSpec, draw: &mut Draw<'_>) -> Vec<Action> {
@@ -165,6 +169,10 @@ fn planned(
         (at_ms + draw.between(after_ms), None, Action::new(restart).with("target", again.clone()))
     });
     let restart: Vec<Planned> = restart.collect();
+
+    // Clients whose requests the restart has swallowed ask again only after their timeout, and a lazy lookup waits for them.
+    let rest_ms = (limit_ms - limit_ms / 10).saturating_sub(at_ms);
+    let lasts_ms = if fault.is("dns_failure") { lasts_ms.max(rest_ms) } else { lasts_ms };
     std::iter::once((at_ms, fault.verb.lasts().then_some(lasts_ms), fault.with("target", target)))
         .chain(restart)
         .collect()
