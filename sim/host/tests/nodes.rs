@@ -203,8 +203,9 @@ fn a_signal_at_the_moment_at_which_a_wait_ends_leaves_the_result_as_it_is() {
     let code = "import ctypes, signal
 libc = ctypes.CDLL(None)
 signal.signal(signal.SIGALRM, lambda *_: None)
+wait, epoll, events = libc.epoll_wait, libc.epoll_create1(0), ctypes.create_string_buffer(12)
 signal.alarm(1)
-print('returns', libc.epoll_wait(libc.epoll_create1(0), ctypes.create_string_buffer(12), 1, 1000))";
+print('returns', wait(epoll, events, 1, 1000))";
     assert_told(1, code, &["returns 0"]);
 }
 
