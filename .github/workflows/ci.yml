@@ -40,9 +40,9 @@ jobs:
       - name: Checks
         run: .ci/run
       - name: Drills at their lines
-        if: ${{ failure() && hashFiles('target/ci/firedrill') != '' }}
+        if: ${{ failure() && hashFiles('target/debug/firedrill') != '' }}
         run: |
-          export PATH="$PWD/target/ci:$PATH"
+          export PATH="$PWD/target/debug:$PATH"
           firedrill run scenarios --format github
 
   # What takes longer than a change can wait: `.ci/nightly --list` names its parts.

@@ -124,7 +124,8 @@ pub fn replay(
         let compare = if recorded.has_comparable_digests() { compare } else { compare_without_digests };
         compare(Run { schedule, trail, digest, failure }, Run::of(&outcome), &hosts)
     });
-    if recorded.is_some() && changed.is_none() {
+    // A run without a verdict may have been ended by a limit of real time, at another moment each time.
+    if changed.is_none() && (recorded.is_some() || outcome.void.is_some()) {
         return Ok((outcome, Finding::Reproduced));
     }
     let tell_event = changed.as_ref().and_then(|changed| Some(changed.event.as_ref()?.index));

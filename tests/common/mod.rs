@@ -89,7 +89,7 @@ pub(crate) fn telling() -> Vec<PathBuf> {
     paths
 }
 
-/// Whether to play everything there is, as `.ci/run` does.
+/// Whether to play everything there is, as `.ci/nightly` does.
 pub(crate) fn plays_all() -> bool {
     std::env::var_os("FIREDRILL_TEST_ALL").is_some()
 }

@@ -108,6 +108,11 @@ fn values_of_the_env_file_stay_out_of_findings_artifacts_and_pages() {
     );
     let services = json!({ "db": service(&script, json!({ "environment": { "URL": format!("db://app:{PASSWORD}@db") } })) });
     assert_keeps_password(&stack(&services, "").with(".env", &format!("PASSWORD={PASSWORD}\n")));
+
+    let unsplit = json!({ "db": { "image": "image.tar", "command": [format!("db --password {PASSWORD}")] } });
+    stack(&unsplit, "")
+        .with(".env", PASSWORD)
+        .assert_refused("run stack.toml", "db --password *** cannot be loaded");
 }
 
 #[test]
@@ -143,4 +148,9 @@ fn init_writes_a_drill_of_a_compose_file() {
         ["0", "6"].map(|second| format!("{second} web packed abc *** abc packed {{node}} it's"))
     );
     assert_keeps_password(&stack);
+
+    let stack = stack.with(".env", &format!("PASSWORD=\"{PASSWORD}\n"));
+    let (code, _, err) = stack.call("run stack.toml");
+    assert!(code == 2 && err.contains("malformed") && !err.contains("hunter2"), "{err}");
+    assert_has(&stack.with(".env", "").run(0)["basis"], "the variable PASSWORD is not set");
 }

@@ -102,6 +102,33 @@ static void handover(void) {
     assert(now() - began < (20 * 21 + 10) * MILLISECOND);
 }
 
+static void *spin_in_turns(void *first) {
+    for (long own = (long)first; own < 30; own += 2) {
+        while (turn != own) {}
+        turn++;
+    }
+    return NULL;
+}
+
+static void spin_handover(void) {
+    pthread_t other;
+    long began = now();
+    pthread_create(&other, NULL, spin_in_turns, (void *)1);
+    spin_in_turns(0);
+    pthread_join(other, NULL);
+    assert(now() - began < 3 * MILLISECOND);
+}
+
+static void naps(void) {
+    for (int count = 0; count < 200; count++) usleep(10);
+}
+
+static void work_until_deadline(void) {
+    for (long end = now() + 1000 * MILLISECOND; now() < end;) {
+        for (volatile long work = 0; work < 1000000; work++) {}
+    }
+}
+
 static void ring(int signal) { turn = signal; }
 
 static void late_spin(void) {
@@ -159,6 +186,9 @@ int main(int count, char **arguments) {
     QUESTION(timeouts);
     QUESTION(counter);
     QUESTION(handover);
+    QUESTION(spin_handover);
+    QUESTION(naps);
+    QUESTION(work_until_deadline);
     QUESTION(late_spin);
     QUESTION(vdso);
     QUESTION(processor);

@@ -52,7 +52,16 @@ fn each_reading_advances_the_clocks_a_little_and_no_timeout_expires_early() {
 
 #[test]
 fn a_thread_that_polls_memory_sees_a_change_at_once() {
-    Stack::compiled().run_program("./machine handover", 0);
+    let stack = Stack::compiled();
+    stack.run_program("./machine handover", 0);
+    stack.run_program("./machine spin_handover", 0);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_loop_that_works_until_a_deadline_has_no_verdict() {
+    let stack = Stack::compiled().with("stack.toml", &drill("./machine work_until_deadline"));
+    stack.assert_refused("run stack.toml", "has only computed and read a clock for 30 s");
 }
 
 #[test]
@@ -63,9 +72,12 @@ fn a_spin_is_found_after_any_amount_of_work() {
 #[test]
 fn the_verdict_says_when_the_simulator_has_delayed_a_program() {
     let stack = Stack::compiled();
-    for (question, activity) in
-        [("busy_wait", "read the clock"), ("yields", "yielded"), ("forks", "started hundreds")]
-    {
+    for (question, activity) in [
+        ("busy_wait", "read the clock"),
+        ("yields", "yielded"),
+        ("naps", "slept"),
+        ("forks", "started hundreds"),
+    ] {
         let run = stack.run_program(&format!("./machine {question}"), 0);
         assert_has(&run["basis"], &format!("held up `machine` on a for over 100 ms while it {activity}"));
     }

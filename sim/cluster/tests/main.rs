@@ -25,7 +25,7 @@ mod turmoil_cluster;
 mod turmoil_replay;
 mod turmoil_support;
 
-/// Whether to play everything there is, as `.ci/run` does.
+/// Whether to play everything there is, as `.ci/nightly` does.
 fn plays_all() -> bool {
     std::env::var_os("FIREDRILL_TEST_ALL").is_some()
 }

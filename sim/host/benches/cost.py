@@ -165,7 +165,7 @@ def examples(builds: list[str]) -> None:
     home = os.getcwd()
     for name in ("etcd/etcd.toml", "postgresql.toml", "mariadb/mariadb.toml"):
         os.chdir((EXAMPLES / name).parent)
-        compare(f"examples/{name}", builds, "run", Path(name).name, "--seeds=1..3", "--jobs=1", rounds=ROUNDS)
+        compare(f"examples/{name}", builds, "run", Path(name).name, "--seeds=1..3", rounds=ROUNDS)
     os.chdir(home)
 
 

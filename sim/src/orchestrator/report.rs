@@ -71,6 +71,10 @@ pub enum DelayCause {
     ClockReadings,
     /// Yielding without blocking.
     Yields,
+    /// Waiting in a loop without a system call.
+    Spins,
+    /// Sleeping for less than a millisecond, again and again.
+    ShortSleeps,
     /// Starting processes at more than the node's rate.
     Forks,
 }
@@ -84,6 +88,8 @@ impl Delay {
         let activity = match self.cause {
             DelayCause::ClockReadings => "read the clock in a loop",
             DelayCause::Yields => "yielded in a loop",
+            DelayCause::Spins => "waited in a spin loop",
+            DelayCause::ShortSleeps => "slept for microseconds in a loop",
             DelayCause::Forks => "started hundreds of processes a second",
         };
         format!(

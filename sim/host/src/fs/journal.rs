@@ -4,6 +4,7 @@
 //! make its name durable: `man 2 fsync` tells programs to sync the directory too. The sync of a directory makes its entries durable,
 //! and those that lead to it, as every file system of Linux does.
 
+mod attributes;
 mod ext4;
 mod failure;
 mod loss;
@@ -169,6 +170,7 @@ pub(super) struct Journal {
     next: Moment,
     files: BTreeMap<Ino, Unsynced>,
     names: VecDeque<NameChange>,
+    attributes: VecDeque<attributes::AttributeChange>,
     undo_bytes: usize,
     timers: Timers,
     /// What the disk has in place of the cached pages whose sync [has failed](failure), by file and offset.
@@ -219,6 +221,7 @@ impl Journal {
     }
 
     fn keep_names(&mut self, until: Moment) {
+        while self.attributes.pop_front_if(|change| change.moment < until).is_some() {}
         while self.names.pop_front_if(|change| change.moment < until).is_some() {}
     }
 

@@ -26,6 +26,8 @@ const OUTPUT_BYTES_MAX: usize = 128 << 20;
 const TASKS_MAX: u64 = 4096;
 /// Real CPU time that a thread may use between two system calls.
 const COMPUTING_MAX: Duration = Duration::from_secs(10);
+/// The same for a thread that also reads a clock.
+const TIMED_COMPUTING_MAX: Duration = Duration::from_secs(30);
 /// From here on, it matters that no other thread runs meanwhile.
 const COMPUTING_LONG: Duration = Duration::from_secs(1);
 const LOOK_EVERY: Duration = Duration::from_millis(100);
@@ -126,8 +128,9 @@ impl Kernel {
     /// Ends a node that cannot go on here.
     pub(crate) fn give_up(&mut self, what: &str, to_do: &str) {
         if self.limits.given_up.is_none() && self.init.end.is_none() {
+            let what = self.secrets.hide(what.to_owned());
             self.outbox.unsupported.push(format!("{what}\n{to_do}"));
-            self.limits.given_up = Some(what.to_owned());
+            self.limits.given_up = Some(what);
         }
     }
 
@@ -142,6 +145,7 @@ impl Kernel {
         static INSTALLED: OnceLock<u64> = OnceLock::new();
         let now = runner::cpu_time();
         let computed = now - *since.get_or_insert(now);
+        let timed = self.thread_mut().slice.count_tick();
         // The clock of a snapshot's copy begins anew.
         if now.abs_diff(self.limits.looked_at) < LOOK_EVERY {
             return true;
@@ -156,6 +160,12 @@ impl Kernel {
                 &format!("has computed for {} s without a system call, last at {at}", COMPUTING_MAX.as_secs()),
                 "Give it less to do. If it should not be busy, it hangs: a debugger shows what is at that address. If it spins for a \
                  lock, try `preempt = false` in [config].",
+            );
+        }
+        if timed > TIMED_COMPUTING_MAX {
+            self.give_up(
+                &format!("has only computed and read a clock for {} s", TIMED_COMPUTING_MAX.as_secs()),
+                "Computing takes no simulated time, so a loop that works until a deadline hardly ends. Let it sleep, or count its rounds.",
             );
         }
         let nodes = std::rc::Rc::strong_count(&self.memory) as u64;

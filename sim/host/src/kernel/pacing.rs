@@ -2,7 +2,7 @@
 //!
 //! Instructions cannot be counted without privileges, so they take no time. Only what the kernel sees is charged: system calls,
 //! readings of a clock, and [spins](super::spin). A thread gets a slice of these at each moment, and is then paused so that the
-//! rest of the simulation can go on. The pause counts as its CPU time. Nothing here depends on real time.
+//! rest of the simulation can go on. The pause counts as its CPU time.
 
 use firedrill::orchestrator::{Delay, DelayCause};
 use firedrill_world::{Duration, Instant};
@@ -10,6 +10,7 @@ use firedrill_world::{Duration, Instant};
 use super::spin::Spin;
 use super::{Captured, Clock, Kernel, Wait};
 use crate::abi::Nanos;
+use crate::platform::runner;
 use crate::platform::vdso::READING_NANOS;
 use crate::syscall;
 
@@ -60,6 +61,9 @@ struct Streak {
     idle_readings: u64,
     /// The pauses that Linux might not have needed.
     delay: Duration,
+    last_spin: Option<u64>,
+    /// The real time in which it has only computed and read clocks. It decides nothing but whether the run is given up.
+    real_time: Duration,
 }
 
 /// What a thread has done at this moment, and may still do.
@@ -79,6 +83,7 @@ pub(crate) struct Slice {
     streak: Streak,
     /// Short waits in a row, with no other call between them.
     short_waits: usize,
+    slack: Duration,
     /// The loop in which it was just paused.
     pub(super) spin: Option<Spin>,
 }
@@ -92,6 +97,7 @@ impl Slice {
         if !syscall::only_looks(number) {
             self.has_worked = true;
             self.streak.idle_readings = 0;
+            self.streak.real_time = Duration::ZERO;
         }
     }
 
@@ -106,9 +112,31 @@ impl Slice {
         self.has_yielded = true;
     }
 
-    pub(super) const fn end_in(&mut self, spin: Spin) {
+    pub(super) fn end_in(&mut self, spin: Spin) {
+        // It has got on since its last pause, so it takes turns with another thread.
+        if self.streak.last_spin.replace(spin.identity) != Some(spin.identity) {
+            self.streak.backoff = Duration::ZERO;
+        }
+
         self.calls_left = 0;
         self.spin = Some(spin);
+    }
+
+    /// Counts a real tick. Returns the real time that the thread has spent on a loop in which its clock all but stands still.
+    pub(super) fn count_tick(&mut self) -> Duration {
+        const SLOWDOWN_MAX: u32 = 100;
+        self.streak.real_time += runner::TICK;
+        if self.streak.real_time > self.streak.delay * SLOWDOWN_MAX {
+            self.streak.real_time
+        } else {
+            Duration::ZERO
+        }
+    }
+
+    /// The slack of its short waits in a row, once they are more than a runtime makes before it backs off.
+    pub(super) const fn overslept(&self) -> Duration {
+        const USUAL_WAITS: usize = 100;
+        if self.short_waits > USUAL_WAITS { self.slack } else { Duration::ZERO }
     }
 
     /// Up to which lead the thread may read clocks without entering the kernel.
@@ -129,7 +157,10 @@ impl Slice {
         let slacks = short.map(|wait| if wait < TIMER_SLACK { YIELDING_US } else { DOZING_US });
         let slack = slacks.map_or(1, |slacks| slacks[self.short_waits.clamp(1, slacks.len()) - 1]);
         let until = until.filter(|until| *until != Instant::FAR_FUTURE)?;
-        Some(Instant::from_micros(until.as_micros().next_multiple_of(slack)))
+        let end = Instant::from_micros(until.as_micros().next_multiple_of(slack));
+
+        self.slack = if is_dozing { self.slack + end.since(until) } else { Duration::ZERO };
+        Some(end)
     }
 
     fn next_pause(&mut self, lead: Duration) -> (Activity, Duration) {
@@ -210,6 +241,7 @@ impl Kernel {
             readings_left: READINGS,
             spin: old.spin,
             short_waits: old.short_waits,
+            slack: old.slack,
             ..Slice::default()
         };
         let Some((began, (activity, length))) = old.began.zip(old.pause) else { return };
@@ -219,7 +251,8 @@ impl Kernel {
         let cause = match activity {
             Activity::ReadingClocks => Some(DelayCause::ClockReadings),
             Activity::Yielding => Some(DelayCause::Yields),
-            Activity::Calling | Activity::Spinning => None,
+            Activity::Spinning => Some(DelayCause::Spins),
+            Activity::Calling => None,
         };
         let delay = old.streak.delay + cause.map_or(Duration::ZERO, |_| lasted);
         if let Some(cause) = cause {

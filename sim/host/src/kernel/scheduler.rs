@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use firedrill::orchestrator::Delay;
+use firedrill::orchestrator::{Delay, DelayCause};
 use firedrill_world::{Instant, Rng};
 use rustix::io::Errno;
 
@@ -220,6 +220,7 @@ impl Kernel {
             .collect();
         let now = self.clock.seen();
         let until = self.thread_mut().slice.add_slack(now, until);
+        self.note_delay(DelayCause::ShortSleeps, self.thread().slice.overslept());
         self.scheduler.timeouts.extend(until.map(|until| (until, tid)));
         self.thread_mut().state =
             State::Waiting { tickets, until, is_interruptible: on_signal != OnSignal::Wait };

@@ -28,6 +28,8 @@ pub(super) struct Spin {
     steps: u32,
     /// A hash of its registers and its stack frame.
     state: u64,
+    /// The same without the vector registers, whose unused parts depend on when ticks came.
+    pub(super) identity: u64,
 }
 
 /// The search for a spin, between two system calls of a thread.
@@ -70,14 +72,15 @@ impl Search {
 impl Kernel {
     /// The registers of the current thread have repeated within `steps`. Returns the spin, once it is certain to be one.
     pub(super) fn examine_cycle(&mut self, search: &mut Search, steps: u32) -> Option<Spin> {
-        let state = self.state_of_loop();
+        let (identity, state) = self.state_of_loop();
+        let spin = Spin { steps, state, identity };
         let cycle = (state, self.clock.lead());
 
         match (search.last_cycle.replace(cycle), search.contents.take()) {
             (None, _) => {}
             (Some(before), _) if before != cycle => return None,
-            (Some(_), Some(contents)) => return contents.is_unchanged().then_some(Spin { steps, state }),
-            (Some(_), None) if search.known == Some(state) => return Some(Spin { steps, state }),
+            (Some(_), Some(contents)) => return contents.is_unchanged().then_some(spin),
+            (Some(_), None) if search.known == Some(state) => return Some(spin),
             (Some(_), None) => search.contents = Some(self.memory.borrow().contents(self.current.space)),
         }
 
@@ -85,15 +88,19 @@ impl Kernel {
         None
     }
 
-    fn state_of_loop(&mut self) -> u64 {
+    fn state_of_loop(&mut self) -> (u64, u64) {
         let mut hasher = Xxh3::new();
         let context = &self.thread().context;
-        context.state().hash(&mut hasher);
+        let (registers, vectors) = context.state();
+        registers.hash(&mut hasher);
 
         let start = context.stack().saturating_sub(FRAME.0);
         let frame =
             [FRAME.1, FRAME.1 / 8].into_iter().find_map(|bytes| self.read_array::<u8>(start, bytes).ok());
         frame.hash(&mut hasher);
-        hasher.finish()
+        let identity = hasher.finish();
+
+        vectors.hash(&mut hasher);
+        (identity, hasher.finish())
     }
 }

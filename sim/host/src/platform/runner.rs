@@ -12,7 +12,7 @@ use super::spin::{Next, Probe, Registers, TRAP_FLAG};
 use super::{GUESTS, cpuid};
 
 /// How much real CPU time passes between two [ticks](cpu::Stop::Tick).
-const TICK: Duration = Duration::from_millis(4);
+pub(crate) const TICK: Duration = Duration::from_millis(4);
 pub(super) const TICK_SIGNAL: i32 = libc::SIGVTALRM;
 /// `AUDIT_ARCH_X86_64`: `int 0x80` is dispatched too, and has other numbers.
 pub(super) const ARCH_X86_64: u64 = 0xc000_003e;

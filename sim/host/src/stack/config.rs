@@ -94,7 +94,7 @@ impl Config {
     pub(super) fn read(table: &Table, host: HostIx, stack: &Stack, problems: &mut Problems) -> Option<Self> {
         let service = stack.service_of(host);
         let mut config = match table.get("image") {
-            Some(_) => Self::read_container(table, problems)?,
+            Some(_) => Self::read_container(table, service, problems)?,
             None => Self::read_installed(table, service, problems)?,
         };
 
@@ -105,7 +105,7 @@ impl Config {
         Some(config)
     }
 
-    fn read_container(table: &Table, problems: &mut Problems) -> Option<Self> {
+    fn read_container(table: &Table, service: Option<&Service>, problems: &mut Problems) -> Option<Self> {
         for (key, help) in [
             ("root", "write user = \"0\""),
             ("path", "set PATH in `env`"),
@@ -136,7 +136,12 @@ impl Config {
                 Some(Self { program: CommandLine::in_container(container, args), ..config })
             }
             Err(why) => {
-                problems.add(table.get("image")?.key_span, why, "for this image");
+                let name = service.map_or("nodes", |service| &service.name);
+                problems.add(
+                    table.get("image")?.key_span,
+                    format!("`{name}` cannot start: {why}"),
+                    "for this image",
+                );
                 None
             }
         }

@@ -143,6 +143,7 @@ pub(super) fn chmod(k: &mut Kernel, subject: Subject, mode: u32) -> SysResult {
     require(k.fs[ino].kind() != libc::S_IFLNK, Errno::OPNOTSUPP)?;
     require(own.owns(&k.fs[ino]), Errno::PERM)?;
     let kept = 0o7777 & !when(!own.can(Capability::FSETID) && !own.is_in(k.fs[ino].gid), libc::S_ISGID);
+    k.fs.note_attributes(ino);
     k.fs[ino].permissions = mode & kept;
     k.fs.touch_metadata(ino);
     Ok(0)
@@ -154,6 +155,7 @@ pub(super) fn chown(k: &mut Kernel, subject: Subject, user: u32, group: u32) -> 
     let keeps_user = user == UNCHANGED || own.owns(inode) && user == inode.uid;
     let may_take_group = group == UNCHANGED || own.owns(inode) && (group == inode.gid || own.is_in(group));
     require(own.can(Capability::CHOWN) || keeps_user && may_take_group, Errno::PERM)?;
+    k.fs.note_attributes(ino);
     let inode = &mut k.fs[ino];
     inode.uid = if user == UNCHANGED { inode.uid } else { user };
     inode.gid = if group == UNCHANGED { inode.gid } else { group };
@@ -264,6 +266,7 @@ pub(super) fn setxattr(
     let (ino, name) = attribute(k, subject, name, W_OK)?;
     require(value.is_none_or(|(_, length)| length <= XATTR_BYTES_MAX), Errno::TOOBIG)?;
     let value = value.map(|(at, length)| k.read_array::<u8>(at, length as usize)).transpose()?;
+    k.fs.note_attributes(ino);
     let attributes = &mut k.fs[ino].xattrs;
     let (forbidden, error) = if attributes.contains_key(&name) {
         (libc::XATTR_CREATE, Errno::EXIST)

@@ -118,3 +118,17 @@ server.accept()[0].close()'''";
     }
     assert_eq!(port_at("3s", &["at = '2s', restart = 'db'"]), ["free"]);
 }
+
+#[test]
+fn a_mode_is_durable_with_fsync_or_the_next_commit() {
+    for (sync, at, mode) in [
+        ("true", "2s", "644"),
+        ("sync --data file", "2s", "644"),
+        ("sync file", "2s", "600"),
+        ("true", "7s", "600"),
+    ] {
+        let change = run("1s", &format!("chmod 600 file; {sync}"));
+        let steps = [&*change, &format!("at = '{at}', restart = 'db'"), &run("9s", "stat -c %a file >file")];
+        assert_eq!(contents(1, "power_loss = 'lost'", &steps), [mode], "{sync}");
+    }
+}

@@ -44,6 +44,7 @@ pub(super) fn starter(file: &str) -> Result<(Starter, Translation), String> {
         ],
         program: None,
         advice: "Run `docker compose pull` and `docker compose build` first, also in the workflow: firedrill only reads images.\n\
+                 Services that the project does not build have `dependency = true`. Remove that from those that run your own code.\n\
                  No data is checked until you fill in the client and the check. Until then, drills find only crashes and services that stay down.",
     };
     Ok((starter, translation))

@@ -39,6 +39,12 @@ pub(crate) fn translate(project: &Project, choices: &Choices<'_>) -> Translation
         service::translate(name, definition, project, choices, &mut translation);
     }
 
+    let unset = project
+        .unset
+        .iter()
+        .map(|name| format!("the variable {name} is not set, so Compose has left it blank"));
+    translation.composed.warnings.extend(unset);
+
     sharing::resolve(project, choices, &mut translation);
     translation.composed.secrets = secrets::find(project);
     translation

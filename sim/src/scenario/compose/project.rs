@@ -1,7 +1,7 @@
 //! A Compose project, as `docker compose config` prints it.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -22,6 +22,8 @@ thread_local! {
 pub(crate) struct Project {
     pub(super) json: Json,
     pub(super) origin: Origin,
+    /// The variables that Compose has replaced by nothing.
+    pub(super) unset: BTreeSet<String>,
 }
 
 /// What there is to tell public values from private ones.
@@ -45,9 +47,9 @@ impl Project {
 
     fn read(path: &Path) -> Result<Self, String> {
         let mut text = fs::read_to_string(path).map_err(|error| refusal::reading(path, &error))?;
-        let (output, origin) = if path.extension().is_some_and(|extension| extension == "json") {
+        let ((output, unset), origin) = if path.extension().is_some_and(|extension| extension == "json") {
             (
-                text,
+                (text, BTreeSet::new()),
                 Origin::Saved {
                     private: fs::read_to_string(path.with_file_name(".env")).unwrap_or_default(),
                 },
@@ -65,7 +67,7 @@ impl Project {
             format!("{} gives no output of `docker compose config --format json`: {why}", path.display())
         };
         let json = serde_json::from_str(&output.trim_start_matches('\u{feff}').replace("$$", "$"));
-        let project = Self { json: json.map_err(|error| not_output(&error.to_string()))?, origin };
+        let project = Self { json: json.map_err(|error| not_output(&error.to_string()))?, origin, unset };
         if project.services().next().is_none() {
             return Err(not_output("there is no service; if all have a profile, set COMPOSE_PROFILES"));
         }
@@ -77,7 +79,8 @@ impl Project {
     }
 }
 
-fn resolve(file: &Path, overrides: Option<&Path>) -> Result<String, String> {
+/// Returns the output of Compose, and the variables that it has missed.
+fn resolve(file: &Path, overrides: Option<&Path>) -> Result<(String, BTreeSet<String>), String> {
     let call = |words: &[&str]| {
         let mut command = Command::new(words[0]);
         command.args(&words[1..]).stdin(Stdio::null());
@@ -98,12 +101,25 @@ fn resolve(file: &Path, overrides: Option<&Path>) -> Result<String, String> {
         .args(["config", "--format", "json"])
         .output()
         .map_err(|error| format!("{} does not start: {error}", words[0]))?;
+    let said = String::from_utf8_lossy(&output.stderr);
+    let (warnings, errors): (Vec<&str>, Vec<&str>) =
+        said.lines().partition(|line| line.contains("level=warning"));
+
     if !output.status.success() {
-        let said = String::from_utf8_lossy(&output.stderr);
-        let errors: Vec<&str> = said.lines().filter(|line| !line.contains("level=warning")).collect();
-        return Err(format!("Compose cannot resolve {}: {}", file.display(), errors.join(" ").trim()));
+        let mut why = errors.join(" ");
+        // About a file of variables, Compose quotes the value after the number of its line.
+        if let Some((start, rest)) = why
+            .split_once(": line ")
+            .filter(|(start, _)| start.contains("failed to read") || start.contains("env file"))
+        {
+            why = format!("{start}: line {} is malformed", rest.split(':').next().unwrap_or_default());
+        }
+        return Err(format!("Compose cannot resolve {}: {}", file.display(), why.trim()));
     }
-    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+
+    let unset =
+        warnings.iter().filter_map(|line| line.split_once("\\\" variable is not set")?.0.rsplit('"').next());
+    Ok((String::from_utf8_lossy(&output.stdout).into_owned(), unset.map(str::to_owned).collect()))
 }
 
 /// The fields of an object, without those that are not set.

@@ -146,7 +146,13 @@ impl Journal {
             Scope::Data => last_change_of_layout(file, range),
             Scope::All => file.changes.back().map(|change| change.moment),
         });
-        by_name.max(by_data).map_or(0, |moment| moment + 1)
+        let mut uncommitted =
+            self.attributes.iter().rev().take_while(|change| change.moment >= self.commits.at_least);
+        let by_attributes = uncommitted
+            .find(|change| matches!(scope, Scope::All) && change.pin.ino() == ino)
+            .map(|change| change.moment);
+
+        by_name.max(by_data).max(by_attributes).map_or(0, |moment| moment + 1)
     }
 }
 

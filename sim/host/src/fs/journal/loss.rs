@@ -231,7 +231,7 @@ impl FileSystem {
     pub(super) fn lose_power_by<C: Choices>(
         &mut self,
         promises: Promises,
-        names_kept: impl FnMut(Ino, usize) -> usize,
+        mut names_kept: impl FnMut(Ino, usize) -> usize,
         choices: impl Fn(Ino, &str) -> C,
     ) -> Loss {
         let mut loss = Loss::default();
@@ -242,14 +242,14 @@ impl FileSystem {
             }
         }
 
-        let Journal { files, names, commits, .. } = std::mem::take(&mut self.journal);
+        let Journal { files, names, mut attributes, commits, .. } = std::mem::take(&mut self.journal);
         let is_protected = |change: &NameChange| {
             change
                 .directories()
                 .last()
                 .is_some_and(|ino| self.protection.covers(|| self.shown_directory(ino)))
         };
-        let mut lost = lost_names(&names, is_protected, names_kept);
+        let mut lost = lost_names(&names, is_protected, &mut names_kept);
         if promises == Promises::Ext4 {
             let first = lost.range(commits.at_least..).next().copied().unwrap_or(Moment::MAX);
             lost = names.iter().map(|change| change.moment).filter(|moment| *moment >= first).collect();
@@ -273,6 +273,13 @@ impl FileSystem {
             damaged.extend(self.describe(ino, path, length, damage));
         }
 
+        // A name that survives has taken all earlier changes of attributes with it.
+        let last_kept = names.iter().map(|change| change.moment).rfind(|moment| !lost.contains(moment));
+        attributes.retain(|change| change.moment >= commits.at_least && Some(change.moment) > last_kept);
+        if !attributes.is_empty() {
+            attributes.drain(..names_kept(Self::ROOT, attributes.len()));
+        }
+
         let undone: Vec<NameChange> =
             names.into_iter().filter(|change| lost.contains(&change.moment)).collect();
         self.undo_names(&undone, &mut loss);
@@ -284,6 +291,7 @@ impl FileSystem {
             loss.files.extend((!told.is_empty()).then(|| format!("{} {told}", lost.path)));
             loss.details.push(lost);
         }
+        self.undo_attributes(attributes, &mut loss);
         loss
     }
 
