@@ -77,10 +77,10 @@ fn a_slow_recovery_is_told_from_none() {
     };
 
     assert_has(&stack(200, "").run(0)["basis"], "held only after up to 4 minutes");
-    assert_has(&stack(9999, "").run(1)["violation"], "still undecided after 20 min");
+    assert_has(&stack(9999, "").run(1)["violation"], "still undecided after 1200 s");
     assert_has(
         &stack(200, "[liveness]\nsettle_within = '2min'").run(1)["violation"],
-        "still undecided after 2 min",
+        "still undecided after 120 s",
     );
 }
 
@@ -91,6 +91,7 @@ fn some_random_drills_take_a_dependency_away_for_a_minute_unless_the_file_limits
     let campaign = "fuzz stack.toml --seeds 0..4 --shrink-for 0s --keep found";
     assert_eq!(Stack::new(&text).call(campaign).0, 0);
 
-    let (code, out, _) = Stack::new("").with("stack.toml", &text).call(campaign);
-    assert!(code == 1 && out.contains("stop db"), "{out}");
+    let unlimited = Stack::new("").with("stack.toml", &text);
+    assert_eq!(unlimited.call(campaign).0, 1);
+    assert_has(&unlimited.json("run found/stays-up-3.toml", 1)["timeline"], "stop db");
 }

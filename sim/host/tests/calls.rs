@@ -420,6 +420,7 @@ def longest(between, seconds):
     began = time.monotonic(); between(); time.sleep(seconds); spans.append(time.monotonic() - began)
   return round(max(spans) * 1e6)
 time.sleep(1)
+time.sleep(2e-5)  # ends at a multiple of the slack, as all later sleeps do
 print('busy', longest(os.getppid, 2e-5), 'dozing', longest(int, 1e-4), 'yielding', longest(int, 2e-5))";
     // The microsecond between two spans is a reading of the clock.
     assert_told(1, code, &["busy 49 dozing 799 yielding 3199"]);
