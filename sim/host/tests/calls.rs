@@ -422,8 +422,8 @@ def longest(between, seconds):
 time.sleep(1)
 time.sleep(2e-5)  # ends at a multiple of the slack, as all later sleeps do
 print('busy', longest(os.getppid, 2e-5), 'dozing', longest(int, 1e-4), 'yielding', longest(int, 2e-5))";
-    // The microsecond between two spans is a reading of the clock.
-    assert_told(1, code, &["busy 49 dozing 799 yielding 3199"]);
+    // Each span but the very first lacks the reading of the clock that has ended the one before.
+    assert_told(1, code, &["busy 50 dozing 799 yielding 3199"]);
 }
 
 #[test]

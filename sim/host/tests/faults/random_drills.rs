@@ -15,7 +15,7 @@ fn fails(drill: &DrillSpec) -> bool {
     matches!(failure, Some(Failure::Invariant(name)) if name != "checked")
 }
 
-/// One of twenty random drills fails by its steps of this verb: they are enough, or it passes without them.
+/// One of the first random drills fails by its steps of this verb: they are enough, or it passes without them.
 fn assert_found(verb: &str, like: &DrillSpec) {
     let is_found = |drill: DrillSpec| {
         // A restart of a node that runs is a power loss too.
@@ -29,7 +29,9 @@ fn assert_found(verb: &str, like: &DrillSpec) {
         };
         !meant.is_empty() && fails(&drill) && (fails_with(meant) || !fails_with(others))
     };
-    let mut drills = (0..20).map(Programs.random(Some(like)));
+    // A race also needs luck: about one drill in fifteen finds it.
+    let count = if verb == "starve" { 100 } else { 20 };
+    let mut drills = (0..count).map(Programs.random(Some(like)));
     assert!(!has_python() || drills.any(is_found), "no drill fails by `{verb}`");
 }
 
