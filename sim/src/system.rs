@@ -171,6 +171,12 @@ pub trait System: Clone + Send + Sync + 'static {
         BTreeMap::new()
     }
 
+    /// Whether a hash of [`files_read`](Self::files_read) is the digest of an image that can still be opened.
+    #[doc(hidden)]
+    fn has_image(_hash: &str) -> bool {
+        false
+    }
+
     /// Calls `play` twice, and returns the first system call that differs, as each run made it.
     #[doc(hidden)]
     fn first_differing_call(_play: &dyn Fn()) -> Option<[String; 2]> {

@@ -220,3 +220,25 @@ fn what_a_container_cannot_have_is_refused() {
         script("sleep 100", keys).with_image(&json!({}), "").assert_refused("run stack.toml", message);
     }
 }
+
+#[test]
+fn an_artifact_keeps_its_image_and_a_finding_follows_the_name() {
+    if !has_busybox() {
+        return;
+    }
+
+    let stack = script("test ! -e /started || test -e /fixed; >/started; busybox sync; sleep 999", "")
+        .with_image(&json!({}), "");
+    assert_eq!(
+        stack.call("fuzz stack.toml --faults kill --fail-fast --seeds 1..9 --shrink-for 0s --keep found").0,
+        1
+    );
+    assert_eq!(stack.call("run found").0, 1);
+
+    let stack = stack.with_image(&json!({}), "touch fixed");
+    assert_eq!(stack.call("run found").0, 0);
+
+    stack.shell("rm image.tar", "");
+    let (code, out, err) = stack.call("replay found");
+    assert!(code == 0 && out.contains("image.tar as recorded") && !out.contains("differs"), "{out}{err}");
+}

@@ -95,3 +95,38 @@ fn some_random_drills_take_a_dependency_away_for_a_minute_unless_the_file_limits
     assert_eq!(unlimited.call(campaign).0, 1);
     assert_has(&unlimited.json("run found/stays-up-3.toml", 1)["timeline"], "stop db");
 }
+
+#[test]
+fn a_service_may_take_minutes_to_get_ready_again() {
+    let stack = |seconds: u32, more: &str| {
+        let app = "[service.app]\nprogram = 'sh app'\nready = { run = 'test ! -e down' }";
+        Stack::new(&format!("[service.db]\n{IDLE}\ndependency = true\n{app}\n{more}"))
+            .with("app", &format!("sleep 3; touch down; sleep {seconds}; rm down; sleep 9999"))
+    };
+
+    assert_has(&stack(810, "").run(0)["basis"], "recovered only after up to 14 minutes");
+    assert_has(&stack(9999, "").run(1)["violation"], "app");
+    stack(810, "[liveness]\nsettle_within = '2min'").run(1);
+}
+
+#[test]
+fn a_campaign_that_keeps_failing_on_storage_suggests_the_mark_and_plays_other_drills() {
+    let stack = |mark: &str| {
+        let db = "[service.db]\nprogram = 'sh db'\nfaults = ['disk', 'pause']";
+        let check = "[[check]]\nname = 'sound'\non = 'db'\nafter_recovery = 'sleep 2; test ! -e damaged'";
+        Stack::new(&format!("{db}\n{mark}\n[service.app]\n{IDLE}\ndepends_on = ['db']\nfaults = ['pause']\n{check}"))
+            .with("db", "while sleep 0.5; do echo row >>log && sync log || failed=1; test -z $failed || echo >damaged; done")
+    };
+    let campaign = "fuzz stack.toml --seeds 0..30 --shrink-for 0s --keep found";
+
+    let (code, out, _) = stack("").call(&format!("{campaign} --jobs 1"));
+    assert!(code == 1 && out.contains("[service.db]") && out.contains("skipped"), "{out}");
+    assert_eq!(stack("").call(&format!("{campaign} --jobs 3")).1, out);
+
+    for report in [
+        stack("dependency = true").json(campaign, 1),
+        stack("").json(&format!("{campaign} --faults disk"), 1),
+    ] {
+        assert!(report["storage"].is_null() && report["totals"]["seeds"] == 30, "{report}");
+    }
+}

@@ -4,7 +4,9 @@ use std::ops::Deref;
 use std::path::Path;
 use std::sync::Arc;
 
+use super::failed::Found;
 use super::report::Report;
+use super::storage::StorageFaults;
 use super::tested::Tested;
 use super::worker::{Plays, with_worker};
 use crate::backend::{Drill, Halt};
@@ -40,6 +42,11 @@ pub trait Draws: Drills + Send + Sync {
 
     /// A drill without these faults, which a correct system still passes. `None` if no file could say that.
     fn without(&self, drill: &Self::Drill, faults: &FaultSet) -> Option<Self::Drill>;
+
+    /// The faults of a failed drill that `dependency = true` would leave out or soften, the smallest sets first.
+    fn storage_faults(&self, _drill: &Self::Drill, _failure: &Found) -> Vec<StorageFaults> {
+        Vec::new()
+    }
 
     /// The drill, to be looked at, and where it runs.
     fn open(&self, drill: Self::Drill) -> (Arc<dyn Drill>, &'static str);
@@ -161,7 +168,7 @@ where
     fn serve(&self, fail_fast: bool, stops: &Stops, thread: &mut dyn FnMut(PlaysBatch<'_>)) {
         let draws = &self.0;
         let start = || -> Plays<'_, Result<Vec<Tested>, String>> {
-            let mut test = tester(draws);
+            let mut test = tester(draws, fail_fast);
             Box::new(move |seed| match test(seed, &draws.draw(seed), false, &stops.finish) {
                 Ok(tested) => Ok(vec![tested]),
                 Err(Halt::Stopped(_)) => Ok(Vec::new()),
@@ -186,7 +193,7 @@ where
         let turns: Vec<_> = batch.iter().map(|(place, _)| corpus.turn(*place)).collect();
         let drills: Vec<_> = batch.iter().map(|(place, seed)| corpus.drill(draws, *place, *seed)).collect();
         let play = || {
-            let (mut all, mut test): (Vec<Tested>, _) = (Vec::new(), tester(draws));
+            let (mut all, mut test): (Vec<Tested>, _) = (Vec::new(), tester(draws, fail_fast));
             for (&(place, seed), drill) in batch.iter().zip(&drills) {
                 let is_file = corpus.file(place).is_some();
                 let has_failed = all.last().is_some_and(|tested| tested.failure.is_some());
@@ -266,7 +273,7 @@ where
 }
 
 /// Tests drills, and decides the entries of `known` that name faults: a failure is known only if it goes away without those.
-fn tester<D: Draws>(draws: &D) -> Tester<'_, D::Drill> {
+fn tester<D: Draws>(draws: &D, fail_fast: bool) -> Tester<'_, D::Drill> {
     let mut test = draws.tester();
 
     Box::new(move |seed, drill, for_corpus, stop| {
@@ -292,7 +299,28 @@ fn tester<D: Draws>(draws: &D) -> Tester<'_, D::Drill> {
                 tested.basis.known = Some(text.clone());
             }
         }
+
+        if !fail_fast {
+            tested.storage = storage_cause(draws, &mut test, drill, &tested, stop);
+        }
         Ok(tested)
+    })
+}
+
+/// Plays a failed drill again, to find the storage faults that it needs.
+fn storage_cause<D: Draws>(
+    draws: &D,
+    test: &mut Tester<'_, D::Drill>,
+    drill: &D::Drill,
+    failed: &Tested,
+    stop: &Stop,
+) -> Option<StorageFaults> {
+    let facts = failed.facts.as_ref().filter(|_| failed.failure.is_some() && failed.void.is_none())?;
+
+    draws.storage_faults(drill, facts).into_iter().find(|suspect| {
+        let fewer = draws.without(drill, &suspect.faults);
+        let again = fewer.and_then(|fewer| test(failed.seed, &fewer, false, stop).ok());
+        again.is_some_and(|again| again.failure.is_none())
     })
 }
 

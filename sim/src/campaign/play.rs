@@ -5,15 +5,16 @@
 
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use super::generator::{Generator, PlaysBatch, Stops};
 use super::report::Report;
 use super::tested::Tested;
 use crate::backend::Halt;
+use crate::scenario::FaultSet;
 use crate::seeds::{Seeds, Shard};
 use crate::stop::{Stop, now};
 
@@ -80,6 +81,8 @@ struct Crew<'a> {
     closed: Stop,
     next: AtomicU64,
     playing: Vec<AtomicU64>,
+    /// Drills with one of these faults are skipped.
+    avoided: Mutex<FaultSet>,
 }
 
 /// Plays a campaign, and gives its report, which has yet to be [judged](Report::judge).
@@ -106,12 +109,13 @@ pub fn play<'a>(
         closed: Stop::default(),
         next: AtomicU64::new(0),
         playing: (0..plan.jobs.max(1)).map(|_| AtomicU64::new(IDLE)).collect(),
+        avoided: Mutex::default(),
     });
     let gathered = gather(&crew, spawn, watch);
     crew.closed.now();
     crew.stops.all.now();
     let mut report = gathered?;
-    report.complete &= report.totals.seeds == plan.shard.count(plan.seeds);
+    report.complete &= report.totals.seeds + report.storage.skipped == plan.shard.count(plan.seeds);
     report.corpora.extend(generator.summary(report.totals.seeds));
     let file = |seed: &u64| {
         Some((*seed, generator.file(plan.shard.place(plan.seeds, *seed))?.display().to_string()))
@@ -150,8 +154,8 @@ fn gather<'a>(
             Err(RecvTimeoutError::Disconnected) => break,
         }
         while let Some(tested) = early.remove(&next) {
+            crew.add(&mut report, next, &tested);
             next += 1;
-            report.add(&tested);
             if plan.fail_fast && !report.failures.is_empty() || generator.is_quiet_after(next) {
                 crew.closed.now();
                 // Processes would outlive this one.
@@ -181,11 +185,30 @@ fn gather<'a>(
             }
         }
     }
-    early.values().for_each(|tested| report.add(tested));
+    early.iter().for_each(|(place, tested)| crew.add(&mut report, *place, tested));
     Ok(report)
 }
 
 impl Crew<'_> {
+    /// A drill that was under way when skipping began is dropped, so that the report does not depend on the threads.
+    fn add(&self, report: &mut Report, place: u64, tested: &Tested) {
+        if self.skips(place, tested.seed) {
+            report.storage.skipped += 1;
+            return;
+        }
+
+        report.add(tested);
+        // Programs are played in batches if they have a corpus, which waits for the result of every seed.
+        if tested.storage.is_some() && self.generator.batch() == 1 {
+            *self.avoided.lock().unwrap_or_else(PoisonError::into_inner) = report.storage.avoided();
+        }
+    }
+
+    fn skips(&self, place: u64, seed: u64) -> bool {
+        let avoided = self.avoided.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        !avoided.is_empty() && !avoided.0.is_disjoint(&self.generator.drill(place, seed).0.faults().0)
+    }
+
     /// One thread: batch after batch, until there are no more.
     fn work(&self, job: usize, play: PlaysBatch<'_>, results: &Sender<Batch>) {
         let Self { generator, plan, stops, .. } = self;
@@ -198,7 +221,12 @@ impl Crew<'_> {
             let is_late = generator.file(first).is_none() && stops.begin.is_due();
             self.playing[job].store(seed, Ordering::Relaxed);
             // Other threads wait for the turns of these places, so even a batch that is late is handed to the generator.
-            let played = catch_unwind(AssertUnwindSafe(|| play(&batch)));
+            let played = catch_unwind(AssertUnwindSafe(|| {
+                if !is_late && self.skips(first, seed) {
+                    return Ok(vec![Tested { seed, ..Tested::default() }]);
+                }
+                play(&batch)
+            }));
             let is_heard = results.send((first, played)).is_ok();
             // Only now: when a thread is at nothing, all its results can be had.
             self.playing[job].store(IDLE, Ordering::Release);

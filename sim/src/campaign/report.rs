@@ -2,7 +2,7 @@
 //!
 //! Plain data, the same for the same seeds on any machine: nothing in it depends on time, threads or folders, except
 //! for the paths of corpus files that failed. Reports of shards merge into the report that a single machine would have written,
-//! except that each shard looks for causes among its own seeds.
+//! except that each shard looks for causes among its own seeds, and decides alone which drills to skip.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::failed::{Failed, include};
+use super::storage::Storage;
 use super::tested::{Coverage, Tested};
 use super::unchecked::Unchecked;
 use crate::basis::{self, Tally};
@@ -99,6 +100,9 @@ pub struct Report {
     /// What that was, for the first of them.
     #[serde(default)]
     pub(crate) refused: Option<String>,
+    /// The failures that needed storage faults.
+    #[serde(default, skip_serializing_if = "Storage::is_empty")]
+    pub(crate) storage: Storage,
 }
 
 fn cluster() -> String {
@@ -196,6 +200,7 @@ impl Report {
             left_out: Vec::new(),
             void: Vec::new(),
             refused: None,
+            storage: Storage::default(),
         }
     }
 
@@ -208,6 +213,7 @@ impl Report {
         basis::count(&mut self.venues, &tested.venue, 1);
         self.coverage.add(&tested.reach);
         self.basis.add(&tested.basis);
+        tested.storage.iter().for_each(|cause| self.storage.add(cause));
         if tested.failure.is_none() {
             self.unchecked.add(seed, &tested.basis);
         }
@@ -317,6 +323,7 @@ impl Report {
         basis::merge(&mut self.goals, &other.goals);
         self.basis.merge(&other.basis);
         self.unchecked.merge(other.unchecked);
+        self.storage.merge(&other.storage);
         if self.void.is_empty() || other.void.first().is_some_and(|seed| *seed < self.void[0]) {
             self.refused = other.refused;
         }

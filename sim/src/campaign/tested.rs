@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::failed::Found;
+use super::storage::StorageFaults;
 use crate::basis::{Basis, count, merge};
 use crate::drill::Conclusion;
 use crate::outcome::{ExpectationResult, Failure, Violation};
@@ -51,6 +52,8 @@ pub struct Tested {
     pub(crate) suspected: Vec<usize>,
     /// The faults of such entries without which it still fails.
     pub(crate) left_out: FaultSet,
+    /// The storage faults without which it does not fail.
+    pub(crate) storage: Option<StorageFaults>,
 }
 
 /// What tells apart failures of one identity, beside their faults.

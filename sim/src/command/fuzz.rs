@@ -192,7 +192,7 @@ fn play(
             }
         }
         meter.tell(
-            report.totals.seeds,
+            report.totals.seeds + report.storage.skipped,
             report.failures.iter().map(|failed| failed.seeds.len()).sum(),
             context.err,
         );

@@ -66,6 +66,20 @@ pub trait Driver: Clone + Send + Sync + 'static {
     /// Everything that is wrong with it.
     fn read(&self, text: &str, path: &Path, resolver: &Resolver<'_>) -> Result<DrillSpec, Report>;
 
+    /// Reads the scenario of an artifact, which has the hashes of these `files`.
+    ///
+    /// # Errors
+    /// Everything that is wrong with it.
+    fn read_recorded(
+        &self,
+        text: &str,
+        path: &Path,
+        resolver: &Resolver<'_>,
+        _files: BTreeMap<String, String>,
+    ) -> Result<DrillSpec, Report> {
+        self.read(text, path, resolver)
+    }
+
     /// Plays a scenario to its end, unless `stop` is due before.
     ///
     /// # Errors
@@ -182,7 +196,22 @@ impl<S: System> Driver for S {
     }
 
     fn read(&self, text: &str, path: &Path, resolver: &Resolver<'_>) -> Result<DrillSpec, Report> {
-        let scenario = DrillSpec::parse(text, path, resolver, &Self::dialect())?;
+        self.read_recorded(text, path, resolver, BTreeMap::new())
+    }
+
+    fn read_recorded(
+        &self,
+        text: &str,
+        path: &Path,
+        resolver: &Resolver<'_>,
+        mut files: BTreeMap<String, String>,
+    ) -> Result<DrillSpec, Report> {
+        let mut scenario = DrillSpec::parse(text, path, resolver, &Self::dialect())?;
+        if let Some(stack) = &mut scenario.stack {
+            files.retain(|_, hash| S::has_image(hash));
+            stack.pinned_images = files;
+        }
+
         check_drill::<S>(&scenario).map(|()| scenario)
     }
 

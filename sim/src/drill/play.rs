@@ -44,6 +44,8 @@ pub fn is_outcome(panic: &PanicHookInfo<'_>) -> bool {
 const STAYS_FOR: Duration = Duration::from_secs(1);
 /// How often a cluster that recovers is looked at.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
+/// The pause between attempts once a recovery has taken its usual time.
+const SLOW_RECOVERY_PAUSE: Duration = Duration::from_secs(15);
 
 /// How long clients try to read from a cluster that owes them no answer.
 const WITHOUT_QUORUM: Duration = Duration::from_secs(10);
@@ -338,7 +340,7 @@ impl Phases {
 /// More inputs than a cluster that comes to rest ever handles.
 fn inputs_max<S: System>(scenario: &DrillSpec) -> u64 {
     const A_SECOND: u64 = 20_000;
-    let within = recovers_within::<S>(scenario);
+    let within = recovers_within::<S>(scenario).max(scenario.slow_recovery_limit().unwrap_or_default());
     (scenario.time_limit + within * 2).as_secs().max(1) * scenario.hosts.len() as u64 * A_SECOND
 }
 
@@ -412,11 +414,15 @@ fn recover<'s, S: System>(
     conductor: &mut Conductor<'s, Simulated<'s, S>, Trigger>,
     phases: &mut Phases,
 ) -> Run {
-    let until = conductor.levers.now().after(phases.within);
+    let began = conductor.levers.now();
+    let limit = conductor.levers.slow_recovery_limit();
+    let mut is_slow = false;
     let mut since = None;
+
     loop {
         let cluster = &mut conductor.levers;
         let now = cluster.now();
+        let until = began.after(phases.within);
         let clients = cluster.check_clients();
         if clients.is_ok() && cluster.has_traffic() {
             cluster.rest_clients();
@@ -428,10 +434,20 @@ fn recover<'s, S: System>(
                     phases.recovered = cluster.has_quorum().then(|| since.since(cluster.last_fault));
                     phases.has_settled = true;
                     cluster.tell_recovery();
+                    if is_slow {
+                        cluster.back_off(Duration::ZERO);
+                        cluster.warn_of_slow_recovery(since.since(began));
+                    }
                     return Run::Continue(());
                 }
             }
             Err(violation) if now >= until && cluster.excuse(&violation) => since = None,
+            Err(_) if now >= until && phases.within < limit => {
+                cluster.back_off(SLOW_RECOVERY_PAUSE);
+                phases.within = limit;
+                is_slow = true;
+                since = None;
+            }
             Err(violation) if now >= until => {
                 // A service that is not ready says more than the clients that it does not serve.
                 let cause = cluster.is_stack().then(|| cluster.check(When::Settled).err()).flatten();

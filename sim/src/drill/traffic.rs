@@ -36,6 +36,8 @@ pub(super) struct Traffic {
     round: u32,
     /// Where in the history reading everything once more began.
     reads_from: usize,
+    /// The least pause between two operations of a client.
+    pub(super) backoff: Duration,
     /// Nobody asks anything new.
     is_resting: bool,
     /// Since when clients write until somebody has acknowledged that.
@@ -89,6 +91,7 @@ impl Traffic {
             unread: None,
             round: 0,
             reads_from: 0,
+            backoff: Duration::ZERO,
             is_resting: false,
             owes_a_write: None,
             serving: BTreeSet::new(),
@@ -172,7 +175,7 @@ impl Traffic {
     /// When a client has its next turn: not all at once.
     pub(super) fn next_turn(&mut self, client: usize, now: Instant) -> Instant {
         let hurries = self.unread.is_some() && !self.clients[client].was_refused;
-        let every = if hurries { READS_BACK_EVERY } else { self.load.every };
+        let every = if hurries { READS_BACK_EVERY } else { self.load.every.max(self.backoff) };
         let every = u64::try_from(every.as_micros()).unwrap_or(u64::MAX).max(2);
         now.after(Duration::from_micros(self.clients[client].rng.between(every / 2, every + every / 2)))
     }

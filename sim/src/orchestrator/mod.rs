@@ -95,6 +95,9 @@ pub trait Orchestrator<M: Machine> {
     /// A phase begins.
     fn enter(&mut self, phase: Phase, sim: &mut Sim<M>);
 
+    /// Sets the least pause before a failed probe or program is tried again.
+    fn back_off(&mut self, _pause: std::time::Duration, _sim: &mut Sim<M>) {}
+
     /// Moves the phase on. Returns whether nothing is left to wait for.
     fn advance(&mut self, sim: &mut Sim<M>) -> bool;
 

@@ -63,6 +63,16 @@ pub struct DrillSpec {
 }
 
 impl DrillSpec {
+    /// How long a slow recovery is waited for, in a stack that has a dependency and no `settle_within`.
+    #[doc(hidden)]
+    pub fn slow_recovery_limit(&self) -> Option<Duration> {
+        // Enough for the retransmission timeout of TCP, and for the 15 minutes after which several job queues deliver a job again.
+        const LIMIT: Duration = Duration::from_secs(20 * 60);
+
+        let has_dependency = self.stack.as_ref()?.services.iter().any(|service| service.is_dependency);
+        (has_dependency && self.settle_within.is_none()).then_some(LIMIT)
+    }
+
     /// The same drill with another seed.
     #[must_use]
     pub fn with_seed(self, seed: u64) -> Self {

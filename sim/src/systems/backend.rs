@@ -7,6 +7,7 @@ use std::sync::Arc;
 use super::draws::RandomDrills;
 use super::drill::Loaded;
 use super::list::list;
+use crate::artifact::Artifact;
 use crate::backend::{
     Backend, Drill, Halt, Listing, Repertoire, Request, Settings, Source, Topic, names_program,
 };
@@ -61,7 +62,12 @@ impl<S: Driver> Systems<S> {
     }
 
     fn read(&self, source: &Source, settings: &Settings) -> Result<DrillSpec, Halt> {
-        let scenario = self.system.read(&source.text, &source.path, &|path| source.include(path))?;
+        let recorded =
+            source.artifact.as_ref().map(|(path, json)| Artifact::from_json(json, path)).transpose()?;
+        let files = recorded.map(|recorded| recorded.files).unwrap_or_default();
+        let scenario =
+            self.system.read_recorded(&source.text, &source.path, &|path| source.include(path), files)?;
+
         match settings.iter().find(|(flag, value)| *flag != "engine" || *value != S::ENGINE) {
             Some((flag, _)) => {
                 let message = format!(

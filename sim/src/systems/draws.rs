@@ -6,9 +6,11 @@ use std::sync::Arc;
 use firedrill_world::HostIx;
 
 use super::drill::Loaded;
-use super::faults::classifier;
+use super::faults::{classifier, storage_faults};
 use crate::backend::{Drill, Halt};
-use crate::campaign::{CRASH_POINT, Coverage, Draws, Kept, Reach, Report, Tested, Tester};
+use crate::campaign::{
+    CRASH_POINT, Coverage, Draws, Found, Kept, Reach, Report, StorageFaults, Tested, Tester,
+};
 use crate::drill::{
     Driver, Judged, Options, Player, Random, first_influence, observe, recovery, shared_boot, words,
 };
@@ -264,6 +266,14 @@ impl<S: Driver> Draws for RandomDrills<S> {
         let fewer = without_steps(&edited, |step| kept.contains(&step));
 
         Some(recovery(&self.system, drill).complete(&fewer)).filter(|drill| self.can_be_a_file(drill))
+    }
+
+    fn storage_faults(&self, drill: &DrillSpec, failure: &Found) -> Vec<StorageFaults> {
+        // Faults that the user has chosen are never skipped.
+        if self.tuning.is_confined() || self.crash_points.is_some() {
+            return Vec::new();
+        }
+        storage_faults::<S>(drill, failure)
     }
 
     fn seeds_of_file(&self) -> Option<u64> {

@@ -30,6 +30,11 @@ pub(crate) fn open(source: &str) -> Result<Arc<Image>, String> {
     }
 }
 
+pub(crate) fn is_cached(digest: &str) -> bool {
+    digest.starts_with("sha256:")
+        && matches!(Cache::of_user().and_then(|cache| cache.find(digest)), Ok(Some(_)))
+}
+
 fn load(source: &str) -> Result<Image, firedrill_image::Error> {
     let cache = Cache::of_user()?;
     if source.starts_with("sha256:")

@@ -447,7 +447,7 @@ impl Host {
             return;
         }
         let every = if self.is_ready { PROBE_READY_EVERY } else { PROBE_EVERY };
-        self.next_probe = Some(now.instant.after(every));
+        self.next_probe = Some(now.instant.after(every.max(self.supervisor.backoff)));
         // An answer that is still due will not come.
         if let Some(late) = self.visits.iter().find(|visit| visit.is_due()) {
             (self.is_ready, self.probed) = (false, late.came_back());

@@ -92,7 +92,11 @@ impl Orchestration {
             clients: scenario.clients.count,
             keeps_probing: scenario.expects.iter().any(is_on_ready),
             timeout: scenario.settle_within.unwrap_or_default().max(TIMEOUT),
-            patience: checks::patience(scenario, &stack),
+            patience: scenario
+                .slow_recovery_limit()
+                .or(scenario.settle_within)
+                .unwrap_or_default()
+                .max(TIMEOUT),
             phase: if stack.has_setup { Phase::Setup } else { Phase::Drill },
             setup: setup::Progress::new(&stack),
             checks: checks::Progress::default(),
@@ -341,6 +345,12 @@ impl Orchestrator<Host> for Orchestration {
             if phase == Phase::Recovery && sim.machine(host).is_some_and(|node| node.has_ready_command()) {
                 instruct(sim, host, Instruction::EndFaults);
             }
+        }
+    }
+
+    fn back_off(&mut self, pause: Duration, sim: &mut Sim) {
+        for host in self.hosts() {
+            instruct(sim, host, Instruction::BackOff(pause));
         }
     }
 

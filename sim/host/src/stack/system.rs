@@ -198,6 +198,10 @@ impl System for Programs {
         crate::fs::hash_opened(&folder())
     }
 
+    fn has_image(hash: &str) -> bool {
+        crate::container::images::is_cached(hash)
+    }
+
     fn first_differing_call(play: &dyn Fn()) -> Option<[String; 2]> {
         crate::syscall::compare::first_differing_call(play)
     }

@@ -70,6 +70,15 @@ impl Display for Page<'_> {
             line("sabotage", &format!("the guard {guard} is off"))?;
         }
         line("played", &played(judged))?;
+        if report.storage.skipped > 0 {
+            line(
+                "skipped",
+                &format!(
+                    "{} with storage faults that had already failed; --faults plays them",
+                    plural_count(report.storage.skipped, "drill")
+                ),
+            )?;
+        }
         line("simulated", &simulated(report))?;
         line("reached", &coverage(report))?;
         report.basis.facts(report.totals.seeds).iter().try_for_each(|(label, value)| line(label, value))?;
@@ -95,6 +104,13 @@ impl Display for Page<'_> {
             for goal in &report.missed {
                 writeln!(f, "  {} never reached: {goal}", paint(BAD, "✗"))?;
             }
+        }
+        for (service, failures) in report.storage.fragile() {
+            let advice = format!(
+                "{failures} drills failed on the storage of {service}. If {service} is not under test, add \
+                 `dependency = true` to [service.{service}]."
+            );
+            writeln!(f, "\n  {}", hanging(&advice, 2, cells))?;
         }
         self.verdict(f)
     }

@@ -46,7 +46,21 @@ impl Replayed {
                 .get(*path)
                 .map_or_else(|| !std::path::Path::new(path).exists(), |now| now != *hash)
         };
-        recorded.filter(has_changed).map(|(path, _)| path.as_str()).collect()
+        let pinned = self.pinned_images();
+        recorded
+            .filter(has_changed)
+            .map(|(path, _)| path.as_str())
+            .filter(|path| !pinned.contains(path))
+            .collect()
+    }
+
+    /// The images that were opened by their recorded digests.
+    fn pinned_images(&self) -> Vec<&str> {
+        let recorded = self.recorded.iter().flat_map(|recorded| &recorded.files);
+        recorded
+            .filter(|(_, hash)| self.outcome.files.contains_key(*hash))
+            .map(|(name, _)| name.as_str())
+            .collect()
     }
 
     /// What limits the comparison with the recording, if anything does.
@@ -248,6 +262,17 @@ fn changed(page: &mut Lines<'_, '_>, replayed: &Replayed, difference: &Differenc
 
 fn changed_files(page: &mut Lines<'_, '_>, replayed: &Replayed) -> fmt::Result {
     const NAMED_MAX: usize = 8;
+    let images = replayed.pinned_images().join(", ");
+    if !images.is_empty() {
+        page.line(
+            "images",
+            &format!(
+                "{} as recorded; to try the current ones, run the scenario file",
+                crate::inert::line(&images)
+            ),
+        )?;
+    }
+
     let files = replayed.changed_files();
     files.iter().take(NAMED_MAX).try_for_each(|file| page.line("differs", &crate::inert::line(file)))?;
     match files.len().saturating_sub(NAMED_MAX) {

@@ -34,6 +34,24 @@ impl<S: System> Simulated<'_, S> {
         self.orchestrator.iter_mut().for_each(|orchestrator| orchestrator.enter(phase, &mut self.sim));
     }
 
+    pub(in crate::drill) fn slow_recovery_limit(&self) -> Duration {
+        self.scenario.slow_recovery_limit().unwrap_or_default()
+    }
+
+    /// Slows down clients, probes and restarts, so that a long wait costs little real time.
+    pub(in crate::drill) fn back_off(&mut self, pause: Duration) {
+        self.orchestrator.iter_mut().for_each(|orchestrator| orchestrator.back_off(pause, &mut self.sim));
+        self.traffic.iter_mut().for_each(|traffic| traffic.backoff = pause);
+    }
+
+    pub(in crate::drill) fn warn_of_slow_recovery(&mut self, waited: Duration) {
+        let minutes = waited.as_secs().div_ceil(60);
+        self.basis.warn(
+            "recovery",
+            format!("the stack recovered only after up to {minutes} minutes; to fail on that, set `settle_within` in [liveness]"),
+        );
+    }
+
     /// Whether the present phase has nothing left to do.
     pub(in crate::drill) fn advance(&mut self) -> bool {
         let is_over =

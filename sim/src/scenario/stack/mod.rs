@@ -9,6 +9,7 @@ mod nodes;
 mod read;
 mod write;
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use firedrill_world::HostIx;
@@ -63,6 +64,8 @@ pub struct Stack {
     pub has_setup: bool,
     /// Whether the file leaves the length of a random drill open.
     pub(crate) may_run_longer: bool,
+    /// For the drill of an artifact: the recorded digest of each image that is still in the cache.
+    pub(crate) pinned_images: BTreeMap<String, String>,
     /// `[compose]`
     pub composed: Composed,
     /// The sections as they were written, to write them again.
@@ -234,6 +237,14 @@ impl Stack {
     pub(crate) fn complete(&self, host: HostIx, mut config: Table) -> Table {
         if self.service_of(host).is_some() {
             config.entries.retain(|entry| entry.key != keys::FAULTS.name);
+        }
+
+        for entry in config.entries.iter_mut().filter(|entry| entry.key == "image") {
+            if let Value::Text(image) = &mut entry.node.value
+                && let Some(digest) = self.pinned_images.get(image)
+            {
+                image.clone_from(digest);
+            }
         }
         config
     }

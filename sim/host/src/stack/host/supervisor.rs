@@ -33,6 +33,8 @@ pub(in crate::stack) enum Instruction {
     },
     BeginDrill,
     EndFaults,
+    /// Sets the least pause before a failed probe or program is tried again.
+    BackOff(Duration),
     /// For a client that does not end by itself.
     StopProgram,
     Run(Command),
@@ -84,6 +86,8 @@ pub(super) struct Supervisor {
     started_at: Option<Instant>,
     /// Whether faults are over. The interval of a health check must not use up the time for recovery.
     is_recovering: bool,
+    /// See [`Instruction::BackOff`].
+    pub(super) backoff: Duration,
 }
 
 /// A program that ends in the same way after each restart.
@@ -168,6 +172,7 @@ impl Host {
                     (true, true, clients, keeps_probing);
             }
             Instruction::BeginDrill => self.kernel.draw_turns(),
+            Instruction::BackOff(pause) => self.supervisor.backoff = pause,
             Instruction::EndFaults => {
                 self.supervisor.is_recovering = true;
                 self.kernel.fs.install_file(DRILL_OVER.as_ref(), "");
@@ -295,7 +300,7 @@ impl Host {
         self.supervisor.life = match (restarts, self.supervisor.life) {
             (false, _) => Life::Ended,
             (true, Life::Unstarted) => Life::Unstarted,
-            (true, _) => Life::RestartsAt(now.after(RESTART_AFTER)),
+            (true, _) => Life::RestartsAt(now.after(RESTART_AFTER.max(self.supervisor.backoff))),
         };
         self.commands.cancel(Task::Ready, &mut self.kernel);
 
@@ -388,7 +393,7 @@ impl Host {
         self.supervisor.failed_probes += u32::from(!ending.is_success());
         if !ending.is_success() {
             let backoff = (PROBE_EVERY * self.supervisor.failed_probes).min(PROBE_READY_EVERY * 2);
-            self.probe_by_command(self.health_pause().unwrap_or(backoff));
+            self.probe_by_command(self.health_pause().unwrap_or(backoff).max(self.supervisor.backoff));
         } else if self.supervisor.keeps_probing {
             self.probe_by_command(
                 self.config.health.as_ref().map_or(PROBE_READY_EVERY, |health| health.interval),

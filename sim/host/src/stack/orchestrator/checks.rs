@@ -4,29 +4,18 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use firedrill::orchestrator::{Ending, Finding, Phase, Task};
 use firedrill::say::time;
-use firedrill::scenario::DrillSpec;
-use firedrill::scenario::stack::{CHECK, Check, Section, Stack};
+use firedrill::scenario::stack::{CHECK, Check, Section};
 use firedrill::verdict::Cause;
 use firedrill_world::{Duration, HostIx, Instant};
 
 use super::{Orchestration, Sim, instruct};
-use crate::stack::commands::{Command, TIMEOUT};
+use crate::stack::commands::Command;
 use crate::stack::host::{Host, Instruction};
 
 /// `EX_TEMPFAIL`: the check cannot tell yet.
 const TRY_AGAIN: i32 = 75;
 const TRY_AGAIN_AFTER: Duration = Duration::from_secs(1);
-/// Enough for the retransmission timeout of TCP, and for the 15 minutes after which several job queues deliver a job again.
-const PATIENCE_WITH_DEPENDENCIES: Duration = Duration::from_secs(20 * 60);
-
-pub(super) fn patience(scenario: &DrillSpec, stack: &Stack) -> Duration {
-    let has_dependency = stack.services.iter().any(|service| service.is_dependency);
-    scenario
-        .settle_within
-        .or(has_dependency.then_some(PATIENCE_WITH_DEPENDENCIES))
-        .unwrap_or_default()
-        .max(TIMEOUT)
-}
+const PAUSE_MAX: Duration = Duration::from_secs(120);
 
 #[derive(Default)]
 pub(super) struct Progress {
@@ -63,6 +52,19 @@ impl Orchestration {
         self.checks.since.map_or(Duration::ZERO, |since| sim.now().since(since))
     }
 
+    /// The pause before a check that cannot tell is tried again. Each try starts a process, which may cost as much as minutes of
+    /// an idle stack.
+    fn pause_after(&self, waited: Duration) -> Duration {
+        if self.patience == self.timeout {
+            return TRY_AGAIN_AFTER;
+        }
+
+        // One try falls just within the usual time, so that only a slow recovery gets a warning.
+        let usual = self.timeout - TRY_AGAIN_AFTER * 2;
+        let deadline = if waited < usual { usual } else { self.patience };
+        waited.min(deadline - waited).clamp(TRY_AGAIN_AFTER, PAUSE_MAX)
+    }
+
     pub(super) fn advance_checks(&mut self, sim: &mut Sim) -> bool {
         let clients = self.stack.services.iter().filter(|service| service.section == Section::Client);
         let is_running = |host: &&HostIx| sim.machine(**host).is_some_and(Host::is_running);
@@ -96,13 +98,7 @@ impl Orchestration {
         let is_of_drill = self.checks.faults_end.is_none_or(|end| self.checks.due[&place] < end);
         let waited = self.waited(sim);
         if is_last && cannot_tell && waited < self.patience {
-            let backoff = if waited < self.timeout { TRY_AGAIN_AFTER } else { waited / 8 };
-            return self.run_check(
-                place,
-                true,
-                backoff.min(self.patience - waited).max(TRY_AGAIN_AFTER),
-                sim,
-            );
+            return self.run_check(place, true, self.pause_after(waited), sim);
         }
         if is_last && ending.is_success() && self.patience > self.timeout && waited > self.timeout {
             let minutes = waited.as_secs().div_ceil(60);
