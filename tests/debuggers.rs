@@ -29,11 +29,10 @@ fn output(stack: &Stack, line: &str) -> String {
     String::from_utf8(ended.stdout).unwrap()
 }
 
-#[expect(clippy::print_stderr, reason = "a test says that it was skipped")]
 fn has_servers() -> bool {
     let has = std::env::var_os("FIREDRILL_TEST_REDIS").is_some();
     if !has {
-        eprintln!("skipped: .ci/servers provides PostgreSQL, gdb and tshark");
+        crate::skipped(".ci/servers provides PostgreSQL, gdb and tshark");
     }
     has
 }

@@ -286,11 +286,14 @@ fn the_reports_of_all_shards_merge_into_the_report_of_the_whole() {
 fn a_budget_ends_a_campaign_in_good_order() {
     #[expect(clippy::disallowed_methods, reason = "a budget is real time")]
     let start = std::time::Instant::now();
-    let played =
-        firedrill(&["fuzz", "--budget", "1s", "--wire", "fast", "--engine", "event", "--format", "json"]);
+    // The upper bound is on CPU time, which a busy machine does not add to.
+    let script = r#"ulimit -t 5; exec "$0" fuzz --budget 1s --jobs 1 --wire fast --engine event --format json"#;
+    let mut shell = Command::new("sh");
+    shell.args(["-c", script, env!("CARGO_BIN_EXE_firedrill")]).env_remove("GITHUB_STEP_SUMMARY");
+
+    let played = shell.output().expect("a shell starts");
     ended(&played, 0);
-    // A drill takes milliseconds; the rest is room for a busy machine.
-    assert!((1..10).contains(&start.elapsed().as_secs()), "{:?}", start.elapsed());
+    assert!(start.elapsed().as_secs() >= 1, "{:?}", start.elapsed());
     let report = report(&played);
     assert_eq!(report["complete"], false);
     assert!(report["totals"]["seeds"].as_u64().is_some_and(|seeds| seeds > 0));

@@ -24,3 +24,11 @@ mod teeth;
 mod verdicts;
 mod why;
 mod workflows;
+
+/// Says that this test checks nothing. The harness hides what `eprintln!` prints in a test that passes.
+fn skipped(why: &str) {
+    use std::io::Write as _;
+
+    let test = std::thread::current().name().unwrap_or("a test").to_owned();
+    writeln!(std::io::stderr(), "skipped {test}: {why}").expect("standard error is there");
+}

@@ -32,12 +32,7 @@ fn find() -> Option<PathBuf> {
     if found.is_none() {
         let required = std::env::var_os("FIREDRILL_TEST_CHROMIUM_REQUIRED").is_some();
         assert!(!required, "there is no Chromium on this machine, and it is required here: see .ci/chromium");
-        // The harness hides what `eprintln!` prints in a test that passes.
-        let test = std::thread::current().name().unwrap_or("a test").to_owned();
-        let skipped =
-            format!("skipped {test}: there is no Chromium on this machine; .ci/chromium installs one\n");
-        std::io::Write::write_all(&mut std::io::stderr(), skipped.as_bytes())
-            .expect("standard error is there");
+        crate::skipped("there is no Chromium on this machine; .ci/chromium installs one");
     }
     found
 }

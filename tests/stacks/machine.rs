@@ -32,11 +32,10 @@ impl Stack {
     }
 }
 
-#[expect(clippy::print_stderr, reason = "a test says that it was skipped")]
 fn processor_has(flag: &str) -> bool {
     let has = fs::read_to_string("/proc/cpuinfo").unwrap().split_whitespace().any(|word| word == flag);
     if !has {
-        eprintln!("skipped: this processor lacks {flag}");
+        crate::skipped(&format!("this processor lacks {flag}"));
     }
     has
 }

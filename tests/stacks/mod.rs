@@ -97,22 +97,20 @@ pub(crate) fn assert_has(value: &Value, part: &str) {
 }
 
 /// Debian's Python, which `.ci/servers` installs.
-#[expect(clippy::print_stderr, reason = "a test says that it was skipped")]
 pub(crate) fn has_python() -> bool {
     let has = Path::new("/usr/bin/python3").exists();
     if !has {
-        eprintln!("skipped: there is no /usr/bin/python3");
+        crate::skipped("there is no /usr/bin/python3");
     }
     has
 }
 
 /// Whether a command succeeds, such as `busybox true`. `.ci/servers` installs what the tests ask for.
-#[expect(clippy::print_stderr, reason = "a test says that it was skipped")]
 fn works(command: &str) -> bool {
     let works = Command::new("sh").args(["-c", command]).output().unwrap().status.success();
     if !works {
         assert!(std::env::var_os("FIREDRILL_TEST_SERVERS_REQUIRED").is_none(), "`{command}` fails");
-        eprintln!("skipped: `{command}` fails");
+        crate::skipped(&format!("`{command}` fails"));
     }
     works
 }

@@ -3,6 +3,7 @@
 
 mod lease;
 mod money;
+mod timing;
 
 use std::collections::BTreeMap;
 

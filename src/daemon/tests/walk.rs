@@ -18,15 +18,12 @@ fn pair(test: &str) -> (Daemon, Daemon) {
 }
 
 #[test]
-fn an_increment_on_a_is_read_on_b_within_two_push_intervals() {
+fn an_increment_on_a_is_read_on_b() {
     let (a, b) = pair("count");
     let answer = a.post("/counters/sightings");
-    let begin = now();
     assert_eq!(answer.body, concat!(r#"{"node":"node-a","counter":"sightings","value":1}"#, "\n"));
     assert_eq!(a.get("/counters/sightings").json()["value"], 1, "the writer reads its own write");
     eventually("b reads 1", || (b.get("/counters/sightings").json()["value"] == 1).then_some(()));
-    // Twice 1.2 P by the protocol; the rest is for a busy machine.
-    assert!(begin.elapsed() < PUSH * 8, "it took {:?}", begin.elapsed());
 
     assert_eq!(b.post("/counters/sightings?by=41").json()["value"], 42);
     eventually("a reads 42", || (a.get("/counters/sightings").json()["value"] == 42).then_some(()));
@@ -52,8 +49,8 @@ fn health_shows_the_members_and_stays_up_when_one_is_killed() {
     );
     assert!(member["incarnation"].as_u64() > Some(1_000_000_000_000), "Unix milliseconds: {member}");
 
-    b.signal("KILL");
     let begin = now();
+    b.signal("KILL");
     eventually("a drops b", || (a.ids() == ["node-a"]).then_some(()));
     // The last push may have been one jittered interval old.
     assert!(begin.elapsed() > SUSPICION - PUSH * 2, "dropped after {:?}", begin.elapsed());
@@ -88,10 +85,10 @@ fn a_rolling_restart_that_waits_for_each_node_to_be_ready_keeps_every_count() {
 
 #[test]
 fn a_node_whose_seeds_do_not_answer_is_ready_after_the_suspicion_timeout() {
-    let a = Daemon::start("alone", "node-a", &[support::free_addr()]);
     let begin = now();
+    let a = Daemon::start("alone", "node-a", &[support::free_addr()]);
     eventually("it is ready", || (a.get("/health/ready").status == 200).then_some(()));
-    assert!(begin.elapsed() > SUSPICION / 2, "ready after {:?}", begin.elapsed());
+    assert!(begin.elapsed() >= SUSPICION, "ready after {:?}", begin.elapsed());
 }
 
 #[test]
@@ -130,10 +127,9 @@ fn a_second_signal_cuts_the_draining_short() {
     assert_eq!(a.get("/health/ready").status, 200);
     a.signal("TERM");
     eventually("a stops accepting", || std::net::TcpStream::connect(a.admin).is_err().then_some(()));
-    let begin = now();
     a.signal("TERM");
     assert_eq!(a.wait().code(), Some(0));
-    assert!(begin.elapsed() < firedrill_daemon::serve::DRAIN_LIMIT / 2, "it took {:?}", begin.elapsed());
+    eventually("a logs why it stopped draining", || a.log().contains("draining was cut short").then_some(()));
     drop(request);
 }
 

@@ -1,9 +1,10 @@
 //! Nodes on real sockets, seen through their handles: convergence, counting, leaving, dying, coming back.
+//!
+//! Upper bounds on time are tested on simulated time, in `sim/node/tests/timing.rs`.
 
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 use std::net::SocketAddr;
-use std::time::Duration;
 
 use firedrill_core::config::{ClusterConfig, Config};
 use firedrill_core::io::Refusal;
@@ -74,17 +75,15 @@ async fn three_nodes_converge_through_one_seed_and_count_from_many_tasks() {
 }
 
 #[tokio::test]
-async fn a_graceful_leave_is_seen_within_300_ms_and_keeps_the_last_increment() {
+async fn a_graceful_leave_is_seen_and_keeps_the_last_increment() {
     let a = start("a", &[]).await;
     let b = start("b", &[a.local_addr()]).await;
     eventually("both see both", || a.members().len() == 2 && b.members().len() == 2).await;
     let mut events = a.events();
 
     b.counter("last").unwrap().increment().unwrap();
-    let begin = Instant::now();
     assert_eq!(b.leave().await, Departure::Flushed);
     eventually("a drops b", || ids(&a) == ["a"]).await;
-    assert!(begin.elapsed() < Duration::from_millis(300), "it took {:?}", begin.elapsed());
     assert_eq!(a.counter("last").unwrap().get(), 1, "the farewell carries the last increment");
     let event = timeout(PATIENCE, events.next()).await.unwrap();
     assert!(matches!(event, Some(MemberEvent::Left { id }) if id.as_str() == "b"));
@@ -98,9 +97,7 @@ async fn each_of_three_nodes_that_leave_in_turn_has_told_whoever_is_left() {
     eventually("all see all", || [&a, &b, &c].iter().all(|node| node.members().len() == 3)).await;
 
     let leave = async |node: Cluster| {
-        let begin = Instant::now();
         assert_eq!(node.leave().await, Departure::Flushed);
-        assert!(begin.elapsed() < Duration::from_millis(200), "it took {:?}", begin.elapsed());
     };
     leave(a).await;
     eventually("the others drop a", || b.members().len() == 2 && c.members().len() == 2).await;
@@ -213,9 +210,7 @@ async fn a_command_wakes_a_driver_that_would_sleep_for_a_minute() {
 async fn leaving_is_bounded_when_no_peer_can_be_reached() {
     let nobody: SocketAddr = "127.0.0.1:1".parse().unwrap();
     let a = start("a", &[nobody]).await;
-    let begin = Instant::now();
-    a.leave().await;
-    assert!(begin.elapsed() < Duration::from_millis(400), "it took {:?}", begin.elapsed());
+    assert_ne!(timeout(PATIENCE, a.leave()).await.unwrap(), Departure::Cut);
 }
 
 #[tokio::test]

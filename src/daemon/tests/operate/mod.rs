@@ -74,10 +74,7 @@ fn is_installed(program: &str) -> bool {
     let is_there = Command::new(program).arg("--version").output().is_ok();
     if !is_there {
         assert!(std::env::var_os("FIREDRILL_TEST_SERVERS_REQUIRED").is_none(), "{program} is required here");
-        #[expect(clippy::print_stderr, reason = "whoever runs the tests has to know what did not run")]
-        {
-            eprintln!("skipped: {program} is not installed");
-        }
+        crate::support::skipped(&format!("{program} is not installed"));
     }
     is_there
 }

@@ -178,6 +178,12 @@ impl Drop for Daemon {
     }
 }
 
+/// Says that this test checks nothing. The harness hides what `eprintln!` prints in a test that passes.
+pub(crate) fn skipped(why: &str) {
+    let test = std::thread::current().name().unwrap_or("a test").to_owned();
+    writeln!(std::io::stderr(), "skipped {test}: {why}").expect("standard error is there");
+}
+
 /// A new database of the PostgreSQL of `FIREDRILL_TEST_POSTGRES`, or nothing when there is no server.
 pub(crate) async fn postgres(name: &str) -> Option<String> {
     let Ok(server) = std::env::var("FIREDRILL_TEST_POSTGRES") else {
@@ -185,13 +191,7 @@ pub(crate) async fn postgres(name: &str) -> Option<String> {
             std::env::var_os("FIREDRILL_TEST_POSTGRES_REQUIRED").is_none(),
             "FIREDRILL_TEST_POSTGRES names no server, and it is required here"
         );
-        // The harness hides what `eprintln!` prints in a test that passes.
-        let test = std::thread::current().name().unwrap_or("a test").to_owned();
-        let skipped = format!(
-            "skipped {test}: FIREDRILL_TEST_POSTGRES names no PostgreSQL server; .ci/postgres provides one\n"
-        );
-        std::io::Write::write_all(&mut std::io::stderr(), skipped.as_bytes())
-            .expect("standard error is there");
+        skipped("FIREDRILL_TEST_POSTGRES names no PostgreSQL server; .ci/postgres provides one");
         return None;
     };
     let mut connection = sqlx::PgConnection::connect(&server).await.unwrap();
