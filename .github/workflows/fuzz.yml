@@ -1,4 +1,4 @@
-# A campaign of every profile each night, and by hand: a shard a machine, merged at the end. docs/guides/ci.md explains it.
+# A campaign of every profile each night, and by hand: a shard a machine, merged at the end. docs/guides/fuzzing.md explains it.
 name: fuzz
 
 on:

@@ -2,7 +2,7 @@
 #
 #   kubectl apply -f deploy/kubernetes/fuzz-job.yaml
 #
-# docs/guides/ci.md says how to collect the reports. The number of shards stands three times: completions, parallelism (fewer
+# docs/guides/fuzzing.md says how to collect the reports. The number of shards stands three times: completions, parallelism (fewer
 # is fine) and FIREDRILL_SHARDS. A shard counts itself by the index that Kubernetes gives it.
 apiVersion: batch/v1
 kind: Job

@@ -7,7 +7,7 @@
 //!
 //! Absent: a list of the files. One that is missing as a whole is not noticed.
 //!
-//! Spec: docs/cluster/archive.md.
+//! Spec: docs/cluster/operate.md, The archive.
 
 mod folder;
 mod lines;

@@ -26,8 +26,7 @@ fn finds_what_the_page_shows(page: &str, name: &str, program: &str, server: &str
 fn drills_of_servers_in_the_pages_print_what_the_pages_show() {
     let drills = [
         ("README.md", "redis", "redis-server", "FIREDRILL_TEST_REDIS"),
-        ("docs/reference/programs.md", "redis", "redis-server", "FIREDRILL_TEST_REDIS"),
-        ("docs/reference/programs.md", "etcd", "etcd", "FIREDRILL_TEST_ETCD"),
+        ("docs/reference/stacks.md", "etcd", "etcd", "FIREDRILL_TEST_ETCD"),
     ];
     for (page, name, program, variable) in drills {
         if let Some(server) = server(variable) {

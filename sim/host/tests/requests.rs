@@ -97,7 +97,7 @@ fn headers_are_sent_in_place_of_the_usual_ones() {
 #[test]
 fn clients_speak_the_v3_api_of_etcd() {
     let Some(etcd) = server("FIREDRILL_TEST_ETCD") else { return };
-    let page = include_str!("../../../docs/reference/programs.md");
+    let page = include_str!("../../../docs/reference/stacks.md");
     let speaks = page[page.find("write = 'POST :2379/v3").unwrap()..].split("```").next().unwrap();
     let program =
         format!("{etcd} --listen-client-urls http://0.0.0.0:2379 --advertise-client-urls http://a:2379");

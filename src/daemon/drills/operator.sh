@@ -1,5 +1,5 @@
 #!/bin/sh
-# An operator's commands, after docs/cluster/operate.md and docs/cluster/archive.md.
+# An operator's commands, after docs/cluster/operate.md.
 set -eu
 
 case $1 in

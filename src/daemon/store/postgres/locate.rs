@@ -3,7 +3,7 @@
 //! A ledger is created in the first schema of the `search_path`. What that path resolves to can change later, for instance when a
 //! schema named after the user appears. So a process looks for the existing tables once, and pins its sessions to their schema.
 //!
-//! Spec: docs/cluster/postgresql.md, The schema.
+//! Spec: docs/cluster/operate.md, The schema.
 
 use sqlx::postgres::PgConnection;
 use tracing::warn;

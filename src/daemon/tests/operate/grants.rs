@@ -44,7 +44,7 @@ async fn the_grants_of_the_page_are_enough() {
     )
     .await;
     let weak = as_new_user(&url, "operate_granted").await;
-    let page = include_str!("../../../../docs/cluster/postgresql.md");
+    let page = include_str!("../../../../docs/cluster/operate.md");
     let grants = crate::page::blocks::blocks(page).into_iter().find(|block| block.language == "sql").unwrap();
     execute(&url, &grants.text.replace("firedrill", "operate_granted")).await;
     uses_both_stores(&Daemon::spawn(node("granted", &[ISSUANCE, NETTING], &weak)), "in");
