@@ -65,7 +65,7 @@ fn alone_it_teaches() {
     let output = firedrill(&[]);
     ended(&output, 0);
     for word in
-        ["First drill:", "scenarios/gossip/partition-heal.toml", "explain", "help servers", "validate"]
+        ["firedrill init", "scenarios/gossip/partition-heal.toml", "explain", "help servers", "validate"]
     {
         assert!(out(&output).contains(word), "{word} is missing from\n{}", out(&output));
     }
@@ -89,7 +89,7 @@ fn who_has_a_server_is_led_to_its_drills() {
 #[test]
 fn help_explains_topics_and_commands_and_suggests_for_what_is_neither() {
     for (name, word) in
-        [("output", "the digest"), ("exit-codes", "did not recover"), ("run", "Usage: firedrill run")]
+        [("output", "firedrill explain FILE"), ("exit-codes", "INCOMPLETE"), ("run", "Usage: firedrill run")]
     {
         let output = firedrill(&["help", name]);
         ended(&output, 0);

@@ -1,4 +1,4 @@
-//! `firedrill why` on the drills of this repository: its answers are those of docs/performance.md, and they are right.
+//! `firedrill why` on the drills of this repository: its answers are those of `why-answers.txt`, and they are right.
 
 use std::process::Command;
 
@@ -23,8 +23,8 @@ fn load(name: &str) -> Scenario {
 
 /// One row of the table: the command names these steps and this moment, and without the steps that failure is gone.
 fn check(row: &str) {
-    let cells: Vec<&str> = row.split('|').map(|cell| cell.trim().trim_matches('`')).collect();
-    let [_, name, guard, steps, moment, ..] = cells[..] else { panic!("no row: {row}") };
+    let cells: Vec<&str> = row.split('|').map(str::trim).collect();
+    let [name, guard, steps, moment, ..] = cells[..] else { panic!("no row: {row}") };
     let mut scenario = load(name);
     let options = ["--sabotage", guard, "--moments=8", "--futures=50", "--format=json"];
     let said = Command::new(env!("CARGO_BIN_EXE_firedrill"))
@@ -57,8 +57,8 @@ fn check(row: &str) {
 #[test]
 #[ignore = "slow"]
 fn the_published_answers_are_given_and_the_failures_go_away_without_the_steps_that_they_name() {
-    let (_, answers) = include_str!("../docs/performance.md").split_once("### Answers").expect("it has them");
-    let rows: Vec<&str> = answers.lines().filter(|line| line.starts_with("| `")).collect();
+    let answers = include_str!("why-answers.txt");
+    let rows: Vec<&str> = answers.lines().filter(|line| !line.starts_with('#')).collect();
     assert!(rows.len() >= 30);
     let most = if std::env::var_os("FIREDRILL_TEST_NIGHTLY").is_some() { rows.len() } else { 3 };
     rows.into_iter().take(most).for_each(check);

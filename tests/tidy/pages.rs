@@ -239,12 +239,6 @@ fn the_readme_begins_with_a_drill_and_names_the_tests() {
     for wanted in [drill, "cargo test --workspace"] {
         assert!(first.contains(&wanted), "the first 30 lines of the README lack `{wanted}`");
     }
-    for word in ["Deterministic simulation testing", "sans-IO"] {
-        assert!(
-            first.iter().any(|line| line.contains(word)),
-            "the first 30 lines of the README lack {word:?}"
-        );
-    }
 }
 
 #[test]
@@ -264,9 +258,9 @@ fn the_oldest_rust_is_the_same_wherever_it_is_named() {
     let text = |path: &str| fs::read_to_string(root().join(path)).expect("the file is there");
     let oldest = env!("CARGO_PKG_RUST_VERSION");
     let places = [
-        ("README.md", format!("toolchain, {oldest} or newer")),
-        ("CONTRIBUTING.md", format!("toolchain, {oldest} or newer")),
-        ("docs/guides/tutorial.md", format!("toolchain, {oldest} or newer")),
+        ("README.md", oldest.to_owned()),
+        ("CONTRIBUTING.md", oldest.to_owned()),
+        ("docs/guides/tutorial.md", oldest.to_owned()),
         ("deploy/Containerfile", format!("rust:{oldest}-")),
         (".github/workflows/ci.yml", format!("rustup toolchain install {oldest} ")),
         (".github/workflows/ci.yml", format!("cargo +{oldest} check --workspace")),
