@@ -10,8 +10,9 @@ pub const DEFAULT_LOG: &str = "info";
 /// Runs one node of a firedrill cluster.
 ///
 /// The node finds its peers through cluster.seed_peers, keeps a list of the nodes that are up, and shares counters
-/// with them. With an issuance it seals, or stands by; with netting it accepts movements of money. An admin server
-/// answers on server.bind_addr, and /openapi.json there describes every request.
+/// with them. With issuance enabled, it mints currency or stands by to take over. With netting enabled, it accepts
+/// payments and posts their sums to a ledger. An admin server listens on server.bind_addr, and
+/// /openapi.json there describes every request.
 #[derive(Debug, Parser)]
 #[command(name = "firedrilld", version, after_long_help = EXAMPLES)]
 pub struct Args {
@@ -37,14 +38,14 @@ pub struct Args {
 
     /// Give every row of the store a new checksum, and exit
     ///
-    /// After you have set or replaced store.secret, which keys the checksums. Whatever the rows say counts as right from then on.
+    /// Run this after you set or replace store.secret, which keys the checksums. The current contents are accepted as correct.
     /// Stop all nodes first. Once is enough for a PostgreSQL; with an SQLite file each, run this for every node.
     #[arg(long)]
     pub seal: bool,
 
     /// Check a file of netting.archive.folder, and exit
     ///
-    /// It needs no database, and of the configuration only store.secret, as it was when the file was written. For a
+    /// This needs no database, only the store.secret with which the file was written. For a
     /// compressed file: gzip -dc FILE | firedrilld --check-archive /dev/stdin
     #[arg(long, value_name = "FILE")]
     pub check_archive: Option<PathBuf>,

@@ -30,8 +30,8 @@ struct CommandLine {
 
     /// Enter postings into the statements and balances that lack them, and exit
     ///
-    /// When the log or POST /netting/reconcile names such postings. Stop all nodes first, and run it once. Whatever
-    /// sessions and movements say counts as right from then on, and so do postings of an older version.
+    /// Use this when the log or POST /netting/reconcile reports such postings. Stop all nodes first, and run it once.
+    /// Stored sessions and movements, and postings by an older version, are accepted as correct.
     #[arg(long, conflicts_with_all = ["check", "seal", "remove_future_rows", "check_archive"])]
     #[arg(conflicts_with_all = ["reset_rows", "restore_rows"])]
     repair: bool,
@@ -43,7 +43,7 @@ struct CommandLine {
     #[arg(long, conflicts_with_all = ["check", "seal", "remove_future_rows", "check_archive"])]
     reset_rows: bool,
 
-    /// Bring back the issuance rows of a copy that no peer has, and exit
+    /// Restore issuance rows that no peer has from a saved table, and exit
     ///
     /// TABLE is the copy that --reset-rows or --remove-future-rows has named. Altered rows stay out. Stop the node first.
     #[arg(long, value_name = "TABLE")]

@@ -24,12 +24,12 @@ const WIRES: [(&str, &str); 2] =
     [("fast", "Messages as values"), ("full", "Real bytes, MACs and connections")];
 
 const RUN: &str = "\
-  firedrill run scenarios --engine turmoil                every drill that turmoil can express
+  firedrill run scenarios --engine turmoil                every drill that turmoil supports
   firedrill run drill.toml --sabotage all                 which guard prevents this incident?";
 const FUZZ: &str = "\
   firedrill fuzz                                      2,000 seeds on all cores: a few seconds
   firedrill fuzz --seeds 4711 --engine event          one seed again
-  firedrill fuzz --faults partition --engine turmoil  only partitions, of the production network code
+  firedrill fuzz --faults partition --engine turmoil  only partitions, against the production network code
   firedrill fuzz --sabotage refutation                until a drill notices that the guard is off
   firedrill fuzz --sabotage all                       the same for every guard, as a table
 
@@ -49,13 +49,15 @@ pub(super) fn extend(cli: Command) -> Command {
         let names = PossibleValuesParser::new(SABOTAGE.iter().map(|row| row.guard).chain(all));
         flag("sabotage", shown, help).value_parser(names).hide_possible_values(true)
     };
-    let engine =
-        flag("engine", "ENGINE", "What runs the cluster [default: the file's or the artifact's, else event]")
-            .value_parser(choice(&ENGINES, None));
-    let wire = "What travels over the event engine's network [default: full where a verb needs bytes, else fast, or the artifact's]";
+    let engine = flag(
+        "engine",
+        "ENGINE",
+        "The simulator to use [default: as set in the scenario or artifact, else event]",
+    )
+    .value_parser(choice(&ENGINES, None));
+    let wire = "How the event engine carries messages [default: as in the artifact; else full if the scenario needs bytes; else fast]";
     let wire = flag("wire", "WIRE", wire).value_parser(choice(&WIRES, None));
-    let or_all =
-        "Turn off a guard of the protocol to see what notices (`firedrill list sabotages`), or `all` in turn";
+    let or_all = "Disable a safety rule (see `firedrill list sabotages`); `all` disables each in turn";
     let with_examples = |command: Command, examples: &str| {
         let help = format!(
             "{}\n\nThe cluster that comes with firedrill:\n  {examples}",
@@ -70,7 +72,7 @@ pub(super) fn extend(cli: Command) -> Command {
             guard("NAME|all", or_all, Some("all")),
         ]),
         "shrink" | "explain" | "why" | "report" => {
-            let one = guard("NAME", "Turn off a guard of the protocol (`firedrill list sabotages`)", None);
+            let one = guard("NAME", "Disable a safety rule (see `firedrill list sabotages`)", None);
             command.args([engine.clone(), wire.clone(), one])
         }
         "validate" => command.arg(
@@ -80,14 +82,14 @@ pub(super) fn extend(cli: Command) -> Command {
             flag(
                 "profile",
                 "PROFILE",
-                "Kind of drills to draw [default: gossip; with --sabotage, those that can show its guard]",
+                "Kind of drills to generate [default: gossip; with --sabotage, a kind that exercises that rule]",
             )
             .value_parser(PossibleValuesParser::new(PROFILES.iter().map(|profile| profile.name())))
             .conflicts_with_all(["file", "like"]),
             guard("NAME|all", or_all, Some("all")),
-            flag("engine", "ENGINE", "Which engines take part [default: the file's, else mix]")
+            flag("engine", "ENGINE", "The engines to use [default: the file's, else mix]")
                 .value_parser(choice(&ENGINES, Some("Mostly the event engine, one seed in 500 on turmoil"))),
-            flag("wire", "WIRE", "Which wires of the event engine take part [default: mix]")
+            flag("wire", "WIRE", "How the event engine carries messages [default: mix]")
                 .value_parser(choice(&WIRES, Some("Mostly fast, one seed in 16 full"))),
         ]),
         _ => command,

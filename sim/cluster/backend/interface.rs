@@ -39,9 +39,9 @@ const TOPICS: [Topic; 6] = [
     topic!("scenario", "a scenario file for the cluster that comes with firedrill"),
     topic!("faults", "what a step does to the cluster, when, and to which nodes"),
     topic!("expectations", "what must hold, and when"),
-    topic!("words", "incarnation, tombstone, lease …: what they mean"),
-    topic!("engines", "what runs the cluster: three ways, the same rules"),
-    topic!("sabotage", "how to see a failure when everything passes"),
+    topic!("words", "a glossary of the built-in cluster"),
+    topic!("engines", "the simulators that run the built-in cluster"),
+    topic!("sabotage", "how to disable a safety rule and watch a drill fail"),
 ];
 
 impl Backend for Cluster {

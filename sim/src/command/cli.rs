@@ -25,14 +25,14 @@ pub(crate) const SCENARIOS: &str = "scenarios";
 const LONG_ABOUT: &str = "\
 Deterministic simulation testing and fault injection for small clusters.
 
-A drill is a file: some nodes, some faults, and what must hold. The nodes run your server as it is, a state machine in \
-Rust, or the cluster code that comes with firedrill. Time is simulated, and a run follows from a seed: the same seed \
-gives the same run, bit for bit. A failure comes with the two facts that contradict each other.";
+A drill is a simulated test, described by a scenario file with nodes, faults and expectations. The nodes run firedrill's \
+built-in cluster, your turmoil test, your Rust state machine, or your unmodified Linux programs. Time is simulated, and \
+the same seed always gives the same run.";
 
 /// The command line with all that these back ends add. The command of one system has a folder of scenarios, and needs no `init`.
 pub(super) fn command(backends: &[&dyn Backend], is_of_a_system: bool) -> clap::Command {
     let paths = Arg::new("paths").value_name("FILE|FOLDER").help("Where to look").num_args(0..);
-    let scenarios = clap::Command::new("scenarios").about("Each scenario with its story");
+    let scenarios = clap::Command::new("scenarios").about("Each scenario with its description");
     let listings = backends.iter().flat_map(|backend| backend.listings());
     let listings = listings.map(|listing| clap::Command::new(listing.name).about(listing.about));
     let lists = std::iter::once(scenarios.arg(paths.value_parser(value_parser!(PathBuf)))).chain(listings);
@@ -83,33 +83,33 @@ pub(crate) struct Cli {
 pub(crate) enum Command {
     /// Run drills and report what happened
     Run(RunArgs),
-    /// Play random drills from seeds, then shrink and keep the ones that fail
+    /// Run random drills, then shrink and save the ones that fail
     Fuzz(FuzzArgs),
     /// Copy a finding to the regression tests
     Keep(KeepArgs),
     /// Make a failing drill as small as possible
     Shrink(ShrinkArgs),
-    /// Tell the story of one drill: what broke, who believed what, and why
+    /// Show what failed in a drill, the state of the nodes, and the events that led there
     Explain(ExplainArgs),
     /// Find the moment at which a failure became inevitable, and what decided it
     Why(WhyArgs),
-    /// Look into the programs of a drill at any moment: a shell, stacks, a core file, files and traffic
+    /// Inspect the programs of a drill at any moment: a shell, stack traces, a core file, files and traffic
     Look(LookArgs),
-    /// Draw one drill as a page: lanes, messages, faults, roles and numbers over time
+    /// Write an HTML report of one drill, with a timeline of messages, faults and node states
     Report(ReportArgs),
     /// Run a recorded failure again, and compare it with the recording
     Replay(ReplayArgs),
-    /// Merge the reports of a campaign's shards, and end as the whole campaign would
+    /// Merge the reports of a campaign's shards, and exit with the combined result
     Merge(MergeArgs),
     /// Write a first drill and a CI workflow to start from
     Init(InitArgs),
     /// Check scenario files without running them
     Validate(ValidateArgs),
-    /// List scenarios, or the words that they are written in
+    /// List scenarios, or the keys, verbs and facts that they can use
     List,
     /// Print the JSON schema of scenario files, for editors
     Schema(SchemaArgs),
-    /// Print a script with which a shell completes commands, options and names
+    /// Print a shell completion script
     Completions(CompletionsArgs),
     /// Explain a topic, such as `scenario` or `exit-codes`, or a command
     Help(HelpArgs),
@@ -133,31 +133,31 @@ pub(crate) struct RunArgs {
     /// Seed of every random choice [default: the scenario's own; a finding has several]
     #[arg(long, value_name = "N", value_parser = seed, allow_negative_numbers = true)]
     pub(crate) seed: Option<u64>,
-    /// Play the seeds FROM..TO (without TO) one after the other, and report the first that fails
+    /// Run the seeds FROM..TO (excluding TO) in order, and report the first that fails
     #[arg(long, value_name = "RANGE", conflicts_with_all = ["seed"])]
     pub(crate) seeds: Option<Seeds>,
-    /// Run every drill twice and compare every event; the first drill of a program or a state machine always is
+    /// Run every drill twice and compare every event (always done for the first drill of a program or a state machine)
     #[arg(long)]
     pub(crate) twice: bool,
-    /// Also draw the run as a page; for one scenario (`firedrill report` only draws the page)
+    /// Also write an HTML report (one scenario only)
     #[arg(long, value_name = "FILE")]
     pub(crate) report: Option<PathBuf>,
-    /// Show the run at a pace you can follow: a column for each node, with the faults across them; for one scenario
+    /// Animate the run in the terminal, with one column per node (one scenario only)
     #[arg(long, conflicts_with_all = ["twice", "format", "quiet"])]
     pub(crate) watch: bool,
-    /// How fast to show it: 1x is real time [default: quiet stretches shortened, half a minute at most]
+    /// Speed of --watch: 1x is real time [default: quiet stretches shortened, half a minute at most]
     #[arg(long, value_name = "N", requires = "watch")]
     pub(crate) speed: Option<Speed>,
-    /// Write the clients' history: *.edn for Elle, *.json for Porcupine; for one scenario
+    /// Write the clients' history: *.edn for Elle, *.json for Porcupine (one scenario only; not for the built-in cluster)
     #[arg(long, value_name = "FILE", value_parser = history)]
     pub(crate) history: Option<PathBuf>,
     /// Output format
     #[arg(long, value_enum, default_value_t = RunFormat::Told(Format::Text))]
     pub(crate) format: RunFormat,
-    /// Print only failures and a last line
+    /// Print only failures and a summary
     #[arg(long, short, conflicts_with = "verbose")]
     pub(crate) quiet: bool,
-    /// Show every line of the timeline, and each of several drills in full
+    /// Show every line of the timeline, even when running several drills
     #[arg(long, short)]
     pub(crate) verbose: bool,
 }
@@ -172,8 +172,8 @@ Examples:
   firedrill fuzz drill.toml --faults partition,kill   only these faults
   firedrill fuzz --budget 5min --seed-from-commit     five minutes, with new seeds for every commit
   firedrill fuzz --seeds 0..100000 --shard 1/4        the first of four equal parts
-  firedrill fuzz --corpus corpus --until-quiet        until nothing new comes; keeps what was new
-  firedrill fuzz --report campaign.html               with a page to look at
+  firedrill fuzz --corpus corpus --until-quiet        until coverage stops growing; saves a corpus
+  firedrill fuzz --report campaign.html               with an HTML report
 
 Failures are grouped by the faults that they need. One seed of each cause is shrunk, and kept as two files: a scenario for `firedrill run` and \
 `firedrill explain`, and an artifact for `firedrill replay`. What is printed on standard output is the same for \
@@ -189,28 +189,28 @@ Exit codes:
   70   a bug in firedrill
   130  interrupted, and nothing had failed until then")]
 pub(crate) struct FuzzArgs {
-    /// A scenario whose nodes, configuration, clients and network the random drills have
+    /// The scenario that supplies the nodes, configuration, clients and network
     #[arg(value_name = "FILE", conflicts_with = "like")]
     pub(crate) file: Option<PathBuf>,
     /// The same as FILE
     #[arg(long, value_name = "FILE", hide = true)]
     pub(crate) like: Option<PathBuf>,
-    /// Seeds to play: FROM..TO (without TO), or one [default: as many as the budget allows or `[fuzz]` says, else 0..1000; 0..2000
+    /// Seeds to run: FROM..TO (excluding TO), or a single seed [default: as many as the budget allows or `[fuzz]` says, else 0..1000; 0..2000
     /// for the cluster that comes with firedrill]
     #[arg(long, value_name = "RANGE", env = SEEDS_VAR, hide_env_values = true)]
     pub(crate) seeds: Option<Seeds>,
-    /// Draw only these faults, separated by commas: kinds (network, power, process, disk, clock) or verbs, such as partition.
+    /// Inject only these faults, separated by commas: kinds (network, power, process, disk, clock) or verbs, such as partition.
     /// --faults=-clock means all but that [default: `faults` in `[fuzz]`]
     #[arg(long, value_name = "FAULTS", value_delimiter = ',', conflicts_with = "crash_points")]
     pub(crate) faults: Vec<String>,
-    /// Play the file's own drill of programs with a power loss at each call that changes a file or sends something, and with unsynced
-    /// data mixed, lost, kept and torn. --seeds then counts these runs from 0
+    /// Repeat a drill of programs, cutting the power at each system call that changes a file or sends data. Each point is tried with
+    /// unsynced data mixed, lost, kept and torn. --seeds then selects runs by number
     #[arg(long, requires = "file", conflicts_with_all = ["steer", "corpus", "until_quiet", "seed_from_commit"])]
     pub(crate) crash_points: bool,
-    /// Real time for shrinking all findings; 0s keeps them as they were drawn [default: --budget, else up to 2min for each cause]
+    /// Real time for shrinking all findings; 0s only removes steps that never fired [default: --budget, else up to 10min per cause]
     #[arg(long, value_name = "TIME", value_parser = time)]
     pub(crate) shrink_for: Option<Duration>,
-    /// Also draw the result as a page: failures by cause, and what was reached
+    /// Also write an HTML report of failures and coverage
     #[arg(long, value_name = "FILE")]
     pub(crate) report: Option<PathBuf>,
     /// Output format
@@ -231,9 +231,9 @@ Examples:
   firedrill merge 1.json 2.json --format sarif > campaign.sarif         for code scanning
 
 Exit codes are the same as for a single campaign: 0 pass, 1 an invariant failed, 3 did not converge, 4 when nothing failed \
-but a goal was missed, a shard is missing or no drill noticed a sabotage; 2 when the reports do not go together.
+but a goal was missed, a shard is missing or no drill noticed a sabotage; 2 when the reports are from different campaigns.
 
-A seed fails when it was far busier than the rest of the campaign. That is judged again over all shards.")]
+A seed of the built-in cluster also fails if it does far more work than the median, which is recomputed over all shards.")]
 pub(crate) struct MergeArgs {
     /// One report for each shard, as `firedrill fuzz --format json` writes them
     #[arg(required = true, value_name = "FILE")]
@@ -241,7 +241,7 @@ pub(crate) struct MergeArgs {
     /// Output format
     #[arg(long, value_enum, default_value_t = Format::Text)]
     pub(crate) format: Format,
-    /// Also draw the result as a page
+    /// Also write an HTML report
     #[arg(long, value_name = "FILE")]
     pub(crate) report: Option<PathBuf>,
     /// Folder with the scenarios that the campaign kept, so that annotations can point to them [default: findings; for our
@@ -276,7 +276,7 @@ pub(crate) struct ShrinkArgs {
     /// Real time that the search may take; most searches end within a second
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = time)]
     pub(crate) budget: Duration,
-    /// Keep every node, under its name: the small drill tells the same incident
+    /// Do not remove or rename nodes
     #[arg(long)]
     pub(crate) keep_nodes: bool,
 }
@@ -289,18 +289,18 @@ Examples:
   firedrill explain failure.json                                the run that an artifact recorded
   firedrill explain drill.toml --on db --from 2s --until 3s     what one node printed then
 
-Ends as `firedrill run` does: 0 when the drill passed, 1 or 3 when it did not.")]
+Exits as `firedrill run` does: 0 when the drill passed, 1 or 3 when it did not.")]
 pub(crate) struct ExplainArgs {
     /// Which run.
     #[command(flatten)]
     pub(crate) case: CaseArgs,
-    /// Tell every line of these nodes or services, and none of the others
+    /// Show the full log of only these nodes or services
     #[arg(long, value_name = "NODE", value_delimiter = ',')]
     pub(crate) on: Vec<String>,
-    /// Tell every line from this time on
+    /// Show the full log from this time on
     #[arg(long, value_name = "TIME", value_parser = time)]
     pub(crate) from: Option<Duration>,
-    /// Tell every line up to this time
+    /// Show the full log up to this time
     #[arg(long, value_name = "TIME", value_parser = time)]
     pub(crate) until: Option<Duration>,
     /// Output format
@@ -313,13 +313,13 @@ pub(crate) struct ExplainArgs {
 #[command(after_help = "\
 Examples:
   firedrill why drill.toml --seed 7                   when was it too late?
-  firedrill why drill.toml --report why.html          with a page: the curve above the lanes
-  firedrill why failure.json --futures 200            the run of an artifact, with smaller jumps too
+  firedrill why drill.toml --report why.html          also plot the failure rate over time
+  firedrill why failure.json --futures 200            a recorded run, with a larger sample
 
-The drill is replayed up to many moments. From each it gets many other futures: other delays, losses and orders, and \
-steps that are left out, moved or shortened. Where the share of failing futures jumps, something was decided.
+The run is branched at many moments. From each, alternative futures are simulated with different delays, losses and \
+scheduling, and with steps omitted, moved or shortened. A jump in their failure rate marks a deciding event.
 
-Ends as `firedrill run` does when the drill fails, with 1 or 3, and with 4 when it passes.")]
+Exits with 1 or 3 if the drill fails, as `firedrill run` does, and with 4 if it passes.")]
 pub(crate) struct WhyArgs {
     /// Which run.
     #[command(flatten)]
@@ -327,7 +327,7 @@ pub(crate) struct WhyArgs {
     /// How closely to look.
     #[command(flatten)]
     pub(crate) search: SearchArgs,
-    /// Real time after which it answers with what it has [default: 50s for programs, else 3min; none with --moments or --futures]
+    /// Stop after this much real time, and report the result so far [default: 50s for programs, else 3min; none with --moments or --futures]
     #[arg(long, value_name = "TIME", value_parser = time)]
     pub(crate) budget: Option<Duration>,
 }
@@ -340,13 +340,13 @@ Examples:
   firedrill report drill.toml --seed 7 -o seven.html            another seed, another name
   firedrill report failure.json                                 the run that an artifact recorded
 
-The page is one file that needs no network: open it in a browser, attach it to an issue. The same run gives the same \
-bytes. Ends as `firedrill run` does: 0 when the drill passed, 1 or 3 when it did not.")]
+The report is a single HTML file that works offline. The same run gives the same \
+bytes. Exits as `firedrill run` does: 0 when the drill passed, 1 or 3 when it did not.")]
 pub(crate) struct ReportArgs {
     /// Which run.
     #[command(flatten)]
     pub(crate) case: CaseArgs,
-    /// Where to write the page [default: a file with the scenario's name, in this folder]
+    /// Where to write the report [default: a file with the scenario's name, in this folder]
     #[arg(long, short, value_name = "FILE")]
     pub(crate) out: Option<PathBuf>,
 }
@@ -360,10 +360,10 @@ Examples:
   firedrill replay drill.toml                               two runs of a scenario, compared
   firedrill replay failure.json --format json | jq .change  what became of the failure, for scripts
 
-An artifact holds the drill itself, so it replays after the generator that drew it has changed. If the run \
+An artifact contains its scenario, so later versions of firedrill can replay it. If the run \
 differs, the output names the first fault or event that differs, and what happened to the failure.
 
-Exit codes; of several files, the most severe:
+Exit codes (with several files, the most severe):
   0    the same run, fault for fault and event for event, whether it failed or not
   1    the program behaves differently now: the failure is gone, differs, or came about differently
   2    a file is neither an artifact nor a valid scenario
@@ -390,7 +390,7 @@ Examples:
   firedrill init --system                             drills of a state machine, in its Rust package
   firedrill init --turmoil simulation                 a workflow for the tests in tests/simulation.rs
 
-Writes a first drill and .github/workflows/drills.yml, with comments. Existing files are kept, and named.")]
+Writes a first drill and .github/workflows/drills.yml, with comments. Existing files are not replaced.")]
 pub(crate) struct InitArgs {
     /// Where to write [default: the current folder]
     #[arg(value_name = "FOLDER")]
@@ -425,8 +425,7 @@ pub(crate) struct InitArgs {
 Examples:
   firedrill validate scenarios                        every scenario of a folder
 
-Every mistake is shown at once, each with its line, a caret and what to write instead. Ends \
-with 0 if all are valid, with 2 if one is not.")]
+Every error is reported with its position and a suggested fix. Exits with 0 if all files are valid, and otherwise with 2.")]
 pub(crate) struct ValidateArgs {
     /// Scenario files, or folders of them
     #[arg(value_name = "FILE|FOLDER")]
@@ -444,7 +443,7 @@ begins with this line:
 
   #:schema ./scenario.schema.json")]
 pub(crate) struct SchemaArgs {
-    /// Whose files [default: the last of these]
+    /// The kind of scenario file [default: the last possible value]
     #[arg(value_name = "BACK END")]
     pub(crate) backend: Option<String>,
 }

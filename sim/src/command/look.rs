@@ -34,7 +34,7 @@ pub(crate) struct LookArgs {
     /// Which run.
     #[command(flatten)]
     case: CaseArgs,
-    /// A time such as 3.5s; step:N or step:ID, just before that step; `failure`; or `end`, where the run is over
+    /// Where to stop: a time such as 3.5s, step:N or step:ID (just before that step), `failure` or `end`
     #[arg(long, value_name = "MOMENT", default_value = "failure")]
     at: String,
     /// The node, or a service for all its replicas [default: all]
@@ -43,7 +43,7 @@ pub(crate) struct LookArgs {
     /// Run a shell on the node. Time stands still while it waits for your input
     #[arg(long)]
     shell: bool,
-    /// Write a core file of a process of the node; of the one that crashed, if its program is gone
+    /// Write a core file of a process on the node. If the program has crashed, it shows the crash
     #[arg(long, value_name = "FILE")]
     core: Option<PathBuf>,
     /// Which process: its id, or a part of its command line [default: the main one]

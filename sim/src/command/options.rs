@@ -27,13 +27,13 @@ const QUIET_MIN: u64 = 30;
 /// Which seeds `fuzz` plays, on how many cores and machines, and where it keeps what it finds.
 #[derive(Debug, Clone, Args)]
 pub struct CampaignArgs {
-    /// Stop after this much real time, such as 5min; shrinking what failed takes about as long again at most
+    /// Stop after this much real time, such as 5min; shrinking can take as long again
     #[arg(long, value_name = "TIME", value_parser = time)]
     pub budget: Option<Duration>,
     /// Start counting seeds from a number derived from the checked-out commit
     #[arg(long)]
     pub seed_from_commit: bool,
-    /// Folder for the drills of failures
+    /// Folder for findings
     #[arg(long, short, value_name = "FOLDER", default_value = "findings")]
     pub keep: PathBuf,
     /// Stop at the first failure
@@ -42,20 +42,20 @@ pub struct CampaignArgs {
     /// Print no progress
     #[arg(long, short)]
     pub quiet: bool,
-    /// Let every other drill be a variation of one that reached something new
+    /// Make every second drill a mutation of one that added coverage
     #[arg(long, help_heading = STEERING)]
     pub steer: bool,
-    /// Keep the drills that reached something new in this folder, and begin with all that are there, whatever the budget
+    /// Save drills that add coverage in this folder. Its existing drills run first, regardless of the budget
     #[arg(long, help_heading = STEERING, value_name = "FOLDER")]
     pub corpus: Option<PathBuf>,
-    /// Stop once N drills in a row have reached nothing new; at least 30 [default N: 10000]
+    /// Stop once N drills in a row have added no coverage; at least 30 [default N: 10000]
     #[arg(long, help_heading = STEERING, value_name = "N", value_parser = quiet_drills)]
     #[arg(num_args = 0..=1, require_equals = true, default_missing_value = "10000")]
     pub until_quiet: Option<u64>,
     /// Simulations to run in parallel, at most 1,024 [default: the number of cores]
     #[arg(long, short, help_heading = "Over cores and machines", value_name = "N", value_parser = jobs, allow_negative_numbers = true)]
     pub jobs: Option<u16>,
-    /// Play one of N equal parts, at most 10,000: I/N from 1, or `auto` in an indexed Kubernetes Job
+    /// Run shard I of N, counted from 1 (N is at most 10,000); use `auto` in an indexed Kubernetes Job
     #[arg(long, help_heading = "Over cores and machines", value_name = "I/N|auto")]
     pub shard: Option<ShardArg>,
 }

@@ -22,7 +22,7 @@ const TOPICS: [Topic; 4] = [
     Topic { name: "ci", about: "drills on every push", text: include_str!("topics/ci.txt") },
     Topic {
         name: "exit-codes",
-        about: "what a script learns without reading the output",
+        about: "what each exit code means",
         text: include_str!("topics/exit-codes.txt"),
     },
 ];
@@ -51,22 +51,23 @@ const COMMANDS: [&str; 17] = [
 
 const FIRST: &str = "\
 First drill:
-  firedrill init --program ./my-server                  of your server: see `firedrill help servers`
-  firedrill init --system                               of a state machine in Rust, in its package
-  firedrill init                                        of the cluster that comes with firedrill
-  firedrill run scenarios/gossip/partition-heal.toml    one of many, in a clone of the repository
+  firedrill init --program ./my-server                  for your server: see `firedrill help servers`
+  firedrill init --system                               for a Rust state machine, in its package
+  firedrill init --turmoil TARGET                       a CI workflow for your turmoil tests
+  firedrill init                                        for the built-in cluster
+  firedrill run scenarios/gossip/partition-heal.toml    an example, in a clone of the repository
 
 When one fails:
-  firedrill explain FILE        who believed what, and how it came to that
-  firedrill why FILE            when it was too late, and what decided it
-  firedrill report FILE         the same drawn: lanes, messages, faults, in one page
-  firedrill look FILE           into a server: its threads, a shell, a core file, the traffic
+  firedrill explain FILE        show node states and the events before the failure
+  firedrill why FILE            find the event that made the failure inevitable
+  firedrill report FILE         write an HTML report with a timeline
+  firedrill look FILE           inspect a server's threads, files and traffic
 
 A drill of your own:
   firedrill list programs       the keys, verbs, facts and events for a server
   firedrill list verbs          what a step can do to the cluster that comes with firedrill
   firedrill list facts          what an expectation can demand
-  firedrill validate FILE       every mistake at once, each with its line
+  firedrill validate FILE       check for errors without running anything
 
 ";
 

@@ -35,13 +35,13 @@ const TAKES_ITS_TIME: Duration = Duration::from_secs(10);
 /// How closely `why` looks, and where its answer goes.
 #[derive(Debug, Clone, Args)]
 pub struct SearchArgs {
-    /// Moments to branch from, before closing in on jumps [default: 40, fewer for a slow drill]
+    /// Number of moments to branch from in the first pass [default: 40, fewer for a slow drill]
     #[arg(long, value_name = "N", value_parser = value_parser!(u16).range(2..=1_000))]
     pub moments: Option<u16>,
-    /// Futures to play from each moment; more of them find smaller jumps [default: 50, fewer for a slow drill]
+    /// Alternative futures to simulate from each moment; more detect smaller effects [default: 50, fewer for a slow drill]
     #[arg(long, value_name = "N", value_parser = value_parser!(u16).range(20..=2_000))]
     pub futures: Option<u16>,
-    /// Also draw the run as a page, with the chance of failure above the lanes
+    /// Also write an HTML report that plots the failure rate over time
     #[arg(long, value_name = "FILE")]
     pub report: Option<PathBuf>,
     /// Output format

@@ -22,7 +22,7 @@ use crate::steer::{self, Corpus};
 const PROGRAMS: &str = "programs";
 const SERVERS: &[Topic] = &[Topic {
     name: "servers",
-    about: "how to drill your own server, as it is",
+    about: "how to test your own unmodified server",
     text: include_str!("servers.txt"),
 }];
 

@@ -300,7 +300,8 @@ fn every_shell_block_of_the_page_is_followed() {
         POSTGRESQL.back_up,
         POSTGRESQL.restore,
     ];
-    let others = blocks(PAGE).into_iter().filter(|block| block.language == "sh" && !followed.contains(&block.heading));
+    let others =
+        blocks(PAGE).into_iter().filter(|block| block.language == "sh" && !followed.contains(&block.heading));
     // It needs a cluster; `deploy.rs` compares it with the StatefulSet.
     assert_eq!(others.map(|block| block.heading).collect::<Vec<_>>(), ["Install on Kubernetes"]);
 }
