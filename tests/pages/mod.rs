@@ -55,6 +55,7 @@ const ELSEWHERE: &[(&str, &str)] = &[
     ("firedrill fuzz shop.toml", "needs servers; `.ci/nightly stacks` plays them"),
     ("firedrill look shop.toml", "needs servers; tests/debuggers.rs and tests/stacks/look.rs do the same"),
     ("cargo drill", "needs a system; the examples of `sim` are tests"),
+    ("firedrill run redis.toml", "needs Redis; sim/host/tests/pages.rs compares its output"),
     ("firedrill run first-drill.toml", "needs a server; sim/host/tests drills one"),
     ("cargo run --release -p firedrill-daemon", "src/daemon/tests/page.rs"),
     ("export FIREDRILL_", "src/daemon/tests/page.rs"),
