@@ -105,7 +105,7 @@ fn a_service_may_take_minutes_to_get_ready_again() {
     };
 
     assert_has(&stack(810, "").run(0)["basis"], "recovered only after up to 14 minutes");
-    assert_has(&stack(9999, "").run(1)["violation"], "app");
+    assert_has(&stack(9999, "").run(1)["violation"], "app does not answer `ready`");
     stack(810, "[liveness]\nsettle_within = '2min'").run(1);
 }
 
@@ -120,13 +120,13 @@ fn a_campaign_that_keeps_failing_on_storage_suggests_the_mark_and_plays_other_dr
     let campaign = "fuzz stack.toml --seeds 0..30 --shrink-for 0s --keep found";
 
     let (code, out, _) = stack("").call(&format!("{campaign} --jobs 1"));
-    assert!(code == 1 && out.contains("[service.db]") && out.contains("skipped"), "{out}");
+    assert!(code == 1 && out.contains("[service.db]") && out.contains("not played"), "{out}");
     assert_eq!(stack("").call(&format!("{campaign} --jobs 3")).1, out);
 
     for report in [
         stack("dependency = true").json(campaign, 1),
         stack("").json(&format!("{campaign} --faults disk"), 1),
     ] {
-        assert!(report["storage"].is_null() && report["totals"]["seeds"] == 30, "{report}");
+        assert!(report["storage"]["skipped"] == 0 && report["totals"]["seeds"] == 30, "{report}");
     }
 }

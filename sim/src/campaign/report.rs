@@ -101,7 +101,7 @@ pub struct Report {
     #[serde(default)]
     pub(crate) refused: Option<String>,
     /// The failures that needed storage faults.
-    #[serde(default, skip_serializing_if = "Storage::is_empty")]
+    #[serde(default)]
     pub(crate) storage: Storage,
 }
 

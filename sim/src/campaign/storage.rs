@@ -32,10 +32,6 @@ pub(crate) struct Storage {
 }
 
 impl Storage {
-    pub(super) fn is_empty(&self) -> bool {
-        self.failures.is_empty()
-    }
-
     pub(super) fn add(&mut self, StorageFaults { service, faults }: &StorageFaults) {
         crate::basis::count(&mut self.failures, service, 1);
         self.faults.entry(service.clone()).or_default().0.extend(faults.0.iter().cloned());

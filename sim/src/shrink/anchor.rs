@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::cause::Wanted;
-use super::plainer::{hurried, is_valid};
+use super::plainer::{is_valid, shorter_wait};
 use crate::drill::{Call, Driver, Judged, Options, Player, recovery};
 use crate::fuzz::{Recovery, shape};
 use crate::scenario::{
@@ -41,10 +41,8 @@ pub(crate) fn anchor<S: Driver>(
     }
     let traced = system.judge(small, Options { trace: true, ..Options::default() }, stop).ok()?;
 
-    // Turmoil pays for every tick in which a client hangs. The caller confirms the result with the whole time.
-    let hangs = S::HAS_FIXED_HOSTS && traced.outcome.violation.as_ref().is_some_and(|broken| broken.liveness);
-    let waits = Duration::from_micros(traced.outcome.recovers_within_us);
-    let settle_within = if hangs { hurried(small, waits).settle_within } else { small.settle_within };
+    // The caller confirms the result with the whole time.
+    let settle_within = shorter_wait::<S>(small, &traced.outcome).or(small.settle_within);
 
     let mut search = Search {
         settle_within,

@@ -241,10 +241,9 @@ pub(crate) fn search<S: Driver>(
         });
         (completed(&least), cut_short.is_none())
     };
-    // Turmoil pays for every tick in which a client hangs. So the search hardly waits, and only its result is given the whole time.
-    let hangs = S::HAS_FIXED_HOSTS && first.outcome.violation.as_ref().is_some_and(|broken| broken.liveness);
-    let waits = Duration::from_micros(first.outcome.recovers_within_us);
-    let hurried = hangs.then(|| plainer::hurried(&least, waits)).and_then(|hurried| {
+    // Only the result of the search is given the whole time.
+    let waits = plainer::shorter_wait::<S>(&least, &first.outcome);
+    let hurried = waits.map(|waits| plainer::hurried(&least, waits)).and_then(|hurried| {
         play(&hurried)?;
         let (small, finished) = reduce(hurried);
         let small = DrillSpec { settle_within: least.settle_within, ..small };

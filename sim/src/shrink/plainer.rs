@@ -12,7 +12,7 @@ use super::numbers::TIMES;
 use super::script::{Scripted, fewer_pairs, fewer_steps, shorter_gaps, visit_moments};
 use super::tree::{Edit, Part, Shape, Stage, Tree};
 use super::values::{Unit, visit};
-use crate::drill::{SEEDS_A_SETUP, SHARED_BOOT};
+use crate::drill::{Driver, Outcome, SEEDS_A_SETUP, SHARED_BOOT};
 use crate::scenario::{
     Action, Breakpoint, ClientLoad, Dialect, DrillSpec, Fact, Host, Moment, Pattern, Start, Step, Subject,
     Target, Trigger, Verb, earliest_with_breakpoints, made_up, without_steps,
@@ -64,7 +64,18 @@ pub(super) fn is_valid(drill: &DrillSpec, dialect: &Dialect) -> bool {
     DrillSpec::parse(&drill.to_toml(""), Path::new("shrunk.toml"), &no_includes, dialect).is_ok()
 }
 
-/// A drill that ends with its last step, and then waits a small part of the time that it has to recover.
+/// How long a search waits for recovery, if the failure is a wait in vain that is too expensive to repeat for each candidate.
+pub(super) fn shorter_wait<S: Driver>(scenario: &DrillSpec, outcome: &Outcome) -> Option<Duration> {
+    // Turmoil pays for every tick in which a client hangs.
+    if S::HAS_FIXED_HOSTS && outcome.violation.as_ref()?.liveness {
+        return Some(Duration::from_micros(outcome.recovers_within_us) / 20);
+    }
+
+    let limit = scenario.slow_recovery_limit()?;
+    (outcome.end.since(outcome.drill_end?) >= limit).then_some(limit / 10)
+}
+
+/// A drill that ends with its last step, and then has this long to recover.
 pub(super) fn hurried(scenario: &DrillSpec, waits: Duration) -> DrillSpec {
     let is_timed = |step: &Step<Trigger>| matches!(step.start, Start::At(_)) && step.every.is_none();
     let last = scenario.moments().into_iter().rfind(|moment| *moment < scenario.time_limit);
@@ -72,7 +83,7 @@ pub(super) fn hurried(scenario: &DrillSpec, waits: Duration) -> DrillSpec {
         last.filter(|_| scenario.steps.iter().all(is_timed)).map(|last| last + Duration::from_millis(1));
     DrillSpec {
         time_limit: end.unwrap_or(scenario.time_limit),
-        settle_within: Some(waits / 20),
+        settle_within: Some(waits),
         ..scenario.clone()
     }
 }

@@ -72,7 +72,7 @@ impl Display for Page<'_> {
         line("played", &played(judged))?;
         if report.storage.skipped > 0 {
             line(
-                "skipped",
+                "not played",
                 &format!(
                     "{} with storage faults that had already failed; --faults plays them",
                     plural_count(report.storage.skipped, "drill")

@@ -55,7 +55,7 @@ impl Orchestration {
     /// The pause before a check that cannot tell is tried again. Each try starts a process, which may cost as much as minutes of
     /// an idle stack.
     fn pause_after(&self, waited: Duration) -> Duration {
-        if self.patience == self.timeout {
+        if !self.stack.services.iter().any(|service| service.is_dependency) {
             return TRY_AGAIN_AFTER;
         }
 
