@@ -5,6 +5,25 @@
 //! them together and returns an [`outcome::Outcome`].
 //!
 //! Campaigns, artifacts and replay are those of the testbed. The hidden modules of these names wrap them in released types.
+//!
+//! # Example
+//!
+//! ```
+//! use firedrill_drills::drill::{RunOptions, run};
+//! use firedrill_drills::engine::EngineKind;
+//! use firedrill_drills::outcome::Verdict;
+//! use firedrill_drills::scenario::{LoadOptions, Scenario};
+//!
+//! let text = "
+//!     nodes.count = 3
+//!     step = [{ at = '5s', isolate = 'a', for = '10s' }]
+//! ";
+//! let options = LoadOptions::for_engine(EngineKind::Event);
+//! let scenario = Scenario::parse(text, "split.toml".as_ref(), &|path| std::fs::read_to_string(path), options)?;
+//!
+//! assert_eq!(run(&scenario, &RunOptions::default())?.verdict, Verdict::Pass);
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
 
 #[doc(hidden)]
 pub mod artifact;

@@ -5,6 +5,73 @@
 //! page. The nodes are [`Machine`]s: they take one input at a time and do no I/O.
 //!
 //! `examples/starter` is a small system to begin with. The other examples drill crates that know nothing of this one.
+//!
+//! # Example
+//!
+//! This store keeps its data only in memory, and a drill notices that a power loss takes acknowledged writes. In a project, pass
+//! the system to [`drills`], which plays a directory of scenario files and fuzzes them.
+//!
+//! ```
+//! use std::collections::BTreeMap;
+//!
+//! use firedrill::drill::{Options, run_drill};
+//! use firedrill::scenario::DrillSpec;
+//! use firedrill::{Answer, Boot, Clients, Effects, Input, Machine, Now, System, Words};
+//!
+//! #[derive(Clone)]
+//! enum Request {
+//!     Write(u64, u64),
+//!     Read(u64),
+//! }
+//!
+//! struct Node(BTreeMap<u64, u64>);
+//!
+//! impl Machine for Node {
+//!     type Request = Request;
+//!     type Response = Answer;
+//!     type Message = ();
+//!     type Record = ();
+//!     type Event = ();
+//!
+//!     fn handle(&mut self, _: Now, input: Input<Self>, effects: &mut Effects<Self>) {
+//!         let Input::Request { id, request } = input else { return };
+//!         match request {
+//!             Request::Read(key) => effects.respond(id, Answer::Value(self.0.get(&key).copied())),
+//!             Request::Write(key, value) => {
+//!                 self.0.insert(key, value);
+//!                 effects.respond(id, Answer::Written);
+//!             }
+//!         }
+//!     }
+//! }
+//!
+//! #[derive(Clone)]
+//! struct Store;
+//!
+//! impl System for Store {
+//!     type Node = Node;
+//!     type Config = ();
+//!
+//!     fn boot(&self, _: Boot<'_, Self>) -> Node {
+//!         Node(BTreeMap::new())
+//!     }
+//!
+//!     fn clients() -> Option<Clients<Node>> {
+//!         Some(Clients::of_registers(Request::Write, Request::Read, Answer::clone))
+//!     }
+//! }
+//!
+//! let text = "
+//!     nodes.count = 1
+//!     step = [{ at = '3s', kill = 'a', for = '1s' }]
+//! ";
+//! let words = Words::<Store>::of_system();
+//! let drill = DrillSpec::parse(text, "power.toml".as_ref(), &|path| std::fs::read_to_string(path), words.dialect())?;
+//!
+//! let outcome = run_drill(&Store, &drill, Options::default())?;
+//! assert_eq!(outcome.violation.map(|violation| violation.oracle), Some("linearizable"));
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
 
 #[doc(hidden)]
 pub mod artifact;

@@ -8,6 +8,33 @@
 //! A driver owns an
 //! [`io::Outbox`], calls `handle` with the time and one input, carries out the outputs in the outbox, and calls again at `next_wake`. Nothing here reads a clock, opens a socket or starts a thread; `no_std`
 //! guarantees that.
+//!
+//! # Example
+//!
+//! ```
+//! use firedrill_core::config::Config;
+//! use firedrill_core::id::CounterName;
+//! use firedrill_core::io::{Command, NodeInput, Outbox};
+//! use firedrill_core::node::{Node, Recovered};
+//! use firedrill_core::rng::Seed;
+//! use firedrill_core::time::{Instant, Now, WallTime};
+//!
+//! let text = "cluster = { enabled = true, secret = 'at least 16 bytes', bind_addr = '10.0.0.1:7946' }";
+//! let config = Config::parse(text, &[].into())?;
+//! let now = Now { instant: Instant::ZERO, wall: WallTime::from_unix_ms(0) };
+//! let mut node = Node::new(&config, Seed::from_u64(1), Recovered::default(), now);
+//!
+//! let visits = CounterName::new("visits")?;
+//! let command = Command::Increment { counter: visits.clone(), by: 2 };
+//! let mut outbox = Outbox::new();
+//! node.handle(now, NodeInput::Command(command), &mut outbox);
+//!
+//! assert_eq!(node.counter(&visits), 2);
+//! for output in outbox.drain() {
+//!     // A driver sends, stores or replies here.
+//! }
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
 
 #![no_std]
 

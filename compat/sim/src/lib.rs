@@ -6,6 +6,15 @@
 //! | every other module | `firedrill-drills`, whose modules these are |
 //!
 //! Absent: a simulator of its own. `EventSim` translates to `firedrill_world::Sim`, so a seed gives the same run in both.
+//!
+//! # Example
+//!
+//! The types of both packages are the same, so you can change one import at a time.
+//!
+//! ```
+//! # #![allow(deprecated)]
+//! let options: firedrill_drills::drill::RunOptions = firedrill_sim::drill::RunOptions::default();
+//! ```
 
 #![deprecated(
     note = "use firedrill or firedrill-world for your own machines, firedrill-drills for the cluster"

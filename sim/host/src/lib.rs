@@ -7,6 +7,27 @@
 //! [`Programs`] is the system that scenario files drill: `[config]` names the command line, and how clients speak with it.
 //!
 //! Absent: a sandbox, and other processors than x86-64. Elsewhere this package is empty.
+//!
+//! # Example
+//!
+//! ```
+//! # #[cfg(all(target_os = "linux", target_arch = "x86_64"))] {
+//! use firedrill::Words;
+//! use firedrill::drill::{Options, run_drill};
+//! use firedrill::scenario::DrillSpec;
+//! use firedrill_host::Programs;
+//!
+//! let text = "
+//!     service.idle.program = 'sleep 1000'
+//!     step = [{ at = '3s', kill = 'idle', for = '1s' }]
+//! ";
+//! let words = Words::<Programs>::of_system();
+//! let drill = DrillSpec::parse(text, "idle.toml".as_ref(), &|path| std::fs::read_to_string(path), words.dialect())?;
+//!
+//! assert_eq!(run_drill(&Programs, &drill, Options::default())?.failure(), None);
+//! # }
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 #![expect(
     clippy::cast_possible_truncation,

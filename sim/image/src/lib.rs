@@ -6,6 +6,16 @@
 //! only in the index. So nothing here needs root.
 //!
 //! Absent: a registry client, a builder, eviction from the cache, and threads, because the caller forks.
+//!
+//! # Example
+//!
+//! ```no_run
+//! let cache = firedrill_image::Cache::of_user()?;
+//! let image = cache.open("web.tar", &mut |progress| eprintln!("layer {}", progress.layer))?;
+//!
+//! println!("{} runs {:?}", image.digest, image.config.cmd);
+//! # Ok::<(), firedrill_image::Error>(())
+//! ```
 
 #![cfg(unix)]
 
