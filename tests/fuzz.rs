@@ -287,7 +287,8 @@ fn a_budget_ends_a_campaign_in_good_order() {
     #[expect(clippy::disallowed_methods, reason = "a budget is real time")]
     let start = std::time::Instant::now();
     // The upper bound is on CPU time, which a busy machine does not add to.
-    let script = r#"ulimit -t 5; exec "$0" fuzz --budget 1s --jobs 1 --wire fast --engine event --format json"#;
+    let script =
+        r#"ulimit -t 5; exec "$0" fuzz --budget 1s --jobs 1 --wire fast --engine event --format json"#;
     let mut shell = Command::new("sh");
     shell.args(["-c", script, env!("CARGO_BIN_EXE_firedrill")]).env_remove("GITHUB_STEP_SUMMARY");
 

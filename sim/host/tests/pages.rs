@@ -36,10 +36,10 @@ fn drills_of_servers_in_the_pages_print_what_the_pages_show() {
 }
 
 #[test]
-fn the_guide_shows_the_shop_as_it_is() {
-    let shop = include_str!("../../../examples/shop/shop.toml");
+fn the_guide_shows_the_queue_as_it_is() {
+    let queue = include_str!("../../../examples/queue/queue.toml");
     let blocks = include_str!("../../../docs/guides/servers.md").split("```toml\n").skip(1);
     for section in blocks.flat_map(|block| block.split("```").next().unwrap().split("\n\n")) {
-        assert!(shop.contains(section), "{section}");
+        assert!(queue.contains(section), "{section}");
     }
 }
