@@ -3,4 +3,11 @@ import { createRequire } from "node:module";
 
 const js = createRequire(`${process.env.ESLINT_TOOLS}/`)("@eslint/js");
 
-export default [{ ...js.configs.recommended, languageOptions: { sourceType: "script" } }];
+export default [
+  { ...js.configs.recommended, languageOptions: { sourceType: "script" } },
+  // The applications of the benchmark run on Node.js.
+  {
+    files: ["sim/host/benches/bugs/**"],
+    languageOptions: { sourceType: "commonjs", globals: { console: "readonly", process: "readonly" } },
+  },
+];

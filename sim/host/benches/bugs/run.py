@@ -2,7 +2,8 @@
 """Fuzzes releases with public bugs, without telling the search where they are, and prints the table of docs/benchmark.md.
 
 Each result is kept in the folder as soon as it is known, so the same command resumes after Ctrl-C. The exit code is 1 if
-a fixed release fails, or if aimed faults miss a bug that the command names.
+a fixed release fails, or if aimed faults miss a bug that the command names. The finding for a bug of a library counts
+only if it passes on the fixed release.
 """
 
 import argparse
@@ -70,6 +71,32 @@ def fuzz(command: list[str], folder: Path, seconds: float, shrinks: bool) -> tup
     return json.loads(report.read_text()), used
 
 
+def play(firedrill: str, drill: Path, *flags: str) -> tuple[int, str]:
+    """The exit code and the output of a drill. The output is also kept beside it, to be read against the report."""
+    run = subprocess.run([firedrill, "run", drill, *flags], cwd=HERE, capture_output=True, text=True, check=False)
+    drill.with_suffix(".txt").write_text(run.stdout + run.stderr)
+    return run.returncode, run.stdout
+
+
+def shows_bug(firedrill: str, bug: dict[str, Any], finding: Path) -> bool:
+    # A library leaves its trace in the application's log, most of which the short timeline omits.
+    _, output = play(firedrill, finding, *(["--verbose"] if bug["is_library"] else []))
+    return re.search(bug["signature"], output) is not None
+
+
+def passes_on_fix(firedrill: str, bug: dict[str, Any], finding: Path) -> bool:
+    """Plays a copy of the finding, with all its seeds, on the stack of the fixed release."""
+    stack = f"stack = {json.dumps(str(HERE / bug['name'] / 'fixed.toml'))}"
+    text, count = re.subn(r"(?m)^stack = .*$", lambda _: stack, finding.read_text())
+    if count != 1:
+        sys.exit(f"{finding} does not name its stack")
+
+    copy = finding.with_stem(f"{finding.stem}-on-fix")
+    copy.write_text(text)
+    code, _ = play(firedrill, copy)
+    return code == 0
+
+
 def hunt(options: argparse.Namespace, bug: dict[str, Any], way: str, start: int) -> Hunt:
     folder = options.folder / bug["name"] / f"{way}-{start}"
     if (folder / "hunt.json").exists():
@@ -81,6 +108,9 @@ def hunt(options: argparse.Namespace, bug: dict[str, Any], way: str, start: int)
     seed, result = options.first_seed + start * SEEDS_A_START, Hunt()
     while result.seconds < limit and not result.finding:
         known = sorted({identity for identity, _ in result.others if not identity.startswith(OF_HISTORY)})
+        if bug["is_library"]:
+            # Different bugs fail an application's only check, or end it with the same error.
+            known = []
         (folder / "fuzz.toml").write_text(
             f'name = "{bug["name"]}"\nabout = "The benchmark."\nstack = {json.dumps(str(stack))}\n'
             f"[fuzz]\naim = {json.dumps(way != 'plain')}\nknown = {json.dumps(known)}\n"
@@ -95,11 +125,12 @@ def hunt(options: argparse.Namespace, bug: dict[str, Any], way: str, start: int)
         for failed in report["failures"]:
             seed = failed["seeds"][-1] + 1
             drill = str(folder / f"{failed['found']['name']}.toml") if failed["found"] else ""
-            run = subprocess.run([options.firedrill, "run", drill], cwd=HERE, capture_output=True, check=False)
-            if re.search(bug["signature"], run.stdout.decode()):
-                result.finding, result.steps = drill, failed["found"]["steps"][1]
-            else:
+            if not drill or not shows_bug(options.firedrill, bug, Path(drill)):
                 result.others.append((failed["identity"], drill))
+            elif bug["is_library"] and not passes_on_fix(options.firedrill, bug, Path(drill)):
+                result.others.append((f"{failed['identity']} (does not pass on the fix)", drill))
+            else:
+                result.finding, result.steps = drill, failed["found"]["steps"][1]
     (folder / "hunt.json").write_text(json.dumps(asdict(result)))
     print(f"{bug['name']}, {way}, start {start + 1}: {result}", file=sys.stderr)
     return result
@@ -134,8 +165,9 @@ def cell(bug: dict[str, Any], way: str, results: list[Hunt]) -> str:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("firedrill", type=os.path.abspath, help="an optimised build")
-    parser.add_argument("names", nargs="*", help="bugs of bugs.toml; all without one")
-    parser.add_argument("--ways", default="aimed,plain,fixed", help=f"some of {','.join(WAYS)}")
+    parser.add_argument("names", nargs="*", help="bugs of the list; all without one")
+    parser.add_argument("--libraries", action="store_true", help="the list is libraries.toml, not bugs.toml")
+    parser.add_argument("--ways", help=f"some of {','.join(WAYS)}; by default aimed, and for servers plain and fixed")
     parser.add_argument("--minutes", type=float, default=10, help="of CPU, after which a bug counts as missed")
     parser.add_argument("--starts", type=int, default=STARTS, help="of a hunt that takes less than two minutes")
     parser.add_argument("--no-shrinking", action="store_true", help="saves minutes for each failure")
@@ -143,11 +175,18 @@ def main() -> None:
     parser.add_argument("--jobs", type=int, default=os.cpu_count())
     parser.add_argument("--folder", type=lambda path: Path(path).resolve(), default=HERE / "../../../../target/bugs")
     options = parser.parse_intermixed_args()
-    bugs, ways = tomllib.loads((HERE / "bugs.toml").read_text())["bug"], options.ways.split(",")
+
+    ways = (options.ways or ("aimed" if options.libraries else "aimed,plain,fixed")).split(",")
     if unknown := set(ways) - set(WAYS):
         parser.error(f"there is no way called {unknown.pop()}")
-    subprocess.run([HERE / "install", *options.names], check=True, stdout=sys.stderr)
+
+    listing = HERE / ("libraries.toml" if options.libraries else "bugs.toml")
+    bugs = [bug | {"is_library": options.libraries} for bug in tomllib.loads(listing.read_text())["bug"]]
+    if unknown := set(options.names) - {bug["name"] for bug in bugs}:
+        parser.error(f"{listing.name} has no bug called {unknown.pop()}")
     bugs = [bug for bug in bugs if not options.names or bug["name"] in options.names]
+    subprocess.run([HERE / "install", *(bug["name"] for bug in bugs)], check=True, stdout=sys.stderr)
+
     pool = ThreadPoolExecutor(options.jobs)
     jobs = {(bug["name"], way): pool.submit(hunts, options, bug, way) for way in ways for bug in bugs}
     try:

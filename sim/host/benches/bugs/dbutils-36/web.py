@@ -1,0 +1,25 @@
+"""Records each visit in PostgreSQL, through a connection pool."""
+
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+
+import psycopg2
+from dbutils.pooled_db import PooledDB
+
+pool = PooledDB(psycopg2, dsn="postgresql://postgres@db/postgres?connect_timeout=2")
+
+
+class Handler(BaseHTTPRequestHandler):
+    def do_POST(self) -> None:
+        try:
+            with pool.connection() as connection, connection.cursor() as cursor:
+                cursor.execute("insert into visits values (now())")
+                connection.commit()
+        except psycopg2.Error as error:
+            print("database error:", error)
+            self.send_response(503)
+        else:
+            self.send_response(204)
+        self.end_headers()
+
+
+ThreadingHTTPServer(("", 8000), Handler).serve_forever()
