@@ -105,8 +105,8 @@ fn a_service_may_take_minutes_to_get_ready_again() {
     };
 
     assert_has(&stack(810, "").run(0)["basis"], "recovered only after up to 14 minutes");
-    assert_has(&stack(9999, "").run(1)["violation"], "app does not answer `ready`");
-    stack(810, "[liveness]\nsettle_within = '2min'").run(1);
+    assert_has(&stack(9999, "").run(3)["violation"], "app does not answer `ready`");
+    stack(810, "[liveness]\nsettle_within = '2min'").run(3);
 }
 
 #[test]

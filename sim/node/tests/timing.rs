@@ -18,7 +18,11 @@ fn config(host: &str) -> Config {
 }
 
 /// Starts a node on each host, and runs the test on each from the moment [`MET`].
-fn on_each<F: Future<Output = turmoil::Result> + 'static>(hosts: &'static [&'static str], steps: &str, test: fn(&'static str, Node) -> F) {
+fn on_each<F: Future<Output = turmoil::Result> + 'static>(
+    hosts: &'static [&'static str],
+    steps: &str,
+    test: fn(&'static str, Node) -> F,
+) {
     let drill = firedrill_turmoil::drill_with(move |sim, context| {
         let store = SimStore::new(sim, context, "db");
         for &host in hosts {
@@ -101,7 +105,11 @@ fn a_half_written_frame_is_closed_at_the_idle_limit() {
 
         let began = Instant::now();
         let read = timeout(idle + PUSH, stranger.read(&mut [0])).await?;
-        assert!(!matches!(read, Ok(1..)) && began.elapsed() > idle - PUSH, "{read:?} after {:?}", began.elapsed());
+        assert!(
+            !matches!(read, Ok(1..)) && began.elapsed() > idle - PUSH,
+            "{read:?} after {:?}",
+            began.elapsed()
+        );
 
         node.shutdown().await;
         Ok(())

@@ -207,7 +207,7 @@ pub(crate) struct FuzzArgs {
     /// unsynced data mixed, lost, kept and torn. --seeds then selects runs by number
     #[arg(long, requires = "file", conflicts_with_all = ["steer", "corpus", "until_quiet", "seed_from_commit"])]
     pub(crate) crash_points: bool,
-    /// Real time for shrinking all findings; 0s only removes steps that never fired [default: --budget, else up to 10min per cause]
+    /// Real time for shrinking all findings; 0s only removes steps that never fired [default: the budget, else up to 10min per cause]
     #[arg(long, value_name = "TIME", value_parser = time)]
     pub(crate) shrink_for: Option<Duration>,
     /// Also write an HTML report of failures and coverage

@@ -36,7 +36,9 @@ def build_images(folder: Path, daemon: Path) -> None:
     if not base.exists():
         partial = folder / "partial.tar"
         sources = Path("/etc/apt").glob("sources.list.d/debian.sources")
-        subprocess.run(["mmdebstrap", "--variant=essential", f"--include={PACKAGES}", "bookworm", partial, *sources], check=True)
+        subprocess.run(
+            ["mmdebstrap", "--variant=essential", f"--include={PACKAGES}", "bookworm", partial, *sources], check=True
+        )
         partial.rename(base)
 
     shutil.rmtree(folder / "storage", ignore_errors=True)
@@ -50,7 +52,7 @@ def build_images(folder: Path, daemon: Path) -> None:
         for name in ["postgres", "app"]:
             archive = folder / f"{name}.tar"
             archive.unlink(missing_ok=True)
-            build = "buildah build --quiet --isolation chroot --format docker --pull-never".split()
+            build = ["buildah", "build", "--quiet", "--isolation=chroot", "--format=docker", "--pull-never"]
             subprocess.run([*build, "--target", name, "--tag", name, context], check=True)
             subprocess.run(["podman", "save", "--quiet", "--output", archive, name], check=True)
 
@@ -174,7 +176,9 @@ def cost(project: Project, first: int) -> None:
     """
     image = '[config]\nimage = "app.tar"\ninit = true\nmounts."/app" = "sources"'
     # `path` does not go with an image.
-    shop = re.sub(r"path = .*\nenv = {", 'env = { PATH = "/usr/lib/postgresql/15/bin:/usr/bin",', (SHOP / "shop.toml").read_text())
+    shop = re.sub(
+        r"path = .*\nenv = {", 'env = { PATH = "/usr/lib/postgresql/15/bin:/usr/bin",', (SHOP / "shop.toml").read_text()
+    )
 
     for name, text in {"Redis": redis, "the shop": shop}.items():
         project.write("plain.toml", text)
@@ -204,7 +208,9 @@ def main() -> None:
     folder.mkdir(parents=True, exist_ok=True)
     os.environ["DOCKER_HOST"] = f"unix://{folder}/none"
     os.environ["CONTAINERS_STORAGE_CONF"] = str(folder / "storage.conf")
-    (folder / "storage.conf").write_text(f'[storage]\ndriver = "vfs"\ngraphroot = "{folder}/storage"\nrunroot = "/run/firedrill-images"\n')
+    (folder / "storage.conf").write_text(
+        f'[storage]\ndriver = "vfs"\ngraphroot = "{folder}/storage"\nrunroot = "/run/firedrill-images"\n'
+    )
 
     if "images" in args.parts:
         build_images(folder, args.firedrilld)
