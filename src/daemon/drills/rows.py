@@ -17,16 +17,24 @@ SILENCE, CHECK, PULL, CAP, PROBE = 60, 16, 20, 8, 3
 SHOWN = Path("shown.json")
 
 
+def wait_for_pull(node: str) -> float:
+    """Returns the time at which the node next has new rows."""
+    tip = call(node, "/lease")["tip"]
+    while call(node, "/lease")["tip"] == tip:
+        time.sleep(0.05)
+    return time.monotonic()
+
+
 def watch() -> None:
     """Notes what the issuer shows last. The assertion is the cue for its power loss, anywhere between two rounds of pulls."""
     while (rows := call(NODES[0], "/audit")["rows"]) < 45:
         time.sleep((45 - rows) * TICK_S)
-    # A loss between the pulls of the two replicas would begin their silences a round apart, and the third node would hear of the
-    # takeover before it names the successor.
-    for node, tip in [(node, call(node, "/lease")["tip"]) for node in NODES[1:]]:
-        while call(node, "/lease")["tip"] == tip:
-            time.sleep(0.2)
-    time.sleep(random.uniform(0, (PULL - 2) * TICK_S))
+
+    # The loss comes after node-2's pull and before node-1's next one: _takeover.toml says why.
+    round_began = wait_for_pull(NODES[1])
+    waited = wait_for_pull(NODES[2]) - round_began
+    time.sleep(random.uniform(0, (PULL - 2) * TICK_S - waited))
+
     shown = call(NODES[0], "/audit")
     SHOWN.write_text(json.dumps(shown))
     always(shown["rows"] >= 45, "the issuer has sealed 45 rows", audit=shown)

@@ -147,7 +147,7 @@ def podman(project: Project, _first: int) -> None:
         "named.toml",
         """
         service.db = { image = "localhost/postgres", env.DATABASE = "named" }
-        client.once = { image = "localhost/app", depends_on = ["db"], program = "psql -h db -U postgres named -c select" }
+        client.once = { image = "localhost/app", program = "psql -h db -U postgres named -c select" }
         """,
     )
     environment = {**os.environ, "FIREDRILL_CACHE": str(project.root / "named")}
@@ -162,7 +162,7 @@ def cost(project: Project, first: int) -> None:
 
     def cpu_seconds(drill: str) -> float:
         before = resource.getrusage(resource.RUSAGE_CHILDREN)
-        project.call(f"run {drill} --quiet --jobs 1 --seeds {first}..{first + 3}")
+        project.call(f"run {drill} --quiet --seeds {first}..{first + 3}")
         after = resource.getrusage(resource.RUSAGE_CHILDREN)
         return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
 
