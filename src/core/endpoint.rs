@@ -11,10 +11,14 @@
 //!
 //! Spec: docs/cluster/gossip.md, Wire and envelope; Receive path; Departure.
 
+mod slot;
+
 use alloc::string::String;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use bytes::Bytes;
 
+use self::slot::NodeSlot;
 use crate::config::{Config, Secret};
 use crate::id::ClusterName;
 use crate::io::{
@@ -33,6 +37,7 @@ use crate::node::{Node, NodeView, Recovered};
 use crate::rng::Seed;
 use crate::rules::Rules;
 use crate::time::{Instant, Now};
+use crate::wire::encoded::Encoded;
 use crate::wire::envelope::{self, Key};
 use crate::wire::frame::Oversize;
 use crate::wire::message::Payload;
@@ -57,7 +62,7 @@ use crate::wire::{Header, Reject};
 /// Times must not go back from one call to the next. A late call is safe: everything due is done at once.
 #[derive(Debug)]
 pub struct Endpoint {
-    node: Node,
+    node: NodeSlot,
     outbound: Outbound,
     inbound: Inbound,
     phase: Phase,
@@ -71,8 +76,10 @@ pub struct Endpoint {
     rejected: [u64; Reject::ALL.len()],
     /// Frames that were signed with one of the accepted secrets.
     other_secret: u64,
-    /// Kept to reuse their allocations: the text of the message being sent, and the node's outputs.
-    text: String,
+    /// The latest payloads. Messages for one peer come between pushes, and must not displace them.
+    push: Encoded,
+    direct: Encoded,
+    /// The node's outputs. Kept to reuse the allocation.
     wanted: Outbox<NodeOutput>,
 }
 
@@ -115,9 +122,10 @@ impl Endpoint {
             rules,
             rejected: [0; Reject::ALL.len()],
             other_secret: 0,
-            text: String::new(),
+            push: Encoded::default(),
+            direct: Encoded::default(),
             wanted: Outbox::new(),
-            node: Node::with_rules(config, seed, recovered, now, rules),
+            node: NodeSlot::Owned(Node::with_rules(config, seed, recovered, now, rules)),
         }
     }
 
@@ -149,12 +157,30 @@ impl Endpoint {
 
     /// As [`Node::branch`].
     pub const fn branch(&mut self, salt: u64) {
-        self.node.branch(salt);
+        self.node_mut().branch(salt);
     }
 
     /// The node inside, for what simulations alone ask of it.
     pub const fn node_mut(&mut self) -> &mut Node {
-        &mut self.node
+        match &mut self.node {
+            NodeSlot::Owned(node) => node,
+            NodeSlot::Shared(_) => panic!("after `enable_cheap_snapshots`, only inputs may change the node"),
+        }
+    }
+
+    /// Makes [`Endpoint::snapshot`] copy-on-write. After this, [`Endpoint::node_mut`] and [`Endpoint::branch`] panic.
+    #[doc(hidden)]
+    pub fn enable_cheap_snapshots(&mut self) {
+        self.node = NodeSlot::Shared(self.snapshot());
+    }
+
+    /// The node as it is now. Later inputs do not change the result.
+    #[doc(hidden)]
+    pub fn snapshot(&self) -> Arc<Node> {
+        match &self.node {
+            NodeSlot::Owned(node) => Arc::new(node.clone()),
+            NodeSlot::Shared(node) => Arc::clone(node),
+        }
     }
 
     /// Signs with this secret from now on, and accepts these others. Frames that are under way stay as they are, so no peer
@@ -283,6 +309,12 @@ impl Endpoint {
     /// Steps 2 to 4. The MAC is the last of them, so another secret is only tried where nothing else is wrong.
     fn open(&mut self, body: &[u8]) -> Result<(Header, String), Reject> {
         let key = self.key.as_ref().ok_or(Reject::Mac)?;
+
+        // In a converged cluster, peers push the same text as this node.
+        if let Some(opened) = envelope::open_if_equal(body, key, &self.cluster, &self.push) {
+            return Ok(opened);
+        }
+
         let mut opened = (self.rules.open)(body, key, &self.cluster);
         for key in &self.accepted {
             if !matches!(opened, Err(Reject::Mac)) {
@@ -365,10 +397,11 @@ impl Endpoint {
     /// Encodes and signs a message once, for all its targets.
     fn send(&mut self, at: Instant, outgoing: &Outgoing, out: &mut Outbox<EndpointOutput>) {
         let Some(key) = &self.key else { return };
-        self.text.clear();
-        outgoing.message.encode(&mut self.text);
+        let payload = if outgoing.message.is_direct() { &mut self.direct } else { &mut self.push };
+        payload.set(&outgoing.message);
+
         let measured = outgoing.body_bytes;
-        let frame = envelope::seal_measured(key, &self.cluster, &outgoing.header, &self.text, measured);
+        let frame = envelope::seal_measured(key, &self.cluster, &outgoing.header, payload, measured);
         let encoded = frame.len() - FRAME_PREFIX_BYTES;
         if encoded != measured {
             out.push(EndpointOutput::Alarm(Alarm::MeasureWrong { measured, encoded }));

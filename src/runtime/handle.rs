@@ -230,6 +230,12 @@ impl ClusterHandle {
         self.shared.ended().await
     }
 
+    /// The node as it is now, for simulators.
+    #[doc(hidden)]
+    pub fn snapshot(&self) -> Arc<firedrill_core::node::Node> {
+        self.shared.look().endpoint.snapshot()
+    }
+
     pub(crate) fn begin_leave(&self) {
         // A refusal means that it is leaving, or has left: then there is only the wait left to do.
         let _ = self.shared.command(Command::Leave);

@@ -180,6 +180,10 @@ impl<'a> Reader<'a> {
                 given.push((Given::Toml(value), place_in(&layer.origin, index, value.span())));
             }
         }
+        if self.env.is_empty() {
+            return given;
+        }
+
         let variable = key.env();
         if let Some(text) = self.env.get(&variable).filter(|text| !text.is_empty()) {
             given.push((Given::Env(text), Place::Env { variable }));

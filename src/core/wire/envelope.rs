@@ -13,6 +13,8 @@
 //!
 //! Spec: docs/cluster/gossip.md, Wire and envelope; Receive path (steps 2 to 4).
 
+mod canonical;
+
 use alloc::borrow::Cow;
 use alloc::string::String;
 use core::fmt;
@@ -26,6 +28,7 @@ use subtle::ConstantTimeEq as _;
 use crate::config::Secret;
 use crate::id::{ClusterName, Incarnation, NodeId, Seq};
 use crate::limits::{FRAME_BYTES_MAX, FRAME_PREFIX_BYTES};
+use crate::wire::encoded::Encoded;
 use crate::wire::message::{Measure, Sink, digits, escaped_len};
 use crate::wire::{Header, Reject};
 
@@ -99,7 +102,7 @@ pub struct TooLarge {
     pub body_bytes: usize,
 }
 
-/// Builds a whole frame, length prefix included, in one allocation.
+/// Builds a whole frame, length prefix included.
 ///
 /// # Errors
 /// [`TooLarge`] when the body exceeds the frame cap; nothing was signed then.
@@ -109,7 +112,7 @@ pub fn seal(key: &Key, cluster: &ClusterName, header: &Header, payload: &str) ->
     if body_bytes > FRAME_BYTES_MAX {
         return Err(TooLarge { body_bytes });
     }
-    Ok(seal_measured(key, cluster, header, payload, body_bytes))
+    Ok(seal_measured(key, cluster, header, &Encoded::from_text(payload), body_bytes))
 }
 
 /// [`seal`] without the cap, for a payload that makes a body of about `body_bytes`.
@@ -117,7 +120,7 @@ pub(crate) fn seal_measured(
     key: &Key,
     cluster: &ClusterName,
     header: &Header,
-    payload: &str,
+    payload: &Encoded,
     body_bytes: usize,
 ) -> Bytes {
     let signed = Signed {
@@ -126,13 +129,13 @@ pub(crate) fn seal_measured(
         sender: header.sender.as_str(),
         incarnation: header.incarnation,
         seq: header.seq,
-        payload,
+        payload: payload.text(),
     };
     let mac = key.mac(&signed);
     let mut frame = String::with_capacity(FRAME_PREFIX_BYTES + body_bytes);
     frame.push_str(PREFIX_ROOM);
     write_before_payload(&mut frame, cluster, header);
-    frame.string(payload);
+    frame.raw(payload.literal());
     // Hex digits are text, so the fallback is never taken.
     write_after_payload(&mut frame, core::str::from_utf8(&mac).unwrap_or_default());
 
@@ -191,7 +194,7 @@ fn write_after_payload(out: &mut impl Sink, mac: &str) {
 
 /// The envelope as it travels. Every field is required, none may come twice, unknown ones are passed over;
 /// a number outside its type is an error. Strings without escapes stay where they are.
-#[derive(Deserialize)]
+#[derive(Debug, PartialEq, Deserialize)]
 struct Envelope<'a> {
     v: u8,
     key_id: u8,
@@ -209,6 +212,10 @@ struct Envelope<'a> {
 
 impl<'a> Envelope<'a> {
     fn parse(body: &'a [u8]) -> Option<Self> {
+        canonical::parse(body).or_else(|| Self::parse_any_layout(body))
+    }
+
+    fn parse_any_layout(body: &'a [u8]) -> Option<Self> {
         // Serde would take the fields from an array as well.
         let is_object = body.trim_ascii_start().first() == Some(&b'{');
         is_object.then(|| serde_json::from_slice(body).ok()).flatten()
@@ -232,7 +239,24 @@ impl<'a> Envelope<'a> {
 /// The first check that failed, in the order of the receive path: [`Reject::Malformed`], [`Reject::Version`],
 /// [`Reject::KeyId`], [`Reject::Cluster`], [`Reject::Mac`].
 pub fn open(body: &[u8], key: &Key, cluster: &ClusterName) -> Result<(Header, String), Reject> {
-    let envelope = Envelope::parse(body).ok_or(Reject::Malformed)?;
+    authenticate(Envelope::parse(body).ok_or(Reject::Malformed)?, key, cluster)
+}
+
+/// What [`open`] returns, if the body is authentic and has a payload that need not be unescaped because it is `known`.
+pub(crate) fn open_if_equal(
+    body: &[u8],
+    key: &Key,
+    cluster: &ClusterName,
+    known: &Encoded,
+) -> Option<(Header, String)> {
+    authenticate(canonical::parse_if_equal(body, known)?, key, cluster).ok()
+}
+
+fn authenticate(
+    envelope: Envelope<'_>,
+    key: &Key,
+    cluster: &ClusterName,
+) -> Result<(Header, String), Reject> {
     let sender = NodeId::new(&envelope.sender).map_err(|_| Reject::Malformed)?;
     if envelope.v != VERSION {
         return Err(Reject::Version);
@@ -245,11 +269,19 @@ pub fn open(body: &[u8], key: &Key, cluster: &ClusterName) -> Result<(Header, St
     }
     let expected = key.mac(&envelope.signed());
     // Compared as text: an upper-case digit is simply another byte, and so is anything that is no digit.
-    if !bool::from(expected.ct_eq(envelope.mac.as_bytes())) {
+    if !is_same_mac(&expected, envelope.mac.as_bytes()) {
         return Err(Reject::Mac);
     }
     let header = Header { sender, incarnation: envelope.incarnation, seq: envelope.seq };
     Ok((header, envelope.payload.into_owned()))
+}
+
+/// Compares in constant time. `subtle` puts an optimisation barrier after each element, so words are cheaper than bytes.
+fn is_same_mac(expected: &[u8; MAC_HEX_BYTES], given: &[u8]) -> bool {
+    let words = |mac: &[u8; MAC_HEX_BYTES]| -> [u64; MAC_HEX_BYTES / 8] {
+        core::array::from_fn(|index| u64::from_ne_bytes(mac.as_chunks().0[index]))
+    };
+    given.try_into().is_ok_and(|given| words(expected).ct_eq(&words(given)).into())
 }
 
 fn hex(bytes: &[u8; MAC_HEX_BYTES / 2]) -> [u8; MAC_HEX_BYTES] {
@@ -295,6 +327,26 @@ mod tests {
     #[test]
     fn the_secret_is_not_printed() {
         assert_eq!(format!("{:?}", key()), "Key(..)");
+    }
+
+    #[test]
+    fn a_known_payload_still_needs_its_mac() {
+        let opened = |key: &Key| open_if_equal(&sealed("{}"), key, &cluster(), &Encoded::from_text("{}"));
+        assert_eq!(opened(&key()), Some((header("node-a", 1, 2), "{}".into())));
+        assert_eq!(opened(&Key::new(&Secret::new("another"))), None);
+    }
+
+    #[test]
+    fn every_byte_of_a_mac_counts_and_so_does_its_length() {
+        let mac = [b'a'; MAC_HEX_BYTES];
+        assert!(is_same_mac(&mac, &mac));
+        assert!(!is_same_mac(&mac, &[b'a'; MAC_HEX_BYTES + 1]));
+
+        for index in 0..MAC_HEX_BYTES {
+            let mut other = mac;
+            other[index] = b'b';
+            assert!(!is_same_mac(&mac, &other) && !is_same_mac(&mac, &mac[..index]));
+        }
     }
 
     #[test]

@@ -386,8 +386,24 @@ impl Message {
     /// # Errors
     /// What serde says of the text.
     pub fn parse(text: &str) -> Result<Self, serde_json::Error> {
+        // Serde copies a tagged enum into a tree before it looks at the tag. Nearly all messages are pushes with the tag in front.
+        if text.starts_with(r#"{"type":"state_push","#)
+            && let Ok(Push { state, inventory, .. }) = serde_json::from_str(text)
+        {
+            return Ok(Self::StatePush { state, inventory });
+        }
         serde_json::from_str(text)
     }
+}
+
+/// [`Message::StatePush`], for a text whose tag is known.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Push {
+    #[serde(rename = "type")]
+    _tag: serde::de::IgnoredAny,
+    state: Arc<Document>,
+    inventory: Option<Arc<Inventory>>,
 }
 
 impl Document {

@@ -6,6 +6,7 @@
 //!
 //! Spec: docs/cluster/gossip.md, Wire and envelope; Receive path.
 
+pub(crate) mod encoded;
 pub mod envelope;
 pub mod frame;
 pub mod inventory;

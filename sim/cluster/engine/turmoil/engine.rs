@@ -16,6 +16,7 @@ use firedrill_core::netting::store::memory::LedgerState;
 use firedrill_core::netting::store::{Answer, Request};
 use firedrill_core::node::Node;
 use firedrill_core::time::Instant as ClusterInstant;
+use firedrill_runtime::ClusterHandle;
 use firedrill_turmoil::panics;
 use firedrill_world::{Duration, HostClock, Instant, Passage, Seed, Source, Traffic};
 
@@ -102,6 +103,10 @@ impl TurmoilEngine {
             let (fabric, sabotage) = (self.fabric.clone(), self.sabotage);
             self.sim.host(ip_of(host), move || host::run(fabric.clone(), host, sabotage));
         }
+    }
+
+    fn running(&self, host: HostIx) -> Option<ClusterHandle> {
+        self.fabric.lock().hosts.get(host.0).filter(|place| place.has_stepped)?.handle.clone()
     }
 
     fn has_packets(&self) -> bool {
@@ -552,14 +557,13 @@ impl Engine for TurmoilEngine {
     }
 
     fn with_node(&self, host: HostIx, look: &mut dyn FnMut(&Node)) {
-        let node = self.fabric.lock().hosts.get(host.0).and_then(|place| place.node.clone());
-        if let Some(node) = node {
-            look(&node);
+        if let Some(handle) = self.running(host) {
+            look(&handle.snapshot());
         }
     }
 
     fn metrics(&self, host: HostIx) -> Option<Metrics> {
-        self.fabric.lock().hosts.get(host.0)?.metrics.clone()
+        Some(self.running(host)?.metrics())
     }
 
     fn stats(&self) -> Stats {

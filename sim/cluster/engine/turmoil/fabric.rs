@@ -14,9 +14,7 @@ use bytes::Bytes;
 use firedrill_core::config::Config;
 use firedrill_core::io::{Refusal, Reply};
 use firedrill_core::issuance::writer::Batch;
-use firedrill_core::metrics::Metrics;
 use firedrill_core::netting::store::{Answer, Request, Unavailable};
-use firedrill_core::node::Node;
 use firedrill_runtime::ClusterHandle;
 use firedrill_world::{
     Capture, Directory, Disk, DiskHealth, Duration, Fate, FaultId, FaultLog, HostClock, HostIx, Instant,
@@ -68,10 +66,8 @@ pub(super) struct Place {
     pub(super) paused: Option<FaultId>,
     /// Where it listens, once it does.
     pub(super) port: Option<u16>,
-    /// Its node as it was last seen.
-    pub(super) node: Option<Arc<Node>>,
-    /// Its counts then.
-    pub(super) metrics: Option<Metrics>,
+    /// Whether this boot has handled an input. The watch knows nothing of it before.
+    pub(super) has_stepped: bool,
     pub(super) handle: Option<ClusterHandle>,
     /// Asks the process for a graceful departure.
     pub(super) stop: Arc<Notify>,
@@ -175,8 +171,7 @@ impl Fabric {
                 boots: 0,
                 paused: None,
                 port: None,
-                node: None,
-                metrics: None,
+                has_stepped: false,
                 handle: None,
                 stop: Arc::new(Notify::new()),
                 finished: false,
@@ -361,8 +356,7 @@ impl State {
         place.up = false;
         place.paused = None;
         place.port = None;
-        place.node = None;
-        place.metrics = None;
+        place.has_stepped = false;
         place.handle = None;
     }
 

@@ -52,6 +52,7 @@ pub(super) async fn run(
         .bind_with(&config, |config, seed, recovered, now| {
             let mut endpoint = Endpoint::with_rules(config, seed, recovered, now, rules_of(sabotage));
             crate::engine::prepare(endpoint.node_mut(), config, boot, sabotage);
+            endpoint.enable_cheap_snapshots();
             endpoint
         })
         .await?;
@@ -228,7 +229,7 @@ impl Observer for Recorder {
         let mut step = Handled {
             now,
             why: if first { Why::Boot } else { why(input) },
-            node: Arc::new(endpoint.node().clone()),
+            node: endpoint.snapshot(),
             metrics: endpoint.metrics(),
             events: Vec::new(),
             asks: Vec::new(),
@@ -269,8 +270,7 @@ impl Observer for Recorder {
         state.stats.events += 1;
         state.stats.bytes_sent += step.bytes_sent;
         state.feel_clock_faults(self.host, at);
-        state.hosts[self.host.0].node = Some(Arc::clone(&step.node));
-        state.hosts[self.host.0].metrics = Some(step.metrics.clone());
+        state.hosts[self.host.0].has_stepped = true;
         if reply.is_some() {
             state.reply = reply;
         }

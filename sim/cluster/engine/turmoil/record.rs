@@ -1,7 +1,7 @@
 //! What hosts did within a tick, kept until the watch can be shown it.
 //!
-//! Hosts run inside turmoil, which accepts no borrowed data, so a step is stored completely: with a copy of the node,
-//! whose documents are shared.
+//! Hosts run inside turmoil, which accepts no borrowed data, so a step is stored completely: with a snapshot of the node,
+//! which is copied only if it handles another input in the same tick.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
