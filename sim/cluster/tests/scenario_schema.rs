@@ -4,12 +4,15 @@
 //! some forty packages. Patterns are left to editors: the reader checks texts more strictly.
 
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
 use firedrill_drills::engine::EngineKind;
 use firedrill_drills::scenario::schema;
 use firedrill_drills::scenario::{LoadOptions, Scenario};
 use miette::GraphicalTheme;
 use serde_json::{Map, Value, json};
+
+static SCHEMA: LazyLock<Value> = LazyLock::new(schema::schema);
 
 /// Where and how a value breaks the schema.
 fn check(schema: &Value, value: &Value, at: &str, found: &mut Vec<String>) {
@@ -67,8 +70,7 @@ fn check(schema: &Value, value: &Value, at: &str, found: &mut Vec<String>) {
             "minItems" | "enum" | "const" | "minimum" | "maximum" => {}
             "$ref" => {
                 let name = wanted.as_str().and_then(|at| at.strip_prefix("#/$defs/")).unwrap_or_default();
-                let root = schema::schema();
-                check(&root["$defs"][name], value, at, found);
+                check(&SCHEMA["$defs"][name], value, at, found);
             }
             "$defs" | "$schema" | "title" | "description" | "examples" | "pattern" => {}
             other => panic!("a rule this check does not know: {other}"),
@@ -121,7 +123,7 @@ fn check_object(
 fn conforms(text: &str) -> Vec<String> {
     let value: Value = toml::from_str(text).expect("TOML");
     let mut found = Vec::new();
-    check(&schema::schema(), &value, "scenario", &mut found);
+    check(&SCHEMA, &value, "scenario", &mut found);
     found
 }
 
