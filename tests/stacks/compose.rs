@@ -154,3 +154,43 @@ fn init_writes_a_drill_of_a_compose_file() {
     assert!(code == 2 && err.contains("malformed") && !err.contains("hunter2"), "{err}");
     assert_has(&stack.with(".env", "").run(0)["basis"], "the variable PASSWORD is not set");
 }
+
+#[test]
+fn init_does_not_take_mounted_code_for_a_dependency_and_its_drill_says_that_it_checks_no_data() {
+    if !has_busybox() {
+        return;
+    }
+
+    let source = json!([{ "type": "bind", "source": ".", "target": "/src", "read_only": true }]);
+    let services = json!({
+        "db": service("sleep 100", json!({ "volumes": source })),
+        "web": service("sh app", json!({ "volumes": source, "working_dir": "/src" })),
+        "worker": service("sh /src/app", json!({ "volumes": source })),
+    });
+    let stack = stack(&services, "").with("app", "sleep 100");
+    assert_eq!(stack.call("init --compose compose.json --force").0, 0);
+
+    let drill = stack.read("stack.toml");
+    assert_eq!(Vec::from_iter(drill.lines().filter(|line| line.starts_with("[service."))), ["[service.db]"]);
+    assert_has(&stack.run(0)["basis"], "no client or check looks at the data");
+
+    let filled = stack.with("stack.toml", &format!("{drill}[[check]]\nname = 'c'\nafter_recovery = 'true'"));
+    assert!(!filled.run(0)["basis"].to_string().contains("no client or check"));
+}
+
+#[test]
+fn common_mistakes_get_advice() {
+    if !has_busybox() {
+        return;
+    }
+
+    let after = json!({ "migrate": { "condition": "service_started" } });
+    let services = json!({ "migrate": service("true", json!({})), "worker": service("sleep 100", json!({ "depends_on": after })) });
+    assert_has(&stack(&services, "").run(3)["violation"], "`ends = true`");
+    stack(&services, "[service.migrate]\nends = true\nfaults = []").run(0);
+
+    stack(&services, "[service.workers]\nreplicas = 2")
+        .assert_refused("run stack.toml", "did you mean `worker`");
+    stack(&services, "[client.user]\ndepends_on = ['worker']")
+        .assert_refused("run stack.toml", "clients start once");
+}

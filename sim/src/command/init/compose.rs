@@ -2,6 +2,8 @@
 
 use std::io::{self, Write};
 
+use serde_json::{Map, Value};
+
 use crate::backend::{Starter, Template};
 use crate::exit::Exit;
 use crate::file::bare;
@@ -23,7 +25,8 @@ pub(super) fn starter(file: &str) -> Result<(Starter, Translation), String> {
         .collect();
     let servers =
         translation.services.iter().filter(|(_, keys)| !keys.contains_key("ends")).map(|(name, _)| name);
-    let dependencies: Vec<_> = servers.clone().filter(|name| !built.contains(&image(name))).collect();
+    let is_own = |name: &str| built.contains(&image(name)) || runs_mounted_code(&translation.services[name]);
+    let dependencies: Vec<_> = servers.clone().filter(|name| !is_own(name)).collect();
 
     let marks: String =
         dependencies.iter().map(|name| format!("[service.{}]\ndependency = true\n\n", bare(name))).collect();
@@ -44,10 +47,21 @@ pub(super) fn starter(file: &str) -> Result<(Starter, Translation), String> {
         ],
         program: None,
         advice: "Run `docker compose pull` and `docker compose build` first, also in the workflow: firedrill only reads images.\n\
-                 Services that the project does not build have `dependency = true`. Remove that from those that run your own code.\n\
+                 Services that the project does not build have `dependency = true`, and are restarted after any exit.\n\
+                 Remove that line from those that run your own code.\n\
                  No data is checked until you fill in the client and the check. Until then, drills find only crashes and services that stay down.",
     };
     Ok((starter, translation))
+}
+
+/// Whether a service starts from a bind-mounted directory, as an application on the stock image of its language does. As a dependency
+/// it would be restarted, which hides its crashes.
+fn runs_mounted_code(keys: &Map<String, Value>) -> bool {
+    let text = |key: &str| keys.get(key).and_then(Value::as_str).unwrap_or_default();
+    let start = format!("{}/ {} {}", text("working_dir"), text("entrypoint"), text("program"));
+
+    let mut targets = keys.get("mounts").and_then(Value::as_object).into_iter().flat_map(Map::keys);
+    targets.any(|target| start.split([' ', '\'', '"']).any(|word| word.starts_with(&format!("{target}/"))))
 }
 
 /// Says what the drill does without, and what keeps it from running.

@@ -125,6 +125,7 @@ impl<S: System> Simulated<'_, S> {
                 "`shared_boot` lasts as long as the drill, so eight seeds give one run".to_owned(),
             );
         }
+        self.warn_of_idle_clients();
         self.miss_unfinished();
         self.miss_unasked();
         self.miss_clients();
@@ -133,6 +134,23 @@ impl<S: System> Simulated<'_, S> {
             self.basis.miss(&format!("expectation on {}", claim.subject), (*why).to_owned());
         }
         self.miss_services_that_gave_up();
+    }
+
+    /// The stack that `init --compose` writes passes before anyone has filled it in.
+    fn warn_of_idle_clients(&mut self) {
+        let Some(stack) = &self.scenario.stack else { return };
+        let clients = || stack.services.iter().filter(|service| service.section != Section::Service);
+        let has_program =
+            clients().any(|client| client.table.get("program").or(client.table.get("image")).is_some());
+
+        let has_command = self.scenario.steps.iter().any(|step| step.action.is("run"));
+        let has_checks =
+            !stack.checks.is_empty() || !self.scenario.expects.is_empty() || self.traffic.is_some();
+        if clients().next().is_some() && !(has_program || has_command || has_checks) {
+            let why =
+                "no client or check looks at the data; give the client a `program`, and add a [[check]]";
+            self.basis.warn("check", why.to_owned());
+        }
     }
 
     /// A program that checks something says so by its exit code.

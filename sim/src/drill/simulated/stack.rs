@@ -68,7 +68,9 @@ impl<S: System> Simulated<'_, S> {
         if self.play_setup().is_break() {
             let is_of_setup = |broken: &&mut Violation| broken.oracle != ASSERTION.name;
             if let Some(broken) = self.events.violation.as_mut().filter(is_of_setup) {
-                if broken.fact.contains("No such file") {
+                let mut services = self.scenario.stack.iter().flat_map(|stack| &stack.services);
+                let has_images = services.any(|service| service.table.get("image").is_some());
+                if broken.fact.contains("No such file") && !has_images {
                     broken.fact.push_str("; paths count from the directory in which you call firedrill");
                 }
                 *broken = Violation {

@@ -81,6 +81,18 @@ pub(super) fn expand(sections: &mut Table, problems: &mut Problems) -> Option<Co
     let overrides = sections
         .get("service")
         .and_then(|entry| if let Value::Table(all) = &entry.node.value { Some(all) } else { None });
+    for entry in overrides.iter().flat_map(|all| &all.entries).filter(|entry| !says_what_to_run(entry)) {
+        if known().map(|known| strsim::osa_distance(known, &entry.key)).min() == Some(1) {
+            problems
+                .add(
+                    entry.key_span,
+                    format!("{file} has no service `{}`", entry.key),
+                    "has no `program` either",
+                )
+                .help(suggestion(&entry.key, known, "its services"));
+        }
+    }
+
     let translation = translate(&project, &Choices { omit, ignore, separate, overrides });
     for Obstacle { what, help } in translation.obstacles {
         problems.add(span, what, "in this Compose file").help(help);
@@ -92,6 +104,11 @@ pub(super) fn expand(sections: &mut Table, problems: &mut Problems) -> Option<Co
     expanded.merge(std::mem::take(sections));
     *sections = expanded;
     Some(translation.composed)
+}
+
+fn says_what_to_run(entry: &Entry) -> bool {
+    let Value::Table(keys) = &entry.node.value else { return false };
+    ["program", "image", "use"].iter().any(|key| keys.get(key).is_some())
 }
 
 /// A value that stands in no file. Messages about it point to `span`.

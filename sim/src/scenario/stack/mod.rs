@@ -101,7 +101,7 @@ pub struct Service {
     pub is_dependency: bool,
     /// Whether it is written as `[nodes]`, which has defaults of its own.
     pub is_shorthand: bool,
-    table: Table,
+    pub(crate) table: Table,
 }
 
 /// The program through which the testbed's clients speak.

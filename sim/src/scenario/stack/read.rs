@@ -135,6 +135,16 @@ impl Stack {
         own.entries.retain(|entry| {
             entry.key != "user" && all().any(|key| strsim::osa_distance(key.name, &entry.key) <= 1)
         });
+        if let Some(waits) = table.get("depends_on").filter(|_| section != Section::Service) {
+            own.entries.retain(|entry| entry.key != waits.key);
+            problems
+                .add(
+                    waits.key_span,
+                    format!("unknown key `depends_on` in a {}", keys::name(section)),
+                    "not needed",
+                )
+                .help("remove it: clients start once all services are ready");
+        }
         let fields = Fields::open(&own, keys, &format!("a {}", keys::name(section)), span, problems);
         if let Some(survives) = table.get("survives") {
             problems

@@ -66,6 +66,9 @@ impl Orchestration {
         if code.is_some() && matches!(termination.status, Status::Abort | Status::Crash) {
             fact.push_str("; it exits from the handler of a fatal signal, so it has crashed");
         }
+        if is_main && code == Some(0) && self.stack.has_setup && !self.is_set_up() {
+            fact.push_str("; if it runs only once, as a migration does, give its service `ends = true` and `faults = []`");
+        }
         fact.push_str(&substitutions);
         fact.extend(self.dependency_that_is_down(host, sim));
 

@@ -81,6 +81,10 @@ impl Orchestration {
                 }
             }
         }
+        self.is_set_up()
+    }
+
+    pub(super) fn is_set_up(&self) -> bool {
         self.setup.0.iter().all(|stage| *stage == Stage::Done)
     }
 
