@@ -1,13 +1,13 @@
 #!/usr/bin/env python3
 """Plays the same drills of the cluster with these sources and with an earlier revision, and prints how much faster they are.
 
-Both are release builds. They take turns, and each figure is the lowest CPU time of a process, since other load only adds to it.
+Both are release builds. They run at the same time on one core, so a change in the machine's speed affects both. It needs Linux.
 """
 
 import argparse
 import os
-import resource
 import shutil
+import statistics
 import subprocess
 from pathlib import Path
 
@@ -61,11 +61,16 @@ def drawn(program: Path, venue: str, profile: str, count: int) -> list[str]:
     return [venue, *sorted(map(str, folder.iterdir()))]
 
 
-def cpu_seconds(program: Path, drills: list[str]) -> float:
-    before = resource.getrusage(resource.RUSAGE_CHILDREN)
-    subprocess.run([program, "play", *drills], stdout=subprocess.DEVNULL, check=True)
-    after = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
+def cpu_seconds(programs: list[Path], drills: list[str]) -> list[float]:
+    running = [subprocess.Popen([program, "play", *drills], stdout=subprocess.DEVNULL) for program in programs]
+
+    seconds = []
+    for program, process in zip(programs, running, strict=True):
+        _, status, usage = os.wait4(process.pid, 0)
+        if status != 0:
+            raise SystemExit(f"a drill fails with {program}; the message above names its file")
+        seconds.append(usage.ru_utime + usage.ru_stime)
+    return seconds
 
 
 def main() -> None:
@@ -86,11 +91,13 @@ def main() -> None:
         "1,000 drills of `issuance`, fast wire": drawn(earlier, "fast", "issuance", 1_000),
     }
 
+    os.sched_setaffinity(0, {max(os.sched_getaffinity(0))})
     print(f"| work | CPU time | speed-up over {args.revision} |\n|---|---:|---:|")
     for name, drills in work.items():
-        turns = [(cpu_seconds(earlier, drills), cpu_seconds(current, drills)) for _ in range(args.turns)]
-        before, after = map(min, zip(*turns, strict=True))
-        print(f"| {name} | {after:.2f} s | {before / after:.2f} |", flush=True)
+        turns = [cpu_seconds([earlier, current], drills) for _ in range(args.turns)]
+        seconds = statistics.median(after for _, after in turns)
+        ratio = statistics.median(before / after for before, after in turns)
+        print(f"| {name} | {seconds:.2f} s | {ratio:.2f} |", flush=True)
 
 
 if __name__ == "__main__":
