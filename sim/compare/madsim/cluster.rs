@@ -1,6 +1,7 @@
 //! Three nodes of the production core on madsim: `cluster-on-madsim MILLISECONDS SEEDS SECONDS`.
 //!
 //! The nodes increment a counter in turns, as in `cluster-on-firedrill`. The driver handles only what happens without faults.
+#![expect(clippy::disallowed_methods, reason = "madsim simulates this clock")]
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
