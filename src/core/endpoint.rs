@@ -310,8 +310,10 @@ impl Endpoint {
     fn open(&mut self, body: &[u8]) -> Result<(Header, String), Reject> {
         let key = self.key.as_ref().ok_or(Reject::Mac)?;
 
-        // In a converged cluster, peers push the same text as this node.
-        if let Some(opened) = envelope::open_if_equal(body, key, &self.cluster, &self.push) {
+        // In a converged cluster, peers push the same text as this node. Rules with their own `open` must see every frame.
+        if core::ptr::fn_addr_eq(self.rules.open, Rules::PROTOCOL.open)
+            && let Some(opened) = envelope::open_if_equal(body, key, &self.cluster, &self.push)
+        {
             return Ok(opened);
         }
 
