@@ -41,6 +41,7 @@
 extern crate alloc;
 
 pub mod config;
+mod copy_on_write;
 mod counter;
 pub mod endpoint;
 mod event;

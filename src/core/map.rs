@@ -237,6 +237,13 @@ impl<K, V> Clone for SharedMap<K, V> {
     fn clone(&self) -> Self {
         Self(self.0.clone())
     }
+
+    fn clone_from(&mut self, source: &Self) {
+        // This saves two atomic operations.
+        if !self.shares(source) {
+            *self = source.clone();
+        }
+    }
 }
 
 impl<K: Eq, V: Eq> PartialEq for SharedMap<K, V> {

@@ -50,12 +50,13 @@ impl Growth {
     }
 
     /// Everything that it could report in a frame that it made at a moment that is one frame delay ago, or earlier.
-    fn told_at(&self, then: Instant, frame: Option<Frame>) -> Rows {
-        let is_in = |learned: &Learned| learned.at <= then && frame.is_none_or(|frame| learned.next <= frame);
-        let told = |(stream, learned): (&usize, &Vec<Learned>)| {
+    fn told_at(&self, then: Instant, frame: Option<Frame>) -> impl Iterator<Item = (usize, usize)> {
+        let is_in =
+            move |learned: &Learned| learned.at <= then && frame.is_none_or(|frame| learned.next <= frame);
+        let told = move |(stream, learned): (&usize, &Vec<Learned>)| {
             Some((*stream, learned[..learned.partition_point(is_in)].last()?.rows))
         };
-        self.0.iter().filter_map(told).collect()
+        self.0.iter().filter_map(told)
     }
 }
 
@@ -72,7 +73,7 @@ struct Told {
     learned: Growth,
     stored: Growth,
     /// What the disk of each host had when that host last sent it rows in this boot.
-    offered: BTreeMap<HostIx, Rows>,
+    offered: BTreeMap<HostIx, Vec<(usize, usize)>>,
     /// What it was told: since the last answer of its disk, since the one before, and earlier. Its note of it may have
     /// missed the write that was under way.
     fresh: Rows,
@@ -100,9 +101,9 @@ impl Told {
             let host = sight.world.host(host);
             host.running().is_some() && sight.told().view.contains(&host.peer)
         };
-        let has_offered = |(host, offered): (&HostIx, &Rows)| {
+        let has_offered = |(host, offered): (&HostIx, &Vec<(usize, usize)>)| {
             is_there(*host)
-                && offered.get(&stream) >= Some(&rows)
+                && offered.iter().any(|(other, stored)| *other == stream && *stored >= rows)
                 && turn.all_rows.holdings(*host).of(stream).1 >= rows
         };
         let lacks = rows.saturating_sub(turn.holdings.of(stream).0);
@@ -191,13 +192,14 @@ impl BeginsComplete {
             }
             let then = at.as_micros().saturating_sub(micros(sight.world.frame_delay_max()));
             let then = Instant::from_micros(then);
-            let offered = self.hosts[sender.0].stored.told_at(then, frame);
+            let offered = self.hosts[sender.0].stored.told_at(then, frame).collect();
             self.hosts[me.0].offered.insert(sender, offered);
-            for (stream, rows) in self.hosts[sender.0].learned.told_at(then, frame) {
-                if rows > turn.holdings.of(stream).0 {
-                    raise(&mut self.hosts[me.0].fresh, stream, rows);
-                    self.hosts[me.0].learned.learns(moment, stream, rows);
-                }
+
+            let told = self.hosts[sender.0].learned.told_at(then, frame);
+            let lacking: Vec<_> = told.filter(|(stream, rows)| *rows > turn.holdings.of(*stream).0).collect();
+            for (stream, rows) in lacking {
+                raise(&mut self.hosts[me.0].fresh, stream, rows);
+                self.hosts[me.0].learned.learns(moment, stream, rows);
             }
         }
     }

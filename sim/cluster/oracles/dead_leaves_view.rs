@@ -80,7 +80,8 @@ impl DeadLeavesView {
 
 /// Whether a member that left at `dead` may not have known yet that the viewer is back, or where.
 fn has_just_returned<S: Subject>(sight: &Sight<'_, S>, dead: Instant) -> bool {
-    let known_at = |boot: &Boot| boot.at.after(strange_for(&sight.world.history(dead), false));
+    let known_at =
+        |boot: &Boot| boot.at.after(strange_for(&sight.world.history_without_document(dead), false));
     sight.host().running().is_some_and(|boot| boot.boot > 0 && dead <= known_at(boot))
 }
 

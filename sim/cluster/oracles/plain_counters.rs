@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, VecDeque};
 use firedrill_core::id::{Cell, CounterName, Incarnation, Seq};
 use firedrill_core::io::Event;
 use firedrill_core::limits::{FRAME_BYTES_MAX, WHOLE_MAX};
-use firedrill_core::wire::message::{Counters, Document, Folds, Message};
+use firedrill_core::wire::message::{Cells, Counters, Document, Folds, Message};
 
 use super::agreement::cells;
 use super::folds::holds;
@@ -21,7 +21,7 @@ use super::sight::{Sight, Subject};
 use super::world::{PeerIx, World};
 use crate::scenario::model::HostIx;
 
-/// Sending steps remembered for each incarnation. Of an older frame, only what it carried counts.
+/// Distinct states remembered for each incarnation. Of an older frame, only what it carried counts.
 const SENDS_KEPT: usize = 64;
 
 /// One plain counter. It nearly always equals its node's counters, so it is stored as these and a difference.
@@ -44,17 +44,42 @@ impl Replica {
     }
 
     fn merge(&mut self, other: &Self, exempt: &Folds) {
-        if other.missing.is_empty() && self.held == other.held && self.folds == other.folds {
-            return;
-        }
+        let same_folds = self.folds == other.folds;
+        for (name, theirs) in &other.held {
+            let ours = self.held.get(name);
+            if same_folds && ours.is_some_and(|ours| covers(ours, theirs)) {
+                continue;
+            }
 
-        for (name, cell, value) in other.cells() {
-            let held = self.held.get(name).and_then(|cells| cells.get(cell));
-            if (held < Some(&value) || self.is_sum(cell)) && !holds(exempt, cell) {
-                raise(&mut self.missing, name, cell, value);
+            for (cell, value) in theirs.iter().filter(|(cell, _)| !other.is_sum(cell)) {
+                self.merge_cell(name, cell, *value, exempt);
             }
         }
+
+        for (name, cell, value) in cells(&other.missing) {
+            self.merge_cell(name, cell, value, exempt);
+        }
     }
+
+    fn merge_cell(&mut self, name: &CounterName, cell: &Cell, value: u64, exempt: &Folds) {
+        let held = self.held.get(name).and_then(|cells| cells.get(cell));
+        if (held < Some(&value) || self.is_sum(cell)) && !holds(exempt, cell) {
+            raise(&mut self.missing, name, cell, value);
+        }
+    }
+
+    fn shares(&self, other: &Self) -> bool {
+        self.held.shares(&other.held)
+            && self.folds.shares(&other.folds)
+            && self.missing.shares(&other.missing)
+    }
+}
+
+/// Whether `ours` has every cell of `theirs`, with at least its value. Both are sorted, so one pass is enough.
+fn covers(ours: &Cells, theirs: &Cells) -> bool {
+    let mut rest = ours.iter();
+    let is_held = |(cell, value)| rest.any(|(our_cell, our_value)| our_cell == cell && our_value >= value);
+    ours.shares(theirs) || theirs.iter().all(is_held)
 }
 
 /// A host's current boot, as of its last step.
@@ -71,7 +96,7 @@ struct Boot {
 struct Sends {
     /// The host and its boot; `None` once two boots have used the incarnation, as their frames cannot be told apart.
     sender: Option<(HostIx, u32)>,
-    /// The first frame of a step, and what its pushes had to carry.
+    /// What pushes had to carry from each frame on, latest first.
     steps: VecDeque<(Seq, Option<Replica>)>,
 }
 
@@ -146,6 +171,15 @@ impl PlainCounters {
 
         // Once there are sums, a push depends on its target.
         let is_whole = pushed_whole && boot.pushes_whole && self.forced.is_empty();
+        let is_unchanged = match sends.steps.front() {
+            Some((_, Some(latest))) => is_whole && latest.shares(&boot.replica),
+            Some((_, None)) => !is_whole,
+            None => false,
+        };
+        if is_unchanged {
+            return;
+        }
+
         let first = if incarnation == node.incarnation() { seq } else { Seq(0) };
         sends.steps.truncate(SENDS_KEPT - 1);
         sends.steps.push_front((first, is_whole.then(|| boot.replica.clone())));
@@ -153,9 +187,9 @@ impl PlainCounters {
 
     fn read_document<S: Subject>(&mut self, sight: &Sight<'_, S>) {
         let node = sight.look.node;
-        let folds = node.document().folds().clone();
+        let folds = node.document().folds();
         let replica = &mut self.boots[sight.look.host.0].replica;
-        if folds == replica.folds {
+        if *folds == replica.folds {
             return replica.held.clone_from(&node.document().counters);
         }
 
@@ -166,7 +200,11 @@ impl PlainCounters {
             }
         }
 
-        let now = Replica { held: node.document().counters.clone(), folds, missing: Counters::new() };
+        let now = Replica {
+            held: node.document().counters.clone(),
+            folds: folds.clone(),
+            missing: Counters::new(),
+        };
         let before = std::mem::replace(replica, now);
         replica.merge(&before, &self.forced);
     }

@@ -63,7 +63,9 @@ impl SealsBySaneClock {
         if !self.misled[host.0] && !clocks.is_right(host) {
             let patience =
                 world.host(host).true_time_min(config.silence_z.duration() * SILENCES_WITHOUT_TIME);
-            let unheard = at.since(self.told_at[host.0]).saturating_add(time_told_within(&world.history(at)));
+            let unheard = at
+                .since(self.told_at[host.0])
+                .saturating_add(time_told_within(&world.history_without_document(at)));
             self.misled[host.0] = unheard >= patience;
         }
         let grace = config.boot_grace_z.duration();
@@ -83,14 +85,17 @@ impl SealsBySaneClock {
         *since = is_in_touch.then_some(since.unwrap_or(at));
         // A member is a peer once it has sent something about the issuance: it has to know this node, and to answer its pull.
         let answered_within = || {
-            strange_for(&world.history(at), true).saturating_add(world.frame_delay_max().saturating_mul(2))
+            strange_for(&world.history_without_document(at), true)
+                .saturating_add(world.frame_delay_max().saturating_mul(2))
         };
         *met = *met || since.is_some_and(|since| at.since(since) >= answered_within());
         if !*met && clocks.began_wrong(host) {
             return true;
         }
         if *misled && clocks.most_are_right(world) {
-            let told = world.quiet_since().map(|quiet| quiet.after(time_told_within(&world.history(at))));
+            let told = world
+                .quiet_since()
+                .map(|quiet| quiet.after(time_told_within(&world.history_without_document(at))));
             *misled = told.is_none_or(|told| at <= told);
         }
         *misled

@@ -41,7 +41,7 @@ impl Oracle for TipInTime {
             return Ok(());
         }
         let Some(quiet) = world.quiet_since() else { return Ok(()) };
-        if at <= quiet.after(time_told_within(&world.history(at))) {
+        if at <= quiet.after(time_told_within(&world.history_without_document(at))) {
             return Ok(());
         }
         Err(Broken::new(

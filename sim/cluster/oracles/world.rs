@@ -348,6 +348,11 @@ impl World {
 
     /// The faults so far, as the liveness bound needs them. `at` closes what is still going on.
     pub fn history(&self, at: Instant) -> FaultHistory {
+        FaultHistory { document_bytes: self.document_bytes(), ..self.history_without_document(at) }
+    }
+
+    /// The same for bounds that do not depend on the size of the document, which is expensive to compute.
+    pub(super) fn history_without_document(&self, at: Instant) -> FaultHistory {
         let mut history = self.history;
         history.partition_longest = history.partition_longest.max(self.ways.longest_cut(at));
         for host in &self.hosts {
@@ -365,7 +370,6 @@ impl World {
         history.suspicion_shortest = self.suspicion_shortest();
         history.issuance = self.issuance_spans();
         history.money = self.money_settles_within();
-        history.document_bytes = self.document_bytes();
         // Two machines that restart confirm each other's clock.
         let alone = self.hosts.iter().filter(|host| host.running().is_some()).count() < 2;
         history.clocks_doubted =

@@ -103,6 +103,9 @@ pub(super) fn hosts(
     let addresses: Vec<SocketAddr> = (0..nodes.names.len())
         .map(|ix| {
             let own = address(ix);
+            if !layers.sets_address(&nodes.names[ix].name) {
+                return own;
+            }
             layers.config(nodes, ix, &[], Boots::First).map_or(own, |config| config.cluster.advertised())
         })
         .collect();

@@ -86,6 +86,14 @@ impl<'d, 'f> Layers<'d, 'f> {
         self.refined.iter().any(tables)
     }
 
+    /// Whether a file gives this host an address of its own.
+    pub(super) fn sets_address(&self, name: &str) -> bool {
+        let tables =
+            self.refined.iter().flat_map(|tables| tables.common.iter().chain(tables.single.get(name)));
+        let mut sections = tables.filter_map(|table| table.get("cluster")?.get_ref().as_table());
+        sections.any(|cluster| cluster.contains_key("bind_addr") || cluster.contains_key("advertise_addr"))
+    }
+
     /// Whether a file changes how this host is configured when it restarts.
     pub(super) fn restarts_changed(&self, name: &str) -> bool {
         self.refined.iter().any(|tables| tables.restarted.contains_key(name))

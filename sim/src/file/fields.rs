@@ -52,13 +52,14 @@ impl<'t> Fields<'t> {
             }
         }
         // A misspelt key has been reported, and is not missing too.
-        let meant: Vec<&str> = table
-            .entries
-            .iter()
-            .filter(|entry| !keys.iter().any(|key| key.name == entry.key))
-            .filter_map(|entry| nearest(&entry.key, keys.iter().map(|key| key.name)))
-            .collect();
-        let is_missing = |key: &&Key| table.get(key.name).is_none() && !meant.contains(&key.name);
+        let meant = || {
+            table
+                .entries
+                .iter()
+                .filter(|entry| !keys.iter().any(|key| key.name == entry.key))
+                .filter_map(|entry| nearest(&entry.key, keys.iter().map(|key| key.name)))
+        };
+        let is_missing = |key: &&Key| table.get(key.name).is_none() && !meant().any(|name| name == key.name);
         for key in keys.iter().filter(|key| key.required).filter(is_missing) {
             problems
                 .add(place, format!("{what} needs `{}`", key.name), format!("`{}` is missing", key.name))

@@ -100,8 +100,8 @@ impl Config {
 }
 
 fn place_in(origin: &Origin<'_>, layer: usize, span: core::ops::Range<usize>) -> Place {
-    let before = origin.text.as_bytes().iter().take(span.start);
-    let line = 1 + before.filter(|&&byte| byte == b'\n').count();
+    let before = &origin.text.as_bytes()[..span.start.min(origin.text.len())];
+    let line = 1 + before.iter().filter(|&&byte| byte == b'\n').count();
     Place::File { layer, name: String::from(origin.name), line, span }
 }
 
@@ -218,11 +218,12 @@ impl<'a> Reader<'a> {
         value: &Spanned<DeValue<'_>>,
         section: Option<&str>,
     ) {
-        let place = place_in(&self.layers[index].origin, index, name.span());
+        let origin = &self.layers[index].origin;
+        let place = || place_in(origin, index, name.span());
         match (section, value.get_ref()) {
-            (None, _) => self.problems.push(unknown_section(name.get_ref(), place)),
+            (None, _) => self.problems.push(unknown_section(name.get_ref(), place())),
             (Some(section), DeValue::Table(table)) => self.refuse_unknown_keys_in(index, section, table),
-            (Some(section), _) => self.problems.push(not_a_section(section, value, place)),
+            (Some(section), _) => self.problems.push(not_a_section(section, value, place())),
         }
     }
 
@@ -233,10 +234,11 @@ impl<'a> Reader<'a> {
                 self.refuse_unless_section(index, name, value, Some(&within));
                 continue;
             }
-            let place = place_in(&self.layers[index].origin, index, name.span());
+            let origin = &self.layers[index].origin;
+            let place = || place_in(origin, index, name.span());
             let name = name.get_ref().as_ref();
             if !keys::keys_of(section).any(|key| key.name == name) {
-                self.problems.push(unknown_key(section, name, place));
+                self.problems.push(unknown_key(section, name, place()));
             }
         }
     }

@@ -13,11 +13,11 @@
 //!
 //! Spec: docs/cluster/issuance.md, Replication.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use super::row::Origin;
 use crate::id::NodeId;
+use crate::map::SharedMap;
 use crate::time::{Duration, Instant};
 
 /// The pulls of one node.
@@ -28,7 +28,7 @@ pub(crate) struct Pulls {
     patience: Duration,
     next_at: Instant,
     next_round: u64,
-    peers: BTreeMap<NodeId, Pull>,
+    peers: SharedMap<NodeId, Pull>,
     /// A peer has sent everything that it had, whether or not it still is in view.
     told: bool,
     /// Who was asked on, and has not answered yet.
@@ -78,7 +78,7 @@ impl Pulls {
             patience,
             next_at: now,
             next_round: round,
-            peers: BTreeMap::new(),
+            peers: SharedMap::new(),
             told: false,
             source: None,
         }
@@ -132,7 +132,7 @@ impl Pulls {
     /// Discards who has sent everything, and asks all peers at once.
     pub(crate) fn start_over(&mut self, now: Instant) {
         self.next_at = now;
-        self.peers.clear();
+        self.peers = SharedMap::new();
         self.told = false;
         self.source = None;
     }
@@ -193,7 +193,7 @@ impl Pulls {
         let round = self.next_round;
         self.next_round += 1;
         self.source.take_if(|source| source == peer);
-        let pull = self.peers.entry(peer.clone()).or_default();
+        let pull = self.peers.get_or_default(peer.clone());
         pull.state = State::Asked { round, again_at: now.after(self.patience), wait: self.patience };
         pull.from.clone_from(&from);
         pull.until = None;

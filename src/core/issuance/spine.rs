@@ -40,6 +40,7 @@ pub use self::stream::{Streak, Stream};
 pub use super::row::Lease;
 use super::row::{Origin, Row, Stamped};
 use super::window::{Epoch, Window};
+use crate::copy_on_write::CopyOnWrite;
 use crate::id::{Incarnation, NodeId, Seq};
 use crate::rules::Rules;
 
@@ -88,9 +89,9 @@ impl Fold {
 pub struct Spine {
     node: NodeId,
     rules: &'static Rules,
-    streams: Vec<Stream>,
+    streams: CopyOnWrite<Vec<Stream>>,
     /// Where in `streams` an origin stands.
-    index: BTreeMap<Origin, usize>,
+    index: CopyOnWrite<BTreeMap<Origin, usize>>,
     winners: Winners,
     fold: Fold,
     own_tip: Option<Window>,
@@ -183,8 +184,8 @@ impl Spine {
         Self {
             node,
             rules: &Rules::PROTOCOL,
-            streams: Vec::new(),
-            index: BTreeMap::new(),
+            streams: CopyOnWrite::default(),
+            index: CopyOnWrite::default(),
             winners: Winners::default(),
             fold: Fold::default(),
             own_tip: None,

@@ -81,9 +81,13 @@ impl Node {
     pub(super) fn issue(&mut self, now: Now, out: &mut Outbox<NodeOutput>) {
         let Some(mut issuance) = self.issuance.take() else { return };
         issuance.turned_off = self.turned_off;
-        // A peer that could not dial this node while it was down tries again after its back-off.
-        let hearing = self.membership.patience(now.instant).down.saturating_add(DIAL_BACKOFF_MAX);
-        issuance.look_around(now.instant, hearing, |since| self.knows_all(now.instant, since));
+
+        if !issuance.has_arrived(now.instant) {
+            // A peer that could not dial this node while it was down tries again after its back-off.
+            let hearing = self.membership.patience(now.instant).down.saturating_add(DIAL_BACKOFF_MAX);
+            issuance.look_around(now.instant, hearing, |since| self.knows_all(now.instant, since));
+        }
+
         for wish in issuance.run_due(now) {
             match wish {
                 Wish::Event(event) => out.push(NodeOutput::Event(Event::Issuance(event))),

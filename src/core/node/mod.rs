@@ -31,6 +31,7 @@ use core::net::SocketAddr;
 use serde::{Deserialize, Serialize};
 
 use crate::config::Config;
+use crate::copy_on_write::CopyOnWrite;
 use crate::counter;
 use crate::id::{Cell, ClusterName, CounterName, Incarnation, NodeId, Seq};
 use crate::io::{Command, Event, Lane, NodeInput, NodeOutput, Outbox, Refusal, Reply, Wake};
@@ -90,7 +91,7 @@ pub struct Node {
     watermarks: Watermarks,
     recent: Recent,
     issuance: Option<Box<Issuance>>,
-    netting: Option<Box<Netting>>,
+    netting: Option<CopyOnWrite<Netting>>,
     metrics: Metrics,
     gossip: Gossip,
     jitter: Rng,
@@ -144,7 +145,7 @@ impl Node {
         });
         let netting = netting.as_ref().map(|netting| {
             let nonce = seed.fork("netting nonce").rng().u64();
-            Box::new(Netting::new(id, netting, (rules.patience)(netting), nonce, now.instant))
+            CopyOnWrite::new(Netting::new(id, netting, (rules.patience)(netting), nonce, now.instant))
         });
         let mut document = Document::default();
         document.members.insert(membership.id().clone(), membership.own_record().clone());

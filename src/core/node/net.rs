@@ -44,7 +44,7 @@ impl Node {
     pub(super) fn end_netting(&mut self, out: &mut Outbox<NodeOutput>) {
         if let Some(netting) = self.netting.take() {
             let mut wanted = Outbox::new();
-            netting.end(&mut wanted);
+            netting.into_inner().end(&mut wanted);
             carry_out(wanted, out);
         }
     }

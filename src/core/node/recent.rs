@@ -8,6 +8,8 @@ use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use crate::copy_on_write::CopyOnWrite;
+use crate::wire::known_members::KnownMembers;
 use crate::wire::message::{Document, Message};
 use crate::wire::salvage::{self, BadEntries};
 
@@ -25,8 +27,10 @@ struct Entry {
 /// The latest texts.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Recent {
-    entries: Vec<Entry>,
+    entries: CopyOnWrite<Vec<Entry>>,
     oldest: usize,
+    /// The members of the last push that was parsed in full.
+    members: Option<KnownMembers>,
     /// Texts read so far, known ones included.
     read: u64,
 }
@@ -44,7 +48,7 @@ impl Recent {
             let message = Message::push(Arc::clone(&known.state));
             return Ok((message, known.bad.clone()));
         }
-        let (message, bad) = salvage::read(&text)?;
+        let (message, bad) = self.parse_new(&text)?;
         // An inventory is never the same twice.
         if let Message::StatePush { state, inventory: None } = &message {
             let entry = Entry { text: Arc::from(text), state: Arc::clone(state), bad: bad.clone() };
@@ -54,6 +58,18 @@ impl Recent {
                 self.entries[self.oldest] = entry;
                 self.oldest = (self.oldest + 1) % RECENT_MAX;
             }
+        }
+        Ok((message, bad))
+    }
+
+    fn parse_new(&mut self, text: &str) -> Result<(Message, Option<BadEntries>), serde_json::Error> {
+        if let Some(message) = self.members.as_ref().and_then(|members| members.parse(text)) {
+            return Ok((message, None));
+        }
+
+        let (message, bad) = salvage::read(text)?;
+        if let Message::StatePush { state, inventory: None } = &message {
+            self.members = Some(KnownMembers::new(&state.members));
         }
         Ok((message, bad))
     }

@@ -28,7 +28,7 @@ fn dialled(outputs: &[EndpointOutput]) -> Vec<LinkId> {
     outputs.iter().filter_map(dial).collect()
 }
 
-fn written(outputs: &[EndpointOutput]) -> Vec<Bytes> {
+pub(crate) fn written(outputs: &[EndpointOutput]) -> Vec<Bytes> {
     let write = |output: &EndpointOutput| {
         if let EndpointOutput::Write { frame, .. } = output { Some(frame.clone()) } else { None }
     };
@@ -43,7 +43,7 @@ fn departed(outputs: &[EndpointOutput]) -> Option<bool> {
 }
 
 /// Wakes the endpoint until it dials, and reports the dial as a success.
-fn connect(bench: &mut Bench) -> (LinkId, Vec<EndpointOutput>) {
+pub(crate) fn connect(bench: &mut Bench) -> (LinkId, Vec<EndpointOutput>) {
     loop {
         let outputs = bench.wake().unwrap();
         if let [link] = dialled(&outputs)[..] {

@@ -1,8 +1,14 @@
 //! The eight steps of the receive path, through a whole endpoint: bytes in, verdicts out.
 
+use firedrill_core::endpoint::Endpoint;
 use firedrill_core::io::{CloseReason, EndpointOutput, Event, InboundId};
+use firedrill_core::node::Recovered;
+use firedrill_core::rng::Seed;
+use firedrill_core::rules::Rules;
+use firedrill_core::wire::Reject;
 
-use crate::support::{Bench, config, frame, vectors, verdicts};
+use crate::endpoint::{connect, written};
+use crate::support::{Bench, config, frame, now, vectors, verdicts};
 
 fn closed_because(outputs: &[EndpointOutput]) -> Option<CloseReason> {
     outputs.iter().find_map(|output| {
@@ -122,4 +128,19 @@ fn a_frame_with_any_bit_flipped_is_never_accepted_and_is_counted() {
             bit / 8 < 4 && u32::from_be_bytes(bytes[..4].try_into().unwrap()) as usize > whole.len() - 4;
         assert!(waits || !verdicts.is_empty(), "bit {bit}");
     }
+}
+
+#[test]
+fn custom_rules_open_a_push_that_equals_the_own_document_too() {
+    static REJECT_ALL: Rules = Rules { open: |_, _, _| Err(Reject::Mac), ..Rules::PROTOCOL };
+    let config = config("node-self", 7000, &[7001]);
+    let mut bench = Bench::new(&config);
+    bench.endpoint =
+        Endpoint::with_rules(&config.into(), Seed::from_u64(1), Recovered::default(), now(0), &REJECT_ALL);
+
+    let (_, outputs) = connect(&mut bench);
+    let own_push = &written(&outputs)[0];
+    bench.accept(0);
+
+    assert_eq!(verdicts(&bench.receive(0, own_push)), ["mac"]);
 }

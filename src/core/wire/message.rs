@@ -432,7 +432,7 @@ impl Document {
 }
 
 /// Writes the entries of a document's members.
-fn encode_members(members: &Members, out: &mut impl Sink) {
+pub(super) fn encode_members(members: &Members, out: &mut impl Sink) {
     for (position, (id, record)) in members.iter().enumerate() {
         separate(out, position);
         encode_member(id, record, out);

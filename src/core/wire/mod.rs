@@ -10,6 +10,7 @@ pub(crate) mod encoded;
 pub mod envelope;
 pub mod frame;
 pub mod inventory;
+pub(crate) mod known_members;
 pub mod message;
 pub(crate) mod salvage;
 

@@ -207,8 +207,11 @@ impl Clock for HostTime {
 
     fn timer(&self, span: Duration) -> Duration {
         let mut state = self.fabric.lock();
-        let (now, deadline) = (state.now(), state.clocks(self.host).instant.after(span));
-        let span = state.hosts[self.host.0].clock.when(deadline).since(now);
+        let now = state.now();
+        let clock = &state.hosts[self.host.0].clock;
+        let deadline = clock.read(now).instant.after(span);
+
+        let span = clock.when(deadline).since(now);
         state.idle.announce(now, span);
         span
     }

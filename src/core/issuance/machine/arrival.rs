@@ -26,6 +26,11 @@ pub(super) struct Arrival {
 }
 
 impl Issuance {
+    /// Whether [`Issuance::look_around`] has nothing left to find out.
+    pub(crate) fn has_arrived(&self, now: Instant) -> bool {
+        self.arrival.complete && (self.arrival.informed || !self.in_grace(now))
+    }
+
     /// Notes how far this boot has come. A member that is up is heard within `hearing`. `knows_all` says whether all members are in
     /// view, by the word of one that has run since the given time.
     pub(crate) fn look_around(
@@ -34,7 +39,7 @@ impl Issuance {
         hearing: Duration,
         knows_all: impl FnOnce(WallTime) -> bool,
     ) {
-        if self.arrival.complete && (self.arrival.informed || !self.in_grace(now)) {
+        if self.has_arrived(now) {
             return;
         }
         if !self.live.is_empty() {

@@ -51,9 +51,11 @@ impl Issuance {
 
     /// A node that issued, or was promoted, and sees another one hold the lease, is a replica from now on.
     pub(super) fn stand_down(&mut self, now: Now) {
-        if self.claims_lease() {
+        let is_replica = self.promoted.is_none() && self.issued_at.is_none();
+        if is_replica || self.claims_lease() {
             return;
         }
+
         let view = self.seal_view(now);
         if let SealDecision::Demote { holder, epoch } = (self.rules.seal)(&view, (self.rules.role)(&view)) {
             self.promoted = None;

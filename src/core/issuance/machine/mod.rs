@@ -42,8 +42,10 @@ use super::spine::Spine;
 use super::window::{Calendar, Epoch, Window, Z};
 use super::writer::{Batch, Token, Writer, Written};
 use crate::config::{Fencing, IssuanceConfig};
+use crate::copy_on_write::CopyOnWrite;
 use crate::id::{Incarnation, NodeId};
 use crate::limits::MEMBERS_MAX;
+use crate::map::SharedMap;
 use crate::metrics::IssuanceMetrics;
 use crate::rng::Seed;
 use crate::rules::{Guard, Rules};
@@ -89,7 +91,7 @@ pub(crate) enum Wish {
 /// The issuance of one node.
 #[derive(Debug, Clone)]
 pub struct Issuance {
-    config: IssuanceConfig,
+    config: CopyOnWrite<IssuanceConfig>,
     me: NodeId,
     /// Names the stream of rows that this boot seals, unless an earlier boot had this number.
     boot: Incarnation,
@@ -98,7 +100,7 @@ pub struct Issuance {
     pub(crate) turned_off: Option<Guard>,
     calendar: Calendar,
     spans: Spans,
-    electorate: Electorate,
+    electorate: CopyOnWrite<Electorate>,
     booted_at: Instant,
     /// Since when it has run without a break: for a grace after that, its knowledge may be stale.
     awake_since: Instant,
@@ -115,16 +117,16 @@ pub struct Issuance {
     /// How far its number is above the last one, where the boot's own is not.
     stream_step: u64,
     /// When a row of each origin became durable last, in this boot.
-    updated: BTreeMap<Origin, Z>,
+    updated: CopyOnWrite<BTreeMap<Origin, Z>>,
 
     /// Peers in view.
-    live: BTreeSet<NodeId>,
+    live: CopyOnWrite<BTreeSet<NodeId>>,
     /// Peers heard since this boot, whether they still are in view or not.
-    heard: BTreeSet<NodeId>,
+    heard: CopyOnWrite<BTreeSet<NodeId>>,
     /// Of these, the nodes that take part in the issuance: they have sent a request or an answer about it.
-    issuing: BTreeSet<NodeId>,
+    issuing: CopyOnWrite<BTreeSet<NodeId>>,
     /// What live peers told of the time last.
-    clocks: BTreeMap<NodeId, Reading>,
+    clocks: SharedMap<NodeId, Reading>,
     /// When each pull was asked for that may still tell a clock.
     asked: BTreeMap<u64, Instant>,
     /// Since when everybody in view is there; none while one has just come.
@@ -142,6 +144,8 @@ pub struct Issuance {
     agreed_at: Instant,
     /// What this node reports about its configuration.
     settings: Settings,
+    /// Their size in a message.
+    settings_bytes: usize,
     /// How peers heard since this boot are configured differently, for those that reported it.
     differing: BTreeMap<NodeId, Vec<Difference>>,
 
@@ -170,7 +174,7 @@ pub struct Issuance {
     decision: Option<Decision>,
     /// The answers that it was made from.
     answers: BTreeMap<NodeId, Answer>,
-    fence: Option<Fence>,
+    fence: Option<CopyOnWrite<Fence>>,
     next_seal: Option<Instant>,
 
     told: Told,
@@ -286,8 +290,9 @@ impl Issuance {
             let elector = Elector::new(me.clone(), electorate.clone(), span, recovered.promised, now);
             let elector = elector.with_waivers(seed.fork("waivers").rng().u64() >> 1);
             let claimant = Claimant::new(electorate.clone(), span, seed, now, rules);
-            Fence { elector, claimant, intent: Intent::Nothing, held: None }
+            CopyOnWrite::new(Fence { elector, claimant, intent: Intent::Nothing, held: None })
         });
+        let settings = Settings::of(config);
         let fold = spine.fold();
         Self {
             me: me.clone(),
@@ -296,7 +301,7 @@ impl Issuance {
             turned_off: None,
             calendar: config.calendar(),
             spans: (rules.spans)(config),
-            electorate,
+            electorate: CopyOnWrite::new(electorate),
             booted_at: now,
             awake_since: now,
             due_at: now,
@@ -310,12 +315,12 @@ impl Issuance {
             ),
             origin: None,
             stream_step: seed.fork("stream").rng().between(1, STREAM_STEP_MAX),
-            updated: BTreeMap::new(),
-            live: BTreeSet::new(),
-            heard: BTreeSet::new(),
-            issuing: BTreeSet::new(),
+            updated: CopyOnWrite::default(),
+            live: CopyOnWrite::default(),
+            heard: CopyOnWrite::default(),
+            issuing: CopyOnWrite::default(),
             company_since: Some(now),
-            clocks: BTreeMap::new(),
+            clocks: SharedMap::new(),
             asked: BTreeMap::new(),
             had_peers,
             present,
@@ -323,7 +328,8 @@ impl Issuance {
             leaps_since: None,
             supported_at: now,
             agreed_at: now,
-            settings: Settings::of(config),
+            settings_bytes: settings.escaped_bytes(),
+            settings,
             differing: BTreeMap::new(),
             condensed: Window(0),
             tip: fold.tip,
@@ -350,7 +356,7 @@ impl Issuance {
             wishes: Vec::new(),
             missing: Missing::recover(recovered.heads, &spine),
             spine,
-            config: config.clone(),
+            config: CopyOnWrite::new(config.clone()),
         }
     }
 
@@ -369,7 +375,7 @@ impl Issuance {
     /// A peer sent something about the issuance, so it takes part. Members that only count never do, and nobody waits
     /// for their rows or their clocks.
     fn takes_part(&mut self, peer: &NodeId) {
-        if !self.heard.contains(peer) || self.issuing.contains(peer) {
+        if self.issuing.contains(peer) || !self.heard.contains(peer) {
             return;
         }
         self.issuing.insert(peer.clone());

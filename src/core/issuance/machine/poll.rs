@@ -171,7 +171,7 @@ impl Issuance {
 
     /// The candidates.
     pub fn candidates(&self) -> Field {
-        Field::new(&self.me, &self.heard, &self.electorate)
+        Field::new(&self.me, self.heard.iter(), &self.electorate)
     }
 
     /// What this node's own fitness depends on.

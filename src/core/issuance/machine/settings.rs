@@ -21,6 +21,10 @@ impl Issuance {
     pub(super) fn compare(&mut self, peer: &NodeId, theirs: Option<&Settings>) {
         let Some(theirs) = theirs.filter(|_| self.heard.contains(peer)) else { return };
         let differences = self.settings.differences(theirs);
+        if self.differing.get(peer) == Some(&differences) {
+            return;
+        }
+
         let before = self.differing.insert(peer.clone(), differences.clone());
         if before.unwrap_or_default() != differences {
             self.stirred = true;
@@ -55,6 +59,11 @@ impl Issuance {
 
     /// Whether so many nodes contradict this one that it may not seal.
     pub(super) fn is_outvoted(&self, now: Instant) -> bool {
+        // This is asked several times for each input, and nearly always all peers agree.
+        if self.metrics.settings_differ.iter().all(|peers| *peers == 0) {
+            return false;
+        }
+
         let has_begun = self.sealed_at.is_some();
         let least = if has_begun { Conflict::Issuer } else { Conflict::Terms };
         let conflicts = self.differing.values().filter_map(|differences| self.gravest(differences));

@@ -33,7 +33,7 @@ impl Issuance {
         self.asked.insert(round, now);
         let mut after = BTreeMap::new();
         let settings = self.settings.clone();
-        let mut measure = Measure { bytes: 0, escaped_bytes: settings.escaped_bytes() };
+        let mut measure = Measure { bytes: 0, escaped_bytes: self.settings_bytes };
         let mut until = None;
         for (origin, seq) in self.spine.cursors_from(from.as_ref()) {
             measure_cursor(&mut measure, origin, seq);

@@ -43,6 +43,7 @@ use super::movement::{MINOR_MAX, Movement};
 use super::names::{Key, Scope, SessionId};
 use super::store::{Accounts, Answer, Balances, Outcome, Report, Request, Unavailable, Unsettled, Verdict};
 use crate::config::{BATCH_MAX_MAX, NettingConfig};
+use crate::copy_on_write::CopyOnWrite;
 use crate::id::NodeId;
 use crate::io::Outbox;
 use crate::issuance::decimal::Decimal;
@@ -247,7 +248,7 @@ enum Asked {
 /// The netting of one node.
 #[derive(Debug, Clone)]
 pub struct Netting {
-    config: NettingConfig,
+    config: CopyOnWrite<NettingConfig>,
     patience: Patience,
     me: NodeId,
     placement: Placement,
@@ -285,7 +286,7 @@ impl Netting {
             asks: BTreeMap::new(),
             next_ask: AskId(0),
             lists: Vec::new(),
-            config: config.clone(),
+            config: CopyOnWrite::new(config.clone()),
         }
     }
 
