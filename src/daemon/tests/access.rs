@@ -304,11 +304,19 @@ fn thousands_of_unfinished_requests_silence_neither_health_nor_gossip() {
         assert!(open < 300, "{open} files are open");
     }
     for _ in 0..20 {
-        let begin = now();
         assert_eq!(a.get("/health").status, 200);
-        // Milliseconds; the rest is for a busy machine. Those who came before hold out for ten seconds.
-        assert!(begin.elapsed() < Duration::from_secs(5), "health took {:?}", begin.elapsed());
     }
+
+    // The node made room by closing older connections. If it had waited for their timeout, each unfinished POST would have a 408.
+    for mut post in held[..400].iter().skip(3).step_by(4) {
+        let mut response = String::new();
+        post.set_read_timeout(Some(support::PATIENCE)).unwrap();
+        if let Err(error) = post.read_to_string(&mut response) {
+            assert_eq!(error.kind(), std::io::ErrorKind::ConnectionReset);
+        }
+        assert_eq!(response, "");
+    }
+
     // A newcomer needs a connection from and to it.
     let b = Daemon::start("access-flood", "b", &[a.cluster]);
     eventually("the gossip goes on", || (a.ids().len() == 2 && b.ids().len() == 2).then_some(()));
