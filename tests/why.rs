@@ -112,6 +112,7 @@ fn requests_to_the_store_are_in_the_story() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn faults_after_the_failure_neither_get_the_blame_nor_hide_its_cause() {
     let drill = r#"
         name = "later"

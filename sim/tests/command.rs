@@ -404,6 +404,7 @@ fn a_path_that_leads_nowhere_is_shown_with_the_folder_it_counts_from() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn a_campaign_ends_when_it_is_quiet_and_its_corpus_has_states_in_the_words_of_the_system() {
     let folder = Folder::new("corpus").drill("good", "none", "");
     let corpus = |more: &str| {

@@ -112,6 +112,7 @@ fn says(why: &Value, words: &str) {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn of_hundreds_of_lost_messages_the_one_that_matters_is_named() {
     let drill = "net.loss = \"33%\"\nconfig = { one = 191, many = 0 }";
     let answer = why("one", drill, 1);

@@ -160,6 +160,7 @@ fn the_command_writes_pages_and_ends_as_the_run_did() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn a_campaign_is_drawn_with_what_failed_and_what_was_reached() {
     let Some(mut browser) = Browser::start("campaign") else { return };
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("campaign");

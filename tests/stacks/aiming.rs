@@ -78,6 +78,7 @@ fn a_wrong_breakpoint_or_tuning_is_refused() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn aimed_faults_find_a_window_in_which_no_time_passes() {
     let fuzz = |how, aim: bool| {
         let stack = replaces(how, &format!("fuzz = {{ faults = ['crash'], aim = {aim} }}"));
@@ -116,6 +117,7 @@ fn each_crash_point_is_tried_with_unsynced_data_lost_kept_and_torn_and_its_findi
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn every_crash_point_is_tried_and_counted() {
     // Twice: create, write, sync, rename, and the sync of the directory.
     let stack = shortened(replaces("mv new state; sync .", ""), "2s");
@@ -137,6 +139,7 @@ fn every_crash_point_is_tried_and_counted() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn a_campaign_passes_over_known_failures_and_says_so() {
     let fuzz = |known: &str| {
         let stack = replaces(IN_TWO_STEPS, &format!("fuzz = {{ faults = ['crash'], known = ['{known}'] }}"));

@@ -39,7 +39,8 @@ def check_out(revision: str) -> Path:
 def build(sources: Path, target: Path) -> Path:
     """Links saved.rs with the library of these sources. Selecting the command gives the dependencies their usual features."""
     cargo = "cargo build --quiet --release --locked --lib --package firedrill-drills --package firedrill-cli"
-    subprocess.run([*cargo.split(), "--target-dir", target], cwd=sources, check=True)
+    same_profile = ["--config", "profile.release.codegen-units=1"]
+    subprocess.run([*cargo.split(), *same_profile, "--target-dir", target], cwd=sources, check=True)
 
     rustc = "rustc -O --edition 2024 -L deps --extern firedrill_drills=libfiredrill_drills.rlib"
     subprocess.run([*rustc.split(), HERE / "saved.rs"], cwd=target / "release", check=True)

@@ -48,6 +48,7 @@ fn assert_alike(at: Duration, runs: &[(DrillSpec, Options)]) -> Vec<u64> {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn eight_seeds_share_a_boot_and_differ_from_then_on() {
     let random = Programs.random(Some(&store("")));
     let runs: Vec<_> = (8..12).map(|seed| (random(seed), Options::default())).collect();
@@ -59,6 +60,7 @@ fn eight_seeds_share_a_boot_and_differ_from_then_on() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn futures_go_on_from_their_moment() {
     let drill = store(
         "shared_boot = '1s'\n[[step]]\nat = '1500ms'\npause = 'b'\nfor = '2s'\n[[step]]\nat = '3s'\nrestart = 'a'",

@@ -225,6 +225,7 @@ fn an_eventual_store_may_not_roll_a_key_back() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn two_causes_of_one_exit_are_two_failures_and_each_keeps_its_identity() {
     if !has_python() {
         return;
