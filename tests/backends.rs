@@ -339,6 +339,7 @@ fn a_failing_drill_never_ends_with_0_because_its_reader_is_gone() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn every_example_in_the_help_is_understood() {
     let help =
         |topic: &str| String::from_utf8(command().args(["help", topic]).output().unwrap().stdout).unwrap();

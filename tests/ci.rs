@@ -361,6 +361,7 @@ fn pod(bin: &Path, results: &Path, index: u64) -> Output {
 
 #[cfg(unix)]
 #[test]
+#[ignore = "runs in .ci/run"]
 fn every_pod_plays_its_shard_and_the_union_is_complete() {
     let results = folder("pods");
     let bin = Path::new(env!("CARGO_BIN_EXE_firedrill")).parent().expect("it is in a folder");

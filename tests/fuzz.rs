@@ -373,6 +373,7 @@ fn interrupted(format: &str) -> Output {
 
 #[cfg(unix)]
 #[test]
+#[ignore = "runs in .ci/run"]
 fn ctrl_c_ends_a_campaign_with_the_report_so_far() {
     let report = report(&interrupted("json"));
     assert_eq!((&report["complete"], &report["failures"]), (&Value::Bool(false), &serde_json::json!([])));
@@ -482,6 +483,7 @@ fn every_file_of_a_corpus_that_fails_is_named() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn a_campaign_without_a_last_seed_names_none() {
     for (format, says) in [("text", " 0 and up\n"), ("junit", "0 and up"), ("github", " from 0 on: ")] {
         // The sabotage ends it after a few seeds.

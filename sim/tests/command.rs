@@ -138,6 +138,7 @@ fn twice_compares_the_runs_of_every_drill() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn the_shards_of_a_campaign_find_what_one_machine_would() {
     let folder = Folder::new("shards").drill("like", "answers_early", "");
     let found = |shard: &str| {

@@ -158,6 +158,7 @@ fn failures(defect: &str, seeds: u64) -> BTreeSet<Failure> {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn nodes_that_differ_for_a_while_pass_if_they_agree_in_the_end() {
     assert_eq!(failures("none", 150), BTreeSet::new());
 }

@@ -134,6 +134,7 @@ fn losses_that_add_up_have_no_single_moment() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn of_three_cuts_the_one_that_decides_is_named_with_the_moment_at_which_it_had_lasted_long_enough() {
     let cut = |at: u64, to: &str| {
         format!("[[step]]\nat = \"{at}s\"\ncut = {{ from = \"a\", to = \"{to}\" }}\nfor = \"6s\"\n")
@@ -148,6 +149,7 @@ fn of_three_cuts_the_one_that_decides_is_named_with_the_moment_at_which_it_had_l
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn an_expectation_is_traced_to_the_kill_and_neither_to_its_restart_nor_to_the_step_that_it_counts_from() {
     let drill = "config = { one = 0, many = 0 }\n[[step]]\nat = \"7s\"\nkill = \"b\"\n[[step]]\nat = \"15s\"\nrestart = \"b\"\n\
                  [[step]]\nid = \"late\"\nat = \"20s\"\nkill = \"c\"\n\

@@ -46,6 +46,7 @@ pub(super) fn seconds_seen(browser: &mut Browser) -> (f64, f64) {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn a_failover_can_be_pointed_at_filtered_searched_and_linked_to() {
     let Some(mut browser) = Browser::start("failover") else { return };
     let html = drawn("issuance/failover-drill.toml", &RunOptions::default());
@@ -89,6 +90,7 @@ fn a_failover_can_be_pointed_at_filtered_searched_and_linked_to() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn a_broken_invariant_is_marked_with_its_two_facts() {
     let Some(mut browser) = Browser::start("broken") else { return };
     let refutation = sabotage::find("refutation").expect("the guard exists");
@@ -188,6 +190,7 @@ fn a_campaign_is_drawn_with_what_failed_and_what_was_reached() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn the_same_run_gives_the_same_bytes() {
     let options = RunOptions::default();
     let path = "netting/owner-dies-settling.toml";
@@ -291,6 +294,7 @@ fn decided_by_the_restart() -> Why {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn the_page_of_why_tells_what_prepared_a_jump_and_each_line_leads_to_its_moment() {
     let Some(mut browser) = Browser::start("chain") else { return };
     let path = "regressions/two-notes-and-no-seed.toml";

@@ -14,6 +14,7 @@ fn open(browser: &mut Browser, stack: &Stack, command: &str) {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn a_lost_write_is_on_its_lane_with_its_sync_and_the_operations_that_contradict_each_other() {
     let Some(mut browser) = Browser::start("lost-write").filter(|_| has_python()) else { return };
     open(&mut browser, &answers_before_it_syncs(), "report stack.toml -o page.html");
@@ -44,6 +45,7 @@ fn a_lost_write_is_on_its_lane_with_its_sync_and_the_operations_that_contradict_
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn the_messages_about_what_the_verdict_names_are_among_the_causes() {
     let Some(mut browser) = Browser::start("messages").filter(|_| has_python()) else { return };
     open(&mut browser, &charges_twice(), "report stack.toml -o page.html");
@@ -52,6 +54,7 @@ fn the_messages_about_what_the_verdict_names_are_among_the_causes() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn the_page_of_an_app_states_its_failure_and_its_cause_in_the_words_of_an_app() {
     let Some(mut browser) = Browser::start("half-open").filter(|_| has_python()) else { return };
     open(&mut browser, &waits_for_a_job("epoll", "restart = 'broker'"), "report stack.toml -o page.html");
@@ -106,6 +109,7 @@ fn a_long_log_follows_the_time_axis_and_can_be_searched() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn a_campaign_lists_its_properties_and_its_failures() {
     let Some(mut browser) = Browser::start("properties") else { return };
     let checks = "[[check]]\nname = 'it runs'\nafter_recovery = 'true'\n[[check]]\nname = 'it balances'\nafter_recovery = 'false'\n";

@@ -101,6 +101,7 @@ fn a_missing_trigger_makes_a_finding_stale_unless_it_can_do_without() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn jitter_finds_a_window_that_has_moved() {
     let finding = |top: &str, jitter| {
         let step = "step = [{ at = '1s', restart = 'db' }]";
@@ -163,6 +164,7 @@ fn fails_tries_further_seeds_before_it_calls_a_defect_fixed() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn no_finding_replaces_another() {
     let stack = locking("faults = ['power']");
     let fuzz = |stack: &Stack| {

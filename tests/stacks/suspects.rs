@@ -57,6 +57,7 @@ fn cause(stack: &Stack) -> Value {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn a_half_open_connection_is_named_with_its_process_its_power_loss_and_keepalive() {
     if !has_python() {
         return;
@@ -102,6 +103,7 @@ fn every_way_to_wait_on_a_half_open_connection_is_recognized() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn a_connection_that_makes_no_difference_is_not_called_the_cause() {
     if !has_python() {
         return;

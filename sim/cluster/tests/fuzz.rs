@@ -48,6 +48,7 @@ fn a_drill_of_a_campaign_counts_the_movements_that_were_accepted() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn the_shards_of_a_campaign_merge_into_the_report_of_one_machine() {
     let campaign = without("late_round_restarts", 0, if plays_all() { 240 } else { 80 });
     let whole = played(&campaign);

@@ -102,6 +102,7 @@ const STILL: &[(&str, &str)] = &[
 ];
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn every_drill_fails_without_the_rule_it_is_about() {
     let mut toothless = Vec::new();
     for (name, guard) in part(TEETH) {

@@ -167,6 +167,7 @@ fn included() -> Scenario {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn symbols_of_a_drill_that_includes_another_draw_the_same_hosts_in_its_artifact() {
     let scenario = included();
     for seed in 0..20 {

@@ -105,6 +105,7 @@ fn what_every_sabotage_of_issuance_breaks_is_shown_by_a_few_steps_on_a_few_hosts
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn every_proposal_is_a_scenario_that_the_reader_takes() {
     let venue = |seed| if seed % 3 == 0 { Venue::Full } else { Venue::Fast };
     let drawn = (0..12).map(|seed| Gossip.draw(seed, venue(seed)));
@@ -284,6 +285,7 @@ fn a_drill_that_passes_without_its_steps_shrinks_to_one_that_does() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn the_wire_stays_unless_the_caller_lets_it_go() {
     let (drill, wants, failure) = refutation();
     let full = RunOptions { wire: Some(Wire::Full), ..wants };

@@ -93,6 +93,7 @@ fn a_program_that_ends_unasked_fails_the_drill() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn a_server_that_is_not_ready_says_what_it_was_asked_and_what_came_back() {
     let server = format!("{} {{index}} {{peers:9000}}", example("kv").display());
     for (ready, told) in [
@@ -133,6 +134,7 @@ fn a_replicated_store_survives_random_drills_and_the_same_seed_gives_the_same_ru
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn a_store_that_answers_before_its_log_is_on_disk_loses_what_it_acknowledged() {
     let (store, words) = (store(" --no-sync"), Words::<Programs>::of_system());
     let fails = |seed: &u64| {

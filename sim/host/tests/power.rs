@@ -135,6 +135,7 @@ fn a_sync_makes_durable_what_was_there_when_it_began() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn a_power_loss_takes_back_what_was_mapped_and_not_synced() {
     if !has_python() {
         return;

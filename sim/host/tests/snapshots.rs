@@ -82,6 +82,7 @@ fn futures_go_on_from_their_moment() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn a_snapshot_serves_drills_whose_later_steps_differ_and_no_others() {
     let with =
         |later: &str| store(&format!("[[step]]\nat = '500ms'\nshort_reads = 'any'\nfor = '2s'\n{later}"));
@@ -110,6 +111,7 @@ fn two_seeds_of_eight_have_faults_during_a_long_boot() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn a_thousand_seeds_share_the_setup_of_a_stack() {
     let stack = crate::parse(
         "name = 'stack'\nabout = '-'\ntime_limit = '3s'

@@ -27,6 +27,7 @@ pub(crate) fn server(nodes: usize, defect: &str, more: &str) -> DrillSpec {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn the_faults_of_a_broken_disk_are_drawn_only_on_request() {
     let drawn = |more: &str| -> Vec<String> {
         let drills = (0..100).map(Programs.random(Some(&server(2, "none", more))));
