@@ -25,19 +25,20 @@ jobs:
           - { target: aarch64-apple-darwin, runner: macos-15 }
           - { target: x86_64-apple-darwin, runner: macos-15-intel }
     runs-on: ${{ matrix.runner }}
-    timeout-minutes: 60
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
       - name: Rust
         run: |
-          rustup toolchain install stable --profile minimal
+          rustup toolchain install stable --profile minimal --component llvm-tools
           rustup default stable
       - name: The tag is the version
         if: github.ref_type == 'tag'
         run: test "$GITHUB_REF_NAME" = "v$(cargo pkgid --package firedrill-cli | sed 's/.*[#@]//')"
-      - run: cargo build --profile dist --locked --package firedrill-cli --package firedrill-daemon
+      - run: cargo build --profile dist --locked --package firedrill-daemon
+      - run: .ci/pgo
         env:
           # The workflows that `firedrill init` writes install from there.
           FIREDRILL_SOURCE: "${{ github.server_url }}/${{ github.repository }}#${{ github.sha }}"
@@ -45,7 +46,7 @@ jobs:
         env:
           TARGET: ${{ matrix.target }}
         run: |
-          .ci/package target/dist/firedrill out "$TARGET"
+          .ci/package target/pgo/dist/firedrill out "$TARGET"
           .ci/package target/dist/firedrilld out "$TARGET"
       - uses: actions/upload-artifact@v4
         with:
