@@ -6,9 +6,9 @@ fn main() -> ExitCode {
     #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
     let programs = {
         firedrill_host::restart_with_limited_stack();
-        firedrill::systems::programs(firedrill_host::Programs)
+        firedrill_host::backend()
     };
     #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
-    let programs = firedrill::systems::NoPrograms;
-    firedrill::command::of_backends(&[&programs, &firedrill_drills::backend::Cluster]).into()
+    let programs = Box::new(firedrill::systems::NoPrograms);
+    firedrill::command::of_backends(&[&*programs, &firedrill_drills::backend::Cluster]).into()
 }

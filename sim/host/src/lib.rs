@@ -60,3 +60,10 @@ pub use stack::config::Config;
 pub use stack::host::{Ask, Host, Seen, SharedDisk};
 pub use stack::system::Programs;
 pub use stack::visit::Told;
+
+/// The command's back end for programs. [`Sim`] uses the same generic code, so creating it here compiles that code only once.
+#[doc(hidden)]
+#[inline(never)]
+pub fn backend() -> Box<dyn firedrill::backend::Backend> {
+    Box::new(firedrill::systems::programs(Programs))
+}
