@@ -217,7 +217,7 @@ impl Display for Table<'_> {
         };
         writeln!(f, "  {stand}")?;
         let others = format!(
-            "of {} played without, {} are missed as much when nothing happens, {} change nothing, and {} change the run but not \
+            "of {} played without, {} are needed even without faults, {} change nothing, and {} change the run but not \
              how it ends",
             plural(all, "guard"),
             always_needed.len(),

@@ -199,7 +199,7 @@ fn why_silent(subject: &str, about: &About, picture: &Picture, names: &Names) ->
         parts.push(format!("{subject} has been down since {}", moment(since_us)));
     }
     if let Some(NodeState::Paused) = theirs.map(|belief| belief.state) {
-        parts.push(format!("{subject} is held"));
+        parts.push(format!("{subject} is paused"));
     }
     if parts.is_empty() {
         ": none of its frames has arrived since".to_owned()

@@ -273,7 +273,7 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "refutation",
-        without: "a node lets records about itself stand, however old its own words look",
+        without: "a node does not correct stale records about itself",
         drill: "restart a node two hours back: peers hold its old record and replay-drop its frames",
         shown: shown_in("clock-back-restart"),
         caught_by: &["views_agree", "documents_agree"],

@@ -128,8 +128,11 @@ impl Page<'_> {
             let label = paint(FAINT, format!("{label:<width$}", width = INDENT - 4));
             writeln!(f, "    {label}{}", hanging(value, INDENT, cells))
         };
-        if let Some(needs) = failed.found.as_ref().and_then(|found| found.needs.as_ref()) {
-            line("needs", &needs.to_string())?;
+        if let Some(found) = &failed.found
+            && let Some(needs) = &found.needs
+        {
+            let caveat = if found.cut_short { " (or fewer faults: shrinking did not finish)" } else { "" };
+            line("needs", &format!("{needs}{caveat}"))?;
         }
         let unit = if self.judged.report.crash_points().is_some() { "runs" } else { "seeds" };
         line(unit, &failed_seeds(failed))?;
