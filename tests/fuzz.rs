@@ -321,6 +321,10 @@ fn git(folder: &Path, args: &[&str]) -> String {
 
 #[test]
 fn seeds_count_from_the_commit_where_there_is_one() {
+    if !crate::has_git() {
+        return;
+    }
+
     let folder = folder("commit");
     let fuzz = |seeds: &str| {
         let mut command =

@@ -32,3 +32,11 @@ fn skipped(why: &str) {
     let test = std::thread::current().name().unwrap_or("a test").to_owned();
     writeln!(std::io::stderr(), "skipped {test}: {why}").expect("standard error is there");
 }
+
+fn has_git() -> bool {
+    let has_git = std::process::Command::new("git").arg("--version").output().is_ok();
+    if !has_git {
+        skipped("git is not installed");
+    }
+    has_git
+}

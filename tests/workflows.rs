@@ -141,6 +141,10 @@ impl Repository {
 
 #[test]
 fn the_workflow_installs_from_where_the_binary_came_from() {
+    if !crate::has_git() {
+        return;
+    }
+
     let repository = Repository::new("source");
     let installed_from = |source: &str| {
         repository
@@ -171,6 +175,10 @@ fn the_workflow_installs_from_where_the_binary_came_from() {
 
 #[test]
 fn init_refuses_a_test_target_or_a_commit_that_cannot_be_one() {
+    if !crate::has_git() {
+        return;
+    }
+
     let repository = Repository::new("refusals");
     repository.add_package("");
 

@@ -272,8 +272,8 @@ fn ctrl_c_ends_a_campaign_with_what_it_has_found() {
     let mut err = BufReader::new(process.stderr.take().expect("it is piped")).lines();
     let failed = err.find(|line| line.as_ref().is_ok_and(|line| line.contains("fails: no_panic")));
     assert!(failed.is_some(), "the first failure is reported at once");
-    let interrupt = ["-INT", &process.id().to_string()].map(str::to_owned);
-    assert!(Command::new("kill").args(interrupt).status().is_ok_and(|status| status.success()));
+    let interrupt = format!("kill -INT {}", process.id());
+    assert!(Command::new("sh").args(["-c", &interrupt]).status().is_ok_and(|status| status.success()));
     // It would go on for ever.
     let mut has_ended = || {
         std::thread::sleep(std::time::Duration::from_millis(50));

@@ -199,7 +199,7 @@ fn a_finding_is_on_disk_while_the_campaign_goes_on_and_ctrl_c_reports_it() {
     let file = line.rsplit('(').next().unwrap().trim_end_matches(')');
     let (code, ..) = stack.call(&format!("run {file}"));
 
-    Command::new("kill").args(["-INT", &campaign.id().to_string()]).status().unwrap();
+    Command::new("sh").args(["-c", &format!("kill -INT {}", campaign.id())]).status().unwrap();
     let report = String::from_utf8(campaign.wait_with_output().unwrap().stdout).unwrap();
     assert_eq!(code, 1);
     assert!(

@@ -165,6 +165,10 @@ fn two_terminals_find_each_other_and_count() {
 
 #[test]
 fn a_port_is_locked() {
+    if std::process::Command::new("openssl").arg("version").output().is_err() {
+        return crate::support::skipped("openssl is not installed");
+    }
+
     let walk = Walk::through("Lock the port", "page-lock");
     assert_eq!(walk.nodes.len(), 1);
 }

@@ -29,6 +29,10 @@ pub(crate) fn server(nodes: usize, defect: &str, more: &str) -> DrillSpec {
 #[test]
 #[ignore = "runs in .ci/run"]
 fn the_faults_of_a_broken_disk_are_drawn_only_on_request() {
+    if !crate::calls::has_python() {
+        return;
+    }
+
     let drawn = |more: &str| -> Vec<String> {
         let drills = (0..100).map(Programs.random(Some(&server(2, "none", more))));
         drills.flat_map(|drill| drill.steps).map(|step| step.action.say(|_| "")).collect()

@@ -44,6 +44,10 @@ else: print('finds', open('unsynced').read())";
 
 #[test]
 fn what_a_crash_has_kept_is_still_not_durable() {
+    if !has_python() {
+        return;
+    }
+
     let code = "if is_first: os.write(os.open('booted', os.O_WRONLY), b'unsynced')\nprint('has', os.path.getsize('booted'))";
     let steps = ["'1s'; crash = 'a'", "'2s'; restart = 'a'", "'3s'; restart = 'a'"];
     // Without the sync of every boot.
@@ -54,7 +58,7 @@ fn what_a_crash_has_kept_is_still_not_durable() {
     let steps: String =
         steps.iter().map(|step| format!("[[step]]\nat = {}\n", step.replace("; ", "\n"))).collect();
     let drill = drill(1, &format!("{PYTHON} -uS ask.py"), &(more + &steps));
-    assert!(!has_python() || (0..10).any(|seed| told(&play(&drill, seed)).contains("has 0")));
+    assert!((0..10).any(|seed| told(&play(&drill, seed)).contains("has 0")));
 }
 
 #[test]
