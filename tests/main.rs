@@ -36,6 +36,7 @@ fn skipped(why: &str) {
 fn has_git() -> bool {
     let has_git = std::process::Command::new("git").arg("--version").output().is_ok();
     if !has_git {
+        assert!(std::env::var_os("FIREDRILL_TEST_SERVERS_REQUIRED").is_none(), "git is required here");
         skipped("git is not installed");
     }
     has_git

@@ -243,3 +243,28 @@ fn raise(counters: &mut Counters, name: &CounterName, cell: &Cell, value: u64) {
     let known = counters.get_or_default(name.clone()).get_or_default(cell.clone());
     *known = value.max(*known);
 }
+
+#[cfg(test)]
+mod tests {
+    use proptest::collection::btree_map;
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::oracles::testing::node_id;
+
+    fn table(values: &BTreeMap<u64, u64>) -> Cells {
+        let cell = |boot| Cell { node: node_id("a"), incarnation: Incarnation(boot) };
+        values.iter().map(|(boot, value)| (cell(*boot), *value)).collect()
+    }
+
+    proptest! {
+        #[test]
+        fn a_table_covers_another_only_if_no_cell_is_absent_or_lower(
+            ours in btree_map(0..4_u64, 0..3_u64, 0..4),
+            theirs in btree_map(0..4_u64, 0..3_u64, 0..3),
+        ) {
+            let expected = theirs.iter().all(|(boot, value)| ours.get(boot) >= Some(value));
+            prop_assert_eq!(covers(&table(&ours), &table(&theirs)), expected);
+        }
+    }
+}

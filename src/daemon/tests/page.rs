@@ -166,6 +166,7 @@ fn two_terminals_find_each_other_and_count() {
 #[test]
 fn a_port_is_locked() {
     if std::process::Command::new("openssl").arg("version").output().is_err() {
+        assert!(std::env::var_os("FIREDRILL_TEST_SERVERS_REQUIRED").is_none(), "openssl is required here");
         return crate::support::skipped("openssl is not installed");
     }
 

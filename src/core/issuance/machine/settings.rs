@@ -60,7 +60,7 @@ impl Issuance {
     /// Whether so many nodes contradict this one that it may not seal.
     pub(super) fn is_outvoted(&self, now: Instant) -> bool {
         // This is asked several times for each input, and nearly always all peers agree.
-        if self.metrics.settings_differ.iter().all(|peers| *peers == 0) {
+        if self.differing.values().all(Vec::is_empty) {
             return false;
         }
 
