@@ -194,3 +194,31 @@ fn common_mistakes_get_advice() {
     stack(&services, "[client.user]\ndepends_on = ['worker']")
         .assert_refused("run stack.toml", "clients start once");
 }
+
+#[test]
+fn init_keeps_an_application_under_test_that_the_project_does_not_build() {
+    let marked = |services: Value| {
+        let project = json!({ "name": "test", "services": services });
+        let stack = Stack::new("").with("compose.json", &project.to_string());
+        assert_eq!(stack.call("init --compose compose.json --force").0, 0);
+
+        stack.read("stack.toml").lines().filter(|line| line.starts_with("[service.")).collect::<String>()
+    };
+    let after = |name: &str| json!({ name: { "condition": "service_started" } });
+
+    let on_runtimes = json!({
+        "db": { "image": "postgres:15" },
+        "metrics": { "image": "prom/node-exporter" },
+        "web": { "image": "python:3.12-slim" },
+        "worker": { "image": "localhost:5000/library/node" },
+    });
+    assert_eq!(marked(on_runtimes), "[service.db][service.metrics]");
+
+    let prebuilt = json!({
+        "db": { "image": "postgres:15" },
+        "web": { "image": "shop/web:1", "depends_on": after("db") },
+        "proxy": { "image": "shop/proxy:1", "depends_on": after("web") },
+        "worker": { "image": "shop/worker:1" },
+    });
+    assert_eq!(marked(prebuilt), "[service.db]");
+}
