@@ -174,6 +174,28 @@ fn the_workflow_installs_from_where_the_binary_came_from() {
 }
 
 #[test]
+fn init_says_what_would_keep_the_workflow_from_running() {
+    if !crate::has_git() {
+        return;
+    }
+
+    let repository = Repository::new("obstacles");
+    let manifest = "[package]\nname = 'mine'\n[dependencies]\nfiredrill-core.path = '/core'\nother.path = '../other'\n\
+                    [dev-dependencies]\nfiredrill-host.path = '/host'\n";
+    repository.write("crates/mine/Cargo.toml", manifest);
+
+    let advice = repository.sh(&format!("cd crates/mine && firedrill init --system --from '{ROOT}'"));
+    let to_add = Vec::from_iter(advice.lines().filter_map(|line| line.strip_prefix("  cargo add ")));
+    assert_eq!(
+        to_add,
+        ["firedrill-core --git URL", "--dev firedrill-host --git URL", "--dev firedrill --git URL"]
+    );
+    assert!(advice.contains("`working-directory: crates/mine`"), "{advice}");
+
+    assert!(!repository.sh("firedrill init").contains("working-directory"));
+}
+
+#[test]
 fn init_refuses_a_test_target_or_a_commit_that_cannot_be_one() {
     if !crate::has_git() {
         return;

@@ -13,7 +13,7 @@ use std::fs::{self, OpenOptions};
 use std::io::{self, ErrorKind, Write};
 use std::path::Path;
 
-use self::package::Package;
+use self::package::{LocalDependency, Package};
 use self::source::{Git, Source};
 use self::workflow::{Subject, workflow};
 use super::cli::InitArgs;
@@ -145,6 +145,9 @@ pub(super) fn init(context: &mut Context<'_>, args: &InitArgs) -> Result<Exit, H
     if let Some(note) = note_on_source(source.git(), package.as_ref()) {
         writeln!(out, "{note}")?;
     }
+    if let Some(note) = note_on_location(folder) {
+        writeln!(out, "{note}")?;
+    }
     Ok(compose::report(&translation, out)?)
 }
 
@@ -172,11 +175,19 @@ fn note_on_source(git: Option<&Git>, package: Option<&Package>) -> Option<String
     let to_do = paint(STRONG, "Before you push:");
 
     Some(match (package, git) {
-        (Some(package), _) => format!(
-            "{to_do} CI cannot read the folder that firedrill comes from. Name a repository that has it:\n  cargo add --dev {} --git {}",
-            package.local_dependency?,
-            git.map_or("URL", |git| &git.url)
-        ),
+        (Some(package), _) if package.local_dependencies.is_empty() => return None,
+        (Some(package), _) => {
+            let url = git.map_or("URL", |git| &git.url);
+            let mut note = format!(
+                "{to_do} CI cannot read the folder that firedrill comes from. Name a repository that has it:"
+            );
+
+            for LocalDependency { name, is_dev } in &package.local_dependencies {
+                let flag = if *is_dev { " --dev" } else { "" };
+                note += &format!("\n  cargo add{flag} {name} --git {url}");
+            }
+            note
+        }
         (None, Some(Git { url, rev })) => {
             let rev = rev.as_ref().map(|rev| format!(" at {rev}")).unwrap_or_default();
             format!("It installs firedrill from {url}{rev}.")
@@ -186,6 +197,22 @@ fn note_on_source(git: Option<&Git>, package: Option<&Package>) -> Option<String
              FIREDRILL_GIT of your repository on GitHub, or delete the workflow and repeat this command with --from URL."
         ),
     })
+}
+
+/// GitHub silently ignores a workflow in a subfolder of the repository, such as a workspace member.
+fn note_on_location(folder: &Path) -> Option<String> {
+    let folder = Path::new(".").join(folder).canonicalize().ok()?;
+    let root = folder.ancestors().find(|folder| folder.join(".git").exists())?;
+    if root == folder {
+        return None;
+    }
+
+    let to_do = paint(STRONG, "Before you push:");
+    let relative = folder.strip_prefix(root).ok()?.display();
+    Some(format!(
+        "{to_do} GitHub runs the workflow only if it is in .github/workflows at the root of the repository. Move it there,\n\
+         add `working-directory: {relative}` beside `shell: bash`, and change the upload's `path` to {relative}/findings."
+    ))
 }
 
 /// Writes the files, and lists what became of each.

@@ -18,6 +18,8 @@ struct Manifest {
     #[serde(default)]
     test: Vec<Target>,
     #[serde(default)]
+    dependencies: BTreeMap<String, Value>,
+    #[serde(default)]
     dev_dependencies: BTreeMap<String, Value>,
 }
 
@@ -32,8 +34,29 @@ pub(super) struct Package {
     manifest: Manifest,
     /// What was added, in words.
     pub(super) added: Vec<String>,
-    /// The package of firedrill that it takes from a folder which CI will not have.
-    pub(super) local_dependency: Option<&'static str>,
+    /// The packages of firedrill that it takes from a folder which CI will not have.
+    pub(super) local_dependencies: Vec<LocalDependency>,
+}
+
+pub(super) struct LocalDependency {
+    pub(super) name: String,
+    pub(super) is_dev: bool,
+}
+
+impl Manifest {
+    fn local_dependencies(&self) -> Vec<LocalDependency> {
+        let mut local = Vec::new();
+
+        for (table, is_dev) in [(&self.dependencies, false), (&self.dev_dependencies, true)] {
+            for (name, source) in table.iter().filter(|(name, _)| name.starts_with("firedrill")) {
+                let path = source.get("path").and_then(Value::as_str).map(Path::new);
+                if path.is_some_and(|path| path.is_absolute() || path.starts_with("..")) {
+                    local.push(LocalDependency { name: name.clone(), is_dev });
+                }
+            }
+        }
+        local
+    }
 }
 
 impl Package {
@@ -87,7 +110,8 @@ impl Package {
         }
 
         let text = text.trim_end().to_owned() + "\n";
-        Ok(Self { path, text, manifest, added: Vec::new(), local_dependency: None })
+        let local_dependencies = manifest.local_dependencies();
+        Ok(Self { path, text, manifest, added: Vec::new(), local_dependencies })
     }
 
     fn declares(&self, target: &str) -> bool {
@@ -96,10 +120,7 @@ impl Package {
 
     /// `folder` is where a checkout has that package.
     fn depend_on(&mut self, name: &'static str, folder: &str, source: &Source) -> Result<(), String> {
-        if let Some(existing) = self.manifest.dev_dependencies.get(name) {
-            let path = existing.get("path").and_then(Value::as_str).map(Path::new);
-            self.local_dependency =
-                path.filter(|path| path.is_absolute() || path.starts_with("..")).map(|_| name);
+        if self.manifest.dev_dependencies.contains_key(name) {
             return Ok(());
         }
 
@@ -118,7 +139,9 @@ impl Package {
             self.text += &format!("rev = \"{rev}\"\n");
         }
         self.added.push(format!("{name} from {from}"));
-        self.local_dependency = source.git().is_none().then_some(name);
+        if source.git().is_none() {
+            self.local_dependencies.push(LocalDependency { name: name.to_owned(), is_dev: true });
+        }
         Ok(())
     }
 
