@@ -165,6 +165,17 @@ fn fails_tries_further_seeds_before_it_calls_a_defect_fixed() {
 
 #[test]
 #[ignore = "runs in .ci/run"]
+fn the_faults_of_an_unshrunk_finding_are_not_presented_as_minimal() {
+    let stack = locking("faults = ['power']");
+    let has_caveat =
+        |flags| call(&stack, &format!("fuzz stack.toml --fail-fast{flags}"), 1).contains("or fewer faults");
+
+    assert!(has_caveat(" --shrink-for 0s"));
+    assert!(!has_caveat(""));
+}
+
+#[test]
+#[ignore = "runs in .ci/run"]
 fn no_finding_replaces_another() {
     let stack = locking("faults = ['power']");
     let fuzz = |stack: &Stack| {

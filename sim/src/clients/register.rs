@@ -112,6 +112,7 @@ fn contradiction(
     let read = too_old.min_by_key(|read| read.asked).unwrap_or(last);
     let key = read.op.key();
     let how = if seen.op.written().is_some() { "written" } else { "read" };
+    let relation = if back.value.is_some() { ", which replaced it," } else { "" };
     Box::new(Contradiction {
         key: read.op.key(),
         at: read.asked,
@@ -123,7 +124,7 @@ fn contradiction(
             name(read.host)
         ),
         but: format!(
-            "{}, which replaced it, had been {how} on {} by {}",
+            "{}{relation} had been {how} on {} by {}",
             said(newer.value),
             name(seen.host),
             moment(seen.ended())

@@ -135,7 +135,7 @@ fn of_two_values_the_one_that_was_written_first_is_the_old_one() {
 fn a_write_that_was_acknowledged_and_is_gone_is_named() {
     let (fact, but) = said(&[write(1, 0, 10), read(None, 20, 30)]).unwrap_err();
     assert_eq!(fact, "a client that asked at 20 µs reads nothing from key 0 on a");
-    assert_eq!(but, "1, which replaced it, had been written on a by 10 µs");
+    assert_eq!(but, "1 had been written on a by 10 µs");
 
     let (fact, but) = said(&[write(1, 0, 10), write(2, 0, 10), read_all(&[2], 20, 30)]).unwrap_err();
     assert_eq!(fact, "1 is not in the set that a client reads on a, asked at 20 µs");

@@ -139,7 +139,8 @@ pub(super) fn look(context: &mut Context<'_>, args: &LookArgs) -> Result<Exit, H
                 write!(context.out, "{}", processes::told(own, usize::MAX, terminal::cells()))?;
             }
         }
-        Aim::Core(..) | Aim::Export(_) => writeln!(context.err, "taken {at}")?,
+        Aim::Core(..) => writeln!(context.err, "wrote the core file, taken {at}")?,
+        Aim::Export(folder) => writeln!(context.err, "wrote {}, taken {at}", folder.display())?,
         Aim::Command(_) => {}
     }
     let Some(failure) = evidence.failure else { return Ok(Exit::Pass) };

@@ -171,6 +171,7 @@ pub(super) fn why(
     let Some(why) = why else { return Ok(Exit::NothingRan) };
     if let Some(to) = &args.report {
         files::put(to, &traced.page(&played.elsewhere, Some(why)))?;
+        writeln!(context.err, "wrote {}", to.display())?;
     }
     Ok(if context.stop.is_due() { Exit::Interrupted } else { played.exit() })
 }

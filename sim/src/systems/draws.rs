@@ -125,7 +125,11 @@ impl<S: Driver> RandomDrills<S> {
         if acted.is_empty() && outcome.violation.is_none() {
             // The campaign of a Rust test also varies its schedule, and may have nothing to strike.
             if S::HAS_FIXED_HOSTS && !self.tuning.is_confined() {
-                basis.excused("faults", "none had an effect".to_owned(), Cause::IdleFaults);
+                basis.excused(
+                    "faults",
+                    "no fault affected a running node or a message".to_owned(),
+                    Cause::IdleFaults,
+                );
             } else {
                 basis.miss_faults();
             }

@@ -140,7 +140,7 @@ pub const RULES: [Rule; 14] = [
     Rule {
         cause: Cause::IdleFaults,
         name: "idle_faults",
-        condition: "no fault of a random drill found anything to strike",
+        condition: "no fault of a random drill had an effect",
         excuses: "that this drill tested no fault",
         excuses_exits: false,
         missing_checks: Scope::RandomDrills,
