@@ -14,6 +14,7 @@ use firedrill_core::netting::store::{
 };
 
 use super::archive::is_left_behind;
+use super::missing;
 use super::rows::{
     ACCOUNTS, LINES, MOVEMENTS, POSITIONS, POSTINGS, SESSIONS, line_of, place_of, take_account,
     take_movement, take_position, take_posting, take_session,
@@ -347,10 +348,11 @@ pub(super) async fn load_balances<S: Sql>(
     let place = |(account, currency): (&Account, &Currency)| {
         vec![Value::from(account.as_str()), currency.as_str().into()]
     };
-    let places = accounts.into_iter().map(place).collect();
+    let places = accounts.iter().copied().map(place).collect();
     let rest = format!("ORDER BY account, currency{}", S::LOCK);
     let rows = db.find_among(&ACCOUNTS, "account, currency", places, &rest).await?;
-    take_accounts(db, memory, &rows).await
+    take_accounts(db, memory, &rows).await?;
+    missing::freeze_balances(db, memory, &accounts).await
 }
 
 /// Takes in what accounts have. One that has not what the last line of its statement says is altered: its row may come from a
@@ -404,7 +406,12 @@ async fn load_accounts_named<S: Sql>(
             db.find_each(&ACCOUNTS, &format!("WHERE account IN ({next})"), vec![last.into()]).await?
         }
     };
-    take_accounts(db, memory, &rows).await
+    take_accounts(db, memory, &rows).await?;
+
+    if let Accounts::Named(named) = accounts {
+        missing::freeze_accounts(db, memory, named).await?;
+    }
+    Ok(())
 }
 
 /// Reads the lines of a statement that are asked for.

@@ -18,6 +18,7 @@ mod currency;
 mod examine;
 mod history;
 mod load;
+mod missing;
 mod note;
 mod reconcile;
 mod redate;

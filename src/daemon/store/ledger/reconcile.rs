@@ -23,7 +23,7 @@ use super::rows::{ACCOUNTS, POSITIONS, take_position};
 use super::save::{save_accounts, save_positions};
 use super::tables::Job;
 use super::unlisted::{self, Place};
-use super::{Ledger, LedgerError};
+use super::{Ledger, LedgerError, missing};
 use crate::store::columns::{Columns, Done};
 use crate::store::sql::{Sql, Value};
 use crate::store::table::{Db, LIST_MAX};
@@ -58,6 +58,10 @@ enum Step {
     #[default]
     ListSessions,
     RebuildPositions,
+    /// Gives a row to each account that has only a statement, so that the scan finds it.
+    RecreateAccounts {
+        after: Vec<Value>,
+    },
     ScanAccounts,
     /// Reads every posting, so it runs at most once, when the scan finds the first altered account.
     CheckPostings {
@@ -93,7 +97,7 @@ impl Job for Progress {
     }
 
     fn only_reads(&self) -> bool {
-        !matches!(self.next, Step::RebuildPositions | Step::AdjustAccounts)
+        !matches!(self.next, Step::RebuildPositions | Step::RecreateAccounts { .. } | Step::AdjustAccounts)
     }
 
     async fn on_tables<S: Sql>(&self, db: &mut Db<'_, S>, _now: WallTime) -> Done<Self> {
@@ -101,6 +105,10 @@ impl Job for Progress {
         progress.next = match &self.next {
             Step::ListSessions => progress.list_sessions(db).await?,
             Step::RebuildPositions => progress.rebuild_positions(db).await?,
+            Step::RecreateAccounts { after } => match missing::recreate_page(db, after).await? {
+                Some(after) => Step::RecreateAccounts { after },
+                None => Step::ScanAccounts,
+            },
             Step::ScanAccounts => progress.scan_accounts(db).await?,
             Step::CheckPostings { after } => progress.check_postings(db, after).await?,
             Step::AdjustAccounts => progress.adjust_accounts(db).await?,
@@ -129,7 +137,7 @@ impl Progress {
     async fn rebuild_positions<S: Sql>(&mut self, db: &mut Db<'_, S>) -> Done<Step> {
         let Some(id) = self.sessions.pop() else {
             resolve_stray_positions(db).await?;
-            return Ok(Step::ScanAccounts);
+            return Ok(Step::RecreateAccounts { after: vec!["".into(), "".into()] });
         };
 
         let mut stored = LedgerState::default();

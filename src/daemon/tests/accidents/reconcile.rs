@@ -1,6 +1,9 @@
 //! A reconcile in steps. `tests/live/large_ledger.py` measures its memory.
 
-use firedrill_core::netting::store::{Accounts, Answer, Request};
+use firedrill_core::id::NodeId;
+use firedrill_core::netting::names::{Account, Scope, SessionId};
+use firedrill_core::netting::store::{Accounts, Answer, Post, Request, Verdict};
+use serde_json::json;
 use sqlx::{Connection as _, Executor as _, PgConnection};
 
 use super::Node;
@@ -39,6 +42,52 @@ async fn reservations_are_rebuilt_whichever_of_their_rows_was_altered() {
 }
 
 #[tokio::test]
+async fn an_account_whose_row_is_missing_is_frozen_until_it_is_restored() {
+    for (ledger, mut backdoor) in each("reconcile-missing").await {
+        let dan = Account::new("wallet:dan").unwrap();
+        let altered = Answer::Altered(dan.clone());
+        let balances = Request::Balances(Accounts::Named(vec![dan.clone()]));
+
+        for currency in ["CHF", "EUR", "USD"] {
+            let leg = |account: &str, minor: i64| json!({ "account": account, "currency": currency, "minor": minor });
+            let deposit =
+                json!({ "key": currency, "legs": [leg("external:bank", -100), leg("wallet:dan", 100)] });
+            ask(&ledger, &Request::Transfer(serde_json::from_value(deposit).unwrap())).await;
+        }
+        let before = ask(&ledger, &balances).await;
+
+        for which in ["= 'CHF'", "= 'EUR'", "= 'USD'", "<> ''"] {
+            let deletion = format!("DELETE FROM accounts WHERE account = 'wallet:dan' AND currency {which}");
+            assert!(backdoor.write(&deletion).await > 0, "{which}");
+            assert_eq!(ask(&ledger, &balances).await, altered, "{which}");
+
+            ask(&ledger, &Request::Reconcile).await;
+            assert_eq!(ask(&ledger, &balances).await, before, "{which}");
+        }
+
+        // A refusal for lack of funds would be final for its key.
+        let scope = Scope::new("missing").unwrap();
+        let session = SessionId::of(&scope, 1, 1);
+        ask(&ledger, &Request::Open { session: session.clone(), scope, node: NodeId::new("a").unwrap() })
+            .await;
+        let movement =
+            Request::Accept { session, movements: vec![pay("key", "wallet:dan", "external:bank", 5)] };
+        let spend = || transfer(&ledger, "spend", "wallet:dan", "external:bank", 5);
+        let deposit = || transfer(&ledger, "deposit", "external:bank", "wallet:dan", 5);
+
+        backdoor.write("DELETE FROM accounts WHERE account = 'wallet:dan'").await;
+        assert_eq!(ask(&ledger, &movement).await, Answer::Verdicts(vec![Verdict::Altered(dan)]));
+        assert_eq!(spend().await, altered);
+        assert_eq!(deposit().await, altered);
+
+        ask(&ledger, &Request::Reconcile).await;
+        assert_eq!(spend().await, Answer::Post(Post::Posted));
+        assert_eq!(deposit().await, Answer::Post(Post::Posted));
+        assert_eq!(inspect(&ledger).await, [""; 0]);
+    }
+}
+
+#[tokio::test]
 async fn a_reconcile_does_not_wait_for_the_lock_of_a_sound_account() {
     let Some(node) = Node::on_postgres("reconcile_locks").await else { return };
     let ledger = node.ledger().await;
@@ -66,6 +115,13 @@ async fn a_posting_that_the_last_page_lacks_stops_a_reconcile_before_the_first_p
         let mut backdoor = node.backdoor().await;
         let alter = "UPDATE accounts SET minor = 999";
         let accounts = backdoor.write(alter).await;
+        assert_eq!(
+            ask(&ledger, &Request::Reconcile).await,
+            Answer::Reconciled { accounts, adjusted: accounts, open: 0 }
+        );
+        assert_eq!(inspect(&ledger).await, [""; 0]);
+
+        backdoor.write("DELETE FROM accounts").await;
         assert_eq!(
             ask(&ledger, &Request::Reconcile).await,
             Answer::Reconciled { accounts, adjusted: accounts, open: 0 }
