@@ -216,6 +216,12 @@ impl Machine {
         assert_eq!(self.state(), json!(["previous", 100]));
         self.follow(back_up);
 
+        // A failed copy can leave an empty file, which is a valid SQLite database.
+        self.shell("truncate --size=0 var/backups/firedrill/*", &self.root).unwrap();
+        assert!(!self.paste(restore).is_empty());
+        assert_eq!(self.state(), json!(["previous", 100]));
+        self.follow(back_up);
+
         self.follow("Upgrade");
         assert_eq!(self.pay("two", 20), "posted");
         assert_eq!(self.state(), json!(["current", 120]));
