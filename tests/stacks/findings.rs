@@ -167,11 +167,14 @@ fn fails_tries_further_seeds_before_it_calls_a_defect_fixed() {
 #[ignore = "runs in .ci/run"]
 fn the_faults_of_an_unshrunk_finding_are_not_presented_as_minimal() {
     let stack = locking("faults = ['power']");
-    let has_caveat =
-        |flags| call(&stack, &format!("fuzz stack.toml --fail-fast{flags}"), 1).contains("or fewer faults");
+    let report = stack.json("fuzz stack.toml --fail-fast", 1).to_string();
 
-    assert!(has_caveat(" --shrink-for 0s"));
-    assert!(!has_caveat(""));
+    // Real time decides whether shrinking is cut short, so the report is edited instead.
+    let cut_short = report.replace(r#""cut_short":false"#, r#""cut_short":true"#);
+    let stack = stack.with("whole.json", &report).with("cut.json", &cut_short);
+
+    assert!(call(&stack, "merge cut.json", 1).contains("kill db (or fewer faults"));
+    assert!(!call(&stack, "merge whole.json", 1).contains("or fewer faults"));
 }
 
 #[test]
