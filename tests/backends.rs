@@ -172,6 +172,7 @@ const CAMPAIGN: &str = "format version profile mix sabotage seeds shards complet
 const CAMPAIGN_OF_A_SYSTEM: &str = "shard played corpus exit_code refused";
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn every_command_and_format_works_on_every_back_end() {
     for row @ (name, ..) in rows() {
         let drills = Drills::new(row, "all");

@@ -386,6 +386,7 @@ fn ctrl_c_ends_a_campaign_with_the_report_so_far() {
 
 #[cfg(unix)]
 #[test]
+#[ignore = "runs in .ci/run"]
 fn an_interrupted_campaign_does_not_say_that_it_passed() {
     let told = text(&interrupted("text").stdout);
     let last = told.lines().last().unwrap_or_default();

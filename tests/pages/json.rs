@@ -73,6 +73,7 @@ fn kind(value: &Value) -> Option<&'static str> {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn the_reference_of_json_has_every_field_that_is_printed() {
     let (documents, mut page) = (documents(), HEAD.to_owned());
     let fields = |command: &str| -> BTreeSet<&str> {

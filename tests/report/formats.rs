@@ -124,6 +124,7 @@ const LEFT_TO_THE_TIMELINE: [&str; 6] = [
 
 /// The timeline, the story and a drawing of one run have to agree.
 #[test]
+#[ignore = "runs in .ci/run"]
 fn timeline_trace_and_story_use_the_same_words() {
     for path in DRILLS.into_iter().chain(["gossip/graceful-leave.toml", "gossip/pause.toml"]) {
         let options = RunOptions::default();

@@ -98,6 +98,7 @@ fn shortened(stack: Stack, time_limit: &str) -> Stack {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn each_crash_point_is_tried_with_unsynced_data_lost_kept_and_torn_and_its_finding_replays() {
     // The only crash point is a write of two sectors. The program fails if it finds just so many of the new bytes.
     for (run, new_bytes) in [(1, 0), (2, 1024), (3, 512)] {

@@ -57,6 +57,7 @@ fn the_printed_commands_lead_from_a_campaign_to_a_green_regression() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn causes_are_told_apart_and_known_hides_only_its_own() {
     let [crash, kill] = ["crash", "kill"].map(|verb| json!([{ "verb": verb, "target": "db" }]));
     let fuzz = |known: &str, exit_code| {
@@ -125,6 +126,7 @@ fn jitter_finds_a_window_that_has_moved() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn a_restart_after_a_crash_is_a_power_loss_only_under_a_supervisor() {
     let needs = |restart: &str, program: &str| {
         let text = format!(

@@ -168,6 +168,7 @@ fn the_same_drill_shrinks_to_the_same_one() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn an_incident_of_so_many_nodes_stays_one_where_nodes_are_to_be_kept() {
     let (drill, wants, failure) = refutation();
     let names =

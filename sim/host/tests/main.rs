@@ -253,6 +253,7 @@ fn etcd(read: &str) -> Option<DrillSpec> {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn an_etcd_cluster_reads_what_was_written_only_if_it_asks_a_quorum() {
     let (Some(local), Some(quorum)) = (etcd(""), etcd("?quorum=true")) else { return };
     let played = run_drill_twice(&Programs, &quorum, Options::default()).expect("it is configured");

@@ -14,6 +14,7 @@ const PRINTS: &str = "FIREDRILL_TEST_PRINTS";
 
 #[test]
 #[expect(clippy::print_stdout, reason = "the other process reads it")]
+#[ignore = "runs in .ci/run"]
 fn every_example_gives_the_same_digests_in_two_processes() {
     let seeds = std::env::var(SEEDS).map_or(5, |seeds| seeds.parse().expect("a number of seeds"));
     if std::env::var_os(PRINTS).is_some() {
@@ -29,6 +30,7 @@ fn every_example_gives_the_same_digests_in_two_processes() {
     let play = || {
         Command::new(std::env::current_exe().unwrap())
             .args(["--exact", "repeat::every_example_gives_the_same_digests_in_two_processes", "--nocapture"])
+            .arg("--include-ignored")
             .env(PRINTS, "1")
             .stdout(Stdio::piped())
             .spawn()

@@ -295,6 +295,7 @@ fn what_a_program_prints_stays_text_in_every_format() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn a_budget_ends_a_drill_that_is_under_way() {
     if !has_python() {
         return;

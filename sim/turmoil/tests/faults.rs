@@ -50,6 +50,7 @@ fn step(fault: &str) -> String {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn a_tcp_connection_survives_every_random_fault_of_the_network() {
     talk().fuzz(0..60);
 }

@@ -315,6 +315,7 @@ fn flipped(value: &str, rng: &mut Rng) -> Option<String> {
 }
 
 #[tokio::test]
+#[ignore = "runs in .ci/run"]
 async fn no_flipped_bit_in_a_table_is_overlooked() {
     for (ledger, mut backdoor) in each("altered-tables").await {
         let mut rng = Seed::from_u64(1).rng();

@@ -68,6 +68,7 @@ fn timed<T>(what: &str, action: impl FnOnce() -> T) -> T {
 }
 
 #[tokio::test]
+#[ignore = "runs in .ci/run"]
 async fn a_new_node_has_a_year_of_rows_at_once_and_the_same_total() {
     let dir = scratch("years-rows");
     let mut store = Sqlite::open(&dir.join("drill-a.db"), Calendar::new(0, 1)).await.unwrap();
@@ -91,6 +92,7 @@ async fn a_new_node_has_a_year_of_rows_at_once_and_the_same_total() {
 }
 
 #[tokio::test]
+#[ignore = "runs in .ci/run"]
 async fn what_was_issued_in_a_year_is_credited_once() {
     let dir = scratch("years-credited");
     let mut store = Sqlite::open(&dir.join("drill-a.db"), Calendar::new(0, 1)).await.unwrap();

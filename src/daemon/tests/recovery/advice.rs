@@ -40,6 +40,7 @@ fn copied(node: &Node, told: &str, table: &str) -> usize {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn an_altered_row_comes_back_from_a_peer_and_the_money_stays() {
     for url in stores("advice_peer") {
         let node = Node::issuing("advice-peer-a", url.as_deref());

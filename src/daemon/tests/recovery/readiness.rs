@@ -71,6 +71,7 @@ fn a_database_that_is_away_takes_only_netting_out_of_service() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn a_new_file_in_the_place_of_one_with_money_is_reported_until_that_is_back_or_given_up() {
     let node = Node::netting("readiness-moved", None);
     let (file, away) = (node.dir.join("node.db"), node.dir.join("away.db"));
