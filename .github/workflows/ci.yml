@@ -56,6 +56,11 @@ jobs:
       # The part `ext4` mounts a loop device.
       options: --init --shm-size 1g --privileged
     timeout-minutes: 300
+    # One job would not finish all parts in time.
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1, 2, 3]
     steps:
       - uses: actions/checkout@v4
         with:
@@ -69,12 +74,13 @@ jobs:
           .ci/install python3 python3-pip
       # For the servers that come from conda-forge.
       - uses: mamba-org/setup-micromamba@v2
-      - name: Every part
-        run: .ci/nightly
+      - name: Every third part
+        shell: bash
+        run: .ci/nightly --list | split --number=r/${{ matrix.shard }}/${{ strategy.job-total }} | xargs .ci/nightly
       - uses: actions/upload-artifact@v4
         if: ${{ failure() }}
         with:
-          name: nightly-logs
+          name: nightly-logs-${{ matrix.shard }}
           path: |
             target/nightly/logs
             target/nightly/upgrade-*
