@@ -224,3 +224,36 @@ fn a_finding_is_on_disk_while_the_campaign_goes_on_and_ctrl_c_reports_it() {
     );
     assert!(!report.contains("replay"), "no run follows Ctrl-C: {report}");
 }
+
+#[test]
+fn shrinking_does_not_make_a_command_stricter() {
+    let step =
+        "run = { on = 'db', command = ': >poison; sleep 70; false', may_fail = true, timeout = '90s' }";
+    let stack = Stack::new(&format!("service.db.program = 'sh db.sh'\n[[step]]\nat = '1s'\n{step}"))
+        .with("db.sh", "until [ -e poison ]; do sleep 1; done; exit 1");
+
+    call(&stack, "shrink stack.toml --out small.toml", 0);
+    let small = stack.read("small.toml");
+    assert!(small.contains("may_fail = true") && small.contains("timeout = \"90s\""), "{small}");
+
+    call(&stack.with("db.sh", FIXED), "run small.toml", 0);
+}
+
+#[test]
+fn the_finding_of_a_missed_deadline_keeps_the_deadline_and_the_fault() {
+    let expect = "from.log = 'recovering'\nwithin = '5s'\nevent.log = 'recovered'\nin_fuzz = 'every'";
+    let server = |seconds: u32| {
+        format!(
+            "if [ -e lock ]; then echo recovering; sleep {seconds}; echo recovered; fi; : >lock; sync; {FIXED}"
+        )
+    };
+    let stack = Stack::new(&format!("service.db.program = 'sh db.sh'\n[[expect]]\n{expect}"));
+    let stack = stack.with("db.sh", &server(1000));
+
+    let report = stack.json("fuzz stack.toml --faults power --seeds 0", 1);
+    let file = report["failures"][0]["file"].as_str().unwrap();
+    let finding = stack.read(file);
+    assert!(finding.contains("within = \"5s\"") && finding.contains("[[step]]"), "{finding}");
+
+    call(&stack.with("db.sh", &server(2)), &format!("run {file}"), 0);
+}

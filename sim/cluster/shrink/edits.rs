@@ -204,16 +204,9 @@ fn subsets(hosts: usize, size: usize) -> Vec<Vec<HostIx>> {
     found
 }
 
-/// Steps and expectations in fewer or simpler words.
+/// Steps in fewer or simpler words.
 pub(super) fn forms(scenario: &Scenario) -> Vec<Edit<Scenario>> {
     let mut edits: Vec<Edit<Scenario>> = Vec::new();
-    for ix in 0..scenario.expects.len() {
-        edits.push(Box::new(move |scenario| {
-            if let Some(expect) = scenario.expects.get_mut(ix) {
-                expect.until = None;
-            }
-        }));
-    }
     let steps = scenario.steps.len();
     for first in 0..steps {
         for second in first + 1..steps {

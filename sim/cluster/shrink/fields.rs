@@ -25,8 +25,6 @@ pub(super) enum Field {
     Wall(usize),
     /// How much a workload adds at a time.
     Increment(usize),
-    /// The time that an expectation gives from a moment on.
-    Given(usize),
     /// The longest time the cluster may take to agree beyond its bound.
     Settle,
 }
@@ -46,7 +44,6 @@ impl Field {
         }
         fields.extend((0..scenario.hosts.len()).map(Self::Wall));
         fields.extend((0..scenario.workloads.len()).map(Self::Increment));
-        fields.extend((0..scenario.expects.len()).map(Self::Given));
         fields.push(Self::Settle);
         fields.retain(|field| field.get(scenario).is_some_and(|value| value > field.floor()));
         fields
@@ -78,7 +75,7 @@ impl Field {
     const fn floor(self) -> u64 {
         match self {
             Self::Value(_, _, unit) => unit.floor(),
-            Self::Increment(_) | Self::Lasts(_) | Self::Given(_) | Self::Settle => 1,
+            Self::Increment(_) | Self::Lasts(_) | Self::Settle => 1,
             Self::NetLatency => 1_000,
             Self::Delay(_) | Self::NetShare(_) | Self::Wall(_) => 0,
         }
@@ -87,7 +84,7 @@ impl Field {
     /// The steps in which people count it.
     const fn grains(self) -> &'static [u64] {
         match self {
-            Self::Delay(_) | Self::Lasts(_) | Self::NetLatency | Self::Given(_) | Self::Settle => TIMES,
+            Self::Delay(_) | Self::Lasts(_) | Self::NetLatency | Self::Settle => TIMES,
             Self::Value(_, _, unit) => unit.grains(),
             Self::Wall(_) => OFFSETS,
             Self::NetShare(_) => SHARES,
@@ -129,13 +126,6 @@ impl Field {
             Self::Increment(workload) => {
                 if let Some(by) = scenario.workloads[workload].by_mut() {
                     change(by);
-                }
-            }
-            Self::Given(expect) => {
-                if let Some(length) =
-                    scenario.expects.get_mut(expect).and_then(|expect| expect.window.length_mut())
-                {
-                    time(length, change);
                 }
             }
             Self::Settle => {

@@ -10,7 +10,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use firedrill::scenario::earliest;
-use firedrill::shrink::script::{Scripted, visit_moments};
+use firedrill::shrink::script::{Scripted, is_timed, visit_moments};
 use firedrill_core::id::NodeId;
 
 use super::issuance;
@@ -256,6 +256,10 @@ impl Scripted for Scenario {
 
     fn keep_steps(&mut self, kept: &[usize]) {
         keep_steps(self, kept);
+    }
+
+    fn has_timed_expectation(&self) -> bool {
+        self.expects.iter().any(is_timed)
     }
 
     fn moments_mut(&mut self, change: &mut dyn FnMut(&mut Duration)) {

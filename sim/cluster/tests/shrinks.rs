@@ -271,6 +271,20 @@ fn what_came_too_late_still_comes_in_a_smaller_drill() {
 }
 
 #[test]
+fn shrinking_does_not_tighten_a_deadline() {
+    for deadline in ["by = \"15s\"", "from = \"14s\"\nwithin = \"1s\""] {
+        let text = format!(
+            "name = 'd'\nabout = 'd.'\ntime_limit = '30s'\nnodes.names = ['a', 'b']\n[[step]]\nat = '14s'\nkill = 'b'\n\
+             [[expect]]\n{deadline}\nevent = {{ down = 'b', on = 'a' }}\n"
+        );
+        let least = shrunk(&read(&text).unwrap(), &RunOptions::default(), &Failure::Expectation);
+
+        let file = least.scenario.to_toml();
+        assert!(file.contains(deadline) && file.contains("at = \"14s\""), "{file}");
+    }
+}
+
+#[test]
 fn a_drill_that_passes_without_its_steps_shrinks_to_one_that_does() {
     let text = "name = \"d\"\nabout = \"d.\"\ntime_limit = \"40s\"\nnodes = { names = [\"a\", \"b\", \"c\"] }\n\
                 [[workload]]\nincrement = \"sightings\"\nevery = \"200ms\"\non = \"b\"\n\

@@ -10,6 +10,7 @@ use super::finding::place;
 use super::generator::{Generator, Prober};
 use super::report::Report;
 use super::tested::{Symptoms, Tested};
+use crate::drill::NEVER_OPENED;
 use crate::scenario::FaultSet;
 use crate::stop::{Stop, now};
 
@@ -91,6 +92,7 @@ impl Causes<'_> {
             more.0.insert(class);
 
             let tested = probe(place, seed, &more, stop).filter(is_alike);
+            let tested = tested.filter(|tested| is_untriggered(tested) == is_untriggered(&least));
             if let Some(tested) = tested.filter(|tested| least.symptoms.recur_in(&tested.symptoms)) {
                 least = tested;
                 left_out = more;
@@ -115,4 +117,9 @@ impl Causes<'_> {
     fn faults(&self, seed: u64, left_out: &FaultSet) -> FaultSet {
         self.generator.drill_without(place(self.report, seed), seed, left_out).0.faults()
     }
+}
+
+/// An expectation also fails if its `from` never comes. That has the same identity as a real miss, but not the same cause.
+fn is_untriggered(tested: &Tested) -> bool {
+    tested.facts.as_ref().is_some_and(|facts| facts.fact == NEVER_OPENED)
 }

@@ -111,6 +111,12 @@ impl Action {
         }
     }
 
+    /// The keys that shrinking may remove or lower. Without `may_fail`, or with another `timeout`, a command would demand more of
+    /// the system, and its finding could stay red after the fix.
+    pub(crate) fn shrinkable_keys(&self) -> impl Iterator<Item = &'static Key> {
+        self.verb.keys.iter().filter(|key| !(self.is("run") && matches!(key.name, "may_fail" | "timeout")))
+    }
+
     /// What does less to the same hosts: by a milder verb, or with fewer values.
     pub fn milder(&self, verbs: &[&'static Verb]) -> Vec<Self> {
         let by = |name: &&str| {
@@ -119,7 +125,7 @@ impl Action {
             let args = self.args.0.iter().filter(|(key, _)| has(key));
             Some(Self { verb, args: Args(args.map(|(key, value)| (*key, value.clone())).collect()) })
         };
-        let optional = || self.verb.keys.iter().filter(|key| !key.required).map(|key| key.name);
+        let optional = || self.shrinkable_keys().filter(|key| !key.required).map(|key| key.name);
         let without = |gone: &dyn Fn(&str) -> bool| {
             let mut less = self.clone();
             less.args.0.retain(|key, _| !gone(key));

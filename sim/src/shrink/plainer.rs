@@ -5,11 +5,10 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
-use firedrill_world::{HostIx, LinkSpec, micros};
+use firedrill_world::{HostIx, LinkSpec};
 use xxhash_rust::xxh3::xxh3_128;
 
-use super::numbers::TIMES;
-use super::script::{Scripted, fewer_pairs, fewer_steps, shorter_gaps, visit_moments};
+use super::script::{Scripted, fewer_pairs, fewer_steps, is_timed, shorter_gaps, visit_moments};
 use super::tree::{Edit, Part, Shape, Stage, Tree};
 use super::values::{Unit, visit};
 use crate::drill::{Driver, Outcome, SEEDS_A_SETUP, SHARED_BOOT};
@@ -77,10 +76,10 @@ pub(super) fn shorter_wait<S: Driver>(scenario: &DrillSpec, outcome: &Outcome) -
 
 /// A drill that ends with its last step, and then has this long to recover.
 pub(super) fn hurried(scenario: &DrillSpec, waits: Duration) -> DrillSpec {
-    let is_timed = |step: &Step<Trigger>| matches!(step.start, Start::At(_)) && step.every.is_none();
+    let is_scheduled = |step: &Step<Trigger>| matches!(step.start, Start::At(_)) && step.every.is_none();
     let last = scenario.moments().into_iter().rfind(|moment| *moment < scenario.time_limit);
     let end =
-        last.filter(|_| scenario.steps.iter().all(is_timed)).map(|last| last + Duration::from_millis(1));
+        last.filter(|_| scenario.steps.iter().all(is_scheduled)).map(|last| last + Duration::from_millis(1));
     DrillSpec {
         time_limit: end.unwrap_or(scenario.time_limit),
         settle_within: Some(waits),
@@ -133,8 +132,10 @@ fn with_other_luck(scenario: &DrillSpec) -> Vec<Edit<DrillSpec>> {
     edits
 }
 
-/// Leaves out what comes after a moment.
+/// Leaves out what comes after a moment, and the expectations that may need that time.
 fn end_by(scenario: &mut DrillSpec, end: Duration) {
+    scenario.expects.retain(|expect| !is_timed(expect));
+
     let moments = earliest_with_breakpoints(&scenario.steps);
     *scenario = without_steps(scenario, |ix| moments[ix] < end);
     scenario.moments_mut(&mut |moment| *moment = end.min(*moment));
@@ -206,30 +207,14 @@ fn simpler(scenario: &DrillSpec, verbs: &[&'static Verb]) -> Vec<Edit<DrillSpec>
             edits.push(Box::new(move |scenario| scenario.steps[ix].action.clone_from(&less)));
         }
     }
-    for ix in 0..scenario.expects.len() {
-        edits.push(Box::new(move |scenario| scenario.expects[ix].until = None));
-    }
     edits
 }
 
 /// Times along the run, later ones first, and the numbers of steps.
 fn numbers(scenario: &DrillSpec) -> Vec<Part<DrillSpec>> {
     let mut parts = shorter_gaps(scenario);
-    parts.extend((0..scenario.expects.len()).map(|ix| Part::Number {
-        value: Box::new(move |scenario: &DrillSpec| {
-            let mut window = scenario.expects[ix].window;
-            window.length_mut().map_or(0, |length| micros(*length))
-        }),
-        floor: 1,
-        grains: TIMES,
-        set: Box::new(move |scenario, us| {
-            if let Some(length) = scenario.expects[ix].window.length_mut() {
-                *length = Duration::from_micros(us);
-            }
-        }),
-    }));
     for (ix, step) in scenario.steps.iter().enumerate() {
-        let counted = step.action.verb.keys.iter().filter_map(|key| Some((key.name, Unit::of(key)?)));
+        let counted = step.action.shrinkable_keys().filter_map(|key| Some((key.name, Unit::of(key)?)));
         for (key, unit) in counted.filter(|(key, _)| step.action.args.0.contains_key(key)) {
             parts.push(Part::Number {
                 value: Box::new(move |scenario| {
@@ -262,6 +247,10 @@ impl Scripted for DrillSpec {
 
     fn keep_steps(&mut self, kept: &[usize]) {
         *self = without_steps(self, |ix| kept.contains(&ix));
+    }
+
+    fn has_timed_expectation(&self) -> bool {
+        self.expects.iter().any(is_timed)
     }
 
     fn moments_mut(&mut self, change: &mut dyn FnMut(&mut Duration)) {

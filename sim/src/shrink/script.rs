@@ -23,6 +23,9 @@ pub trait Scripted: Clone + 'static {
     /// Visits every moment that the scenario names, including its time limit.
     fn moments_mut(&mut self, change: &mut dyn FnMut(&mut Duration));
 
+    /// Whether any of its expectations [is timed](is_timed).
+    fn has_timed_expectation(&self) -> bool;
+
     /// Those moments in order, each once, without the start of the run.
     fn moments(&self) -> Vec<Duration> {
         let mut moments = Vec::new();
@@ -33,6 +36,13 @@ pub trait Scripted: Clone + 'static {
         moments.retain(|moment| !moment.is_zero());
         moments
     }
+}
+
+/// Whether an expectation can get harder to meet in a shorter drill. The finding of such a drill would still fail after the fix.
+pub const fn is_timed<F, E>(expect: &Expect<F, E>) -> bool {
+    !matches!(expect.window, Window::Always | Window::Never)
+        || expect.from.is_some()
+        || expect.until.is_some()
 }
 
 /// Removes runs of steps.
@@ -50,6 +60,10 @@ pub fn fewer_pairs<T: Scripted>(scenario: &T) -> Vec<Part<T>> {
 
 /// Shortens the gap before each moment, the last one first. Later moments move along, so the order of events stays.
 pub fn shorter_gaps<T: Scripted>(scenario: &T) -> Vec<Part<T>> {
+    if scenario.has_timed_expectation() {
+        return Vec::new();
+    }
+
     let part = |rank: usize| Part::Number {
         value: Box::new(move |scenario: &T| gap(scenario, rank).map_or(0, |(_, length)| micros(length))),
         floor: 0,
