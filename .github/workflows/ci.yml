@@ -76,7 +76,9 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
       - name: Every third part
         shell: bash
-        run: .ci/nightly --list | split --number=r/${{ matrix.shard }}/${{ strategy.job-total }} | xargs .ci/nightly
+        env:
+          SHARD: ${{ matrix.shard }}/${{ strategy.job-total }}
+        run: .ci/nightly --list | split --number="r/$SHARD" | xargs .ci/nightly
       - uses: actions/upload-artifact@v4
         if: ${{ failure() }}
         with:
