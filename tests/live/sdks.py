@@ -40,7 +40,9 @@ def main() -> None:
         report = play(f"{program} none", 4, "fuzz", "--seeds=0..8")
         held = {name: counts["held"] for name, counts in report["basis"]["properties"].items()}
         assert held == {"always": 8, "sometimes": 8, "reachable": 8, "never": 0, **declared}, held
-        assert report["missed"] == ["never"] and report["basis"]["incomplete"] == 0, report
+        assert report["missed"] == ["never"], report
+        # Many faults have no effect on a service that only sleeps. Anything else that was skipped may be an unreadable assertion.
+        assert all(why.startswith("faults: ") for why in report["basis"]["skipped"]), report
         for name in ("always", "unreachable"):
             broken = play(f"{program} {name}", 1, "run")["violation"]
             assert broken["invariant"] == name and f" at {file}:" in broken["fact"], broken

@@ -19,12 +19,16 @@ fn main() -> Result<()> {
     let certificate = CertificateDer::from_pem_file("opt/certificate.pem")?;
     let mut roots = RootCertStore::empty();
     roots.add(certificate.clone())?;
-    let client = Arc::new(ClientConfig::builder().with_root_certificates(roots).with_no_client_auth());
+
+    let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
+    let builder =
+        ClientConfig::builder_with_provider(provider.clone()).with_safe_default_protocol_versions()?;
+    let client = Arc::new(builder.with_root_certificates(roots).with_no_client_auth());
 
     if std::env::args().nth(1).as_deref() == Some("a") {
         let key = PrivateKeyDer::from_pem_file("opt/key.pem")?;
-        let server =
-            ServerConfig::builder().with_no_client_auth().with_single_cert(vec![certificate], key)?;
+        let builder = ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions()?;
+        let server = builder.with_no_client_auth().with_single_cert(vec![certificate], key)?;
         thread::spawn(move || listen(8443, &Arc::new(server), serve));
     }
     listen(8000, &client, forward)
