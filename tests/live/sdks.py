@@ -42,7 +42,9 @@ def main() -> None:
         assert held == {"always": 8, "sometimes": 8, "reachable": 8, "never": 0, **declared}, held
         assert report["missed"] == ["never"], report
         # Many faults have no effect on a service that only sleeps. Anything else that was skipped may be an unreadable assertion.
-        assert all(why.startswith("faults: ") for why in report["basis"]["skipped"]), report
+        basis = report["basis"]
+        assert all("`idle_faults`" in why for why in basis["skipped"]), report
+        assert basis["incomplete"] == basis["excused"] == sum(basis["skipped"].values()), report
         for name in ("always", "unreachable"):
             broken = play(f"{program} {name}", 1, "run")["violation"]
             assert broken["invariant"] == name and f" at {file}:" in broken["fact"], broken
