@@ -4,4 +4,4 @@ insert into bank.accounts values (0, 100), (1, 100), (2, 100), (3, 100), (4, 100
 
 create user app;
 grant select, update on bank.* to app;
-grant replication replica, replica monitor, replication slave admin on *.* to app;
+grant reload, replication replica, replica monitor, replication slave admin on *.* to app;
