@@ -12,7 +12,7 @@ use firedrill::shrink::Edit;
 use firedrill_core::id::NodeId;
 
 use super::issuance;
-use super::pace::at_pace;
+use super::pace::{at_pace, depends_on_pace};
 use super::remap::{close_gaps, keep_hosts, keep_steps, seed};
 use crate::scenario::catalog::verbs;
 use crate::scenario::model::{
@@ -46,7 +46,6 @@ pub(super) fn cluster(scenario: &Scenario) -> Vec<Edit<Scenario>> {
         Box::new(close_gaps),
         Box::new(|scenario| scenario.hosts.iter_mut().for_each(|host| host.wall_offset_us = 0)),
         Box::new(|scenario| scenario.hosts.iter_mut().for_each(|host| host.issued = 0)),
-        Box::new(|scenario| scenario.settle_within = None),
         Box::new(|scenario| scenario.same_millisecond = false),
         Box::new(|scenario| scenario.seeds_by_name = false),
     ];
@@ -88,6 +87,10 @@ fn alike(scenario: &mut Scenario) {
 
 /// Every host at the pace of the first.
 fn same_pace(scenario: &mut Scenario) {
+    if depends_on_pace(scenario) {
+        return;
+    }
+
     let Some(first) = scenario.hosts.first() else { return };
     let (push, suspicion) = (first.config.push_interval_ms, first.config.suspicion_timeout_ms);
     for host in &mut scenario.hosts {

@@ -25,8 +25,6 @@ pub(super) enum Field {
     Wall(usize),
     /// How much a workload adds at a time.
     Increment(usize),
-    /// The longest time the cluster may take to agree beyond its bound.
-    Settle,
 }
 
 impl Field {
@@ -44,7 +42,6 @@ impl Field {
         }
         fields.extend((0..scenario.hosts.len()).map(Self::Wall));
         fields.extend((0..scenario.workloads.len()).map(Self::Increment));
-        fields.push(Self::Settle);
         fields.retain(|field| field.get(scenario).is_some_and(|value| value > field.floor()));
         fields
     }
@@ -75,7 +72,7 @@ impl Field {
     const fn floor(self) -> u64 {
         match self {
             Self::Value(_, _, unit) => unit.floor(),
-            Self::Increment(_) | Self::Lasts(_) | Self::Settle => 1,
+            Self::Increment(_) | Self::Lasts(_) => 1,
             Self::NetLatency => 1_000,
             Self::Delay(_) | Self::NetShare(_) | Self::Wall(_) => 0,
         }
@@ -84,7 +81,7 @@ impl Field {
     /// The steps in which people count it.
     const fn grains(self) -> &'static [u64] {
         match self {
-            Self::Delay(_) | Self::Lasts(_) | Self::NetLatency | Self::Settle => TIMES,
+            Self::Delay(_) | Self::Lasts(_) | Self::NetLatency => TIMES,
             Self::Value(_, _, unit) => unit.grains(),
             Self::Wall(_) => OFFSETS,
             Self::NetShare(_) => SHARES,
@@ -126,11 +123,6 @@ impl Field {
             Self::Increment(workload) => {
                 if let Some(by) = scenario.workloads[workload].by_mut() {
                     change(by);
-                }
-            }
-            Self::Settle => {
-                if let Some(within) = &mut scenario.settle_within {
-                    time(within, change);
                 }
             }
         }

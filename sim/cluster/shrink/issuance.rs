@@ -14,6 +14,11 @@ pub(super) fn edits(scenario: &Scenario) -> Vec<Edit<Scenario>> {
     if scenario.hosts.iter().all(|host| host.issuance.is_none()) {
         return Vec::new();
     }
+    // With other settings, a correct cluster might miss the expectation too.
+    if scenario.expects.iter().any(|expect| is_about(&expect.fact)) {
+        return vec![Box::new(without)];
+    }
+
     let mut edits: Vec<Edit<Scenario>> = vec![Box::new(without), Box::new(alike)];
     if scenario.hosts.iter().any(|host| host.restarted.is_some()) {
         edits.push(Box::new(|scenario| scenario.hosts.iter_mut().for_each(|host| host.restarted = None)));

@@ -16,12 +16,17 @@ const PUSH_MS: u64 = 500;
 /// Its suspicion timeout, in milliseconds.
 const SUSPICION_MS: u64 = 2_500;
 
+/// Whether the drill demands something that a correct cluster might miss with other timeouts.
+pub(super) const fn depends_on_pace(scenario: &Scenario) -> bool {
+    !scenario.expects.is_empty() || scenario.settle_within.is_some()
+}
+
 /// Gives every host the default pace. With `stretched`, the times of the drill and of the network grow or shrink in
 /// proportion.
 pub(super) fn at_pace(scenario: &mut Scenario, stretched: bool) {
     let paces = scenario.hosts.iter().map(|host| host.config.push_interval_ms);
     let (Some(least), Some(most)) = (paces.clone().min(), paces.max()) else { return };
-    if least != most {
+    if least != most || depends_on_pace(scenario) {
         return;
     }
     for host in &mut scenario.hosts {
@@ -57,9 +62,6 @@ fn stretch(scenario: &mut Scenario, (by, per): (u64, u64)) {
     }
     for workload in &mut scenario.workloads {
         time(&mut workload.every);
-    }
-    for expect in &mut scenario.expects {
-        expect.window.length_mut().into_iter().for_each(time);
     }
     for step in &mut scenario.steps {
         if let Start::AfterStep(_, delay) | Start::AfterEvent(_, delay) = &mut step.start {

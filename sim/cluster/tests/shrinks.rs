@@ -285,6 +285,20 @@ fn shrinking_does_not_tighten_a_deadline() {
 }
 
 #[test]
+fn shrinking_keeps_the_timeouts_that_a_deadline_was_written_for() {
+    let text = "name = 'd'\nabout = 'd.'\ntime_limit = '30s'\nnodes.names = ['a', 'b']\nliveness.extra_time = '7s'\n\
+                config.cluster = { push_interval_ms = 100, suspicion_timeout_ms = 2000 }\n\
+                [[step]]\nat = '14s'\nkill = 'b'\n[[expect]]\nby = '15s'\nevent = { down = 'b', on = 'a' }\n";
+    let drill = read(text).unwrap();
+
+    let least = shrunk(&drill, &RunOptions::default(), &Failure::Expectation).scenario;
+
+    let config = &least.hosts[0].config;
+    assert_eq!((config.push_interval_ms, config.suspicion_timeout_ms), (100, 2_000));
+    assert_eq!(least.settle_within, drill.settle_within);
+}
+
+#[test]
 fn a_drill_that_passes_without_its_steps_shrinks_to_one_that_does() {
     let text = "name = \"d\"\nabout = \"d.\"\ntime_limit = \"40s\"\nnodes = { names = [\"a\", \"b\", \"c\"] }\n\
                 [[workload]]\nincrement = \"sightings\"\nevery = \"200ms\"\non = \"b\"\n\

@@ -78,8 +78,8 @@ pub(super) fn shorter_wait<S: Driver>(scenario: &DrillSpec, outcome: &Outcome) -
 pub(super) fn hurried(scenario: &DrillSpec, waits: Duration) -> DrillSpec {
     let is_scheduled = |step: &Step<Trigger>| matches!(step.start, Start::At(_)) && step.every.is_none();
     let last = scenario.moments().into_iter().rfind(|moment| *moment < scenario.time_limit);
-    let end =
-        last.filter(|_| scenario.steps.iter().all(is_scheduled)).map(|last| last + Duration::from_millis(1));
+    let may_end_early = scenario.steps.iter().all(is_scheduled) && !scenario.has_timed_expectation();
+    let end = last.filter(|_| may_end_early).map(|last| last + Duration::from_millis(1));
     DrillSpec {
         time_limit: end.unwrap_or(scenario.time_limit),
         settle_within: Some(waits),
