@@ -465,6 +465,7 @@ fn played(to: u64, shard: Shard) -> Report {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn shards_merge_into_what_one_machine_would_have_told() {
     let folder = folder("shards");
     let write = |name: &str, report: &Report| {

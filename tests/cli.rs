@@ -302,6 +302,7 @@ fn a_drill_names_the_guards_that_it_needs() {
 
 #[cfg(unix)]
 #[test]
+#[ignore = "runs in .ci/run"]
 fn a_pipe_whose_reader_is_gone_ends_every_command_quietly_and_changes_no_verdict() {
     let failing = scenario("pipe", "fails", FAILS);
     // The reader is gone before anything is written.

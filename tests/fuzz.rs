@@ -107,6 +107,7 @@ fn a_failure_is_kept_as_a_scenario_that_fails_and_an_artifact_that_replays() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn what_is_told_of_a_failure_are_commands_that_work() {
     let kept = folder("tells");
     let fuzz =

@@ -3,6 +3,8 @@
 //!
 //! Absent: the event engine, on which `determinism` plays every drill for its digest and its verdict.
 
+use std::path::PathBuf;
+
 use crate::common::{self, Way};
 
 /// The names of the scenarios that this way refuses.
@@ -28,12 +30,23 @@ fn turmoil_refuses_what_it_cannot_express() {
 }
 
 #[test]
+fn a_sample_of_scenarios_passes_on_turmoil() {
+    let files: Vec<_> = common::telling().into_iter().step_by(4).collect();
+    assert_pass_on_turmoil(&files);
+}
+
+#[test]
+#[ignore = "runs in .ci/run"]
 fn scenarios_pass_on_turmoil() {
     // Turmoil needs minutes for all of them, which are for the night.
     let is_night = std::env::var_os("FIREDRILL_TEST_NIGHTLY").is_some();
     let files = if is_night { common::scenarios() } else { common::telling() };
+    assert_pass_on_turmoil(&files);
+}
+
+fn assert_pass_on_turmoil(files: &[PathBuf]) {
     let failures =
-        common::in_parallel(&files, |path| common::failure(&Way::Turmoil.run(&Way::Turmoil.load(path)?)));
+        common::in_parallel(files, |path| common::failure(&Way::Turmoil.run(&Way::Turmoil.load(path)?)));
     let failures: Vec<_> = failures.into_iter().flatten().collect();
     assert!(failures.is_empty(), "\n\n{}\n", failures.join("\n"));
 }

@@ -110,6 +110,7 @@ fn mismatches(drills: &Drills, row: Row, column: usize, cases: &[Case]) -> Strin
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn every_flag_is_honoured_or_reported() {
     let mut found = String::new();
     for (column, row) in rows().enumerate() {
@@ -134,6 +135,7 @@ fn every_flag_is_honoured_or_reported() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn every_key_is_honoured_or_reported() {
     let all: Vec<_> = rows().map(|row| (row, Drills::new(row, "keys"))).collect();
     let keys_of = |(row, drills): &(Row, Drills)| -> Vec<String> {

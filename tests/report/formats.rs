@@ -67,6 +67,7 @@ fn every_arrow_has_its_beginning_then_its_end_each_at_a_slice() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn slices_of_one_thread_never_overlap_and_every_thread_has_a_name() {
     for path in DRILLS {
         let events = events(path);
@@ -104,6 +105,7 @@ fn a_node_that_is_killed_is_drawn_with_its_state_its_faults_and_its_events() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn a_pull_request_is_told_what_matters() {
     for path in DRILLS {
         let (trace, outcome) = seen(path, &RunOptions::default());

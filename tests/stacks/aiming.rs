@@ -32,6 +32,7 @@ fn a_step_fires_at_the_very_call() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn a_breakpoint_counts_from_the_step_before_unless_it_has_a_moment() {
     let second = |from: &str| {
         let steps = format!(

@@ -54,6 +54,7 @@ fn a_crash_loop_ends_the_set_up_after_a_few_exits() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn a_program_may_exit_until_a_slow_server_answers() {
     if !has_python() {
         return;

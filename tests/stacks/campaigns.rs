@@ -54,6 +54,7 @@ fn a_campaign_sets_up_once_for_each_job() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn shrinking_does_not_leave_a_host_down_to_fail_a_check() {
     let stack = Stack::new(
         "service.db.program = 'python3 -m http.server -d /run'

@@ -180,6 +180,7 @@ fn random_drills_spare_a_program_that_has_to_end() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn a_node_that_served_has_to_serve_or_refuse_again() {
     if !has_python() {
         return;
@@ -338,6 +339,7 @@ fn a_known_defect_does_not_hide_an_expectation_that_was_missed_before() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn a_request_that_may_be_wrong_is_shown_with_its_answer() {
     if !has_python() {
         return;
