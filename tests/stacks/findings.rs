@@ -257,3 +257,19 @@ fn the_finding_of_a_missed_deadline_keeps_the_deadline_and_the_fault() {
 
     call(&stack.with("db.sh", &server(2)), &format!("run {file}"), 0);
 }
+
+#[test]
+fn shrinking_keeps_the_end_of_a_fault_before_a_deadline() {
+    for end in ["for = '2500ms'", "[[step]]\nat = '4500ms'\nresume = 'db'"] {
+        let text = format!(
+            "service.db.program = 'sh db.sh'\n[[step]]\nat = '2s'\npause = 'db'\n{end}\n\
+             [[expect]]\nby = '4800ms'\nevent.log = 'finished'"
+        );
+        let gives_up_if_late = "s=$(date +%s); sleep 3; [ $(($(date +%s) - s)) -gt 3 ] || echo finished";
+        let stack = Stack::new(&text).with("db.sh", &format!("{gives_up_if_late}; {FIXED}"));
+
+        call(&stack, "shrink stack.toml --out small.toml", 0);
+
+        call(&stack.with("db.sh", &format!("sleep 3; echo finished; {FIXED}")), "run small.toml", 0);
+    }
+}

@@ -6,7 +6,7 @@
 //!
 //! Absent: running anything.
 
-use firedrill::shrink::script::{fewer_pairs, fewer_steps, shorter_gaps};
+use firedrill::shrink::script::{fewer_pairs, fewer_steps, permanent_faults, shorter_gaps};
 use firedrill::shrink::{Part, Shape, Stage, Tree};
 use xxhash_rust::xxh3::xxh3_128;
 
@@ -27,9 +27,12 @@ pub fn tree(mut scenario: Scenario, keep_nodes: bool) -> Tree<Scenario> {
     // The longest latency in proportion to the shortest suspicion timeout: no candidate is slower, or it would fail for being
     // unfair.
     let (slowest, quickest) = slowness(&scenario);
+    let permanent = permanent_faults(&scenario.steps, scenario.hosts.len());
     let is_fair = move |candidate: &Scenario| {
         let (slow, quick) = slowness(candidate);
-        slow * quickest <= slowest * quick
+        let ends_its_faults = candidate.expects.is_empty()
+            || permanent_faults(&candidate.steps, candidate.hosts.len()) <= permanent;
+        ends_its_faults && slow * quickest <= slowest * quick
     };
     let names = |scenario: &Scenario| -> Vec<String> {
         scenario.hosts.iter().map(|host| host.name.clone()).collect()

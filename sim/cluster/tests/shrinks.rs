@@ -299,6 +299,16 @@ fn shrinking_keeps_the_timeouts_that_a_deadline_was_written_for() {
 }
 
 #[test]
+fn shrinking_does_not_make_a_fault_permanent_under_an_expectation() {
+    let text = "name = 'd'\nabout = 'd.'\ntime_limit = '30s'\nnodes.names = ['a', 'b']\n\
+                [[step]]\nat = '5s'\npause = 'b'\nfor = '4s'\n[[expect]]\nnever.event = { down = 'b', on = 'a' }\n";
+
+    let least = shrunk(&read(text).unwrap(), &RunOptions::default(), &Failure::Expectation).scenario;
+
+    assert!(least.steps[0].lasts.is_some(), "{}", least.to_toml());
+}
+
+#[test]
 fn a_drill_that_passes_without_its_steps_shrinks_to_one_that_does() {
     let text = "name = \"d\"\nabout = \"d.\"\ntime_limit = \"40s\"\nnodes = { names = [\"a\", \"b\", \"c\"] }\n\
                 [[workload]]\nincrement = \"sightings\"\nevery = \"200ms\"\non = \"b\"\n\

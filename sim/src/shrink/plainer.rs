@@ -8,7 +8,9 @@ use std::time::Duration;
 use firedrill_world::{HostIx, LinkSpec};
 use xxhash_rust::xxh3::xxh3_128;
 
-use super::script::{Scripted, fewer_pairs, fewer_steps, is_timed, shorter_gaps, visit_moments};
+use super::script::{
+    Scripted, fewer_pairs, fewer_steps, is_timed, permanent_faults, shorter_gaps, visit_moments,
+};
 use super::tree::{Edit, Part, Shape, Stage, Tree};
 use super::values::{Unit, visit};
 use crate::drill::{Driver, Outcome, SEEDS_A_SETUP, SHARED_BOOT};
@@ -39,6 +41,7 @@ pub(super) fn tree(
     // A finding has to pass once its defect is fixed, and a check that had no time to run is no pass.
     let periods = scenario.stack.iter().flat_map(|stack| &stack.checks).filter_map(|check| check.every);
     let shortest = (periods.max().unwrap_or_default() * 2).min(scenario.time_limit);
+    let permanent = permanent_faults(&scenario.steps, scenario.hosts.len());
     // Whatever the reader would not take is none.
     let settle = move |candidate: DrillSpec| {
         if kept.as_ref().is_some_and(|kept| *kept != names(&candidate)) {
@@ -47,7 +50,12 @@ pub(super) fn tree(
         if candidate.time_limit < shortest {
             return None;
         }
-        is_valid(&candidate, &words).then_some(candidate)
+        if !is_valid(&candidate, &words) {
+            return None;
+        }
+        let is_fair = candidate.expects.is_empty()
+            || permanent_faults(&candidate.steps, candidate.hosts.len()) <= permanent;
+        is_fair.then_some(candidate)
     };
     let fingerprint = |scenario: &DrillSpec| xxh3_128(scenario.to_toml("").as_bytes());
     let stage = move |scenario: &DrillSpec, number| match fails_at {

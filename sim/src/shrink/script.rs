@@ -7,7 +7,7 @@ use firedrill_world::micros;
 use super::numbers::TIMES;
 use super::tree::Part;
 use crate::file::Form;
-use crate::scenario::{Expect, Moment, Start, Step, Value, Window};
+use crate::scenario::{Act, Cast, Expect, Moment, Start, Step, Value, Window, earliest};
 
 /// With more steps than this, there are too many pairs to try.
 const PAIRS_STEPS_MAX: usize = 16;
@@ -43,6 +43,24 @@ pub const fn is_timed<F, E>(expect: &Expect<F, E>) -> bool {
     !matches!(expect.window, Window::Always | Window::Never)
         || expect.from.is_some()
         || expect.until.is_some()
+}
+
+/// How many faults have neither a `for` nor a later step that ends them. With one more of those, a correct system may miss an
+/// expectation too.
+pub fn permanent_faults<E>(steps: &[Step<E>], hosts: usize) -> usize {
+    let cast = Cast { hosts, now: Duration::ZERO };
+    let moments = earliest(steps);
+
+    let is_permanent = |(fault, begins): &(&Step<E>, &Duration)| {
+        let Act::Holds(settings) = fault.action.verb.act else { return false };
+        let settings = settings(&fault.action.args, cast);
+        let ends_it = |(step, at): (&Step<E>, &Duration)| {
+            let Act::Ends(ends) = step.action.verb.act else { return false };
+            at >= *begins && settings.iter().all(|setting| ends(&step.action.args, setting))
+        };
+        fault.lasts.is_none() && !steps.iter().zip(&moments).any(ends_it)
+    };
+    steps.iter().zip(&moments).filter(is_permanent).count()
 }
 
 /// Removes runs of steps.
