@@ -14,16 +14,13 @@ use firedrill::clients::{Call, Operation};
 use firedrill::drill::{Options, Outcome, run_drill};
 use firedrill::scenario::DrillSpec;
 use firedrill::{Answer, Words};
-use firedrill_core::limits::WHOLE_MAX;
 use firedrill_host::Programs;
 use serde_json::Value;
 use toml::Table;
 
 const THIS_BUILD: &str = env!("CARGO_BIN_EXE_firedrilld");
-/// Answers are asked for once a second, and a full round of them takes as long again.
-const SLACK_US: u64 = 2_000_000;
-/// The same in a large cluster, where an increment takes up to six rounds to reach every node.
-const LARGE_SLACK_US: u64 = 1_000_000 + 6 * 500_000;
+/// Keeps the run going after the last increment, which takes up to six rounds to reach every node, and a second to be polled.
+const QUIET_PERIOD: &str = "[[check]]\nname = 'counters spread'\nafter_recovery = 'sleep 4'";
 /// What a node may lose of its counts with its power: what it has not pushed.
 const PUSHED_AFTER_US: u64 = 1_500_000;
 /// Every so many scenarios are played, as all of them take minutes. `FIREDRILL_TEST_OUTSIDE=issuance/` plays those with this in their
@@ -254,6 +251,9 @@ fn translated(file: &Table, oldest: &str) -> Result<DrillSpec, String> {
         let step = format!("at = \"{}ms\"\n{end}", limit.as_millis()).parse::<Table>().expect("it is TOML");
         steps.as_array_mut().expect("steps are a list").push(step.into());
     }
+    if load.is_some() {
+        drill.extend(QUIET_PERIOD.parse::<Table>().expect("it is TOML"));
+    }
     read(&drill.to_string())
 }
 
@@ -351,12 +351,11 @@ impl Seen<'_> {
         let since = down.iter().map(|(_, at_us)| *at_us).filter(|at_us| all_down(*at_us)).max().unwrap_or(0);
         // Who is cut off tells nobody.
         let later_us = if self.is_cut { u64::MAX - end_us } else { PUSHED_AFTER_US };
-        let slack_us = if self.names.len() > WHOLE_MAX { LARGE_SLACK_US } else { SLACK_US };
         let is_kept = |call: &&Operation| {
             let Some((at, Answer::Written)) = &call.answer else { return false };
             let (node, at_us) = (self.names.get(call.host.0), at.as_micros());
             let lost = |down: &(_, u64)| down.0 == node && (at_us..at_us + later_us).contains(&down.1);
-            (since..end_us.saturating_sub(slack_us)).contains(&at_us) && !down.iter().any(lost)
+            at_us >= since && !down.iter().any(lost)
         };
         let least = asked.iter().filter(is_kept).count() as u64;
         let most = asked.iter().filter(|request| matches!(request.call, Call::Write(..))).count() as u64;
