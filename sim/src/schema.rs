@@ -31,7 +31,7 @@ pub fn schema_of(words: &Dialect) -> Value {
     let facts =
         words.facts.iter().map(|fact| (fact.name.to_owned(), described(language.claim(fact.sort), fact.doc)));
     let mut facts: Map<String, Value> = facts.collect();
-    facts.insert("event".to_owned(), described(shared("event"), "Something happened."));
+    facts.insert("event".to_owned(), described(shared("event"), "An event occurred."));
     language.facts = facts;
     let who = || language.value(Kind::HOST_OR_ANY);
     // Any text contains a blank one: random drills wait for the next line so.
@@ -41,7 +41,7 @@ pub fn schema_of(words: &Dialect) -> Value {
         .iter()
         .map(|event| (event.name.to_owned(), described(about(event), event.doc)))
         .collect();
-    events.insert("on".to_owned(), described(who(), "Seen on this host; on any when absent."));
+    events.insert("on".to_owned(), described(who(), "The host that observed the event [default: any]."));
     let mut event = one_of(events, 2);
     if words.capabilities.breakpoints {
         event = json!({ "anyOf": [event, language.value(Kind::table(BREAKPOINT))] });

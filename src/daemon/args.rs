@@ -10,9 +10,9 @@ pub const DEFAULT_LOG: &str = "info";
 /// Runs one node of a firedrill cluster.
 ///
 /// The node finds its peers through cluster.seed_peers, keeps a list of the nodes that are up, and shares counters
-/// with them. With issuance enabled, it mints currency or stands by to take over. With netting enabled, it accepts
-/// payments and posts their sums to a ledger. An admin server listens on server.bind_addr, and
-/// /openapi.json there describes every request.
+/// with them. With issuance enabled, it is either the issuer, the one node that mints currency, or a standby that can
+/// take over. With netting enabled, it accepts payments and combines them into a few ledger postings. An admin server
+/// listens on server.bind_addr, and describes its API at /openapi.json.
 #[derive(Debug, Parser)]
 #[command(name = "firedrilld", version, after_long_help = EXAMPLES)]
 pub struct Args {
@@ -30,20 +30,20 @@ pub struct Args {
 
     /// Remove issuance rows that are later than this machine's clock, and exit
     ///
-    /// Such rows exist if a clock was wrong when they were sealed. For a lone node, or rows that every node has: stop
-    /// all nodes, make sure that the clock is right, run this on each node, then start them. A running cluster does
-    /// not need this. A table of the store keeps a copy of the rows as they were.
+    /// Such rows exist if a clock was wrong when they were sealed. Use this on a single node, or if every node has the
+    /// rows: stop all nodes, make sure that the clock is correct, run this on each node, then start them. A running
+    /// cluster does not need this. The original rows are saved in a backup table in the store.
     #[arg(long)]
     pub remove_future_rows: bool,
 
     /// Give every row of the store a new checksum, and exit
     ///
     /// Run this after you set or replace store.secret, which keys the checksums. The current contents are accepted as correct.
-    /// Stop all nodes first. Once is enough for a PostgreSQL; with an SQLite file each, run this for every node.
+    /// Stop all nodes first. With PostgreSQL, run it once. With SQLite, run it for every node.
     #[arg(long)]
     pub seal: bool,
 
-    /// Check a file of netting.archive.folder, and exit
+    /// Verify an archive file from netting.archive.folder, and exit
     ///
     /// This needs no database, only the store.secret with which the file was written. For a
     /// compressed file: gzip -dc FILE | firedrilld --check-archive /dev/stdin
@@ -69,16 +69,16 @@ pub enum LogFormat {
 }
 
 const EXAMPLES: &str = "\
-A smallest configuration (--keys describes every key):
+A minimal configuration (--keys describes every key):
   [cluster]
   enabled = true
   secret = \"at least sixteen bytes\"   # better: FIREDRILL_CLUSTER__SECRET
   bind_addr = \"127.0.0.1:7946\"
-  seed_peers = [\"127.0.0.1:7947\"]     # whom to contact first; one direction is enough
+  seed_peers = [\"127.0.0.1:7947\"]     # peers to contact first; one direction is enough
   [server]
   bind_addr = \"127.0.0.1:3000\"
 
-Two nodes in two terminals, by environment alone:
+Two nodes in two terminals, configured only by environment variables:
   export FIREDRILL_CLUSTER__ENABLED=true
   export FIREDRILL_CLUSTER__SECRET=dev-only-secret-change-me
 
@@ -91,7 +91,7 @@ Two nodes in two terminals, by environment alone:
   curl -X POST localhost:3000/counters/sightings
   curl localhost:3001/counters/sightings
 
-What the admin server answers:
+Endpoints of the admin server:
   GET   /counters/NAME  /members  /health  /health/ready  /metrics  /openapi.json
   POST  /counters/NAME
   with [issuance]
@@ -109,12 +109,13 @@ What the admin server answers:
         /netting/sessions/SESSION/recover  /netting/reconcile
         /netting/confirm-clock
 
-Beyond loopback it needs tokens: FIREDRILL_SERVER__WRITE_TOKENS for everything,
-FIREDRILL_SERVER__READ_TOKENS for GET alone (curl -H 'Authorization: Bearer …').
+Unless it listens on loopback, the admin server requires tokens:
+FIREDRILL_SERVER__WRITE_TOKENS for all requests, or
+FIREDRILL_SERVER__READ_TOKENS for GET only (curl -H 'Authorization: Bearer …').
 
-SIGTERM, SIGHUP or Ctrl-C stops gracefully: requests drain, sessions of the netting are
-settled, then the node leaves and its peers drop it at once. A second one cuts
-the draining, or the settling, short.
+SIGTERM, SIGHUP or Ctrl-C stops gracefully: requests drain, netting sessions are
+settled, then the node leaves and its peers drop it at once. A second signal
+interrupts the draining or the settling.
 
 Exit codes:
   0  stopped as asked

@@ -28,7 +28,7 @@ struct CommandLine {
     #[command(flatten)]
     args: Args,
 
-    /// Enter postings into the statements and balances that lack them, and exit
+    /// Add missing postings to statements and balances, and exit
     ///
     /// Use this when the log or POST /netting/reconcile reports such postings. Stop all nodes first, and run it once.
     /// Stored sessions and movements, and postings by an older version, are accepted as correct.
@@ -38,14 +38,15 @@ struct CommandLine {
 
     /// Remove the issuance rows that cannot be trusted, and exit
     ///
-    /// For a stopped node that does not start because a row was altered or is missing. A table of the store keeps a
-    /// copy of the rows as they were, peers send them again, and the ledger is not touched.
+    /// Use this on a stopped node that refuses to start because a row was altered or is missing. The original rows are
+    /// saved in a backup table in the store, peers send them again, and the ledger is not changed.
     #[arg(long, conflicts_with_all = ["check", "seal", "remove_future_rows", "check_archive"])]
     reset_rows: bool,
 
     /// Restore issuance rows that no peer has from a saved table, and exit
     ///
-    /// TABLE is the copy that --reset-rows or --remove-future-rows has named. Altered rows stay out. Stop the node first.
+    /// TABLE is the backup table that --reset-rows or --remove-future-rows reported. Altered rows are not restored. Stop
+    /// the node first.
     #[arg(long, value_name = "TABLE")]
     #[arg(conflicts_with_all = ["check", "seal", "remove_future_rows", "check_archive", "reset_rows"])]
     restore_rows: Option<String>,
@@ -60,7 +61,7 @@ struct CommandLine {
 
     /// Forward requests for a scope to its owner, instead of answering 421
     ///
-    /// For callers behind a load balancer. The caller's token goes along, so all nodes need the same tokens.
+    /// For callers behind a load balancer. The caller's token is forwarded too, so all nodes need the same tokens.
     #[arg(long)]
     forward: bool,
 }

@@ -15,8 +15,8 @@ const CONFIGURATION: &str = "docs/cluster/configuration.md";
 const HEAD: &str = "\
 # The scenario file
 
-Every word of the scenario language: first for the [cluster](../cluster/drills.md) that comes with firedrill, then for
-[programs](#programs). A state machine has the words of programs that do not need a process, and its own. `firedrill list` prints
+The keys, verbs, facts and events of scenario files: first for the [built-in cluster](../cluster/drills.md), then for
+[programs](#programs). A state machine supports the entries for programs that need no process, and adds its own. `firedrill list` prints
 the same in a terminal, and `firedrill schema` prints it for an editor.
 
 This page is generated from the code. To regenerate it: `UPDATE_DOCS=1 cargo test --test suite reference`.
@@ -110,7 +110,7 @@ fn made() -> String {
     let mut values = "Numbers are integers.\n\n| value | written as |\n|---|---|\n".to_owned();
     COMMON.iter().for_each(|kind| row(&mut values, &[noun(*kind), kind.wants]));
     part("Values", values);
-    part("The top", keys(catalog::TOP));
+    part("Top-level keys", keys(catalog::TOP));
     part("`[nodes]`", keys(catalog::NODES));
     part("`[net]`", keys(catalog::NET));
     part(
@@ -119,7 +119,10 @@ fn made() -> String {
     );
     part("`[[step]]`", "One of the verbs below, and when it fires:\n\n".to_owned() + &keys(catalog::STEP));
 
-    let mut targets = "A verb acts on its `target`, or on what `from` sends to `to`. Each is a host, a list of hosts, or one of these:\n\n".to_owned();
+    let mut targets =
+        "A verb acts on its `target`, or on the traffic from `from` to `to`. Each is a host, a list of \
+         hosts, or one of these:\n\n"
+            .to_owned();
     targets += "| word | meaning |\n|---|---|\n";
     for (word, doc) in catalog::SYMBOLS {
         row(&mut targets, &[&format!("`{word}`"), doc]);
@@ -136,7 +139,9 @@ fn made() -> String {
 
     part("`[[expect]]`", "A fact, and when it holds:\n\n".to_owned() + &keys(catalog::EXPECT));
     let mut facts =
-        "Next to `by` and `within`, or in the table of the other words: `at_end = { view = [\"a\", \"b\"] }`.\n".to_owned();
+        "Write a fact next to `by` or `within`, or as the value of `always`, `never`, `at_end` or \
+         `sometimes`: `at_end = { view = [\"a\", \"b\"] }`.\n"
+            .to_owned();
     let mut shown: Vec<(String, &str)> = Vec::new();
     for fact in catalog::FACTS {
         facts += &format!("\n### `{}`\n\n{}\n\n```toml\n{}\n```\n", fact.name, fact.doc, fact.example);

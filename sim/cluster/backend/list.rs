@@ -17,7 +17,7 @@ pub(super) const LISTINGS: [Listing; 4] = [
     Listing { name: "verbs", about: "What a step can do, on which engine, and to which nodes", write: verbs },
     Listing {
         name: "facts",
-        about: "What an expectation can demand, and the events that expectations and `when` can name",
+        about: "What an expectation can require, and the events that expectations and `when` can name",
         write: facts,
     },
     Listing {
@@ -27,7 +27,8 @@ pub(super) const LISTINGS: [Listing; 4] = [
     },
     Listing {
         name: "sabotages",
-        about: "The guards of the protocol that `--sabotage` turns off, which drill shows it, and which invariants notice",
+        about: "The safety rules that `--sabotage` can disable, each with a drill and the invariants that \
+                detect its absence",
         write: sabotages,
     },
 ];
@@ -62,9 +63,9 @@ fn verbs(out: &mut dyn Write) -> io::Result<()> {
 
 /// The parts of an expectation: when it holds, what holds, and the events.
 fn facts(out: &mut dyn Write) -> io::Result<()> {
-    writeln!(out, "An expectation says when …")?;
+    writeln!(out, "When an expectation must hold:")?;
     words(EXPECT.iter().map(|&Key { name, doc, .. }| Word { name, doc, ..Word::default() }), out)?;
-    writeln!(out, "\n… which fact holds. It stands next to `by`, and in the tables of the others:")?;
+    writeln!(out, "\nFacts go next to `by` and `within`, or in the value of a key such as `at_end`:")?;
     writeln!(out, "  {}\n", paint(ASKED, "at_end = { view = [\"a\", \"b\"] }"))?;
     let facts = FACTS.iter().map(|fact| {
         let keys = fact.kind.keys();

@@ -45,15 +45,17 @@ fn event(language: &Language<'_>) -> Value {
     let mut properties: Map<String, Value> = catalog::events()
         .map(|event| (event.name.to_owned(), described(value(event), &doc(event))))
         .collect();
-    properties
-        .insert("on".into(), described(language.value(Kind::HOST), "Seen on this host [default: on any]."));
+    properties.insert(
+        "on".into(),
+        described(language.value(Kind::HOST), "The host that observed the event [default: any]."),
+    );
     let reasons: Vec<&str> =
         catalog::events().flat_map(|event| event.reasons()).map(|(name, _)| *name).collect();
     let why = "Why the connection ended, with inbound_closed and link_reset [default: any reason].";
     properties.insert("reason".into(), described(json!({ "enum": reasons }), why));
     let number = || language.value(Kind::count(0, i64::MAX.unsigned_abs()));
     properties.insert("epoch".into(), described(number(), "At this epoch [default: any]."));
-    let elapsed = "Over this many windows, with sealed [default: any number].";
+    let elapsed = "With `sealed`: the number of windows that the row covers [default: any].";
     properties.insert("elapsed".into(), described(number(), elapsed));
     one_of(properties, 4)
 }

@@ -200,7 +200,7 @@ fn a_suggestion_is_one_that_helps() {
     );
     says(
         &step("disk = { target = \"a\", state = \"slow\" }"),
-        &["slow by its `latency`", "latency = \"2s\"", "`works`, `full`, `unsynced` and `stalled`"],
+        &["For a slow disk, set `latency`", "latency = \"2s\"", "`works`, `full`, `unsynced` and `stalled`"],
     );
     let event = |event: &str| format!("[[expect]]\nsometimes = {{ event = {{ {event} }} }}");
     says(&event("down = \"zzz\""), &["the hosts and symbols are `a`, `b`, `c` and `any`"]);

@@ -167,8 +167,8 @@ pub(crate) struct RunArgs {
 #[command(after_help = "\
 Examples:
   firedrill fuzz drill.toml                           random drills with the nodes of this file
-  firedrill fuzz drill.toml --budget 10min            as many as that time allows
-  firedrill fuzz drill.toml --seeds 4711              one of them again
+  firedrill fuzz drill.toml --budget 10min            as many as fit into ten minutes
+  firedrill fuzz drill.toml --seeds 4711              repeat one seed
   firedrill fuzz drill.toml --faults partition,kill   only these faults
   firedrill fuzz --budget 5min --seed-from-commit     five minutes, with new seeds for every commit
   firedrill fuzz --seeds 0..100000 --shard 1/4        the first of four equal parts
@@ -176,13 +176,13 @@ Examples:
   firedrill fuzz --report campaign.html               with an HTML report
 
 Failures are grouped by the faults that they need. One seed of each cause is shrunk, and kept as two files: a scenario for `firedrill run` and \
-`firedrill explain`, and an artifact for `firedrill replay`. What is printed on standard output is the same for \
-the same seeds, whatever --jobs is. Ctrl-C ends a campaign with the report so far.
+`firedrill explain`, and an artifact for `firedrill replay`. The same seeds give the same standard output, \
+regardless of --jobs. Ctrl-C stops a campaign and prints the report so far.
 
 Exit codes:
   0    every invariant held
   1    an invariant did not hold
-  2    wrong usage, or a program needs what cannot be simulated
+  2    wrong usage, or a program needs a feature that cannot be simulated
   3    a cluster did not recover
   4    no seed was played, a goal was never reached, or no drill ran every check
   5    not deterministic
@@ -244,8 +244,8 @@ pub(crate) struct MergeArgs {
     /// Also write an HTML report
     #[arg(long, value_name = "FILE")]
     pub(crate) report: Option<PathBuf>,
-    /// Folder with the scenarios that the campaign kept, so that annotations can point to them [default: findings; for our
-    /// cluster, scenarios/regressions]
+    /// Folder with the scenarios that the campaign kept, so that annotations can point to them [default: findings; for the
+    /// built-in cluster, scenarios/regressions]
     #[arg(long, value_name = "FOLDER")]
     pub(crate) kept: Option<PathBuf>,
 }
@@ -255,11 +255,11 @@ pub(crate) struct MergeArgs {
 #[command(after_help = "\
 Examples:
   firedrill shrink drill.toml -o small.toml           the smallest drill that fails like this one
-  firedrill shrink drill.toml --seed 7 --budget 10s   from this seed; as small as ten seconds allow
+  firedrill shrink drill.toml --seed 7 --budget 10s   with seed 7, searching for at most ten seconds
   firedrill shrink failure.json                       the run that an artifact recorded
 
-The small drill comes with a comment: what breaks, when, and how to run it. The same drill and seed give the \
-same small drill, unless the budget cuts the search short.
+The output includes a comment that says what fails, when, and how to run it. The same drill and seed give the \
+same output, unless the budget cuts the search short.
 
 Exit codes:
   0    there is a smaller drill, or no smaller one fails
@@ -312,7 +312,7 @@ pub(crate) struct ExplainArgs {
 #[derive(Debug, Clone, Args)]
 #[command(after_help = "\
 Examples:
-  firedrill why drill.toml --seed 7                   when was it too late?
+  firedrill why drill.toml --seed 7                   when did the failure become inevitable?
   firedrill why drill.toml --report why.html          also plot the failure rate over time
   firedrill why failure.json --futures 200            a recorded run, with a larger sample
 
@@ -355,7 +355,7 @@ pub(crate) struct ReportArgs {
 #[derive(Debug, Clone, Args)]
 #[command(after_help = "\
 Examples:
-  firedrill replay failure.json                             is it still the run that was recorded?
+  firedrill replay failure.json                             check that it still matches the recording
   firedrill replay found/*.json                             each of them, one line each
   firedrill replay drill.toml                               two runs of a scenario, compared
   firedrill replay failure.json --format json | jq .change  what became of the failure, for scripts
@@ -383,7 +383,7 @@ pub(crate) struct ReplayArgs {
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
-  firedrill init                                      here
+  firedrill init                                      in the current folder
   firedrill init my-drills                            in a folder, created if necessary
   firedrill init --program ./kv                       a drill of a server, in any language
   firedrill init --driver register                    a stack, and a driver for its client library
@@ -438,7 +438,7 @@ pub(crate) struct ValidateArgs {
 Example:
   firedrill schema > scenario.schema.json
 
-An editor that knows TOML schemas (taplo, Even Better TOML) completes keys and explains them once a scenario \
+An editor that supports TOML schemas (taplo, Even Better TOML) completes and documents keys if a scenario \
 begins with this line:
 
   #:schema ./scenario.schema.json")]

@@ -19,7 +19,7 @@ Examples:
   firedrill keep findings/check-5.toml                copy it to scenarios/regressions
   firedrill keep findings/check-5.toml drills         to another folder
 
-No file is replaced: if another drill has the name, the copy gets a number.")]
+Existing files are never replaced. If the name is taken, a number is added to the name of the copy.")]
 pub(crate) struct KeepArgs {
     /// A scenario file that `fuzz` has written
     #[arg(value_name = "FILE")]

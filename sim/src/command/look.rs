@@ -29,7 +29,7 @@ Examples:
   firedrill look drill.toml --on db --core core                a core file for gdb
   firedrill look drill.toml --export out                       logs, files, system calls and traffic
 
-The drill is played up to the moment, and what you do there is thrown away. Ends with 0, or with 1 if the command fails.")]
+The drill runs up to the chosen moment, and any changes that you make there are discarded. Exits with 0, or with 1 if the command fails.")]
 pub(crate) struct LookArgs {
     /// Which run.
     #[command(flatten)]

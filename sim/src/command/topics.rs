@@ -66,7 +66,7 @@ When one fails:
 A drill of your own:
   firedrill list programs       the keys, verbs, facts and events for a server
   firedrill list verbs          what a step can do to the cluster that comes with firedrill
-  firedrill list facts          what an expectation can demand
+  firedrill list facts          what an expectation can require
   firedrill validate FILE       check for errors without running anything
 
 ";

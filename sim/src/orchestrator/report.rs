@@ -8,13 +8,13 @@ use crate::verdict::{Strike, Termination};
 /// The event of an assertion that held.
 pub const ASSERTS: EventRow = EventRow {
     name: "asserts",
-    doc: "A program reached an assertion with this in its name, and it held.",
+    doc: "An assertion whose name contains this text was reached and held.",
     has_text: true,
 };
 /// The event of a step's command that succeeded.
 pub const RAN: EventRow = EventRow {
     name: "ran",
-    doc: "A step's command with this in its first line has succeeded.",
+    doc: "A step's command whose first line contains this text has succeeded.",
     has_text: true,
 };
 

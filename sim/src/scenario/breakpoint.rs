@@ -18,23 +18,23 @@ pub(crate) const BREAKPOINT: &[Key] = &[
     key(
         CALL,
         Kind::choice(&["any", "write", "sync", "create", "rename", "remove", "truncate", "answer", "send"]),
-        "A program stands still right after such a system call, or during a sync. `answer` is a send on a connection that it has \
-         accepted.",
+        "Suspends a program right after a system call of this kind, or during a sync. `answer` is a send on \
+         a connection that the program accepted.",
     ),
-    key(LOG, Kind::TEXT, "In place of `call`: a program printed a line with this in it."),
+    key(LOG, Kind::TEXT, "Instead of `call`: waits for a program to print a line that contains this text."),
     key(
         "file",
         Kind::TEXT,
-        "A part of the path, in which `*` stands for anything; of a rename, the new one.",
+        "Part of the file's path, with `*` as a wildcard. For a rename, the new path is matched.",
     ),
     key("port", Kind::count(1, 65_535), "The port of the server, for `answer` and `send`."),
     key(
         "nth",
         Kind::count(1, 1 << 40),
-        "Which of these calls or lines, counted on all hosts of `on`; the first when absent.",
+        "Which matching call or line to stop at, counted across all hosts in `on` [default: 1].",
     ),
-    key("from", Kind::DURATION, "They count from this moment of the run; from the step before when absent."),
-    key("on", Kind::HOSTS, "Only on these hosts; on any when absent."),
+    key("from", Kind::DURATION, "The time at which counting starts [default: when the previous step fires]."),
+    key("on", Kind::HOSTS, "Only on these hosts [default: all]."),
 ];
 
 /// What a program does. The calls are in the order of the words of `call`.

@@ -11,11 +11,11 @@ use crate::say;
 
 /// The long form.
 pub const CLAIM: &[Key] = &[
-    key("is", Kind::TEXT, "Exactly this."),
-    key("contains", Kind::TEXT, "A text with this in it."),
-    key("at_least", Kind::count(0, i64::MAX.unsigned_abs()), "No less than this."),
-    key("at_most", Kind::count(0, i64::MAX.unsigned_abs()), "No more than this."),
-    key("on", Kind::HOSTS, "Only on these hosts; on every running host when absent."),
+    key("is", Kind::TEXT, "The value must equal this."),
+    key("contains", Kind::TEXT, "The value must contain this text."),
+    key("at_least", Kind::count(0, i64::MAX.unsigned_abs()), "The minimum value."),
+    key("at_most", Kind::count(0, i64::MAX.unsigned_abs()), "The maximum value."),
+    key("on", Kind::HOSTS, "Only on these hosts [default: every running host]."),
 ];
 
 /// What is demanded of what some nodes hold for true.

@@ -6,19 +6,20 @@ use crate::file::{Fields, Key, Kind, Page, Problems, Written, key};
 
 /// `[clients]`.
 pub const CLIENTS: &[Key] = &[
-    key("count", Kind::count(0, 1_000), "How many clients there are; 3 when absent, none when 0."),
-    key("every", Kind::DURATION, "Time between two requests of a client; 100ms when absent."),
+    key("count", Kind::count(0, 1_000), "The number of clients; 0 disables them [default: 3]."),
+    key("every", Kind::DURATION, "Time between two requests of a client [default: 100ms]."),
     key(
         "keys",
         Kind::count(1, 1_000),
-        "How many keys they share, where the system has keys; 2 when absent. Half of the writes go to keys of their own.",
+        "The number of keys that clients share, if the system has keys. Half of the writes go to unshared \
+         keys instead [default: 2].",
     ),
-    key("reads", Kind::SHARE, "Share of the requests that are reads; 50% when absent."),
+    key("reads", Kind::SHARE, "Share of the requests that are reads [default: 50%]."),
     key("eventual", Kind::FLAG, "Eventual consistency: nodes only have to agree once faults are over."),
     key(
         "patience",
         Kind::DURATION,
-        "A client's timeout: after it, the outcome of the request is unknown; 2s when absent.",
+        "The request timeout, after which the outcome of a request is unknown [default: 2s].",
     ),
 ];
 

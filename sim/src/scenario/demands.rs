@@ -12,19 +12,24 @@ use crate::identity;
 pub const FAILS: Key = key(
     "fails",
     Kind::TEXT,
-    "A known defect: the invariant that it breaks, or as much of its identity as you like, as in \"stays_up on kv: torn record\". The \
-     drill passes as long as it fails so; remove this once it is fixed.",
+    "Marks a known defect by the invariant that it breaks, optionally with more of the failure's identity, \
+     as in \"stays_up on kv: torn record\". The drill passes as long as it fails in this way. Remove the key \
+     once the defect is fixed.",
 );
 
 /// The key `fuzz`.
-pub const FUZZ: Key =
-    key("fuzz", Kind::table(&[SEEDS, FINDS]), "Random drills like this one, which `fuzz FILE` plays.");
+pub const FUZZ: Key = key(
+    "fuzz",
+    Kind::table(&[SEEDS, FINDS]),
+    "Settings for the random drills that `fuzz FILE` generates from this file.",
+);
 
-pub(super) const SEEDS: Key = need("seeds", Kind::count(1, 1_000_000), "How many random drills to play.");
+pub(super) const SEEDS: Key = need("seeds", Kind::count(1, 1_000_000), "The number of random drills to run.");
 pub(super) const FINDS: Key = key(
     "finds",
     Kind::TEXT,
-    "The invariant that one of them has to break: shows that your tests notice a defect. All have to pass when absent.",
+    "An invariant that at least one random drill must break, to show that your tests detect a defect \
+     [default: all drills must pass].",
 );
 /// The drills of a campaign of a system, unless its file says otherwise.
 pub(crate) const USUAL_SEEDS: u64 = 1_000;

@@ -10,32 +10,34 @@ use crate::file::{
 
 /// `[[expect]]`, its fact excepted.
 pub const EXPECT: &[Key] = &[
-    key("by", Kind::DURATION, "The fact beside it holds at some moment no later than this."),
-    key("within", Kind::DURATION, "The fact beside it holds at some moment no later than this after `from`."),
+    key(
+        "by",
+        Kind::DURATION,
+        "A deadline: the fact in this expectation must hold at some moment up to this time.",
+    ),
+    key("within", Kind::DURATION, "Like `by`, but measured from `from`."),
     key(
         "from",
         Kind::MOMENT,
-        "Judged only from this moment on: a time, when a step fired, or right after the first such event.",
+        "Starts checking at this time, when this step fires, or right after the first matching event.",
     ),
     key(
         "until",
         Kind::MOMENT,
-        "Judged only before this moment: a time, a step, or the first such event after `from`. What these bring about counts \
-         no more. The time limit when absent, or when it never comes.",
+        "Stops checking just before this time, this step, or the first matching event after `from`, so their \
+         effects are not included. If that never occurs, checking stops at the time limit [default: the time \
+         limit].",
     ),
-    key("always", Kind::FACT, "Holds at every moment. An event needs `every` beside it."),
-    key(
-        "every",
-        Kind::DURATION,
-        "Beside `always` with an event: it happens again and again, never this long without.",
-    ),
-    key("never", Kind::FACT, "Holds at no moment."),
-    key("at_end", Kind::FACT, "Holds once the cluster has recovered."),
-    key("sometimes", Kind::FACT, "Holds at some moment of the run."),
+    key("always", Kind::FACT, "The fact must hold at every moment. An event also requires `every`."),
+    key("every", Kind::DURATION, "With an event in `always`: the event must recur, at least this often."),
+    key("never", Kind::FACT, "The fact must never hold."),
+    key("at_end", Kind::FACT, "The fact must hold once the cluster has recovered."),
+    key("sometimes", Kind::FACT, "The fact must hold at some moment of the run."),
     key(
         IN_FUZZ,
         Kind::choice(&["every", "some"]),
-        "`fuzz FILE` keeps this expectation: it has to hold in every random drill, or in some drill as a goal of the campaign.",
+        "Makes `fuzz FILE` check this expectation too. It must hold in \"every\" random drill, or in \
+         \"some\" drill as a goal of the campaign.",
     ),
 ];
 

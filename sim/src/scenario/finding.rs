@@ -8,31 +8,35 @@ use std::time::Duration;
 use crate::file::{Fields, Key, Kind, Page, Problems, Span, Written, key, texts};
 use crate::identity;
 
-pub(super) const FINDING: Key =
-    key("finding", Kind::table(KEYS), "Written by `fuzz`: how `run` plays this file as a regression test.");
+pub(super) const FINDING: Key = key(
+    "finding",
+    Kind::table(KEYS),
+    "Written by `fuzz`. Controls how `run` uses this file as a regression test.",
+);
 
 const KEYS: &[Key] = &[
     key(
         "seeds",
         Kind::count(1, 100_000),
-        "How many seeds `run` plays, from the file's own on; 20 when absent. The drill fails if one of them does.",
+        "The number of seeds that `run` tries, starting at the file's own. The drill fails if any of them \
+         fails [default: 20].",
     ),
     key(
         "jitter",
         Kind::DURATION,
-        "With a seed other than the file's own, the steps come up to this much later.",
+        "The maximum delay added to the steps, for seeds other than the file's own.",
     ),
     key(
         "all_steps",
         Kind::BOOL,
-        "A seed counts only if every step fires. Otherwise one step with an effect is enough.",
+        "Whether a seed counts only if every step fires. Otherwise, one step that has an effect is enough.",
     ),
     key(
         "known",
         Kind::TEXTS,
-        "Other failures, named as in `fails`. A seed that ends in one of them does not count.",
+        "Unrelated failures, written as in `fails`. A seed that ends in one of them does not count.",
     ),
-    key("renew", Kind::TEXTS, "The arguments of `fuzz` that look for this failure again."),
+    key("renew", Kind::TEXTS, "The arguments for `fuzz` to search for this failure again."),
 ];
 
 /// The seeds of a finding whose failure rate is unknown.

@@ -9,33 +9,37 @@ use super::values::Names;
 use crate::file::{Fields, Key, Kind, Page, Problems, Written, key, texts};
 use crate::identity;
 
-pub(super) const TUNED_FUZZ: Key =
-    key("fuzz", Kind::table(KEYS), "Random drills like this one, which `fuzz FILE` plays.");
+pub(super) const TUNED_FUZZ: Key = key(
+    "fuzz",
+    Kind::table(KEYS),
+    "Settings for the random drills that `fuzz FILE` generates from this file.",
+);
 
 const KEYS: &[Key] = &[
-    Key { required: false, doc: "How many random drills to play; 1,000 when absent.", ..SEEDS },
+    Key { required: false, doc: "The number of random drills to run [default: 1000].", ..SEEDS },
     FINDS,
     key(
         "faults",
         Kind::TEXTS,
-        "The faults to draw: \"network\", \"power\", \"process\", \"disk\", \"clock\" or single verbs. [\"-clock\"] means all but that.",
+        "The faults to inject: \"network\", \"power\", \"process\", \"disk\", \"clock\" or individual verbs. \
+         [\"-clock\"] means all except clock faults.",
     ),
-    key("targets", Kind::HOSTS, "The hosts or services that faults strike; all when absent."),
+    key("targets", Kind::HOSTS, "The hosts or services to inject faults into [default: all]."),
     key(
         "intensity",
         Kind::count(1, 50),
-        "The most faults of a drill, not counting the restarts that end them.",
+        "The maximum number of faults in a drill, not counting the restarts that end them.",
     ),
     key(
         "aim",
         Kind::BOOL,
-        "`false` leaves out the faults that strike programs at their system calls and at rare lines of their logs.",
+        "`false` disables the faults that are triggered by a program's system calls or rare log lines.",
     ),
     key(
         "known",
         Kind::TEXTS,
-        "Failures to count and pass over, each named as in `fails`, or with the faults that it needs, as in \"check after kill db\". \
-         A campaign fails only for others.",
+        "Known failures, which are counted but do not fail the campaign. Each is written as in `fails`, \
+         optionally with the faults that it needs, as in \"check after kill db\".",
     ),
 ];
 

@@ -78,24 +78,32 @@ pub struct HeaderScope<'a> {
 
 #[expect(missing_docs, reason = "each key carries its documentation")]
 impl Header {
-    pub const NAME: Key = key(
-        "name",
-        Kind::ID,
-        "Short name of the scenario, unique in its folder; that of its file when absent.",
-    );
+    pub const NAME: Key =
+        key("name", Kind::ID, "Short name of the scenario, unique in its folder [default: the file's name].");
     pub const ABOUT: Key =
-        key("about", Kind::TEXT, "The story in a sentence or two: what happens, and what must come of it.");
-    pub const SEED: Key =
-        key("seed", Kind::count(0, u64::MAX), "The seed to use unless the command names one; 1 when absent.");
+        key("about", Kind::TEXT, "A sentence or two that describe what happens and the expected outcome.");
+    pub const SEED: Key = key(
+        "seed",
+        Kind::count(0, u64::MAX),
+        "The seed to use unless the command line gives one [default: 1].",
+    );
     pub const TIME_LIMIT: Key = key(
         "time_limit",
         Kind::DURATION,
-        "When faults are over and the cluster has to recover; 30s when absent.",
+        "The time at which faults end and the cluster has to start recovering [default: 30s].",
     );
-    pub const INCLUDE: Key =
-        key("include", Kind::TEXTS, "Files to lay under this one, by paths relative to it.");
-    pub const ORACLES: Key = key("oracles", Kind::table(ORACLES), "Invariants this scenario has to break.");
-    pub const LIVENESS: Key = key("liveness", Kind::table(LIVENESS), "How the run ends.");
+    pub const INCLUDE: Key = key(
+        "include",
+        Kind::TEXTS,
+        "Files to include, with paths relative to this file. This file's values override theirs.",
+    );
+    pub const ORACLES: Key = key(
+        "oracles",
+        Kind::table(ORACLES),
+        "Invariants to disable, because this scenario breaks them on purpose.",
+    );
+    pub const LIVENESS: Key =
+        key("liveness", Kind::table(LIVENESS), "The time allowed for recovery after the faults end.");
     pub const FUZZ: Key = TUNED_FUZZ;
     pub const FINDING: Key = FINDING;
 

@@ -13,10 +13,10 @@ pub(super) const NODES: &[Key] = &[
     key(
         "count",
         Kind::count(1, HOSTS_MAX as u64),
-        "This many hosts, instead of `names`: a, b, c … or n00, n01 …",
+        "The number of hosts, instead of `names`. They are named a, b, c … or n00, n01 …",
     ),
-    key("later", Kind::TEXTS, "Hosts that only an `add_node` step starts."),
-    key("wall", Kind::WALLS, "How far wall clocks are off at the start."),
+    key("later", Kind::TEXTS, "Hosts that do not start until an `add_node` step starts them."),
+    key("wall", Kind::WALLS, "The initial offset of each host's wall clock."),
 ];
 
 /// Host `n` of `many`: a, b, c …, or n00, n01 … when the letters do not suffice.

@@ -9,9 +9,9 @@ pub const NET: &[Key] = &[
     key(
         "latency",
         Kind::LATENCY,
-        "How long a frame travels, drawn from this range; never 0. 1ms..5ms when absent.",
+        "The one-way delay of a frame, chosen at random from this range. Must not be 0 [default: 1ms..5ms].",
     ),
-    key("loss", Kind::SHARE, "Share of the frames that vanish."),
+    key("loss", Kind::SHARE, "Share of the frames that are dropped."),
     key("duplicate", Kind::SHARE, "Share of the frames that arrive twice."),
     key(
         "reorder",
@@ -21,7 +21,7 @@ pub const NET: &[Key] = &[
     key(
         "bandwidth",
         Kind::BANDWIDTH,
-        "Bytes a second of each direction of each link; unlimited when absent.",
+        "Bytes per second in each direction of each link [default: unlimited].",
     ),
 ];
 

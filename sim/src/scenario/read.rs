@@ -32,11 +32,19 @@ pub const TOP: &[Key] = &[
     key(
         "config_for",
         Kind::new(Form::Named(&Kind::CONFIG), "a table", "hosts and tables"),
-        "Configuration of single hosts, which overrides `config` key by key.",
+        "Configuration of individual hosts, which overrides `config` key by key.",
     ),
-    key("net", Kind::table(NET), "The network when no fault acts on it."),
-    key("clients", Kind::table(CLIENTS), "The workload: how many clients, how often, and what share reads."),
-    key("step", Kind::tables(STEP), "The drill: one verb at one moment."),
+    key("net", Kind::table(NET), "The behaviour of the network when no fault is active."),
+    key(
+        "clients",
+        Kind::table(CLIENTS),
+        "The workload: the number of clients, their request rate, and the share of reads.",
+    ),
+    key(
+        "step",
+        Kind::tables(STEP),
+        "The faults and other actions of the drill. Each step has one verb and a time or trigger.",
+    ),
     key("expect", Kind::tables(EXPECT), "What must hold, and when."),
     Header::ORACLES,
     Header::LIVENESS,

@@ -22,22 +22,22 @@ pub const STEP: &[Key] = &[
     key(
         "when",
         Kind::WHEN,
-        "Fires with an earlier step, or with the first such event after the step before this one.",
+        "Fires when the named earlier step fires, or at the first matching event after the previous step.",
     ),
-    key("after", Kind::DURATION, "This long after `when`, or after the step before this one."),
+    key("after", Kind::DURATION, "Fires this long after `when`, or after the previous step."),
     key("for", Kind::DURATION, "Undoes the fault after this long."),
-    key("every", Kind::DURATION, "Fires again and again, this far apart …"),
+    key("every", Kind::DURATION, "Repeats the step at this interval."),
     key(
         "each_time",
         Kind::FLAG,
-        "… or at every event that `when` means, not only at the first. A step without `after` fires once at one moment: \
-         the next event may be what it brings about.",
+        "Fires at every event that matches `when`, not only the first. Without `after`, a step fires at most \
+         once per instant, because it may cause the next matching event itself.",
     ),
     key(
         "until",
         Kind::DURATION,
-        "Neither `every` nor `each_time` fires it after this moment of the run. `every` needs it; without it, `each_time` goes on \
-         to the time limit.",
+        "The time after which `every` and `each_time` stop repeating the step. Required with `every` \
+         [default: the time limit, for `each_time`].",
     ),
 ];
 

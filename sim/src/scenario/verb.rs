@@ -26,7 +26,7 @@ pub struct Verb {
     pub doc: &'static str,
     /// What it needs of the hosts that it names.
     pub need: Need,
-    /// What `for` does to it, such as `heals`. None where it does not end by itself.
+    /// What `for` does to it, such as `restores the links`. None where it does not end by itself.
     pub ends: Option<&'static str>,
     /// It changes nothing without one of these keys.
     pub one_of: &'static [&'static str],

@@ -9,14 +9,14 @@ use super::verb::{Act, Cast, LinkChange, Need, Objection, Setting, Verb, ways};
 use crate::file::{Key, Kind, key, need};
 
 /// Whom a verb acts on.
-pub const WHO: Key = need("target", Kind::TARGET, "Who.");
+pub const WHO: Key = need("target", Kind::TARGET, "The hosts to act on.");
 /// Who sends.
-pub const FROM: Key = need("from", Kind::TARGET, "Who sends.");
+pub const FROM: Key = need("from", Kind::TARGET, "The sending hosts.");
 /// Who receives.
-pub const TO: Key = need("to", Kind::TARGET, "Who receives.");
+pub const TO: Key = need("to", Kind::TARGET, "The receiving hosts.");
 
 /// Which messages.
-const ONLY: Key = key("only", Kind::MESSAGES, "Only messages of this kind, or of these; all when absent.");
+const ONLY: Key = key("only", Kind::MESSAGES, "The kinds of message to affect [default: all].");
 
 /// What becomes of writes to a disk.
 const DISKS: &[&str] = &["works", "full", "unsynced", "stalled"];
@@ -27,7 +27,8 @@ pub const VERBS: &[Verb] = &[
         name: "kill",
         keys: &[WHO],
         example: "kill = \"b\"",
-        doc: "Power loss: the process is gone and peers see nothing. It stays down until `for` is over or a step restarts it.",
+        doc: "Cuts a host's power, so its process ends and peers are not notified. The host stays down until \
+              `for` elapses or a step restarts it.",
         need: Need::Running,
         act: Act::Does(|args, _| args.hosts("target").iter().copied().map(Fault::Kill).collect()),
         ..Verb::PLAIN
@@ -36,7 +37,7 @@ pub const VERBS: &[Verb] = &[
         name: "stop",
         keys: &[WHO],
         example: "stop = \"b\"",
-        doc: "Graceful leave: the node is asked to end, says goodbye, then goes down.",
+        doc: "Shuts a node down gracefully: it is asked to exit, can notify its peers, and then goes down.",
         need: Need::Up,
         milder: &["kill"],
         act: Act::Does(|args, _| args.hosts("target").iter().copied().map(Fault::Stop).collect()),
@@ -49,8 +50,9 @@ pub const VERBS: &[Verb] = &[
             key(
                 "wall",
                 Kind::OFFSET,
-                "The machine restarts too, and its wall clock comes back off by this much, with \"-56y\" in 1970. \
-                 Without it the machine kept running, and its boot-time clock tells how long the process was away.",
+                "Reboots the machine too, and offsets its wall clock by this much (\"-56y\" sets it to \
+                 1970). Without this key only the process restarts, and the boot-time clock shows how long \
+                 it was down.",
             ),
             key("addr", Kind::ADDRESS, "Starts at this address from now on."),
             key("lose_disk", Kind::BOOL, "Starts with an empty disk."),
@@ -62,7 +64,7 @@ pub const VERBS: &[Verb] = &[
         ],
         words: "restart {target}[, wall clock {wall}][, at {addr}][, with an empty disk{lose_disk}][, with {config}]",
         example: "restart = { target = \"a\", wall = \"-2h\" }",
-        doc: "Starts a host again. One that is still up is killed first.",
+        doc: "Restarts a host. If it is still up, it is killed first.",
         need: Need::Booted,
         check: one_address,
         act: Act::Does(|args, _| {
@@ -86,9 +88,9 @@ pub const VERBS: &[Verb] = &[
         name: "pause",
         keys: &[WHO],
         example: "pause = \"b\"",
-        doc: "Suspends a process: no input, no timer, as in a long garbage collection.",
+        doc: "Suspends a process, as in a long garbage collection pause. It handles no input and no timers.",
         need: Need::Running,
-        ends: Some("resumes"),
+        ends: Some("resumes the process"),
         act: Act::Holds(|args, _| args.hosts("target").iter().copied().map(Setting::Paused).collect()),
         ..Verb::PLAIN
     },
@@ -96,7 +98,7 @@ pub const VERBS: &[Verb] = &[
         name: "resume",
         keys: &[WHO],
         example: "resume = \"b\"",
-        doc: "Lets a paused process go on; overdue timers fire once.",
+        doc: "Resumes a paused process. Overdue timers fire once.",
         need: Need::Paused,
         act: Act::Ends(
             |args, setting| matches!(setting, Setting::Paused(host) if args.hosts("target").contains(host)),
@@ -105,10 +107,11 @@ pub const VERBS: &[Verb] = &[
     },
     Verb {
         name: "partition",
-        keys: &[need("groups", Kind::GROUPS, "The sides.")],
+        keys: &[need("groups", Kind::GROUPS, "The groups of hosts.")],
         example: "partition = [[\"a\"], [\"b\", \"c\"]]",
-        doc: "Only hosts of one group hear each other; hosts in no group form one more.",
-        ends: Some("heals"),
+        doc: "Partitions the network so that hosts can reach only their own group. Hosts that are not listed \
+              form one additional group.",
+        ends: Some("restores the links"),
         act: Act::Holds(partition),
         ..Verb::PLAIN
     },
@@ -116,8 +119,8 @@ pub const VERBS: &[Verb] = &[
         name: "isolate",
         keys: &[WHO],
         example: "isolate = \"b\"",
-        doc: "Cuts hosts off from everybody, from each other too.",
-        ends: Some("heals"),
+        doc: "Disconnects each target from all other hosts, including the other targets.",
+        ends: Some("restores the links"),
         act: Act::Holds(|args, cast| {
             let (alone, all) = (args.hosts("target"), cast.all());
             let cut = |(a, b): &Way| alone.contains(a) || alone.contains(b);
@@ -130,8 +133,8 @@ pub const VERBS: &[Verb] = &[
         keys: &[FROM, TO, ONLY],
         words: "cut {from} -> {to}[, only {only}]",
         example: "cut = { from = \"a\", to = \"b\" }",
-        doc: "Nothing gets through one way; the way back works.",
-        ends: Some("heals"),
+        doc: "Drops all traffic in one direction. The opposite direction still works.",
+        ends: Some("restores the links"),
         act: Act::Holds(|args, _| sifted(args, Setting::Cut, Sieve::Cut)),
         ..Verb::PLAIN
     },
@@ -140,8 +143,8 @@ pub const VERBS: &[Verb] = &[
         keys: &[FROM, TO, ONLY],
         words: "hold {from} -> {to}[, only {only}]",
         example: "hold = { from = \"a\", to = \"b\" }",
-        doc: "Buffers what is sent, until `release`.",
-        ends: Some("releases"),
+        doc: "Buffers messages in one direction until `release`.",
+        ends: Some("releases the messages"),
         milder: &["cut"],
         act: Act::Holds(|args, _| sifted(args, Setting::Held, Sieve::Hold)),
         ..Verb::PLAIN
@@ -151,7 +154,7 @@ pub const VERBS: &[Verb] = &[
         keys: &[FROM, TO],
         words: "release {from} -> {to}",
         example: "release = { from = \"a\", to = \"b\" }",
-        doc: "Delivers what was held, in order.",
+        doc: "Delivers the messages that `hold` buffered, in order.",
         act: Act::Ends(|args, setting| {
             matches!(setting, Setting::Held((from, to)) | Setting::Sifted((from, to), Sieve::Hold, _)
                 if args.hosts("from").contains(from) && args.hosts("to").contains(to))
@@ -163,17 +166,17 @@ pub const VERBS: &[Verb] = &[
         keys: &[
             FROM,
             TO,
-            key("latency", Kind::LATENCY, "How long a frame travels; never 0."),
-            key("loss", Kind::SHARE, "Share of the frames that vanish."),
+            key("latency", Kind::LATENCY, "The one-way delay of a frame. Must not be 0."),
+            key("loss", Kind::SHARE, "Share of the frames that are dropped."),
             key("duplicate", Kind::SHARE, "Share of the frames that arrive twice."),
             key("reorder", Kind::SHARE, "Share of the frames that later ones overtake."),
-            key("bandwidth", Kind::BANDWIDTH, "Bytes a second."),
+            key("bandwidth", Kind::BANDWIDTH, "Bytes per second."),
         ],
         words: "link {from} -> {to}[, latency {latency}][, loss {loss}][, duplicate {duplicate}][, reorder {reorder}]\
                 [, {bandwidth} bytes a second]",
         example: "link = { from = \"a\", to = \"b\", latency = \"50ms..200ms\", loss = \"10%\" }",
-        doc: "Changes how links behave; what is not named stays.",
-        ends: Some("goes back"),
+        doc: "Changes the properties of links. Properties that are not given keep their values.",
+        ends: Some("restores the previous values"),
         one_of: &["latency", "loss", "duplicate", "reorder", "bandwidth"],
         milder: &["cut"],
         act: Act::Holds(|args, _| {
@@ -190,11 +193,11 @@ pub const VERBS: &[Verb] = &[
     },
     Verb {
         name: "corrupt_frames",
-        keys: &[FROM, TO, need("rate", Kind::SHARE, "Share of the frames.")],
+        keys: &[FROM, TO, need("rate", Kind::SHARE, "Share of the frames to corrupt.")],
         words: "corrupt_frames {from} -> {to}, {rate}",
         example: "corrupt_frames = { from = \"a\", to = \"b\", rate = \"5%\" }",
-        doc: "Flips a bit in frames on the way, where the system's messages are bytes.",
-        ends: Some("stops"),
+        doc: "Flips a bit in frames in transit, if the system's messages are bytes.",
+        ends: Some("ends the corruption"),
         act: Act::Holds(|args, _| {
             let ppm = args.ppm("rate").unwrap_or_default();
             on_ways(args, |way| Setting::Corrupt(way, ppm))
@@ -209,10 +212,10 @@ pub const VERBS: &[Verb] = &[
             key(
                 "captured",
                 Kind::STRETCH,
-                "Only frames sent in this stretch of the run; all so far when absent.",
+                "Replays only frames that were sent in this time range [default: all so far].",
             ),
             ONLY,
-            need("count", Kind::count(1, 100_000), "At most this many, the earliest first."),
+            need("count", Kind::count(1, 100_000), "The maximum number of frames to replay, earliest first."),
         ],
         words: "replay_frames {from} -> {to}, {count} of {captured|0 s to now}[, only {only}]",
         example: "replay_frames = { from = \"b\", to = \"a\", captured = \"0s..5s\", count = 2 }",
@@ -231,10 +234,10 @@ pub const VERBS: &[Verb] = &[
         keys: &[need(
             "everything",
             Kind::FLAG,
-            "It heals every link; to heal one fault only, give it a `for`.",
+            "Heals every link. To end a single fault, give its step a `for`.",
         )],
         example: "heal = true",
-        doc: "Undoes partition, isolate, cut, hold and link, everywhere.",
+        doc: "Undoes partition, isolate, cut, hold and link on all links.",
         act: Act::Ends(|_, setting| {
             matches!(setting, Setting::Cut(_) | Setting::Held(_) | Setting::Sifted(..) | Setting::Link(..))
         }),
@@ -242,7 +245,7 @@ pub const VERBS: &[Verb] = &[
     },
     Verb {
         name: "clock_step",
-        keys: &[WHO, need("by", Kind::OFFSET, "How far, sign first.")],
+        keys: &[WHO, need("by", Kind::OFFSET, "The size of the step, with a leading sign.")],
         words: "clock_step {target} by {by}",
         example: "clock_step = { target = \"b\", by = \"-1h\" }",
         doc: "Steps the wall clock.",
@@ -254,11 +257,18 @@ pub const VERBS: &[Verb] = &[
     },
     Verb {
         name: "clock_rate",
-        keys: &[WHO, need("rate", Kind::RATE, "1 is right, 1.01 is one percent fast; 0.5 to 2.")],
+        keys: &[
+            WHO,
+            need(
+                "rate",
+                Kind::RATE,
+                "The clock speed, from 0.5 to 2: 1 is normal, and 1.01 is one percent fast.",
+            ),
+        ],
         words: "clock_rate {target} at {rate}",
         example: "clock_rate = { target = \"b\", rate = \"1.01\" }",
-        doc: "Runs both clocks, wall and monotonic, fast or slow.",
-        ends: Some("runs right again"),
+        doc: "Makes the wall clock and the monotonic clock run fast or slow.",
+        ends: Some("restores the normal rate"),
         act: Act::Holds(|args, _| {
             let ppm = args.ppm("rate").unwrap_or(1_000_000);
             args.hosts("target").iter().map(|&host| Setting::Rate(host, ppm)).collect()
@@ -270,7 +280,7 @@ pub const VERBS: &[Verb] = &[
         keys: &[WHO],
         example: "clock_freeze = \"b\"",
         doc: "Stops the wall clock.",
-        ends: Some("runs on from where it stood"),
+        ends: Some("resumes the clock from the time at which it stopped"),
         act: Act::Holds(|args, _| args.hosts("target").iter().copied().map(Setting::Frozen).collect()),
         ..Verb::PLAIN
     },
@@ -281,15 +291,16 @@ pub const VERBS: &[Verb] = &[
             key(
                 "state",
                 Kind::choice(DISKS),
-                "What happens to writes; they are durable when absent. A disk is slow by its `latency`, such as latency = \"2s\".",
+                "What happens to writes. For a slow disk, set `latency` instead, such as latency = \"2s\" \
+                 [default: works].",
             ),
-            key("latency", Kind::DURATION, "How long each write takes; no time when absent."),
+            key("latency", Kind::DURATION, "How long each write takes [default: 0s]."),
         ],
         words: "disk {target}: {state|slow}[, {latency} a write]",
         example: "disk = { target = \"a\", state = \"full\" }",
-        doc: "Makes a disk slow, full (it refuses), stalled (writes hang) or unsynced (a power loss takes back what was \
-              written since).",
-        ends: Some("is good again"),
+        doc: "Makes a disk slow, full (writes fail), stalled (writes hang) or unsynced (a power loss \
+              discards everything written since this step).",
+        ends: Some("restores the disk"),
         one_of: &["state", "latency"],
         act: Act::Holds(|args, _| {
             let latency = args.duration("latency").unwrap_or_default();

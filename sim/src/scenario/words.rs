@@ -27,10 +27,10 @@ impl EventRow {
 /// A process has started. Every system has this event.
 pub const BOOTS: EventRow = EventRow::new("boots", "A process has started.");
 /// A process has ended. Every system has this event.
-pub const EXITS: EventRow = EventRow::new("exits", "A process has ended: killed, stopped, or by itself.");
+pub const EXITS: EventRow = EventRow::new("exits", "A process has exited, or was killed or stopped.");
 /// A client was served. Every system has this event that says how clients use it.
 pub const ANSWERS: EventRow =
-    EventRow::new("answers", "A node has answered a client; a refusal is no answer.");
+    EventRow::new("answers", "A node has answered a client. Refusals do not count.");
 
 /// Something that nodes hold for true.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -71,21 +71,22 @@ pub struct SymbolRow {
 }
 
 /// Whom `there` means.
-pub const THERE: &str = "The host on which the event happened that the step waited for.";
+pub const THERE: &str = "The host on which the step's triggering event occurred.";
 
 /// Whom `next` means.
-pub const NEXT: &str = "One host after another, in the order of the file, whenever the step fires. A rolling deploy is `stop = \"next\"` and, a \
-                        moment later, `restart = \"down\"`, both with `every`; `restart = \"next\"` alone gives nobody time to say goodbye.";
+pub const NEXT: &str = "The next host in file order, each time the step fires. For a rolling deploy, use \
+                        `stop = \"next\"` followed shortly by `restart = \"down\"`, both with `every`. \
+                        `restart = \"next\"` alone kills the host without a graceful shutdown.";
 
 /// Whom `down` means.
 pub const DOWN: &str =
-    "Every host that has run and is down now: `restart = \"down\"` brings all of them back.";
+    "Every host that has been started and is now down. `restart = \"down\"` restarts all of them.";
 
 /// The symbols that every system has.
 pub const SYMBOLS: &[SymbolRow] = &[
-    SymbolRow { name: "any", doc: "One host that is up, drawn from the seed when the step fires." },
-    SymbolRow { name: "minority", doc: "Fewer than half of the hosts that are up, drawn from the seed." },
-    SymbolRow { name: "majority", doc: "More than half of the hosts that are up, drawn from the seed." },
+    SymbolRow { name: "any", doc: "One host that is up, chosen from the seed when the step fires." },
+    SymbolRow { name: "minority", doc: "Fewer than half of the hosts that are up, chosen from the seed." },
+    SymbolRow { name: "majority", doc: "More than half of the hosts that are up, chosen from the seed." },
     SymbolRow { name: "all", doc: "Every host that the verb can act on." },
     SymbolRow { name: "down", doc: DOWN },
     SymbolRow { name: "next", doc: NEXT },

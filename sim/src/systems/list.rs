@@ -21,11 +21,11 @@ pub(super) fn list<S: Driver>(out: &mut dyn Write) -> io::Result<()> {
     }
     section("Targets, besides host names", &rows(&words.symbols, |row| (row.name, row.doc)), out)?;
     section("Kinds of message, for `only`", &rows(&words.messages, |row| (row.name, row.doc)), out)?;
-    section("Events, to wait for or to expect", &rows(&words.events, |row| (row.name, row.doc)), out)?;
+    section("Events, for `when` and for expectations", &rows(&words.events, |row| (row.name, row.doc)), out)?;
     if words.capabilities.breakpoints {
         section("A breakpoint, for `when`", &rows(BREAKPOINT, |key| (key.name, key.doc)), out)?;
     }
-    section("Facts, to expect", &rows(&words.facts, |row| (row.name, row.doc)), out)?;
+    section("Facts, for expectations", &rows(&words.facts, |row| (row.name, row.doc)), out)?;
     let invariants: Vec<_> = words.all_invariants().collect();
     section("Invariants", &rows(&invariants, |row| (row.name, row.demands)), out)
 }
@@ -44,7 +44,7 @@ fn tables(top: &'static [Key]) -> Vec<Section> {
         };
         (name, keys(key.kind.keys()))
     };
-    std::iter::once(("A file".to_owned(), keys(top))).chain(top.iter().map(table)).collect()
+    std::iter::once(("Top-level keys".to_owned(), keys(top))).chain(top.iter().map(table)).collect()
 }
 
 fn rows<T>(of: &[T], row: impl Fn(&T) -> (&'static str, &'static str)) -> Vec<(&'static str, &'static str)> {

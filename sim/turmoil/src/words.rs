@@ -33,7 +33,7 @@ pub(crate) const PROGRESS: InvariantRow = InvariantRow { name: "progress", deman
 pub(crate) const POWER_LOSS: Key = key(
     "power_loss",
     Kind::BOOL,
-    "The host sends nothing more, not even a FIN, and what it has sent and is still on its way is lost.",
+    "The host sends nothing more, not even a FIN, and its packets in flight are lost.",
 );
 /// The verbs that need the clocks of [`isolate!`](crate::isolate).
 const CLOCK_VERBS: [&str; 2] = ["clock_step", "clock_rate"];

@@ -54,7 +54,7 @@ impl Differing {
     /// In a sentence or two, for people.
     pub const fn text(self) -> &'static str {
         match self {
-            Self::Own => "Each node has its own.",
+            Self::Own => "Set independently on each node.",
             Self::Free(text) | Self::Compared(text) | Self::Unchecked(text) => text,
         }
     }
@@ -163,9 +163,9 @@ pub(super) const ENABLED: Key = Key {
     kind: Kind::Bool,
     default: Some("false"),
     rule: "true or false",
-    doc: "Whether this node takes part in a cluster. If off, it neither listens for peers nor dials any, and its \
-          counters are its own. Turning it on makes `secret` required. The other keys are always checked, so that \
-          switching it on later brings no surprise.",
+    doc: "Whether this node takes part in a cluster. If off, it neither listens for peers nor dials any, and \
+          its counters are local. Turning it on makes `secret` required. The other keys are validated even \
+          when it is off.",
     differing: Differing::Own,
 };
 
@@ -190,11 +190,12 @@ pub(super) const ACCEPTED_SECRETS: Key = Key {
     kind: Kind::Secrets,
     default: Some("[]"),
     rule: "at least 16 bytes each",
-    doc: "Other secrets with which peers may sign. To replace `secret` without an interruption: first accept the new one \
-          on every node, then make it the `secret` of every node and accept the old one, then accept none. Each step \
-          takes a restart of every node, one after the other; `secrets_file` needs none.",
+    doc: "Other secrets with which peers may sign. To replace `secret` without an interruption: first accept \
+          the new one on every node, then make it the `secret` of every node and accept the old one, then \
+          accept none. Each step needs a rolling restart, unless you use `secrets_file`.",
     differing: Differing::Free(
-        "Nodes may differ while the secret is replaced. Each has to accept what any other signs with.",
+        "Nodes may differ while the secret is replaced. Every node must accept the secret that any other \
+         node signs with.",
     ),
 };
 
@@ -230,9 +231,10 @@ pub(super) const NODE_ID: Key = Key {
     kind: Kind::Name,
     default: None,
     rule: "1 to 64 bytes, not blank, no '#'",
-    doc: "This node's permanent name, unique in the cluster. If it is missing, the node picks a random name at each \
-          boot, `node-` and 32 hex digits, and every boot leaves a counter cell behind: set it on every node that \
-          lives long. Two processes with one id lose counts, even if both stop in time: stop the old one before its successor starts.",
+    doc: "This node's permanent name, unique in the cluster. If it is missing, the node picks a random name \
+          at each boot, `node-` and 32 hex digits, and every boot leaves a counter cell behind: set it on \
+          every long-lived node. Two processes that run with the same id lose counts, even if both shut down \
+          gracefully, so stop the old one before you start its replacement.",
     differing: Differing::Own,
 };
 
@@ -280,9 +282,10 @@ pub(super) const FACTS: Key = Key {
     kind: Kind::Facts,
     default: Some("[]"),
     rule: "`name=value` each, no name twice, at most 512 bytes together",
-    doc: "What every member can read about this node, such as its HTTP address, version, role or zone: \
-          `[\"http=10.0.1.7:3000\", \"zone=b\"]`. Shown by `/members`, by `members()`, and with the event that it is up. A \
-          `firedrilld` that nets on PostgreSQL needs 93 of the bytes for a fact of its own.",
+    doc: "Metadata about this node that every member can read, such as its HTTP address, version, role or \
+          zone: `[\"http=10.0.1.7:3000\", \"zone=b\"]`. Shown by `/members`, by `members()`, and in the \
+          event that reports the node as up. With netting on PostgreSQL, `firedrilld` uses 93 of the bytes \
+          for a fact of its own.",
     differing: Differing::Own,
 };
 
@@ -292,8 +295,9 @@ pub(super) const PUSH_INTERVAL_MS: Key = Key {
     kind: Kind::U64 { min: PUSH_INTERVAL_MS_MIN, max: u64::MAX },
     default: Some("500"),
     rule: "at least 10",
-    doc: "Milliseconds between two pushes to each peer, with a jitter of 20 %. A push is also the heartbeat. Shorter finds failures sooner and costs proportionally more bytes; changes are pushed at \
-          once anyway. Choose `suspicion_timeout_ms` first, then use a fifth of it.",
+    doc: "Milliseconds between two pushes to each peer, with a jitter of 20 %. A push is also the heartbeat. \
+          A shorter interval detects failures sooner and costs proportionally more traffic. Changes are \
+          pushed immediately regardless. Choose `suspicion_timeout_ms` first, then use a fifth of it.",
     differing: Differing::Free(
         "Nodes may differ. Keep the longest at no more than a third of the shortest `suspicion_timeout_ms` of any \
          node, or that node considers a healthy member down between two pushes.",
@@ -309,7 +313,7 @@ pub(super) const SUSPICION_TIMEOUT_MS: Key = Key {
     doc: "Milliseconds of silence after which a member counts as down: how long a crash may go unnoticed. At least \
           three times `push_interval_ms`, or one late push evicts a healthy member; five times is comfortable. Keep \
           it above the longest pause that you expect (garbage collection, a host that swaps).",
-    differing: Differing::Free("Nodes may differ: each judges the silence of others by its own value."),
+    differing: Differing::Free("Nodes may differ: each applies its own timeout to its peers."),
 };
 
 pub(super) const STORE_URL: Key = Key {
@@ -318,15 +322,16 @@ pub(super) const STORE_URL: Key = Key {
     kind: Kind::StoreUrl,
     default: Some("\"sqlite:firedrill.db\""),
     rule: "sqlite:FILE, sqlite::memory:, or postgres://USER:PASSWORD@HOST/DATABASE",
-    doc: "The database for sessions, the ledger and rows. An SQLite file belongs to one node, and is created if it \
-          does not exist; nodes that net for one ledger share one PostgreSQL, where the rows of each node have a schema of \
-          their own. `sqlite::memory:` keeps nothing, which \
-          is useful for trying things out. Set a password in the environment rather than in the file; it is never \
-          printed. Name one host; `firedrilld --check` names the parameters that have no effect. A PgBouncer in between needs \
-          `pool_mode = session`.",
+    doc: "The database for sessions, the ledger and rows. An SQLite file belongs to one node, and is created \
+          if it does not exist; nodes that run netting for the same ledger share one PostgreSQL database, in \
+          which each node keeps its issuance rows in its own schema. `sqlite::memory:` keeps nothing, which \
+          is useful for trying things out. Set a password in the environment rather than in the file; it is \
+          never printed. Specify only one host. `firedrilld --check` lists the URL parameters that have no \
+          effect. A PgBouncer in between needs `pool_mode = session`.",
     differing: Differing::Compared(
-        "Each node that issues has its own file, or they share a PostgreSQL. Nodes that net have to name the same database. They \
-         compare theirs, and one that names another database or a copy answers 503.",
+        "For issuance, nodes can have their own files or share a PostgreSQL database. For netting, all nodes \
+         must use the same database. They verify this, and a node that uses another database or a copy \
+         answers 503.",
     ),
 };
 
@@ -336,9 +341,10 @@ pub(super) const STORE_SECRET: Key = Key {
     kind: Kind::Secret,
     default: None,
     rule: "at least 16 bytes; the same on every node that uses the database",
-    doc: "The secret key for the checksums of rows and money in the database. Nobody who can write to the database, but does not \
-          know the secret, can then change a balance, a movement or a row unnoticed. Without it, checksums only detect damage. \
-          Set it in the environment, and keep it for as long as the data: `firedrilld --seal` replaces it.",
+    doc: "The secret key for the checksums of rows and money in the database. Someone who can write to the \
+          database but does not know the secret cannot change a balance, a movement or a row undetected. \
+          Without it, checksums only detect damage. Set it in the environment, and keep it for as long as \
+          the data: `firedrilld --seal` replaces it.",
     differing: Differing::Compared("A node with another secret does not start on the same database."),
 };
 
@@ -400,14 +406,22 @@ pub const KEYS: [Key; 52] = [
 
 /// Every section: its name and what it is for.
 pub const SECTIONS: [(&str, &str); 8] = [
-    ("cluster", "Membership, counters and the wire between nodes."),
+    ("cluster", "Membership, counters and communication between nodes."),
     ("server", "The admin server of the production node."),
-    ("issuance", "One issuer for the whole cluster, and its successor when it falls silent."),
-    ("netting", "One writer per scope accepts movements of money, and posts many of them as few."),
-    ("netting.sweep", "Who settles sessions that were left behind, how often, and when."),
-    ("netting.credit", "Who gets what the cluster issues."),
-    ("netting.archive", "When settled sessions leave the database, and where they go."),
-    ("store", "Where data is kept that must survive a restart."),
+    (
+        "issuance",
+        "Minting currency. One node, the issuer, seals (durably writes) a row for each time window, and \
+         another node takes over if it fails.",
+    ),
+    (
+        "netting",
+        "Netting combines many payments, called movements, into a few ledger postings. Each scope (a group \
+         of movements) is owned by one node.",
+    ),
+    ("netting.sweep", "The periodic sweep that settles abandoned sessions."),
+    ("netting.credit", "The account that receives the issued currency."),
+    ("netting.archive", "Archiving or deleting old settled sessions."),
+    ("store", "The database for data that must survive a restart."),
 ];
 
 /// The keys of one section.

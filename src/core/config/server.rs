@@ -65,8 +65,9 @@ pub(super) const WRITE_TOKENS: Key = key(
     Kind::Tokens,
     Some("[]"),
     "at least 16 characters each; letters, digits and -._~+/=",
-    "Bearer tokens that may do everything: count, pause the issuance, move money. Set them in the environment or in \
-     `write_tokens_file` rather than in the configuration file. Once any token is set, loopback needs one too.",
+    "Bearer tokens that may do everything: increment counters, pause issuance, move money. Set them in the \
+     environment or in `write_tokens_file` rather than in the configuration file. Once any token is set, \
+     loopback needs one too.",
 );
 
 pub(super) const READ_TOKENS_FILE: Key = key(
@@ -92,8 +93,8 @@ pub(super) const OPEN_HEALTH: Key = key(
     Kind::Bool,
     Some("true"),
     "true or false",
-    "Whether `/health` and the probes below it answer without a token. They name the members and their addresses. \
-     Set it to false if strangers can reach the port, and give your probes a read token.",
+    "Whether `/health` and the probes below it answer without a token. They name the members and their \
+     addresses. Set it to false if untrusted clients can reach the port, and give your probes a read token.",
 );
 
 pub(super) const OPEN_METRICS: Key = key(

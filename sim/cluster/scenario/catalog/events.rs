@@ -45,63 +45,81 @@ const MEMBERSHIP: &[Event] = &[
     event("boots", About::Host, "{ boots = \"a\" }", "A node has started."),
     event("up", About::Member, "{ up = \"b\", on = \"a\" }", "A member entered a view."),
     event("suspect", About::Member, "{ suspect = \"b\", on = \"a\" }", "A member missed two pushes."),
-    event("recovered", About::Member, "{ recovered = \"b\", on = \"a\" }", "A suspect was heard again."),
-    event("down", About::Member, "{ down = \"b\", on = \"a\" }", "A member fell silent and left a view."),
-    event("left", About::Member, "{ left = \"b\", on = \"a\" }", "A member sent a goodbye and left a view."),
+    event(
+        "recovered",
+        About::Member,
+        "{ recovered = \"b\", on = \"a\" }",
+        "A suspected member was heard from again.",
+    ),
+    event(
+        "down",
+        About::Member,
+        "{ down = \"b\", on = \"a\" }",
+        "A member timed out and was removed from a view.",
+    ),
+    event(
+        "left",
+        About::Member,
+        "{ left = \"b\", on = \"a\" }",
+        "A member announced that it is leaving and was removed from a view.",
+    ),
     event(
         "converted",
         About::Member,
         "{ converted = \"b\", on = \"a\" }",
-        "A member that was silent for a tombstone window was recorded as left.",
+        "A member that was silent for a tombstone's lifetime (ten suspicion timeouts) was recorded as having \
+         left.",
     ),
     event(
         "reaped",
         About::Member,
         "{ reaped = \"b\", on = \"a\" }",
-        "A tombstone expired; the node forgot the member, except for a note.",
+        "A tombstone expired. The node forgot the member, except for a note of its id and incarnation.",
     ),
     event(
         "return_answered",
         About::Member,
         "{ return_answered = \"b\", on = \"a\" }",
-        "A member refused by the reap memory was told how to return.",
+        "A node refused a returning member whose tombstone it had reaped, and told it how to rejoin.",
     ),
     event("refuted", About::Host, "{ refuted = \"b\" }", "A node refuted a record about itself."),
     event(
         "duplicate_node_id",
         About::Member,
         "{ duplicate_node_id = \"a\", on = \"b\" }",
-        "A sign that two hosts use one id.",
+        "A node saw evidence that two hosts use the same node id.",
     ),
     event(
         "outgrown",
         About::Host,
         "{ outgrown = \"a\" }",
-        "A node's document no longer fits into one frame, and travels in parts.",
+        "A node's gossip state no longer fits into one frame, and is sent in parts.",
     ),
     event(
         "unsendable",
         About::Host,
         "{ unsendable = \"a\" }",
-        "A node stopped pushing, as its document outgrew the frame. Only a node that does not fold does that.",
+        "A node stopped pushing because its gossip state no longer fits into one frame. This happens only to \
+         nodes that do not fold (see `folds`).",
     ),
     event(
         "round_late",
         About::Host,
         "{ round_late = \"b\" }",
-        "A node's round ran more than a suspicion timeout late.",
+        "A node's gossip round ran late by more than a suspicion timeout.",
     ),
     event(
         "rejected",
         About::Reason,
         "{ rejected = \"replay\", on = \"a\" }",
-        "A frame was rejected by this check of the receive path.",
+        "An incoming frame was rejected for this reason.",
     ),
     event(
         "unreachable",
         About::Host,
         "{ unreachable = \"a\" }",
-        "A node has dialled a peer or a seed in vain for a suspicion timeout, and no known departure explains it.",
+        "A node has failed to connect to a peer or a seed for a suspicion timeout, and does not know it to \
+         have left.",
     ),
     beside(
         &["reason"],
@@ -109,7 +127,7 @@ const MEMBERSHIP: &[Event] = &[
             "link_reset",
             About::Host,
             "{ link_reset = \"a\", reason = \"dial_timeout\" }",
-            "A node gave up an outbound connection, for this reason or for any.",
+            "A node abandoned an outbound connection. `reason` is optional.",
         ),
     ),
     beside(
@@ -118,7 +136,7 @@ const MEMBERSHIP: &[Event] = &[
             "inbound_closed",
             About::Host,
             "{ inbound_closed = \"a\", reason = \"idle\" }",
-            "A node closed an inbound connection, for this reason or for any.",
+            "A node closed an inbound connection. `reason` is optional.",
         ),
     ),
 ];
@@ -131,7 +149,7 @@ const ISSUANCE: &[Event] = &[
             "promoted",
             About::Host,
             "{ promoted = \"b\", epoch = 1 }",
-            "A node was elected: it is issuer from now on, at this epoch or any.",
+            "A node was elected issuer. `epoch` is optional.",
         ),
     ),
     beside(
@@ -149,7 +167,7 @@ const ISSUANCE: &[Event] = &[
             "demoted",
             About::Host,
             "{ demoted = \"a\" }",
-            "A node stood down: another one holds the lease.",
+            "A node stepped down as issuer because another node holds the lease.",
         ),
     ),
     beside(
@@ -158,7 +176,8 @@ const ISSUANCE: &[Event] = &[
             "sealed",
             About::Host,
             "{ sealed = \"b\", epoch = 1, elapsed = 8 }",
-            "A row of a node became durable, at this epoch and over this many windows, or any.",
+            "A row that a node sealed became durable. `epoch` and `elapsed` (the number of windows that it \
+             covers) are optional.",
         ),
     ),
     event("silent", About::Host, "{ silent = \"b\" }", "A node saw no new row for longer than `silence_z`."),
@@ -168,41 +187,53 @@ const ISSUANCE: &[Event] = &[
             "lease_moved",
             About::Member,
             "{ lease_moved = \"b\", on = \"c\" }",
-            "A node saw a member take the lease, at this epoch or any.",
+            "A node saw a member take the lease. `epoch` is optional.",
         ),
     ),
     event(
         "tip_ahead_of_clock",
         About::Host,
         "{ tip_ahead_of_clock = \"a\" }",
-        "A node could not seal for longer than `silence_z`: its clock is that far behind the tip.",
+        "A node's clock is so far behind its tip (the highest sealed window that it knows) that it would be \
+         unable to seal for longer than `silence_z`.",
     ),
     event(
         "clock_ahead",
         About::Host,
         "{ clock_ahead = \"a\" }",
-        "A node found its clock more than `silence_z` ahead of the present, according to its peers and its uptime.",
+        "A node found that its clock is more than `silence_z` fast, judging by its peers and its uptime.",
     ),
     event(
         "clock_unconfirmed",
         About::Host,
         "{ clock_unconfirmed = \"a\" }",
-        "After a start, a node found its clock far above the tip, and nothing that confirms it.",
+        "After starting, a node found its clock far ahead of the tip, with nothing to confirm that the clock \
+         is correct.",
     ),
     event(
         "set_aside",
         About::Host,
         "{ set_aside = \"b\" }",
-        "A node set rows from the future aside: they do not raise its tip.",
+        "A node set aside rows that are dated in the future, so that they do not advance its tip.",
     ),
     event("disk_refused", About::Host, "{ disk_refused = \"a\" }", "A disk refused writes."),
     event("rows_missing", About::Host, "{ rows_missing = \"b\" }", "A node learned that it lacks rows."),
     event("rows_complete", About::Host, "{ rows_complete = \"b\" }", "A node has all rows again."),
     beside(
         &["epoch"],
-        event("fence_held", About::Host, "{ fence_held = \"a\" }", "A majority supports a node."),
+        event(
+            "fence_held",
+            About::Host,
+            "{ fence_held = \"a\" }",
+            "A node gained the support of a majority of the electors.",
+        ),
     ),
-    event("fence_lost", About::Host, "{ fence_lost = \"a\" }", "A majority no longer supports a node."),
+    event(
+        "fence_lost",
+        About::Host,
+        "{ fence_lost = \"a\" }",
+        "A node lost the support of a majority of the electors.",
+    ),
 ];
 
 /// What happens where somebody nets.
@@ -211,7 +242,7 @@ const NETTING: &[Event] = &[
         "session_opened",
         About::Host,
         "{ session_opened = \"a\" }",
-        "A node opened a session of a scope that it writes.",
+        "A node opened a session for a scope that it owns.",
     ),
     event(
         "settled",
@@ -230,13 +261,13 @@ const NETTING: &[Event] = &[
         "credited",
         About::Host,
         "{ credited = \"a\" }",
-        "A node had an account credited with what was issued.",
+        "A node credited newly issued currency to an account.",
     ),
     event(
         "nodes_set",
         About::Host,
         "{ nodes_set = \"a\" }",
-        "A node places scopes by a new list of nodes from now on.",
+        "A node switched to a new node list for assigning scopes to owners.",
     ),
 ];
 

@@ -64,25 +64,32 @@ impl PartialEq for Fact {
 
 impl Eq for Fact {}
 
-const EQUALS: Key =
-    key("equals", kinds::NUMBER_OR_TRUTH, "Exactly this; \"truth\" is what the workload has added so far.");
-const EQUALS_NUMBER: Key = key("equals", Kind::count(0, i64::MAX.unsigned_abs()), "Exactly this.");
-const AT_LEAST: Key = key("at_least", Kind::count(0, i64::MAX.unsigned_abs()), "At least this.");
-const AT_MOST: Key = key("at_most", Kind::count(0, i64::MAX.unsigned_abs()), "At most this.");
+const EQUALS: Key = key(
+    "equals",
+    kinds::NUMBER_OR_TRUTH,
+    "The exact value; \"truth\" is the total that the workload has added so far.",
+);
+const EQUALS_NUMBER: Key = key("equals", Kind::count(0, i64::MAX.unsigned_abs()), "The exact value.");
+const AT_LEAST: Key = key("at_least", Kind::count(0, i64::MAX.unsigned_abs()), "The minimum value.");
+const AT_MOST: Key = key("at_most", Kind::count(0, i64::MAX.unsigned_abs()), "The maximum value.");
 
 /// The keys of `counter`.
 pub const COUNTER: &[Key] =
-    &[need("name", kinds::COUNTER_NAME, "Which counter."), EQUALS, AT_LEAST, AT_MOST, ON];
+    &[need("name", kinds::COUNTER_NAME, "The name of the counter."), EQUALS, AT_LEAST, AT_MOST, ON];
 /// The labels by which a metric has several series.
 pub const METRIC_LABELS: [&str; 5] = ["reason", "table", "decision", "verdict", "key"];
 /// The keys of `metric`.
 pub const METRIC: &[Key] = &[
-    need("name", Kind::TEXT, "The Prometheus name."),
-    key(METRIC_LABELS[0], Kind::TEXT, "The series, for metrics with reasons."),
-    key(METRIC_LABELS[1], Kind::TEXT, "The series, for metrics with tables."),
-    key(METRIC_LABELS[2], Kind::TEXT, "The series, for metrics with decisions."),
-    key(METRIC_LABELS[3], Kind::TEXT, "The series, for metrics with verdicts."),
-    key(METRIC_LABELS[4], Kind::TEXT, "The series, for metrics with configuration keys."),
+    need("name", Kind::TEXT, "The Prometheus name of the metric."),
+    key(METRIC_LABELS[0], Kind::TEXT, "Selects a series by its `reason` label."),
+    key(METRIC_LABELS[1], Kind::TEXT, "Selects a series by its `table` label."),
+    key(METRIC_LABELS[2], Kind::TEXT, "Selects a series by its `decision` label."),
+    key(METRIC_LABELS[3], Kind::TEXT, "Selects a series by its `verdict` label."),
+    key(
+        METRIC_LABELS[4],
+        Kind::TEXT,
+        "Selects a series by its `key` label, which names a configuration key.",
+    ),
     EQUALS_NUMBER,
     AT_LEAST,
     AT_MOST,
@@ -96,13 +103,13 @@ pub const LEASE: &[Key] = &[
     ON,
 ];
 /// The keys of `decision`.
-pub const DECISION: &[Key] = &[need("is", kinds::DECISION_NAME, "Which."), ON];
+pub const DECISION: &[Key] = &[need("is", kinds::DECISION_NAME, "The expected decision."), ON];
 /// The keys of `audit`.
 pub const AUDIT: &[Key] = &[
-    need("figure", Kind::choice(AUDIT_WORDS), "The figure of the audit."),
-    key("equals", kinds::NUMBER_OR_AMOUNT, "Exactly this."),
-    key("at_least", kinds::NUMBER_OR_AMOUNT, "At least this."),
-    key("at_most", kinds::NUMBER_OR_AMOUNT, "At most this."),
+    need("figure", Kind::choice(AUDIT_WORDS), "The audit figure to compare."),
+    key("equals", kinds::NUMBER_OR_AMOUNT, "The exact value."),
+    key("at_least", kinds::NUMBER_OR_AMOUNT, "The minimum value."),
+    key("at_most", kinds::NUMBER_OR_AMOUNT, "The maximum value."),
     ON,
 ];
 
@@ -111,9 +118,9 @@ pub const BALANCE: &[Key] = &[
     need("account", Kind::TEXT, "The account, such as \"wallet:0\" of the workload `transfer`."),
     key("currency", Kind::TEXT, "The currency [default: EUR, which the workload uses]."),
     key("reserved", Kind::BOOL, "Compares the reserved amount instead of the balance."),
-    key("equals", kinds::MINOR, "Exactly this, in minor units."),
-    key("at_least", kinds::MINOR, "At least this."),
-    key("at_most", kinds::MINOR, "At most this."),
+    key("equals", kinds::MINOR, "The exact value, in minor units."),
+    key("at_least", kinds::MINOR, "The minimum value."),
+    key("at_most", kinds::MINOR, "The maximum value."),
 ];
 /// The keys of `session`.
 pub const SESSION: &[Key] = &[
@@ -122,8 +129,8 @@ pub const SESSION: &[Key] = &[
         Kind::choice(PHASE_WORDS),
         "The phase of the sessions; unsettled means every phase except settled.",
     ),
-    key("scope", Kind::TEXT, "Sessions of this scope [default: of any]."),
-    key("writer", Kind::HOST, "Sessions opened by this host [default: by any]."),
+    key("scope", Kind::TEXT, "Counts only sessions of this scope [default: all scopes]."),
+    key("writer", Kind::HOST, "Counts only sessions opened by this host [default: all hosts]."),
     EQUALS_NUMBER,
     AT_LEAST,
     AT_MOST,
@@ -205,7 +212,7 @@ pub const FACTS: &[Fact] = &[
         name: "event",
         kind: Kind::EVENT,
         example: "event = { down = \"b\", on = \"a\" }",
-        doc: "Something happened.",
+        doc: "An event occurred.",
     },
     Fact {
         fact: FactName::Metric,
@@ -220,8 +227,8 @@ pub const FACTS: &[Fact] = &[
         name: "lease",
         kind: Kind::table(LEASE),
         example: "lease = { holder = \"b\", epoch = 1 }",
-        doc: "The holder of the lease, its epoch, or both, according to the spines of all running hosts (or of those \
-              in `on`).",
+        doc: "The lease holder, the lease's epoch, or both, according to the rows known to each running host \
+              (or to those in `on`).",
     },
     Fact {
         fact: FactName::Belief(Sort::Word(ROLES), |node| {
@@ -231,14 +238,14 @@ pub const FACTS: &[Fact] = &[
         name: "role",
         kind: Kind::table(CLAIM),
         example: "role = { on = \"a\", is = \"replica\" }",
-        doc: "The role of all running hosts (or of those in `on`) in the issuance: issuer or replica.",
+        doc: "The issuance role of all running hosts (or of those in `on`): issuer or replica.",
     },
     Fact {
         fact: FactName::Belief(Sort::Number, |node| Some(Belief::Number(node.issuance()?.missing_rows()))),
         name: "missing_rows",
         kind: Kind::table(CLAIM),
         example: "missing_rows = { on = \"c\", is = 0 }",
-        doc: "How many rows all running hosts (or those in `on`) know to be missing there.",
+        doc: "The number of rows that each running host (or each in `on`) knows it is missing.",
     },
     Fact {
         fact: FactName::Belief(Sort::Truth, |node| {
@@ -249,23 +256,26 @@ pub const FACTS: &[Fact] = &[
         name: "ready",
         kind: Kind::table(CLAIM),
         example: "ready = { on = \"c\", is = true }",
-        doc: "Whether all running hosts (or those in `on`) are ready, as /health/ready says: a deploy may stop the next one.",
+        doc: "Whether all running hosts (or those in `on`) are ready, as /health/ready reports it. A rolling \
+              deploy may then stop the next node.",
     },
     Fact {
         fact: FactName::SealedBy,
         name: "sealed_by",
         kind: Kind::HOST_OR_ANY,
         example: "sealed_by = \"a\"",
-        doc: "A row of this host became durable there. Short for event = { sealed = \"a\" }.",
+        doc: "This host sealed a row, which is now durable on its disk. Short for event = { sealed = \"a\" \
+              }.",
     },
     Fact {
         fact: FactName::Decision,
         name: "decision",
         kind: Kind::table(DECISION),
         example: "decision = { on = \"c\", is = \"successor_is_b\" }",
-        doc: "The decision of the last election on all running hosts (or on those in `on`): disabled, is_holder, \
-              boot_grace, spine_empty_bootstrap_only, field_of_one, tip_advancing, holder_reachable, spine_behind, \
-              no_fit_candidate, successor_is (with _HOST for a certain one), no_majority or promote.",
+        doc: "The decision of the last election on all running hosts (or on those in `on`): disabled, \
+              is_holder, boot_grace, spine_empty_bootstrap_only, field_of_one, tip_advancing, \
+              holder_reachable, spine_behind, no_fit_candidate, successor_is (or successor_is_HOST for a \
+              specific host), no_majority or promote.",
     },
     Fact {
         fact: FactName::Audit,
@@ -287,6 +297,6 @@ pub const FACTS: &[Fact] = &[
         name: "session",
         kind: Kind::table(SESSION),
         example: "session = { phase = \"unsettled\", writer = \"c\", equals = 0 }",
-        doc: "How many sessions the netting store has.",
+        doc: "The number of sessions in the netting store.",
     },
 ];

@@ -33,7 +33,8 @@ pub const TOP: &[Key] = &[
     key(
         "engine",
         Kind::choice(&["event", "turmoil"]),
-        "What runs the cluster, unless --engine says otherwise [default: event; a mix in `fuzz`].",
+        "The simulator that runs the cluster, unless --engine overrides it [default: event; a mix in \
+         `fuzz`].",
     ),
     key(
         "tick",
@@ -43,32 +44,41 @@ pub const TOP: &[Key] = &[
     key(
         "include",
         Kind::TEXTS,
-        "Files to put under this one, with paths relative to it. Tables are merged, and this file wins; steps, \
-         workloads and expectations are joined.",
+        "Files to include, with paths relative to this file. Tables are merged, and this file's values take \
+         precedence. Steps, workloads and expectations are concatenated.",
     ),
     need("nodes", Kind::table(NODES), "The hosts of the run."),
     key(
         "config",
         kinds::CONFIG,
-        "The production configuration of every node: same keys, same checks. In addition, some host must have the \
-         node id that `issuer` names, and each one that `eligible` names, unless `eligible` is set for some hosts \
-         only.",
+        "The configuration of every node, with the same keys and validation as in production. In addition, \
+         the node ids in `issuer` and `eligible` must belong to hosts. `eligible` is exempt if it is set for \
+         some hosts only.",
     ),
     key(
         "config_for",
         kinds::CONFIG_FOR,
-        "Configuration of single hosts, which overrides `config` key by key.",
+        "Configuration of individual hosts, which overrides `config` key by key.",
     ),
     key(
         "config_restarted",
         kinds::CONFIG_FOR,
-        "Changes to the `issuance` of single hosts at their first restart, whichever step causes it. `config` in a restart also changes timing and `netting`.",
+        "Changes to the `issuance` settings of individual hosts, applied at their first restart, whichever \
+         step causes it. To change timing or `netting` too, use `config` in a `restart` step.",
     ),
-    key("net", Kind::table(NET), "The network when no fault acts on it."),
+    key("net", Kind::table(NET), "The behaviour of the network when no fault is active."),
     key("workload", Kind::tables(WORKLOAD), "What clients do."),
-    key("step", Kind::tables(STEP), "The drill: one verb at one moment."),
+    key(
+        "step",
+        Kind::tables(STEP),
+        "The faults and other actions of the drill. Each step has one verb and a time or trigger.",
+    ),
     key("expect", Kind::tables(EXPECT), "What must hold, and when."),
-    key("oracles", Kind::table(ORACLES), "Invariants this scenario has to break."),
+    key(
+        "oracles",
+        Kind::table(ORACLES),
+        "Invariants to disable, because this scenario breaks them on purpose.",
+    ),
     LIVENESS_TABLE,
     firedrill::scenario::FAILS,
     Header::FUZZ,
@@ -87,32 +97,36 @@ pub const NODES: &[Key] = &[
     key(
         "count",
         Kind::count(1, HOSTS_MAX_EVENT as u64),
-        "This many hosts, instead of `names`: a, b, c … up to 26, n00, n01 … above.",
+        "The number of hosts, instead of `names`. Up to 26 are named a, b, c …, and more are named n00, n01 \
+         …",
     ),
-    key("later", Kind::TEXTS, "Hosts that only an `add_node` step starts."),
+    key("later", Kind::TEXTS, "Hosts that do not start until an `add_node` step starts them."),
     key(
         "seeds",
         Kind::choice(&["all", "first", "ring", "chain"]),
-        "The hosts that each host dials first: all others (the default), the first host, the next one in a ring, the \
-         previous one.",
+        "The seed peers that each host contacts first: all other hosts, the first host, the next host in a \
+         ring, or the previous host in a chain [default: all].",
     ),
     key(
         "seeds_by_name",
         Kind::BOOL,
-        "Whether nodes know their seeds by name: they find them at new addresses, too, within 10 seconds.",
+        "Whether seed peers are configured by host name, so that nodes find a seed at a new address within \
+         10 seconds.",
     ),
-    key("wall", Kind::WALLS, "How far wall clocks are off at the start."),
+    key("wall", Kind::WALLS, "The initial offset of each host's wall clock."),
     key(
         "folds",
         kinds::FOLDS,
-        "When hosts, or `all` others, fold the counts of their earlier boots: \"when_full\" (the default), \"never\" as in 0.1.0, \
-         \"after_restart\" for a host whose first restart upgrades it, or \"always\" as in 0.1.1 and 0.1.2.",
+        "When each host folds (merges) the counts of its earlier boots: \"when_full\", \"never\" as in \
+         0.1.0, \"after_restart\" for a host that is upgraded at its first restart, or \"always\" as in \
+         0.1.1 and 0.1.2. The key `all` applies to hosts that are not listed [default: when_full].",
     ),
     key(
         "issued",
         Kind::count(1, ISSUED_MAX),
-        "Windows that were issued before the drill, a row for each, by an issuer that restarted every day. The rows are \
-         on the disks of the hosts that run from the start. 40 million are a year.",
+        "The number of time windows that were issued before the drill, one row each. The issuer (the node \
+         that mints currency) is assumed to have restarted daily. The rows are on the disks of the hosts \
+         that run from the start. A year is 40 million windows.",
     ),
     key(
         "same_millisecond",
@@ -123,38 +137,48 @@ pub const NODES: &[Key] = &[
 
 /// `[[workload]]`.
 pub const WORKLOAD: &[Key] = &[
-    key("increment", Kind::ID, "The counter to increment, on one running host after another."),
+    key("increment", Kind::ID, "The counter to increment. Running hosts take turns."),
     key(
         "counters",
         Kind::count(2, COUNTERS_MAX as u64),
-        "Number of counters: NAME-0, NAME-1 … Each host increments one of them before the next has its turn [default: only NAME].",
+        "The number of counters, named NAME-0, NAME-1 … Every host increments one counter before the \
+         workload moves on to the next [default: one, named NAME].",
     ),
     key(
         "transfer",
         Kind::table(TRANSFER),
-        "Instead of `increment`: movements of money. Each goes to the node that writes its scope, and is repeated \
-         with its key until it is answered.",
+        "Instead of `increment`: payments, called movements, for netting, which combines many of them into a \
+         few ledger postings. Each is sent to the node that owns its scope, and is retried with the same \
+         idempotency key until it is answered.",
     ),
     need("every", Kind::DURATION, "Time between two increments or movements."),
-    key("by", Kind::count(1, i64::MAX.unsigned_abs()), "How much each adds [default: 1]."),
+    key("by", Kind::count(1, i64::MAX.unsigned_abs()), "The amount of each increment [default: 1]."),
     key("on", Kind::HOSTS, "Only on these hosts."),
-    key("from", Kind::DURATION, "Time of the first [default: one `every` after the start]."),
-    key("until", Kind::DURATION, "None after this time [default: the time limit]."),
+    key("from", Kind::DURATION, "Time of the first operation [default: one `every` after the start]."),
+    key("until", Kind::DURATION, "Time after which the workload stops [default: the time limit]."),
 ];
 
 /// `transfer` of a workload.
 pub const TRANSFER: &[Key] = &[
     key("scopes", Kind::count(1, 256), "Number of scopes: s0, s1 … [default: 4]."),
     key("wallets", Kind::count(2, 4096), "Number of wallets: wallet:0, wallet:1 … [default: 16]."),
-    key("hot", Kind::SHARE, "Share of the movements that take from wallet:0, in every scope [default: 20%]."),
+    key("hot", Kind::SHARE, "Share of the movements that debit wallet:0, in every scope [default: 20%]."),
     key("fund", Kind::count(1, 1_000_000_000), "Balance of each wallet at the start [default: 1000]."),
     key("most", Kind::count(1, 1_000_000_000), "Largest amount of a movement [default: 100]."),
-    key("repeats", Kind::SHARE, "Share of the movements that are repeated after their answer [default: 5%]."),
-    key("conflicts", Kind::SHARE, "Share of those that then have other legs [default: 20%]."),
+    key(
+        "repeats",
+        Kind::SHARE,
+        "Share of the movements that are sent again after they were answered [default: 5%].",
+    ),
+    key(
+        "conflicts",
+        Kind::SHARE,
+        "Share of the repeats that reuse the key with different amounts [default: 20%].",
+    ),
     key(
         "withdrawals",
         Kind::SHARE,
-        "Share of the movements that leave a wallet outside of netting [default: none].",
+        "Share of the movements that withdraw from a wallet directly, bypassing netting [default: none].",
     ),
 ];
 
@@ -171,7 +195,7 @@ pub const LIVENESS: &[Key] = &[
     key(
         "extra_time",
         Kind::DURATION,
-        "Time that the cluster may take to agree, in addition to the protocol's bound [default: none].",
+        "Time that the cluster may take to converge, in addition to the protocol's bound [default: none].",
     ),
 ];
 
@@ -192,29 +216,27 @@ pub const SYMBOLS: &[(&str, &str)] = &[
     ("there", THERE),
     (
         "holder",
-        "The holder of the lease when the step fires: of the leases that running nodes see, the one with the highest \
-         epoch. Nobody before the first row.",
+        "The lease holder when the step fires. If running nodes see different leases, the one with the \
+         highest epoch counts. Matches no host before the first row is sealed.",
     ),
     (
         "successor",
-        "The successor of the holder: of the eligible nodes that are up, the one with the lowest id.",
+        "The next in line for the lease: the eligible node with the lowest id that is up and is not the \
+         holder.",
     ),
-    (
-        "owner(\"SCOPE\")",
-        "The node that writes that scope, according to the list of nodes when the step fires.",
-    ),
+    ("owner(\"SCOPE\")", "The node that owns this scope, according to the node list when the step fires."),
 ];
 
 /// What nodes send each other, by its name on the wire: for faults that act on some of it.
 pub const MESSAGES: &[(&str, &str)] = &[
-    ("state_push", "The document that every node pushes. It is the heartbeat too."),
-    ("leave", "A farewell."),
-    ("pull", "Asks for rows of the issuance."),
-    ("page", "Rows."),
-    ("probe", "Asks how a node stands, for an election."),
-    ("standing", "How it stands."),
-    ("claim", "Asks for a promise."),
-    ("vote", "A promise, or its refusal."),
+    ("state_push", "The gossip state that every node pushes to its peers. It is also the heartbeat."),
+    ("leave", "Announces that the sender is leaving the cluster."),
+    ("pull", "Requests issuance rows from a peer."),
+    ("page", "The response to `pull`: a batch of rows."),
+    ("probe", "Requests a node's status during an election."),
+    ("standing", "The response to `probe`: the node's status, including whether it is able to seal."),
+    ("claim", "Asks an elector to promise its support to the sender, for fencing."),
+    ("vote", "The response to `claim`: grants or refuses the promise."),
 ];
 
 /// Sections of the configuration that this version does not know yet.

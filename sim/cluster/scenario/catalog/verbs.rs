@@ -15,7 +15,7 @@ const MEMBERSHIP: &[Verb] = &[
         name: "remove_node",
         keys: &[WHO],
         example: "remove_node = \"c\"",
-        doc: "A host leaves gracefully, for good.",
+        doc: "Shuts a node down gracefully and removes it permanently.",
         need: Need::Up,
         milder: &["kill", "stop"],
         act: Act::Does(|args, _| args.hosts("target").iter().copied().map(Fault::Stop).collect()),
@@ -26,36 +26,38 @@ const MEMBERSHIP: &[Verb] = &[
         keys: &[FROM, TO],
         words: "half_open {from} -> {to}",
         example: "half_open = { from = \"a\", to = \"b\" }",
-        doc: "The current connection stays open and carries nothing any more. It heals by itself.",
+        doc: "Makes the current connection half-open: it stays open but delivers nothing. The nodes recover \
+              from this by themselves.",
         ..Verb::PLAIN
     },
     Verb {
         name: "forge_frames",
         keys: &[
-            need("sender", Kind::TARGET, "The member whose name is used."),
+            need("sender", Kind::TARGET, "The member to impersonate."),
             TO,
-            need("count", Kind::count(1, 100_000), "How many."),
+            need("count", Kind::count(1, 100_000), "The number of frames."),
         ],
         words: "forge_frames {sender} -> {to}, {count}",
         example: "forge_frames = { sender = \"b\", to = \"a\", count = 5 }",
-        doc: "A stranger sends frames in a member's name, signed with a wrong secret.",
+        doc: "Sends frames from outside the cluster that impersonate a member and are signed with the wrong \
+              secret.",
         ..Verb::PLAIN
     },
     Verb {
         name: "flood",
         keys: &[
             TO,
-            need("connections", Kind::count(1, 10_000), "How many connections."),
+            need("connections", Kind::count(1, 10_000), "The number of connections."),
             need(
                 "send",
                 Kind::choice(FLOODS),
-                "What they send: nothing, well-framed garbage, a length above the cap, half a frame, or repeatedly \
-                 the frame that a peer sent last.",
+                "What each connection sends: nothing, well-framed garbage, a length above the frame limit, \
+                 half a frame, or repeated copies of the last frame that a peer sent.",
             ),
         ],
         words: "flood {to}, {connections} connections, {send}",
         example: "flood = { to = \"a\", connections = 200, send = \"garbage\" }",
-        doc: "Strangers open connections.",
+        doc: "Floods a node with connections from outside the cluster.",
         need: Need::Running,
         ..Verb::PLAIN
     },
@@ -66,13 +68,14 @@ const MEMBERSHIP: &[Verb] = &[
             need(
                 "stage",
                 Kind::choice(&["install", "use", "remove"]),
-                "They accept the next secret, too; sign with it and accept the old one; or have only the next.",
+                "\"install\" also accepts the new secret, \"use\" signs with it and still accepts the old \
+                 one, and \"remove\" drops the old one.",
             ),
         ],
         words: "rotate_secret {target}: {stage}",
         example: "rotate_secret = { target = \"all\", stage = \"install\" }",
-        doc: "Puts hosts at one stage of replacing their secret: install, use, then remove. It needs no restart, and outlasts \
-              one. A drill has one next secret.",
+        doc: "Moves hosts to a stage of secret rotation: install, use, then remove. The change needs no \
+              restart, and persists across restarts. A drill has only one new secret.",
         ..Verb::PLAIN
     },
 ];
@@ -83,16 +86,17 @@ const ISSUANCE: &[Verb] = &[
         name: "pause_issuance",
         keys: &[WHO],
         example: "pause_issuance = \"holder\"",
-        doc: "The operator stops a node from sealing. Its role stays; a restart ends the pause.",
+        doc: "Operator command: stops a node from sealing (durably writing) issuance rows. The node keeps \
+              its role, and a restart ends the pause.",
         need: Need::Up,
-        ends: Some("may seal again"),
+        ends: Some("resumes sealing"),
         ..Verb::PLAIN
     },
     Verb {
         name: "resume_issuance",
         keys: &[WHO],
         example: "resume_issuance = \"a\"",
-        doc: "The operator lets a node seal again.",
+        doc: "Operator command: lets a paused node seal again.",
         need: Need::Up,
         ..Verb::PLAIN
     },
@@ -100,7 +104,8 @@ const ISSUANCE: &[Verb] = &[
         name: "confirm_clock",
         keys: &[WHO],
         example: "confirm_clock = \"a\"",
-        doc: "The operator confirms that a node's wall clock is right, whatever the node has against it.",
+        doc: "Operator command: confirms that a node's wall clock is correct, overriding the node's own \
+              checks.",
         need: Need::Up,
         ..Verb::PLAIN
     },
@@ -108,7 +113,7 @@ const ISSUANCE: &[Verb] = &[
         name: "accept_loss",
         keys: &[WHO],
         example: "accept_loss = \"b\"",
-        doc: "The operator makes a node give up the rows that it lacks and that no node in view has.",
+        doc: "Operator command: makes a node stop waiting for missing rows that no node in its view has.",
         need: Need::Up,
         ..Verb::PLAIN
     },
@@ -128,40 +133,40 @@ const NETTING: &[Verb] = &[
             key(
                 "latency",
                 Kind::DURATION,
-                "The most extra time that a request takes, and again its answer [default: none].",
+                "The maximum delay added to a request, and again to its response [default: none].",
             ),
             key("on", Kind::TARGET, "Only for the requests of these hosts [default: all]."),
         ],
         words: "store {state|slow}[, {share}][, up to {latency} each way] for {on|all}",
         example: "store = { state = \"ambiguous\", share = \"30%\", on = \"a\" }",
-        doc: "Makes the netting store slow, away, full (it refuses to write), ambiguous (requests are lost, or \
-              carried out without an answer, or long after they were given up) or unsynced (a crash undoes what it \
-              has answered since, like a failover to a replica that lags).",
-        ends: Some("is good again"),
+        doc: "Makes the netting store slow, away (unreachable), full (writes fail), ambiguous (requests are \
+              lost, executed without a response, or executed long after the caller gave up) or unsynced (a \
+              crash undoes everything acknowledged since this step, like a failover to a lagging replica).",
+        ends: Some("restores the store"),
         one_of: &["state", "latency"],
         check: share_of_what,
         ..Verb::PLAIN
     },
     Verb {
         name: "crash_store",
-        keys: &[need("crash", Kind::FLAG, "It crashes the only store there is.")],
+        keys: &[need("crash", Kind::FLAG, "Crashes the store. There is only one, so it takes no target.")],
         example: "crash_store = true",
-        doc: "The store loses power and is back within 1.5 s: of the requests under way, some were carried out and \
-              some were not. It still has everything that it answered, unless it was unsynced.",
+        doc: "Cuts the store's power for up to 1.5 s. Some of the requests in flight are executed and some \
+              are not. Everything that the store acknowledged survives, unless it was unsynced.",
         ..Verb::PLAIN
     },
     Verb {
         name: "store_clock_step",
-        keys: &[need("by", Kind::OFFSET, "How far, with its sign first.")],
+        keys: &[need("by", Kind::OFFSET, "The size of the step, with a leading sign.")],
         example: "store_clock_step = \"-5s\"",
         doc: "Steps the store's clock, which determines the age of sessions.",
         ..Verb::PLAIN
     },
     Verb {
         name: "tamper_journal",
-        keys: &[need("scope", Kind::TEXT, "Whose journal.")],
+        keys: &[need("scope", Kind::TEXT, "The scope whose journal is altered.")],
         example: "tamper_journal = \"s0\"",
-        doc: "Alters the last movement in the scope's unsettled session, without anybody noticing.",
+        doc: "Silently alters the last movement in the scope's unsettled session.",
         check: scope_is_named,
         ..Verb::PLAIN
     },

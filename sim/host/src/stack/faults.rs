@@ -8,25 +8,26 @@ use super::commands::{Command, TIMEOUT};
 use crate::kernel::{Ailment, Blow, Victim};
 
 const PORT: Key =
-    key("port", Kind::count(1, 65_535), "Only connections with this port at one of their ends.");
+    key("port", Kind::count(1, 65_535), "Affects only connections that have this port at either end.");
 const FILE: Key =
-    key("file", Kind::TEXT, "A part of its path; any file that programs have written when absent.");
+    key("file", Kind::TEXT, "Part of the file's path [default: any file that programs have written].");
 
 pub(super) const VERBS: &[Verb] = &[
     Verb {
         name: "crash",
         keys: &[
             WHO,
-            key("process", Kind::TEXT, "Only one process of this name, as `ps -e` shows it."),
+            key("process", Kind::TEXT, "Kills only one process with this name, as `ps -e` shows it."),
             key(
                 "worker",
                 Kind::BOOL,
-                "Only one process that its parent has forked, and that runs the same program.",
+                "Kills only one worker: a forked process that runs the same program as its parent.",
             ),
         ],
         words: "crash {target}[, only {process}][, only a worker{worker}]",
         example: "crash = \"b\"",
-        doc: "SIGKILL, as when memory runs out. The machine stays up: unsynced data survives, and peers see their connections end.",
+        doc: "Sends SIGKILL, as the OOM killer does. The machine stays up, so unsynced data survives and \
+              peers see their connections close.",
         need: Need::Up,
         check: |args| {
             (args.truth("worker") && args.text("process").is_some()).then(|| Objection {
@@ -42,7 +43,8 @@ pub(super) const VERBS: &[Verb] = &[
         name: "starve",
         keys: &[WHO],
         example: "starve = \"b\"",
-        doc: "One thread after another gets no processor for 16 ms to 2 s, after any of its system calls. The others go on.",
+        doc: "Starves one thread at a time of CPU for 16 ms to 2 s, after any of its system calls. The other \
+              threads keep running.",
         ends: Some("ends"),
         ..Verb::PLAIN
     },
@@ -50,7 +52,8 @@ pub(super) const VERBS: &[Verb] = &[
         name: "fail_sync",
         keys: &[WHO],
         example: "fail_sync = \"b\"",
-        doc: "Syncs fail with EIO, and no later sync writes their pages. Those stay readable until they leave the cache.",
+        doc: "Makes syncs fail with EIO. No later sync writes the affected pages, which stay readable until \
+              they are evicted from the page cache.",
         ends: Some("ends"),
         ..Verb::PLAIN
     },
@@ -58,10 +61,11 @@ pub(super) const VERBS: &[Verb] = &[
         name: "disk_error",
         keys: &[
             WHO,
-            key("only", Kind::choice(&["read", "write"]), "Only these calls fail; both when absent."),
+            key("only", Kind::choice(&["read", "write"]), "The kind of call that fails [default: both]."),
         ],
         example: "disk_error = { target = \"b\", only = \"read\" }",
-        doc: "Writes, syncs and changes of names fail with EIO, and so do reads of files that programs have written.",
+        doc: "Makes writes, syncs and changes to directory entries fail with EIO, as well as reads of files \
+              that programs have written.",
         ends: Some("ends"),
         ..Verb::PLAIN
     },
@@ -69,7 +73,7 @@ pub(super) const VERBS: &[Verb] = &[
         name: "corrupt_file",
         keys: &[WHO, FILE],
         example: "corrupt_file = { target = \"b\", file = \"wal\" }",
-        doc: "Flips a bit in a file, also of a host that is down.",
+        doc: "Flips a bit in a file, even if the host is down.",
         ..Verb::PLAIN
     },
     Verb {
@@ -77,17 +81,21 @@ pub(super) const VERBS: &[Verb] = &[
         keys: &[
             WHO,
             FILE,
-            key("bytes", Kind::count(1, 1 << 40), "How many; drawn from the seed when absent."),
+            key(
+                "bytes",
+                Kind::count(1, 1 << 40),
+                "The number of bytes to remove [default: chosen from the seed].",
+            ),
         ],
         example: "truncate_file = { target = \"b\", file = \"wal\", bytes = 10 }",
-        doc: "Cuts off the end of a file, also of a host that is down.",
+        doc: "Truncates a file, even if the host is down.",
         ..Verb::PLAIN
     },
     Verb {
         name: "reset",
         keys: &[WHO, PORT],
         example: "reset = \"b\"",
-        doc: "Resets its connections with other hosts and with clients: both ends get ECONNRESET.",
+        doc: "Resets the target's connections to other hosts and to clients. Both ends get ECONNRESET.",
         need: Need::Up,
         ..Verb::PLAIN
     },
@@ -95,17 +103,19 @@ pub(super) const VERBS: &[Verb] = &[
         name: "half_open",
         keys: &[WHO, PORT],
         example: "half_open = \"b\"",
-        doc: "Resets its connections with other hosts at its own end. The other end learns of that only when it sends.",
+        doc: "Resets the target's connections to other hosts without notifying them. The other end finds out \
+              only when it sends.",
         need: Need::Up,
         milder: &["reset"],
         ..Verb::PLAIN
     },
     Verb {
         name: "delay_connection",
-        keys: &[WHO, need("by", Kind::DURATION, "How much later its data arrives."), PORT],
+        keys: &[WHO, need("by", Kind::DURATION, "The delay added to the connection's data."), PORT],
         words: "delay_connection {target} by {by}[, port {port}]",
         example: "delay_connection = { target = \"b\", by = \"2s\" }",
-        doc: "Delays what it receives on one connection, drawn from the seed, so that the others overtake it.",
+        doc: "Delays incoming data on one of the target's connections, chosen from the seed, so that data on \
+              the others overtakes it.",
         check: |args| {
             args.duration("by").is_some_and(|by| by.is_zero()).then(|| Objection {
                 key: Some("by"),
@@ -121,7 +131,8 @@ pub(super) const VERBS: &[Verb] = &[
         name: "short_reads",
         keys: &[WHO],
         example: "short_reads = \"b\"",
-        doc: "What other hosts and clients send over TCP arrives in pieces, so that a read returns part of a message.",
+        doc: "Splits incoming TCP data from other hosts and clients into pieces, so that a read returns only \
+              part of a message.",
         ends: Some("ends"),
         ..Verb::PLAIN
     },
@@ -129,7 +140,8 @@ pub(super) const VERBS: &[Verb] = &[
         name: "reset_mid_message",
         keys: &[WHO, PORT],
         example: "reset_mid_message = \"b\"",
-        doc: "It receives only the start of a message, and then both ends get ECONNRESET: on each open connection, and on some new ones.",
+        doc: "Delivers only the start of a message to the target, and then gives both ends ECONNRESET. \
+              Affects every open connection and some new ones.",
         ends: Some("ends"),
         ..Verb::PLAIN
     },
@@ -137,7 +149,7 @@ pub(super) const VERBS: &[Verb] = &[
         name: "dns_failure",
         keys: &[WHO],
         example: "dns_failure = \"b\"",
-        doc: "The names of the other hosts do not resolve there.",
+        doc: "Makes lookups of other hosts' names fail on the target.",
         ends: Some("ends"),
         ..Verb::PLAIN
     },
@@ -147,15 +159,21 @@ pub(super) const VERBS: &[Verb] = &[
             need(
                 "on",
                 Kind::TARGET,
-                "Where. On a host that is down, it runs at the next start, before the program.",
+                "The hosts to run on. If a host is down, the command runs at its next start, before the \
+                 program.",
             ),
             need("command", Kind::TEXT, "A shell command, with the environment of the program."),
-            key("may_fail", Kind::BOOL, "Its failure does not fail the drill."),
-            key("timeout", Kind::DURATION, "It is killed after this long, and has failed; 1min when absent."),
+            key("may_fail", Kind::BOOL, "Whether the command may fail without failing the drill."),
+            key(
+                "timeout",
+                Kind::DURATION,
+                "The time after which the command is killed and counts as failed [default: 1min].",
+            ),
         ],
         words: "run on {on}: {command}",
         example: "run = { on = \"b\", command = \"pg_ctl promote\" }",
-        doc: "Starts a command beside the program. It has to succeed, which is the event `ran`.",
+        doc: "Runs a shell command alongside the program. The command must succeed, and then emits the event \
+              `ran`.",
         ..Verb::PLAIN
     },
 ];

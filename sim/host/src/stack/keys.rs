@@ -4,11 +4,13 @@
 pub(crate) const KEYS: &[(&str, &str)] = &[
     (
         "program",
-        "The command line, in which {node}, {index}, {ip}, {nodes} and {peers:PORT} are filled in. {literal:node} gives {node}.",
+        "The command line. The placeholders {node}, {index}, {ip}, {nodes} and {peers:PORT} are replaced. \
+         Write {literal:node} for a literal {node}.",
     ),
     (
         "program_lookup",
-        "Whose PATH finds the program: that of the \"host\", or of the \"caller\" of firedrill [default: host; with [nodes], caller].",
+        "Which PATH is searched for the program: that of the simulated \"host\", or that of the \"caller\" \
+         of firedrill [default: host; with [nodes], caller].",
     ),
     ("env", "Environment variables. The program inherits none."),
     (
@@ -17,16 +19,19 @@ pub(crate) const KEYS: &[(&str, &str)] = &[
     ),
     (
         "path",
-        "Directories to put in front of its PATH, such as \".venv/bin\" or \"/usr/lib/postgresql/*/bin\".",
+        "Directories to prepend to the program's PATH, such as \".venv/bin\" or \
+         \"/usr/lib/postgresql/*/bin\".",
     ),
     (
         "requires",
-        "Programs that have to be in its PATH, each with the package that has it: { initdb = \"postgresql\" }.",
+        "Executables that must be in PATH, each with the package that provides it: { initdb = \"postgresql\" \
+         }.",
     ),
     ("setup", "A shell command that runs before the program, once for each disk."),
     (
         "restart",
-        "When a supervisor starts it again, a second after its end: \"no\", \"after-fault\", \"on-failure\" or \"always\" [default: no].",
+        "The restart policy: \"no\", \"after-fault\", \"on-failure\" or \"always\". A supervisor restarts \
+         the program one second after it ends [default: no].",
     ),
     (
         "stop_grace",
@@ -38,69 +43,87 @@ pub(crate) const KEYS: &[(&str, &str)] = &[
     ),
     (
         "wait_for_setup",
-        "Only in [config]: whether the drill begins once all programs are ready [default: true if there is a service, client or driver].",
+        "Whether the drill waits until all programs are ready before it begins. Valid only in [config] \
+         [default: true if there is a service, client or driver].",
     ),
-    ("files", "Files to create in its working directory, by name."),
-    ("root", "Whether it starts as root. Otherwise it is an ordinary user, who owns all files."),
+    ("files", "Files to create in the working directory, as a table of names and contents."),
+    ("root", "Whether the program starts as root. Otherwise it runs as an ordinary user who owns all files."),
     (
         "ends",
-        "Whether it ends by itself, as a test does: then it has to, and with exit code 0. Random drills spare it.",
+        "Whether the program is expected to exit by itself, as a test does. If so, it must exit with code 0. \
+         With [nodes], random drills limit its faults to \"network\", \"clock\", \"pause\" and \"starve\".",
     ),
     (
         "file_system",
-        "What survives a power loss: what \"posix\" promises, or what \"ext4\" keeps [default: posix].",
+        "What survives a power loss: only what \"posix\" guarantees, or what \"ext4\" preserves [default: \
+         posix].",
     ),
     (
         "power_loss",
         "Whether a power loss leaves unsynced data \"lost\", \"kept\", \"torn\" or \"mixed\" [default: the seed decides].",
     ),
-    ("preempt", "Whether threads switch at any system call, and not only when they wait [default: true]."),
+    (
+        "preempt",
+        "Whether threads can be preempted at any system call, and not only when they block [default: true].",
+    ),
     (
         "survives",
-        "Faults of a broken disk that random drills draw too: \"unsynced\", \"disk_error\", \"corrupt_file\", \"truncate_file\".",
+        "Additional disk faults that the program should survive, for random drills to inject: \"unsynced\", \
+         \"disk_error\", \"corrupt_file\", \"truncate_file\".",
     ),
     (
         "shared_boot",
-        "Up to this moment, eight neighbouring seeds run as the first of them, so `fuzz` boots once for all. It sets this by itself \
-         unless a program `ends`; \"0s\" turns that off.",
+        "Each group of eight consecutive seeds shares one run up to this time, so `fuzz` boots only once per \
+         group. \"0s\" disables this [default: set by `fuzz`, unless a program `ends`].",
     ),
     (
         "ready",
-        "A request that succeeds once it can serve: \"GET /health\", \"REDIS PING\" or \"TCP :11211 version\". Or a shell \
-         command: { run = \"pg_isready\" }. Or { port = 5432 }, once it listens.",
+        "The readiness probe. Either a request, such as \"GET /health\", \"REDIS PING\" or \"TCP :11211 \
+         version\"; a shell command, as in { run = \"pg_isready\" }; or a port that must be listening, as in \
+         { port = 5432 }.",
     ),
     (
         "health_check",
-        "In place of `ready`, a command at Docker's pace: `run` or `command`, `interval`, `timeout`, `start_period` and \
-         `start_interval`. These override the image's, and `disable` turns that off.",
+        "A Docker-style health check, instead of `ready`. Its keys are `run` or `command`, `interval`, \
+         `timeout`, `start_period` and `start_interval`. They override the image's health check, and \
+         `disable` turns it off.",
     ),
-    ("state", "Named requests whose responses show its state, such as its role."),
-    ("write", "How clients write {value} under {key}: \"PUT /keys/{key} {value}\"."),
-    ("read", "How clients read what is under {key}: \"GET /keys/{key}\"."),
+    ("state", "Named requests whose responses show the program's state, such as its role."),
+    ("write", "The request with which clients write {value} to {key}, such as \"PUT /keys/{key} {value}\"."),
+    ("read", "The request with which clients read {key}, such as \"GET /keys/{key}\"."),
     (
         "headers",
-        "HTTP headers of all these requests. In `write`, `read` and `value`, {key:base64} and {value:base64} are encoded.",
+        "HTTP headers for all these requests. In `write`, `read` and `value`, {key:base64} and \
+         {value:base64} stand for the Base64-encoded key and value.",
     ),
-    ("value", "The pattern around {value} in the response to a read [default: its last number]."),
+    (
+        "value",
+        "A pattern that locates {value} in the response to a read [default: the last number in the \
+         response].",
+    ),
     (
         "refused",
-        "Texts in a response that mean that the request had no effect and never will, such as \"503\" or \"not leader\". \
-         \"not listening\" stands for a closed port.",
+        "Strings in a response which mean that the request had no effect and never will, such as \"503\" or \
+         \"not leader\". \"not listening\" matches a closed port.",
     ),
     (
         "image",
-        "A container image as its root: an OCI layout, an archive of `docker save`, or a name that docker or podman has. `program` \
-         then replaces the image's command. The following keys need this one.",
+        "A container image to use as the root file system: an OCI layout, a `docker save` archive, or the \
+         name of a docker or podman image. `program` then replaces the image's command. The following keys \
+         require `image`.",
     ),
     ("entrypoint", "Replaces the entry point of the image, and discards its command."),
     ("user", "Replaces the user of the image: \"postgres\" or \"1000:1000\"."),
     ("working_dir", "Replaces the working directory of the image."),
-    ("hostname", "What it calls itself [default: the name of its host]."),
-    ("stop_signal", "What `stop` sends in place of the image's stop signal."),
-    ("init", "Whether an init process has PID 1 in place of the program."),
-    ("mounts", "Your files in the container: { \"/app\" = \"./src\" }. It writes to a copy."),
+    ("hostname", "The container's host name [default: the name of its host]."),
+    ("stop_signal", "The signal that `stop` sends instead of the image's stop signal."),
+    ("init", "Whether an init process runs as PID 1 instead of the program."),
+    (
+        "mounts",
+        "Local files to mount in the container, such as { \"/app\" = \"./src\" }. Writes go to a copy.",
+    ),
     ("volumes", "Directories to create if the image lacks them."),
     ("tmpfs", "Directories that are empty at each start."),
-    ("cap_add", "Capabilities beside Docker's default ones."),
-    ("cap_drop", "Capabilities to take away, or \"ALL\"."),
+    ("cap_add", "Capabilities to add to Docker's defaults."),
+    ("cap_drop", "Capabilities to drop, or \"ALL\"."),
 ];

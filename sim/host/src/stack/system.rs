@@ -68,15 +68,20 @@ impl System for Programs {
 
     fn words(words: &mut Words<Self>) {
         super::faults::VERBS.iter().for_each(|verb| words.fault(verb));
-        words.line("log", "A program printed a line with this in it.", |seen| {
+        words.line("log", "A program printed a line that contains this text.", |seen| {
             if let Seen::Line(line) = seen { Some(About::Line(line.clone())) } else { None }
         });
-        words.line("ends", "A program ended. The text says how: `exits with code 1`.", |seen| match seen {
-            Seen::End(end, _) => Some(About::Line(end.to_string())),
-            Seen::Line(_) | Seen::Forgets(_) | Seen::Unsupported(_) => None,
-        });
-        let forgets = "A power loss undid the creation, rename or removal of files, as their directory was not synced. The text says which: \
-             `renamed new.conf to node.conf`.";
+        words.line(
+            "ends",
+            "A program ended. The text matches how it ended, such as `exits with code 1`.",
+            |seen| match seen {
+                Seen::End(end, _) => Some(About::Line(end.to_string())),
+                Seen::Line(_) | Seen::Forgets(_) | Seen::Unsupported(_) => None,
+            },
+        );
+        let forgets = "A power loss undid the creation, rename or removal of files because their directory \
+                       was not synced. The text matches the lost change, such as `renamed new.conf to \
+                       node.conf`.";
         words.line("forgets", forgets, |seen| match seen {
             Seen::Forgets(names) => Some(About::Line(names.clone())),
             Seen::Line(_) | Seen::End(..) | Seen::Unsupported(_) => None,
@@ -85,10 +90,10 @@ impl System for Programs {
         [SETUP, CHECK, ASSERTION, COMMAND, DRIVER, STAYS_UP, NO_CRASH]
             .into_iter()
             .for_each(|row| words.invariant(row));
-        words.fact("ready", "Whether the program answers `ready` with success.", Sort::Truth, |host| {
+        words.fact("ready", "Whether the program's `ready` probe succeeds.", Sort::Truth, |host| {
             Belief::Truth(host.was_last_ready())
         });
-        words.fact("state", "What the program answers to the requests of `state`.", Sort::Text, |host| {
+        words.fact("state", "The program's responses to the requests in `state`.", Sort::Text, |host| {
             Belief::Text(host.state())
         });
     }

@@ -23,13 +23,18 @@ pub(super) const KEYS: &[Key] = &[
     key(
         "omit",
         Kind::TEXTS,
-        "Services to leave out. A [service.NAME] of the same name takes the place of one.",
+        "Services to leave out. To replace one, define a [service.NAME] with the same name.",
     ),
-    key("ignore", Kind::TEXTS, "Keys that are not simulated and may be left out, as \"SERVICE.KEY\"."),
+    key(
+        "ignore",
+        Kind::TEXTS,
+        "Compose keys to ignore because they are not simulated, each written as \"SERVICE.KEY\".",
+    ),
     key(
         "separate",
         Kind::TEXTS,
-        "Shared volumes, or targets of shared bind mounts, of which each host may have its own copy.",
+        "Shared volumes, or targets of shared bind mounts, that may be replaced by a separate copy on each \
+         host.",
     ),
 ];
 

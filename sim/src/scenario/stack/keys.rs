@@ -18,14 +18,15 @@ pub const START_WITHIN: Duration = Duration::from_secs(120);
 const REPLICAS: Key = key(
     "replicas",
     Kind::count(1, 100),
-    "How many hosts run it; 1 when absent. Several are called NAME-0, NAME-1 …, and a connection to NAME reaches one of them.",
+    "The number of hosts that run the program. Replicas are named NAME-0, NAME-1 …, and a connection to NAME \
+     reaches one of them [default: 1].",
 );
 pub(super) const FAULTS: Key = key(
     "faults",
     Kind::TEXTS,
-    "What random drills may do to it: \"network\", \"power\", \"process\", \"disk\", \"clock\", or single verbs; \
-     [\"-clock\"] is all but that. When absent: all to a \
-     service, none to a client or the driver, and to a role what its hosts allow.",
+    "The faults that random drills may inject: \"network\", \"power\", \"process\", \"disk\", \"clock\" or \
+     individual verbs. [\"-clock\"] means all except clock faults [default: all for a service; none for a \
+     client or the driver; for a role, those that its hosts allow].",
 );
 
 const SERVICE: &[Key] = &[
@@ -34,65 +35,84 @@ const SERVICE: &[Key] = &[
     key(
         "use",
         Kind::TEXT,
-        "A ready-made service, such as \"postgresql\", whose keys this one overrides. `list services` prints them.",
+        "A ready-made service to start from, such as \"postgresql\". Keys set here override its keys. `list \
+         services` prints them.",
     ),
     key(
         "dependency",
         Kind::BOOL,
-        "Whether it is not under test itself: it fails and comes back, but its disk and its clock are sound.",
+        "Marks a service that is not itself under test. It fails and recovers, but gets no disk or clock \
+         faults.",
     ),
-    key("aliases", Kind::TEXTS, "Further names by which programs reach it, such as \"db.internal\"."),
-    key("depends_on", Kind::TEXTS, "Services that are ready and bootstrapped before its first start."),
+    key("aliases", Kind::TEXTS, "Additional host names for the service, such as \"db.internal\"."),
+    key(
+        "depends_on",
+        Kind::TEXTS,
+        "Services that must be ready and bootstrapped before this one first starts.",
+    ),
     key(
         "bootstrap",
         Kind::TEXT,
-        "A shell command that runs once, on its first host, when all its hosts are ready.",
+        "A shell command that runs once, on the service's first host, when all its hosts are ready.",
     ),
     key(
         "start_within",
         Kind::DURATION,
-        "How long `setup`, getting ready and `bootstrap` may take; 2min when absent.",
+        "The time limit for running `setup`, becoming ready and running `bootstrap` [default: 2min].",
     ),
 ];
 const CLIENT: &[Key] = &[REPLICAS, FAULTS];
 const DRIVER: &[Key] = &[
-    need("workload", Kind::choice(&WORKLOADS), "The operations that it is handed, and their checker."),
-    key("service", Kind::HOSTS, "The services or hosts that it asks; needed if there are several services."),
+    need(
+        "workload",
+        Kind::choice(&WORKLOADS),
+        "The workload, which defines the driver's operations and how their history is checked.",
+    ),
+    key(
+        "service",
+        Kind::HOSTS,
+        "The services or hosts to send requests to. Required if there are several services.",
+    ),
     FAULTS,
 ];
 pub(super) const ROLE: &[Key] = &[
     key(
         "service",
         Kind::HOSTS,
-        "The services or hosts that may have it; needed if there are several services.",
+        "The services or hosts that can have the role. Required if there are several services.",
     ),
     key("run", Kind::TEXT, "A shell command that succeeds on a host that has the role."),
-    key("request", Kind::TEXT, "A request that does, such as \"GET :8008/primary\"."),
-    key("contains", Kind::TEXT, "What the output or the response must have in it, too."),
+    key(
+        "request",
+        Kind::TEXT,
+        "A request that succeeds on a host that has the role, such as \"GET :8008/primary\".",
+    ),
+    key("contains", Kind::TEXT, "Text that the output or the response must also contain."),
     FAULTS,
 ];
 pub(super) const CHECK: &[Key] = &[
-    need("name", Kind::TEXT, "The rule, in your own words."),
+    need("name", Kind::TEXT, "A description of the rule, in your own words."),
     key(
         "after_recovery",
         Kind::TEXT,
-        "A shell command that has to succeed in the end. With exit code 75 it is tried again.",
+        "A shell command that must succeed after recovery. It is retried if it exits with code 75.",
     ),
     key(
         "always",
         Kind::TEXT,
-        "The same, and again and again during the drill. Exit code 75 means that it cannot tell.",
+        "Like `after_recovery`, but also runs repeatedly during the drill. Exit code 75 means undecided.",
     ),
-    key("every", Kind::DURATION, "The pause between two runs of `always`; 1s when absent."),
+    key("every", Kind::DURATION, "The pause between two runs of `always` [default: 1s]."),
     key(
         "on",
         Kind::HOST,
-        "Where it runs: on a host, or on each of a service. When absent: on the first client by name, else on the driver, else on the first host.",
+        "The host to run on, or a service to run on each of its hosts [default: the first client by name, \
+         else the driver, else the first host].",
     ),
 ];
 pub(super) const COMMAND: &[Key] = &[
     need("run", Kind::TEXT, "A shell command."),
-    need("on", Kind::HOST, "A host or a role. A service stands for one of its hosts."),
+    need("on", Kind::HOST, "The host or role to run on. For a service, one of its hosts is chosen."),
 ];
 
 const fn named(kind: &'static Kind) -> Kind {
@@ -114,20 +134,24 @@ pub(crate) const STACK_TOP: &[Key] = &[
     key(
         "client",
         named(&Kind::table(CLIENT)),
-        "Programs that use the services. They start with the drill, and faults spare them.",
+        "Programs that use the services. They start when the drill does, and get no faults by default.",
     ),
     key(
         "driver",
         Kind::table(DRIVER),
-        "A program that carries out the operations of [clients] with a real client library.",
+        "A program that performs the operations of [clients] through a real client library.",
     ),
     key(
         "role",
         named(&Kind::table(ROLE)),
-        "Targets that a command or a request finds out when a step fires.",
+        "Targets, such as the primary, that are resolved by a command or a request when a step fires.",
     ),
-    key("check", Kind::tables(CHECK), "Your own rules, as commands."),
-    key("command", Kind::tables(COMMAND), "Commands that random drills draw, such as a backup."),
+    key("check", Kind::tables(CHECK), "Your own invariants, written as shell commands."),
+    key(
+        "command",
+        Kind::tables(COMMAND),
+        "Commands that random drills run at random times, such as a backup.",
+    ),
 ];
 
 /// The top of a file that drills programs.
@@ -135,7 +159,8 @@ pub(crate) static TOP_OF_PROGRAMS: LazyLock<Vec<Key>> = LazyLock::new(|| {
     let stack = key(
         "stack",
         Kind::TEXT,
-        "A file to lay under this one, without its steps, expectations, `seed`, `fails` and [fuzz].",
+        "A file to include, except for its steps, expectations, `seed`, `fails` and [fuzz]. This file's \
+         values override it.",
     );
     let usual = TOP.iter().map(|key| Key { required: key.required && key.name != "nodes", ..*key });
     usual.chain([stack]).chain(STACK_TOP.iter().copied()).collect()

@@ -9,8 +9,8 @@ pub(in super::super) const ENABLED: Key = Key::new(
     Kind::Bool,
     Some("false"),
     "true or false",
-    "Whether this node accepts movements. Turning it on makes `nodes` and `cluster.node_id` required. The other keys \
-     are always checked, so that switching it on later brings no surprise.",
+    "Whether this node accepts movements. Turning it on makes `nodes` and `cluster.node_id` required. The \
+     other keys are validated even when it is off.",
     Differing::Own,
 );
 
@@ -20,11 +20,13 @@ pub(in super::super) const NODES: Key = Key::new(
     Kind::NodeAddrs,
     Some("[]"),
     "each node once, including this one; the same on every node",
-    "The nodes on which scopes are placed, by their `cluster.node_id`. A call that reaches the wrong node is told where \
-     to go: to the address that the right one has as its fact `http`, or here, as in `a=10.0.1.7:3000`. Their order does not matter. A node that leaves the list gives away its own \
-     scopes and no others; put the new list on every node before you rely on it.",
+    "The nodes among which scopes are distributed, by `cluster.node_id`, in any order. A request that \
+     reaches the wrong node is referred to the owner's address, which comes from the owner's `http` fact or \
+     from this list, as in `a=10.0.1.7:3000`. Removing a node reassigns only that node's scopes. Put a new \
+     list on every node before you rely on it.",
     Differing::Free(
-        "Lists may differ while a new one is rolled out. Two nodes may then take turns with one scope: the store keeps each movement once, and callers may be sent back and forth.",
+        "Lists may differ while a new one is rolled out. Two nodes may then alternate as the owner of a \
+         scope. The store still records each movement only once, but callers may be sent back and forth.",
     ),
 );
 
@@ -34,8 +36,9 @@ pub(in super::super) const EPOCH_MAX_AGE_MS: Key = Key::new(
     Kind::U64 { min: EPOCH_MAX_AGE_MS_MIN, max: SPAN_MS_MAX },
     Some("60000"),
     "from 1000 to 86400000",
-    "How long a session accepts movements before it is settled and the next one takes over: how long a movement \
-     waits for its final result. Longer nets more movements into fewer postings.",
+    "How long a session (a batch of movements that are posted together) accepts movements before it is \
+     settled and the next one opens. This is how long a movement waits for its final result. A longer \
+     session combines more movements into fewer postings.",
     Differing::Free(
         "Nodes may differ. `netting.sweep.settle_older_than_ms` has to be at least twice the longest value of any node, everywhere.",
     ),
@@ -47,8 +50,8 @@ pub(in super::super) const BATCH_MAX: Key = Key::new(
     Kind::U64 { min: 1, max: BATCH_MAX_MAX },
     Some("512"),
     "from 1 to 1024",
-    "Most movements that go to the store in one transaction. While one transaction is under way, the next batch \
-     fills, so under load this many movements share the cost of a commit.",
+    "The maximum number of movements written to the store in one transaction. While one transaction is under \
+     way, the next batch fills, so under load this many movements share the cost of a commit.",
     Differing::Free("Nodes may differ: each fills its own batches."),
 );
 
@@ -58,10 +61,10 @@ pub(in super::super) const CHUNK_WIDTH: Key = Key::new(
     Kind::U64 { min: 1, max: CHUNK_WIDTH_MAX },
     Some("16"),
     "from 1 to 256",
-    "Most accounts that one posting of a settle touches. Wider means fewer transactions, each of which locks more \
-     accounts for longer.",
+    "The maximum number of accounts in one posting when a session is settled. A larger value means fewer \
+     transactions, each of which locks more accounts for longer.",
     Differing::Free(
-        "Nodes may differ: a settle keeps the width with which it began, whichever node continues it.",
+        "Nodes may differ: a settlement keeps the width with which it began, whichever node continues it.",
     ),
 );
 
@@ -71,10 +74,11 @@ pub(in super::super) const SETTLE_OLDER_THAN_MS: Key = Key::new(
     Kind::U64 { min: 0, max: SPAN_MS_MAX },
     None,
     "at least 2 x epoch_max_age_ms, and at most 86400000",
-    "Settles a session whose newest movement is older than this, by the store's clock: its writer is gone. If it is \
-     missing, sweeps only report, and no node sweeps by itself. Below twice `netting.epoch_max_age_ms`, it could \
-     settle a session that a live node is still filling.",
-    Differing::Free("Nodes may differ: the shortest value decides when a session counts as left behind."),
+    "Settles a session whose newest movement is older than this, by the store's clock, on the assumption \
+     that its writer is gone. If this key is not set, sweeps only report such sessions, and no node sweeps \
+     automatically. Below twice `netting.epoch_max_age_ms`, it could settle a session that a live node is \
+     still filling.",
+    Differing::Free("Nodes may differ: the shortest value decides when a session counts as abandoned."),
 );
 
 pub(in super::super) const LIMIT: Key = Key::new(
@@ -83,7 +87,8 @@ pub(in super::super) const LIMIT: Key = Key::new(
     Kind::U64 { min: 1, max: LIMIT_MAX },
     Some("100"),
     "from 1 to 100000",
-    "Most sessions that one sweep looks at; the next one continues where it ended, whichever node runs it.",
+    "The maximum number of sessions that one sweep examines; the next one continues where it ended, \
+     whichever node runs it.",
     Differing::Free("Nodes may differ: each sweep uses its own value."),
 );
 
@@ -103,9 +108,9 @@ pub(in super::super) const ACCOUNT: Key = Key::new(
     Kind::Text,
     None,
     "1 to 255 bytes; needs `currency`",
-    "The account that gets what the cluster issues, such as `wallet:treasury`. Without it, nothing is credited. \
-     Takes effect on nodes that also have `issuance.enabled`. An amount is credited once it is older than \
-     `issuance.silence_z`, and never taken back.",
+    "The account that receives the issued currency, such as `wallet:treasury`. Without it, nothing is \
+     credited. Takes effect on nodes that also have `issuance.enabled`. An amount is credited once it is \
+     older than `issuance.silence_z`, and never taken back.",
     Differing::Free(
         "Nodes may differ while a new account is rolled out: each amount goes to one of them. A node without an account credits nothing, and the others do.",
     ),
@@ -117,9 +122,10 @@ pub(in super::super) const CURRENCY: Key = Key::new(
     Kind::Text,
     None,
     "1 to 16 bytes; the same on every node",
-    "The currency in which it is credited, such as `ZEQ`. It belongs to `account`.",
+    "The currency in which `account` is credited, such as `ZEQ`.",
     Differing::Compared(
-        "The ledger of `firedrilld` stores this value, and a node with another does not start, unless it replaces an exhausted currency.",
+        "The ledger of `firedrilld` stores this value, and a node with a different value does not start, \
+         unless it replaces an exhausted currency.",
     ),
 );
 
@@ -129,10 +135,11 @@ pub(in super::super) const PLACES: Key = Key::new(
     Kind::U64 { min: 0, max: 12 },
     Some("2"),
     "from 0 to 12; the same on every node",
-    "Decimal places of the currency: with 2, an issued amount of 1.5 is 150 minor units. What is less than one minor unit waits \
-     until there is more.",
+    "Decimal places of the currency: with 2, an issued amount of 1.5 is 150 minor units. A remainder of less \
+     than one minor unit is carried forward.",
     Differing::Compared(
-        "The ledger of `firedrilld` stores this value, and a node with another does not start. It changes only with the currency.",
+        "The ledger of `firedrilld` stores this value, and a node with a different value does not start. It \
+         changes only with the currency.",
     ),
 );
 
@@ -142,8 +149,9 @@ pub(in super::super) const AFTER_DAYS: Key = Key::new(
     Kind::U64 { min: 1, max: 36_500 },
     None,
     "from 1 to 36500",
-    "After how many days settled sessions, transfers and refusals leave the database. Their keys can then be used again: a call \
-     that is repeated later counts as a new one. Without it, everything stays. One node does it for all that share a database.",
+    "The number of days after which settled sessions, transfers and refusals are removed from the database. \
+     Their idempotency keys can then be reused, so a request that is repeated later counts as a new one. If \
+     this key is not set, nothing is removed. One node archives for all nodes that share a database.",
     Differing::Free("Nodes may differ: each archives by its own value, so the shortest decides."),
 );
 
@@ -153,7 +161,8 @@ pub(in super::super) const FOLDER: Key = Key::new(
     Kind::FilePath,
     None,
     "a folder that this node can write to; needs `after_days`",
-    "Where all of it is written before it leaves the database, as JSON lines. `firedrilld --check-archive FILE` checks a file, \
-     without the database. Without a folder, it is deleted.",
+    "The folder to which records are written, as JSON lines, before they are removed from the database. \
+     `firedrilld --check-archive FILE` verifies a file without the database. If no folder is set, the \
+     records are deleted.",
     Differing::Own,
 );
