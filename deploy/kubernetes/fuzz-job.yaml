@@ -1,9 +1,22 @@
-# A campaign on a cluster: one shard a pod, as many at a time as the cluster has room for.
+# A campaign on Kubernetes, with one unprivileged pod per shard.
 #
+# For the built-in cluster, set FIREDRILL_PROFILE. For a server, add it and its scenario to the image, and set FIREDRILL_FILE. For a
+# state machine, also replace `firedrill` with a binary that calls `firedrill::command::main`. The number of shards appears in
+# `completions`, `parallelism` (which may be lower) and FIREDRILL_SHARDS. Put your image's name below, then run:
+#
+#   podman build -f deploy/Containerfile -t registry.example/firedrill:0.1.3 .
+#   podman push registry.example/firedrill:0.1.3
 #   kubectl apply -f deploy/kubernetes/fuzz-job.yaml
+#   until kubectl get job firedrill-fuzz -o jsonpath='{.status.conditions[*].type}' | grep -qwE 'Complete|Failed'; do sleep 30; done
 #
-# docs/guides/fuzzing.md says how to collect the reports. The number of shards stands three times: completions, parallelism (fewer
-# is fine) and FIREDRILL_SHARDS. A shard counts itself by the index that Kubernetes gives it.
+# The Job fails if a shard finds a bug. Each pod's log is its report:
+#
+#   mkdir -p reports
+#   for shard in 0 1 2 3 4 5 6 7; do
+#     kubectl logs --tail=-1 \
+#       -l batch.kubernetes.io/job-name=firedrill-fuzz,batch.kubernetes.io/job-completion-index=$shard > reports/$shard.json
+#   done
+#   firedrill merge reports/*.json
 apiVersion: batch/v1
 kind: Job
 metadata:

@@ -7,6 +7,16 @@
 //! Invariants: an input about a connection that is gone changes nothing; a wake-up that was handled at its time is
 //! never requested again for that time; after [`EndpointOutput::Departed`] there are only refusals.
 //!
+//! Three duties of a driver are easy to miss:
+//!
+//! - **Read `secrets_file`**, and pass changes to [`Endpoint::replace_secrets`]. An endpoint with an empty secret sends
+//!   nothing and rejects every frame.
+//! - **Time out unacknowledged writes.** A write succeeds once the kernel has the data, so nothing else detects a
+//!   connection that is dead in one direction. The tokio driver sets the TCP user timeout to 2 s (drill
+//!   `half-open-one-way`).
+//! - **Read from outgoing connections** to detect that they close. Otherwise the first write to a closed connection is
+//!   silently lost, and a returning peer misses a gossip round (drill `refutation-is-prompt`).
+//!
 //! Absent: sockets, and the order of a real network; the driver reports what happened to each connection.
 //!
 //! Spec: docs/cluster/gossip.md, Wire and envelope; Receive path; Departure.

@@ -40,21 +40,12 @@ const ELSEWHERE: &[(&str, &str)] = &[
     ("cargo build -p firedrill-daemon", "`cargo test` builds it"),
     ("cargo run -- run src/daemon", "the tests of the daemon play it"),
     ("sim/host/benches/bugs/", "takes hours; `.ci/nightly bugs` runs a part"),
-    ("sim/compare/run", "builds turmoil and madsim"),
-    ("cargo build -p firedrill-host --examples", "`cargo test` builds them"),
-    ("cargo run -- run sim/host/examples", "needs programs; sim/host/tests drills them"),
-    ("cargo run -- fuzz sim/host/examples", "needs programs; sim/host/tests drills them"),
-    (
-        "cargo run -p firedrill-runtime --example embed",
-        "`cargo test` builds it, and src/runtime/tests do the same",
-    ),
     ("examples/service/start", "runs until it is stopped; `.ci/nightly service` uses it"),
     ("cd examples/", "needs servers; `.ci/nightly stacks` plays them"),
     ("./install", "needs servers; `.ci/nightly stacks` plays them"),
     ("firedrill run queue.toml", "needs servers; `.ci/nightly stacks` plays them"),
     ("firedrill fuzz queue.toml", "needs servers; `.ci/nightly stacks` plays them"),
     ("firedrill look shop.toml", "needs servers; tests/debuggers.rs and tests/stacks/look.rs do the same"),
-    ("cargo drill", "needs a system; the examples of `sim` are tests"),
     ("firedrill run redis.toml", "needs Redis; sim/host/tests/pages.rs compares its output"),
     ("firedrill run first-drill.toml", "needs a server; sim/host/tests drills one"),
     ("cargo run --release -p firedrill-daemon", "src/daemon/tests/page.rs"),
@@ -69,11 +60,6 @@ const ELSEWHERE: &[(&str, &str)] = &[
     (".ci/", "runs the tests"),
     ("UPDATE_", "writes what a test compares"),
     ("INSTA_UPDATE=", "writes what a test compares"),
-    ("podman ", "needs a registry"),
-    ("kubectl ", "needs a cluster"),
-    ("firedrill merge reports/0.json", "needs a cluster"),
-    ("until kubectl ", "needs a cluster"),
-    ("for shard in 0 1 2 3 4 5 6 7; do\n  kubectl ", "needs a cluster"),
 ];
 
 /// Its commands are for root on a server. `src/daemon/tests/operate/handbook.rs` runs them below a folder of its own.

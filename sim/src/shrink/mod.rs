@@ -3,6 +3,9 @@
 //! A [`Tree`] of searches proposes one smaller drill after the other. The search goes on from whatever still fails.
 //! What it keeps fails by its faults: if the drill that came in passes without its steps, so does every one that is kept.
 //! If it starts the hosts again that it takes down, so do they.
+//!
+//! A command keeps its `may_fail` and `timeout`, an expectation its deadline, and recovery its time. A drill with expectations
+//! does not get more pauses, partitions or similar faults that never end.
 
 mod anchor;
 mod cause;

@@ -3,6 +3,14 @@
 //! Instructions cannot be counted without privileges, so they take no time. Only what the kernel sees is charged: system calls,
 //! readings of a clock, and [spins](super::spin). A thread gets a slice of these at each moment, and is then paused so that the
 //! rest of the simulation can go on. The pause counts as its CPU time.
+//!
+//! | operation | simulated time |
+//! |---|---|
+//! | reading a clock | 1.2 µs, or about 0.4 µs for `rdtsc`; it doubles after every million consecutive readings |
+//! | non-blocking system calls | none for the first thousand, then up to 1 µs each |
+//! | spinning | until another thread has run, at most 10 ms; a handover between spinning threads takes at least 50 µs |
+//! | sleeping for less than 1 ms | up to 50 µs extra; in a loop that only sleeps, up to 0.8 ms, or 3.2 ms below 50 µs |
+//! | starting processes | none for a burst of 500, then 2 ms each |
 
 use firedrill::orchestrator::{Delay, DelayCause};
 use firedrill_world::{Duration, Instant};

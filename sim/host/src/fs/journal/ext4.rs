@@ -3,6 +3,12 @@
 //! Its journal holds names and lengths, and commits them in order. Data takes another way, so a commit can make a length durable
 //! before the data within it. `.ci/nightly ext4` compares these rules with the real file system.
 //!
+//! | sync | commits all directory changes up to |
+//! |---|---|
+//! | `sync`, `syncfs`, or that of a directory | now |
+//! | `fsync`, `O_SYNC` | the file's last write, truncation, rename or link |
+//! | `fdatasync`, `O_DSYNC`, `msync` | the file's creation, its last change of length, or its last write to a new block |
+//!
 //! Absent: fast commits, and commits that programs outside the drill would cause.
 
 use std::collections::BTreeSet;
