@@ -237,6 +237,10 @@ async fn a_payment_whose_posting_was_removed_is_not_made_again() {
         let again = Request::Transfer(pay("1", "external:bank", "wallet:ann", 100));
         let why = ledger.handle(wall(), &again).await.unwrap_err().to_string();
         assert!(why.contains("posting tx_1 is missing, but not its lines"), "{why}");
+
+        // The operator has to know which row to copy from a backup.
+        let found = inspect(&ledger).await;
+        assert!(found.iter().any(|row| row.ends_with("or its posting tx_1")), "{found:?}");
     }
 }
 

@@ -168,7 +168,9 @@ async fn lines<S: Sql>(db: &mut Db<'_, S>, last: Option<&[Value]>, rows: &[Vec<V
             || has_outlived_its_posting(db, row).await?;
         // The first one was looked at with the page before.
         let is_new = place > 0 || last.is_none();
-        if is_new && !(follows(&line, before.as_ref(), is_archived) && is_posted) {
+        if is_new && !is_posted {
+            wrong.push(format!("{}, or its posting {}", LINES.name_of(row), line.posting));
+        } else if is_new && !follows(&line, before.as_ref(), is_archived) {
             wrong.push(format!("{}, or what it follows from", LINES.name_of(row)));
         }
         last_read = Some((row, line));

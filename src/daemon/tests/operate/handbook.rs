@@ -201,6 +201,16 @@ impl Machine {
         })
     }
 
+    /// Makes a backup, and selects it for the next restore.
+    fn back_up(&mut self, heading: &str) -> String {
+        self.follow(heading);
+
+        let files = fs::read_dir(self.root.join("var/backups/firedrill")).unwrap();
+        let latest = files.map(|file| file.unwrap().path().display().to_string()).max().unwrap();
+        self.variables.insert("BACKUP", latest.clone());
+        latest
+    }
+
     /// The life of a node. `migrate` is a command that does to the store what a later version would.
     fn live(&mut self, Sections { back_up, restore }: Sections, migrate: &str) {
         self.follow("Install with systemd");
@@ -212,15 +222,16 @@ impl Machine {
         let rows = audit(self);
         assert!(rows.is_string(), "{rows}");
         // There is no backup yet, so nothing is replaced.
+        self.variables.insert("BACKUP", self.here("/var/backups/firedrill/missing"));
         assert!(!self.paste(restore).is_empty());
         assert_eq!(self.state(), json!(["previous", 100]));
-        self.follow(back_up);
+        self.back_up(back_up);
 
         // A failed copy can leave an empty file, which is a valid SQLite database.
         self.shell("truncate --size=0 var/backups/firedrill/*", &self.root).unwrap();
         assert!(!self.paste(restore).is_empty());
         assert_eq!(self.state(), json!(["previous", 100]));
-        self.follow(back_up);
+        self.back_up(back_up);
 
         self.follow("Upgrade");
         assert_eq!(self.pay("two", 20), "posted");
@@ -233,9 +244,9 @@ impl Machine {
         assert_eq!((self.state(), audit(self)), (json!(["previous", 100]), rows.clone()));
         assert_eq!([self.pay("one", 100), self.pay("two", 20)], ["already", "posted"]);
 
-        // Another backup replaces the first, and is restored after a crash.
+        // A later backup is restored after a crash.
         self.follow("Upgrade");
-        self.follow(back_up);
+        self.back_up(back_up);
         assert_eq!(self.pay("three", 3), "posted");
         self.node = None;
         self.follow(restore);
@@ -268,12 +279,20 @@ fn a_node_on_sqlite_is_installed_backed_up_upgraded_rolled_back_and_restored() {
         2
     );
 
-    // The backup of a store that is gone does not replace the last one.
-    machine.node = None;
-    let backup = machine.root.join("var/backups/firedrill/firedrill.db");
-    let last = fs::read(&backup).unwrap();
+    // The backup of a store that is gone fails.
+    let good = machine.variables["BACKUP"].clone();
     fs::remove_file(machine.root.join("var/lib/firedrill/firedrill.db")).unwrap();
-    assert!(!machine.paste(SQLITE.back_up).is_empty() && fs::read(&backup).unwrap() == last);
+    assert!(!machine.paste(SQLITE.back_up).is_empty());
+
+    // A node creates an empty store in its place, whose backup succeeds. The node still refuses that ledger after a restore.
+    machine.node = Some(Daemon::spawn(machine.service()));
+    machine.back_up(SQLITE.back_up);
+    machine.follow(SQLITE.restore);
+    assert_eq!(machine.node().get("/netting/balances").status, 503);
+
+    machine.variables.insert("BACKUP", good);
+    machine.follow(SQLITE.restore);
+    assert_eq!(machine.state(), json!(["current", 120]));
 }
 
 #[tokio::test]
@@ -293,6 +312,18 @@ async fn a_node_on_postgresql_is_installed_backed_up_upgraded_rolled_back_and_re
         [("PGHOST", host), ("PGPORT", port), ("PGUSER", administrator), ("DATABASE", NAME), ("OWNER", NAME)];
     machine.variables.extend(variables.map(|(name, value)| (name, value.to_owned())));
     machine.live(POSTGRESQL, &format!("psql {NAME} --command=\"{LATER_MIGRATION}\""));
+
+    // The dump of a database without tables neither replaces the last backup nor the ledger.
+    let good = machine.variables["BACKUP"].clone();
+    machine.variables.insert("DATABASE", "template1".to_owned());
+    machine.back_up(POSTGRESQL.back_up);
+    machine.variables.insert("DATABASE", NAME.to_owned());
+    assert!(!machine.paste(POSTGRESQL.restore).is_empty());
+    assert_eq!(machine.pay("three", 3), "already");
+
+    machine.variables.insert("BACKUP", good);
+    machine.follow(POSTGRESQL.restore);
+    assert_eq!(machine.state(), json!(["current", 120]));
 }
 
 #[test]
