@@ -481,7 +481,16 @@ fn alone(oracle: &str, scenario: &str) -> Scenario {
 
 #[test]
 fn every_oracle_alone_fires_when_the_core_is_broken_and_only_then() {
-    let every = if common::plays_all() { 1 } else { 8 };
+    fire_alone(if common::plays_all() { 1 } else { 24 });
+}
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn a_larger_sample_of_oracles_fires_alone() {
+    fire_alone(8);
+}
+
+fn fire_alone(every: usize) {
     let teeth: Vec<_> = TEETH.iter().copied().step_by(every).collect();
     let wrong = common::in_parallel(&teeth, |&(oracle, breakage, scenario)| {
         let whole = drill::run(&alone(oracle, scenario), &breakage.options()).expect("an outcome");
