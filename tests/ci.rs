@@ -83,6 +83,21 @@ fn what_init_writes_runs_at_once() {
     assert!(String::from_utf8_lossy(&nowhere.stderr).contains("cannot be written"));
 }
 
+#[test]
+fn init_does_not_claim_that_a_workflow_which_it_kept_runs_the_new_drills() {
+    let folder = folder("init-second-workflow");
+    let run = |arguments: &[&str]| out(&output(firedrill(arguments).current_dir(&folder)));
+    assert!(run(&["init"]).contains("The workflow plays"));
+
+    let second = run(&["init", "--program", "./server"]);
+    assert!(second.contains("CI may not run these drills"), "{second}");
+    assert!(!second.contains("The workflow plays"), "{second}");
+
+    let workflows = folder.join(".github/workflows");
+    fs::rename(workflows.join("drills.yml"), workflows.join("cluster.yml")).expect("it can be renamed");
+    assert!(run(&["init", "--program", "./server"]).contains("The workflow plays"));
+}
+
 /// That the files run is shown in `sim`, whose test target `starter` they are.
 #[test]
 fn init_makes_a_package_ready_for_drills_of_its_own_system() {

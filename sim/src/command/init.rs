@@ -127,8 +127,10 @@ pub(super) fn init(context: &mut Context<'_>, args: &InitArgs) -> Result<Exit, H
         )?;
     }
 
-    templates.push(workflow(subject, source.git()));
-    write_all(&templates, folder, args.force, out)?;
+    let workflow = workflow(subject, source.git());
+    let workflow_path = workflow.path;
+    templates.push(workflow);
+    let kept = write_all(&templates, folder, args.force, out)?;
 
     let program = program.unwrap_or(&context.program);
     let drill = quoted(&folder.join(templates[0].path).to_string_lossy());
@@ -141,7 +143,12 @@ pub(super) fn init(context: &mut Context<'_>, args: &InitArgs) -> Result<Exit, H
         writeln!(out, "\n{advice}")?;
     }
 
-    writeln!(out, "\nThe workflow plays the findings that you keep in {}.", subject.regressions())?;
+    if kept.contains(&workflow_path) {
+        writeln!(out, "\n{workflow_path} was not changed, so CI may not run these drills.")?;
+        writeln!(out, "To have both workflows, rename that file and repeat this command.")?;
+    } else {
+        writeln!(out, "\nThe workflow plays the findings that you keep in {}.", subject.regressions())?;
+    }
     if let Some(note) = note_on_source(source.git(), package.as_ref()) {
         writeln!(out, "{note}")?;
     }
@@ -215,15 +222,23 @@ fn note_on_location(folder: &Path) -> Option<String> {
     ))
 }
 
-/// Writes the files, and lists what became of each.
-fn write_all(templates: &[Template], folder: &Path, force: bool, out: &mut dyn Write) -> Result<(), Halt> {
+/// Writes the files, and lists what became of each. Returns the paths of those that differ and were kept.
+fn write_all(
+    templates: &[Template],
+    folder: &Path,
+    force: bool,
+    out: &mut dyn Write,
+) -> Result<Vec<&'static str>, Halt> {
     let cells = templates.iter().map(|template| template.path.len()).max().unwrap_or(0);
-    let mut is_kept = false;
+    let mut kept = Vec::new();
 
     for Template { path, about, text } in templates {
         let file = folder.join(path);
         let became = write(&file, text, force).map_err(|error| refusal::writing(&file, &error))?;
-        is_kept |= became == Became::Kept;
+        if became == Became::Kept {
+            kept.push(*path);
+        }
+
         let (style, word) = match became {
             Became::Written => (GOOD, "wrote"),
             Became::Replaced => (BAD, "replaced"),
@@ -233,10 +248,10 @@ fn write_all(templates: &[Template], folder: &Path, force: bool, out: &mut dyn W
         writeln!(out, "  {}  {}  {about}", paint(style, padded(word, 8)), padded(path, cells))?;
     }
 
-    if is_kept {
+    if !kept.is_empty() {
         writeln!(out, "\nThe kept files differ from what this command would write; --force replaces them.")?;
     }
-    Ok(())
+    Ok(kept)
 }
 
 /// Writes a file if there is none, or if it may be replaced.
