@@ -229,7 +229,8 @@ pub fn reference() -> String {
     let mut text = String::new();
     // Writing to a String cannot fail.
     for (section, about) in SECTIONS {
-        let _ = writeln!(text, "[{section}]  {about}");
+        let _ = writeln!(text, "[{section}]");
+        wrap(about, "  ", &mut text);
         for key in keys_of(section) {
             let default =
                 key.default.map_or_else(|| "no default".to_owned(), |value| format!("default {value}"));
