@@ -202,13 +202,12 @@ impl Machine {
     }
 
     /// Makes a backup, and selects it for the next restore.
-    fn back_up(&mut self, heading: &str) -> String {
+    fn back_up(&mut self, heading: &str) {
         self.follow(heading);
 
         let files = fs::read_dir(self.root.join("var/backups/firedrill")).unwrap();
         let latest = files.map(|file| file.unwrap().path().display().to_string()).max().unwrap();
-        self.variables.insert("BACKUP", latest.clone());
-        latest
+        self.variables.insert("BACKUP", latest);
     }
 
     /// The life of a node. `migrate` is a command that does to the store what a later version would.
@@ -279,10 +278,12 @@ fn a_node_on_sqlite_is_installed_backed_up_upgraded_rolled_back_and_restored() {
         2
     );
 
-    // The backup of a store that is gone fails.
+    // The backup of a store that is gone fails, and leaves the last one alone.
+    machine.node = None;
     let good = machine.variables["BACKUP"].clone();
+    let last = fs::read(&good).unwrap();
     fs::remove_file(machine.root.join("var/lib/firedrill/firedrill.db")).unwrap();
-    assert!(!machine.paste(SQLITE.back_up).is_empty());
+    assert!(!machine.paste(SQLITE.back_up).is_empty() && fs::read(&good).unwrap() == last);
 
     // A node creates an empty store in its place, whose backup succeeds. The node still refuses that ledger after a restore.
     machine.node = Some(Daemon::spawn(machine.service()));
