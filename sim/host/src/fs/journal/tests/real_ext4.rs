@@ -1,4 +1,5 @@
-//! Every state that real ext4 leaves after a power loss is one that the model can produce. `.ci/nightly ext4` runs this.
+//! Every state that real ext4 leaves after a power loss is one that the model can produce, apart from one bug of the kernel
+//! (see [`lost_by_kernel_bug`]). `.ci/nightly ext4` runs this.
 //!
 //! Sequences run on an image behind a loop device. A copy of that image is what the disk has at that moment, and mounting the copy
 //! replays its journal. The test touches no other device or mount, and changes no setting of the machine.
@@ -17,6 +18,7 @@ use rustix::fs::{Advice, FallocateFlags};
 
 use super::search::{can_produce, describe};
 use super::sequence::{Model, Operation, SYNC_TIME, State, sequence};
+use crate::abi::PAGE;
 use crate::fs::journal::writeback::COMMIT_INTERVAL;
 use crate::fs::{Promises, Scope};
 
@@ -181,6 +183,66 @@ fn states_at(
     images.into_iter().map(|(done, image)| (done, scratch.mount(&image, "loop").state())).collect()
 }
 
+/// Whether the state is explained by a bug that makes ext4 lose the end of a synchronous write.
+///
+/// ext4 updates the length on disk only when a write extends the file, or when writeback allocates a block. A write with `O_SYNC`
+/// or `O_DSYNC` does neither if an unsynced write has already extended the file, and it ends in the last allocated block. Its
+/// bytes beyond the old length are then lost. The model keeps them, because a program that relies on `O_SYNC` is correct.
+fn lost_by_kernel_bug(operations: &[Operation], promises: Promises, state: &State) -> bool {
+    let disk_lengths: Vec<u64> = state.values().flatten().map(|bytes| bytes.len() as u64).collect();
+    let mut weakened = Vec::new();
+
+    for (index, operation) in operations.iter().enumerate() {
+        let Operation::Write { path, ref range, byte, sync: sync @ Some(_) } = *operation else {
+            weakened.push(operation.clone());
+            continue;
+        };
+
+        let mut before = Model::after(&operations[..index]);
+        let ino = before.find(path).unwrap();
+        let extends_file = range.end > before.fs.length(ino);
+        let ends_in_last_block =
+            |length: &&u64| **length < range.end && range.end <= length.next_multiple_of(PAGE);
+
+        let synced_until = match disk_lengths.iter().find(ends_in_last_block) {
+            Some(length) if !extends_file => range.start.max(*length),
+            _ => range.end,
+        };
+        if range.start < synced_until {
+            weakened.push(Operation::Write { path, range: range.start..synced_until, byte, sync });
+        }
+        if synced_until < range.end {
+            weakened.push(Operation::Write { path, range: synced_until..range.end, byte, sync: None });
+        }
+    }
+
+    weakened != operations && can_produce(&weakened, promises, state)
+}
+
+#[test]
+fn only_the_known_kernel_bug_excuses_a_lost_synchronous_write() {
+    let write = |range, byte, sync| Operation::Write { path: "a", range, byte, sync };
+    let synced =
+        [Operation::Create("a"), write(0..100, 1, Some(Scope::All)), Operation::Sync("", Scope::All)];
+    let unsynced_tail = write(3 * PAGE..4 * PAGE, 2, None);
+    let in_last_block = write(100..200, 3, Some(Scope::Data));
+    let in_new_block = write(100..PAGE + 1, 3, Some(Scope::Data));
+    let old_contents = State::from([("a".to_owned(), Some(vec![1; 100]))]);
+
+    let cases = [
+        (vec![unsynced_tail.clone(), in_last_block.clone()], true),
+        (vec![unsynced_tail, in_new_block], false),
+        (vec![in_last_block], false),
+    ];
+    for (writes, is_excused) in cases {
+        let operations = [&synced[..], &writes].concat();
+        for promises in [Promises::Ext4, Promises::Posix] {
+            assert!(!can_produce(&operations, promises, &old_contents), "{writes:?}");
+            assert_eq!(lost_by_kernel_bug(&operations, promises, &old_contents), is_excused, "{writes:?}");
+        }
+    }
+}
+
 #[test]
 #[ignore = "needs root and a loop device"]
 #[expect(clippy::print_stderr, reason = "it says what was compared, or that nothing was")]
@@ -204,14 +266,19 @@ fn the_model_can_produce_every_state_that_real_ext4_leaves() {
             with_loss += u32::from(state != Model::after(done).state());
 
             for promises in [Promises::Ext4, Promises::Posix] {
-                if !can_produce(done, promises, &state) {
-                    disagreements += 1;
-                    eprintln!(
-                        "seed {seed}: the model {promises:?} cannot produce\n{}after",
-                        describe(&state)
-                    );
-                    done.iter().for_each(|operation| eprintln!("  {operation:?}"));
+                if can_produce(done, promises, &state) {
+                    continue;
                 }
+                if lost_by_kernel_bug(done, promises, &state) {
+                    eprintln!(
+                        "seed {seed}: real ext4 lost a synchronous write, which the model {promises:?} keeps"
+                    );
+                    continue;
+                }
+
+                disagreements += 1;
+                eprintln!("seed {seed}: the model {promises:?} cannot produce\n{}after", describe(&state));
+                done.iter().for_each(|operation| eprintln!("  {operation:?}"));
             }
         }
     }
