@@ -20,7 +20,7 @@ use super::search::{can_produce, describe};
 use super::sequence::{Model, Operation, SYNC_TIME, State, sequence};
 use crate::abi::PAGE;
 use crate::fs::journal::writeback::COMMIT_INTERVAL;
-use crate::fs::{Promises, Scope};
+use crate::fs::{Ino, Promises, Scope};
 
 /// The seeds, such as `1000..1300`.
 const SEEDS: &str = "FIREDRILL_TEST_EXT4";
@@ -183,13 +183,20 @@ fn states_at(
     images.into_iter().map(|(done, image)| (done, scratch.mount(&image, "loop").state())).collect()
 }
 
+/// The lengths that a state has under the names of one file. A power loss can undo a rename, so earlier names count too.
+fn lengths_on_disk(file: Ino, operations: &[Operation], state: &State) -> Vec<u64> {
+    let entries = (1..=operations.len()).flat_map(|done| Model::after(&operations[..done]).tree());
+    let names = entries.filter(|(_, ino)| *ino == file).map(|(name, _)| name);
+    let contents = names.filter_map(|name| state.get(&name)?.as_ref());
+    contents.map(|bytes| bytes.len() as u64).collect()
+}
+
 /// Whether the state is explained by a bug that makes ext4 lose the end of a synchronous write.
 ///
 /// ext4 updates the length on disk only when a write extends the file, or when writeback allocates a block. A write with `O_SYNC`
 /// or `O_DSYNC` does neither if an unsynced write has already extended the file, and it ends in the last allocated block. Its
 /// bytes beyond the old length are then lost. The model keeps them, because a program that relies on `O_SYNC` is correct.
 fn lost_by_kernel_bug(operations: &[Operation], promises: Promises, state: &State) -> bool {
-    let disk_lengths: Vec<u64> = state.values().flatten().map(|bytes| bytes.len() as u64).collect();
     let mut weakened = Vec::new();
 
     for (index, operation) in operations.iter().enumerate() {
@@ -200,6 +207,7 @@ fn lost_by_kernel_bug(operations: &[Operation], promises: Promises, state: &Stat
 
         let mut before = Model::after(&operations[..index]);
         let ino = before.find(path).unwrap();
+        let disk_lengths = lengths_on_disk(ino, operations, state);
         let extends_file = range.end > before.fs.length(ino);
         let ends_in_last_block =
             |length: &&u64| **length < range.end && range.end <= length.next_multiple_of(PAGE);
@@ -240,6 +248,24 @@ fn only_the_known_kernel_bug_excuses_a_lost_synchronous_write() {
             assert!(!can_produce(&operations, promises, &old_contents), "{writes:?}");
             assert_eq!(lost_by_kernel_bug(&operations, promises, &old_contents), is_excused, "{writes:?}");
         }
+    }
+}
+
+#[test]
+fn the_length_of_another_file_does_not_excuse_a_lost_overwrite() {
+    let write = |path, range, byte| Operation::Write { path, range, byte, sync: Some(Scope::All) };
+    let operations = [
+        Operation::Create("a"),
+        Operation::Create("b"),
+        write("a", 0..300, 1),
+        write("b", 0..100, 2),
+        Operation::Sync("", Scope::All),
+        write("a", 100..200, 3),
+    ];
+    let state = State::from([("a".to_owned(), Some(vec![1; 300])), ("b".to_owned(), Some(vec![2; 100]))]);
+
+    for promises in [Promises::Ext4, Promises::Posix] {
+        assert!(!lost_by_kernel_bug(&operations, promises, &state));
     }
 }
 
