@@ -95,7 +95,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The ledger is empty, where there had been money."
-          description: "Stop the node, and put the ledger back or correct store.url."
+          description: "Stop the node, and put the ledger back as its log says, or correct store.url."
       - alert: FiredrillStoreFault
         # The other two causes have alerts of their own.
         expr: firedrill_store_fault{cause!~"ledger_missing|rows_unwritable"} > 0

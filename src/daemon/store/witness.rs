@@ -20,6 +20,9 @@ use crate::archive::Archive;
 const HAD_MONEY: &str = "The ledger in the SQLite file of this name has had money.\n";
 /// The beginning of the line with that ledger's id.
 const ITS_ID: &str = "Its id: ";
+/// SQLite does not check that a write-ahead log belongs to the database beside it.
+const STALE_WAL: &str = "Before you copy the ledger back, move this file and its -wal and -shm files away: SQLite would overwrite \
+                         the ledger with a leftover -wal. ";
 
 /// Judges whether a ledger is the one that had the money.
 #[derive(Debug)]
@@ -67,9 +70,10 @@ impl Witness {
             warn!(%store, "the ledger is empty: unless this is its first start, stop the node, and check [store] url");
         }
         let state = if is_empty { "is empty" } else { "is another one than before" };
+        let caution = if self.note.is_some() { STALE_WAL } else { "" };
         Some(format!(
-            "the ledger in {store} {state}, but {}. Stop the node, and put the ledger back or correct [store] url. To go on with \
-             this ledger instead, {}",
+            "the ledger in {store} {state}, but {}. Stop the node, and put the ledger back or correct [store] url. {caution}To go on \
+             with this ledger instead, {}",
             evidence?, to_accept?
         ))
     }

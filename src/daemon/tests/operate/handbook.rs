@@ -232,7 +232,17 @@ impl Machine {
         assert_eq!(self.state(), json!(["previous", 100]));
         self.back_up(back_up);
 
+        // A binary that fails `--check` is not installed.
+        let download = self.root.join("clone/firedrilld");
+        let working = fs::read(&download).unwrap();
+        fs::write(&download, "#!/bin/sh\nexit 2\n").unwrap();
+        assert!(!self.paste("Upgrade").is_empty());
+        assert_eq!(self.state(), json!(["previous", 100]));
+        fs::write(&download, working).unwrap();
+
+        // Repeating the upgrade must keep the binary for the rollback.
         self.follow("Upgrade");
+        self.paste("Upgrade");
         assert_eq!(self.pay("two", 20), "posted");
         assert_eq!(self.state(), json!(["current", 120]));
         self.shell(migrate, &self.root).unwrap();
@@ -294,6 +304,12 @@ fn a_node_on_sqlite_is_installed_backed_up_upgraded_rolled_back_and_restored() {
     machine.variables.insert("BACKUP", good);
     machine.follow(SQLITE.restore);
     assert_eq!(machine.state(), json!(["current", 120]));
+
+    // A replaced disk has no state directory.
+    machine.node = None;
+    fs::remove_dir_all(machine.root.join("var/lib/firedrill")).unwrap();
+    machine.follow(SQLITE.restore);
+    assert_eq!(machine.state(), json!(["current", 120]));
 }
 
 #[tokio::test]
@@ -325,6 +341,12 @@ async fn a_node_on_postgresql_is_installed_backed_up_upgraded_rolled_back_and_re
     machine.variables.insert("BACKUP", good);
     machine.follow(POSTGRESQL.restore);
     assert_eq!(machine.state(), json!(["current", 120]));
+
+    // Loading a backup again does not drop the database that is already loaded.
+    let load = blocks(PAGE).into_iter().find(|block| block.heading == POSTGRESQL.restore).unwrap();
+    machine.shell(load.text, &machine.root).unwrap();
+    machine.shell(load.text, &machine.root).unwrap_err();
+    machine.shell(&format!("dropdb {NAME}_restored"), &machine.root).unwrap();
 }
 
 #[test]

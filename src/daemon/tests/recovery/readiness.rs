@@ -87,6 +87,7 @@ fn a_new_file_in_the_place_of_one_with_money_is_reported_until_that_is_back_or_g
         let daemon = node.start();
         becomes_unready(&daemon, "not the ledger that had the money");
         daemon.logs("node.db.had-money says that it had money");
+        daemon.logs("-wal and -shm");
         assert_eq!(daemon.metric("firedrill_netting_ledger_missing"), 1);
         for payer in ["external:bank", "wallet:ann"] {
             let transfer = json!(pay(payer, payer, "wallet:bob", minor));
