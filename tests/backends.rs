@@ -503,3 +503,30 @@ fn the_printed_commands_lead_from_a_campaign_of_our_cluster_to_a_green_regressio
     drills.says(&format!("{run} --sabotage refutation"), 3, "did not recover within");
     assert!(drills.json(&run, 0, "renew")["seeds_played"].as_u64() > Some(1));
 }
+
+#[test]
+fn the_cluster_refuses_the_findings_of_a_rust_system() {
+    let system = Drills::new(SYSTEM, "own-findings");
+    let cluster = Drills { row: CLUSTER, folder: system.folder.clone() };
+    system.call("fuzz @fails.toml --fail-fast --keep @shrunk", 1);
+    system.call("fuzz @fails.toml --fail-fast --shrink-for 0s --keep @unshrunk", 1);
+    fs::write(system.folder.join("old.toml"), "# Run: cargo drill run old.toml\nnodes.count = 2\n").unwrap();
+
+    for line in ["run @shrunk", "run @unshrunk", "run @old.toml", "explain @old.toml", "fuzz @old.toml"] {
+        let (code, out, err) = cluster.output(line);
+        let said = out + &err;
+        assert!(code == 2 && said.contains("your own Rust code"), "{line}: {said}");
+    }
+
+    system.call("run @shrunk", 1);
+    system.call("run @old.toml", 0);
+}
+
+#[test]
+fn only_the_cluster_compares_its_recovery_time_with_a_limit() {
+    for (row, wording) in [(CLUSTER, "limit"), (SYSTEM, "within")] {
+        let out = Drills::new(row, "recovery").call("run @passes.toml", 0);
+        let line = out.lines().find(|line| line.starts_with("  recovered")).unwrap();
+        assert!(line.contains(wording), "{line}");
+    }
+}

@@ -155,6 +155,34 @@ fn known_failures_that_match_nothing_are_reported() {
 }
 
 #[test]
+fn a_known_defect_does_not_hide_the_other_seeds_of_a_finding() {
+    let drill = "stack = 'stack.toml'\nfails = 'stays_up on db'\nstep = [{ at = '1s', restart = 'any' }]";
+    let stack = Stack::new("service.db.program = 'sh db.sh'\nservice.web.program = 'sh web.sh'")
+        .with("db.sh", LOCKS)
+        .with("web.sh", FIXED)
+        .with("plain.toml", drill);
+    let known = (0..20).find(|seed| stack.call(&format!("run plain.toml --seed {seed}")).0 == 0).unwrap();
+    let range = format!("--seeds {known}..{}", known + 8);
+
+    // The defect has just appeared, so it must not be called fixed.
+    let plain = call(&stack, &format!("run plain.toml {range}"), 1);
+    assert!(plain.contains("[finding]") && !plain.contains("fixed"), "{plain}");
+
+    let stack = stack.with("finding.toml", &format!("seed = {known}\n{drill}\n[finding]\nseeds = 8"));
+    let commands = ["run finding.toml".to_owned(), format!("run finding.toml {range}")];
+    for command in &commands {
+        let run = stack.json(command, 0);
+        assert_eq!(run["seeds_played"], 8);
+        assert_eq!(run["seed"], known);
+    }
+
+    let stack = stack.with("web.sh", LOCKS);
+    for command in &commands {
+        assert_has(&stack.json(command, 1)["identity"], "stays_up on web");
+    }
+}
+
+#[test]
 fn fails_tries_further_seeds_before_it_calls_a_defect_fixed() {
     let text = "stack = 'stack.toml'\nfails = 'stays_up'\nstep = [{ at = '1s', restart = 'any' }]";
     let stack = locking("").with("known.toml", text);

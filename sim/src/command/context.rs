@@ -16,9 +16,9 @@ use super::text;
 use crate::artifact::{self, Artifact, ArtifactError};
 use crate::backend::{Backend, Drill, Halt, Outcome, Play, Settings, Source};
 use crate::exit::Exit;
-use crate::file::has_extension;
+use crate::file::{Table, has_extension};
 use crate::replay::{self, Finding};
-use crate::scenario::{Demands, Variant};
+use crate::scenario::{Demands, FindingOptions, Variant};
 use crate::stop::{Stop, now};
 
 /// One call of the command.
@@ -52,16 +52,25 @@ impl<'a> Context<'a> {
     }
 
     /// The back end that a scenario is meant for.
-    pub(super) fn choose(&self, source: &Source) -> &'a dyn Backend {
+    pub(super) fn choose(&self, source: &Source) -> Result<&'a dyn Backend, Halt> {
         let table = source.table();
         let claims = self.backends.iter().copied().find(|backend| backend.claims(&table));
-        claims.unwrap_or(self.default_backend())
+        let backend = claims.unwrap_or(self.default_backend());
+
+        // Hosts and steps alone are also a valid drill of the built-in cluster, which would pass without running the user's code.
+        if !backend.is_foreign() && is_finding_of_another(backend, source, &table) {
+            let message = "this finding comes from your own Rust code, which this command does not contain";
+            let help = "run it with the test that found it: `cargo drill run FILE` for a state machine, or else \
+                        `cargo test --test TARGET -- --exact TEST -- --drill run FILE`";
+            return Err(Halt::Invalid(source.problem(message.to_owned(), help)));
+        }
+        Ok(backend)
     }
 
     /// Reads a scenario file.
     pub(super) fn scenario(&self, path: &Path) -> Result<Case<'a>, Halt> {
         let source = Source::read(path)?;
-        let backend = self.choose(&source);
+        let backend = self.choose(&source)?;
         let drill = backend.load(&source, &self.settings)?;
         Ok(Case {
             file: quoted(&path.to_string_lossy()),
@@ -84,7 +93,7 @@ impl<'a> Context<'a> {
         })?;
         let (path, text) = (recorded.path.clone().into(), recorded.scenario.clone());
         let source = Source { path, text, artifact: Some((shown.clone(), json)) };
-        let backend = self.choose(&source);
+        let backend = self.choose(&source)?;
         let drill = backend.load(&source, &self.settings).map_err(|halt| {
             let Halt::Invalid(report) = halt else { return halt };
             ArtifactError::Scenario { path: shown.clone(), version: recorded.firedrill.clone(), report }
@@ -188,6 +197,7 @@ impl<'a> Context<'a> {
             explain,
             renew: None,
             seeds: 1,
+            known_before: 0,
         };
         if let Some(finding) = &case.demands.finding {
             played.outcome.judge_as_finding(finding, played.head.steps);
@@ -250,5 +260,13 @@ impl Case<'_> {
     fn command(&self, program: &str, verb: &str, seed: u64, flags: &str) -> String {
         let verb = if self.recorded.is_some() { verb } else { "run" };
         format!("{program} {verb} {} --seed {seed}{flags}", self.file)
+    }
+}
+
+fn is_finding_of_another(backend: &dyn Backend, source: &Source, table: &Table) -> bool {
+    match FindingOptions::backend_in(table) {
+        Some(name) => name != backend.name(),
+        // Findings of 0.1.2 have no `[finding]` table.
+        None => files::command_in_comment(&source.text).is_some_and(|command| command.starts_with("cargo ")),
     }
 }

@@ -205,6 +205,7 @@ pub fn story(scenario: &DrillSpec, outcome: &drill::Outcome, is_verbose: bool) -
         explain: None,
         renew: None,
         seeds: 1,
+        known_before: 0,
     };
     let detail = if is_verbose { Detail::Whole } else { Detail::Folded };
     let page = Page { played: &played, detail, cells: crate::terminal::cells() };

@@ -123,11 +123,15 @@ pub fn put(path: &Path, text: &str) -> Result<(), String> {
     std::fs::write(path, text).map_err(|error| refusal::writing(path, &error))
 }
 
+/// The command that the comment at the top of a finding gives for running it.
+pub(super) fn command_in_comment(text: &str) -> Option<&str> {
+    text.lines().take_while(|line| line.starts_with('#')).find_map(|line| line.strip_prefix("# Run: "))
+}
+
 /// The guard that the comment at the top of a scenario turns off, if that comment says how to run it.
 pub(super) fn sabotage_in_comment(path: &Path) -> Option<String> {
     let text = fs::read_to_string(path).ok()?;
-    let comment = text.lines().take_while(|line| line.starts_with('#'));
-    let mut words = comment.filter(|line| line.starts_with("# Run: ")).flat_map(str::split_whitespace);
+    let mut words = command_in_comment(&text)?.split_whitespace();
     words.find(|word| *word == "--sabotage")?;
     words.next().map(str::to_owned)
 }

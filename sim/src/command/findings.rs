@@ -259,7 +259,10 @@ impl<'a> Findings<'a> {
         // A finding has been stripped of the faults of the other entries.
         let known = self.generator.options().known.iter().filter(|known| known.needs.is_none());
         let seeds = campaign::seeds_unmeasured(self.drill_takes);
-        FindingOptions::unmeasured(seeds, known.map(|known| known.text.clone()).collect(), renew)
+        let options =
+            FindingOptions::unmeasured(seeds, known.map(|known| known.text.clone()).collect(), renew);
+        let backend = self.backend.is_foreign().then(|| self.backend.name().to_owned());
+        FindingOptions { backend, ..options }
     }
 
     /// Keeps the first drill of each reason for a missed check. It is not shrunk: leaving out a restart would only give another reason.

@@ -40,7 +40,7 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
     args.report.iter().try_for_each(|to| files::writable(to))?;
     let like = args.like.as_deref().or(args.file.as_deref()).or(context.default_backend().usual_file());
     let like = like.map(|path| files::exists(path).and_then(|()| Ok(Source::read(path)?))).transpose()?;
-    let backend = like.as_ref().map_or(context.default_backend(), |like| context.choose(like));
+    let backend = like.as_ref().map_or(Ok(context.default_backend()), |like| context.choose(like))?;
     let corpus: Vec<Source> =
         options.corpus_files()?.iter().map(|file| Source::read(file)).collect::<Result<_, _>>()?;
     let request = Request {

@@ -29,6 +29,8 @@ pub(super) struct Played {
     pub(super) renew: Option<String>,
     /// How many seeds were played to choose this one.
     pub(super) seeds: u64,
+    /// How many earlier seeds of `--seeds` showed the known defect.
+    pub(super) known_before: u64,
 }
 
 impl Played {
@@ -60,6 +62,13 @@ impl Played {
     pub(super) fn fixed(&self) -> Option<String> {
         let known =
             self.fails.as_ref().filter(|_| self.outcome.failure.is_none() && !self.outcome.is_stale())?;
+        if self.known_before > 0 {
+            return Some(format!(
+                "the file says that this drill breaks `{known}`. Earlier seeds do, but this one passes, and --seeds requires the defect \
+                 in every seed: leave out --seeds, or add an empty [finding] table to accept seeds that pass"
+            ));
+        }
+
         let others = if self.seeds > 1 {
             format!("; none of {} further seeds shows that", self.seeds - 1)
         } else {

@@ -152,6 +152,7 @@ impl<'b> Teller<'_, 'b> {
 
         let mut played = play(context, Some(choice.seed))?;
         played.seeds = choice.played;
+        played.known_before = choice.known_before;
         if played.exit() == Exit::Pass {
             // Only a system that is not deterministic fails a seed and then passes it.
             if let Some(failure) = choice.failure {
@@ -195,11 +196,12 @@ impl<'b> Teller<'_, 'b> {
                 } else if !(passed && args.quiet && !self.alone) {
                     write!(out, "{}", Line { played, name_cells: self.name_cells })?;
                     if let Some(seeds) = all_pass {
+                        let result = if played.is_known() { "no other failure" } else { "all pass" };
                         writeln!(
                             out,
-                            "    {} seed{} played, from {} on: all pass",
-                            count(seeds.count()),
-                            if seeds.count() == 1 { "" } else { "s" },
+                            "    {} seed{} played, from {} on: {result}",
+                            count(played.seeds),
+                            if played.seeds == 1 { "" } else { "s" },
                             seeds.from
                         )?;
                     }

@@ -21,6 +21,8 @@ pub(super) struct Choice {
     pub(super) failure: Option<Failure>,
     /// How many were played.
     pub(super) played: u64,
+    /// How many earlier seeds of a range showed the known defect.
+    pub(super) known_before: u64,
     /// The warnings of the others.
     pub(super) warnings: Basis,
 }
@@ -38,13 +40,15 @@ pub(super) fn in_range(case: &Case<'_>, seeds: Seeds, stop: &Stop) -> Result<Cho
         }
 
         choice.warnings.take_warnings(trial.basis);
+        choice.known_before += u64::from(wanted == TrialResult::Known);
         choice.seed += 1;
         choice.played += 1;
     }
     Ok(choice)
 }
 
-/// Of a finding: the first seed that fails, else the first that tested something, else the first of all.
+/// Of a finding: the first seed that fails, else the first that shows its known defect, else the first that tested something, else
+/// the first of all.
 pub(super) fn of_finding(
     case: &Case<'_>,
     planned: u64,
@@ -58,20 +62,32 @@ pub(super) fn of_finding(
     let mut play = case.drill.trials(stop);
     let mut choice = Choice { seed: first, ..Choice::default() };
     let mut has_passed = false;
+    let mut is_known = false;
 
-    while choice.played < if has_passed && case.demands.fails.is_none() { least } else { most } {
+    while choice.played < most {
+        // Seeing the known defect does not end the search: a later seed may fail for another reason.
+        let is_decided = if case.demands.fails.is_some() { is_known } else { has_passed };
+        if is_decided && choice.played >= least {
+            break;
+        }
+
         let seed = first.wrapping_add(choice.played);
         let trial = play(case.variant(seed))?;
         choice.played += 1;
 
         match trial.result {
             TrialResult::Failed => return Ok(Choice { seed, failure: trial.failure, ..choice }),
-            TrialResult::Known => return Ok(Choice { seed, ..choice }),
-            TrialResult::Passed if !has_passed => {
+            TrialResult::Known if !is_known => {
+                is_known = true;
+                choice.seed = seed;
+            }
+            TrialResult::Passed if !has_passed && !is_known => {
                 has_passed = true;
                 choice.seed = seed;
             }
-            TrialResult::Passed | TrialResult::Inconclusive => choice.warnings.take_warnings(trial.basis),
+            TrialResult::Passed | TrialResult::Known | TrialResult::Inconclusive => {
+                choice.warnings.take_warnings(trial.basis);
+            }
         }
     }
     Ok(choice)

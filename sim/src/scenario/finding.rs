@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use crate::file::{Fields, Key, Kind, Page, Problems, Span, Written, key, texts};
+use crate::file::{Fields, Key, Kind, Page, Problems, Span, Table, Value, Written, key, texts};
 use crate::identity;
 
 pub(super) const FINDING: Key = key(
@@ -37,6 +37,11 @@ const KEYS: &[Key] = &[
         "Unrelated failures, written as in `fails`. A seed that ends in one of them does not count.",
     ),
     key("renew", Kind::TEXTS, "The arguments for `fuzz` to search for this failure again."),
+    key(
+        "backend",
+        Kind::TEXT,
+        "The kind of system that failed. The built-in cluster refuses the findings of other systems.",
+    ),
 ];
 
 /// The seeds of a finding whose failure rate is unknown.
@@ -52,11 +57,19 @@ pub(crate) struct FindingOptions {
     pub(crate) all_steps: bool,
     pub(crate) known: Vec<String>,
     pub(crate) renew: Vec<String>,
+    pub(crate) backend: Option<String>,
 }
 
 impl FindingOptions {
     pub(crate) const fn unmeasured(seeds: u64, known: Vec<String>, renew: Vec<String>) -> Self {
-        Self { seeds, jitter: JITTER, all_steps: false, known, renew }
+        Self { seeds, jitter: JITTER, all_steps: false, known, renew, backend: None }
+    }
+
+    /// Reads `backend` alone, before any back end has parsed the file.
+    pub(crate) fn backend_in(file: &Table) -> Option<&str> {
+        let Value::Table(finding) = &file.get("finding")?.node.value else { return None };
+        let Value::Text(name) = &finding.get("backend")?.node.value else { return None };
+        Some(name)
     }
 
     pub(super) fn read(
@@ -77,6 +90,7 @@ impl FindingOptions {
         Self {
             known: known.into_iter().map(|(text, _)| text.to_owned()).collect(),
             renew: renew.into_iter().map(|(text, _)| text.to_owned()).collect(),
+            backend: fields.text("backend", problems).map(str::to_owned),
             seeds: fields.count("seeds", problems).unwrap_or(SEEDS_UNMEASURED),
             jitter: fields.duration("jitter", problems).unwrap_or_default(),
             all_steps: fields.bool("all_steps", problems).unwrap_or_default(),
@@ -98,6 +112,9 @@ impl FindingOptions {
             if !items.is_empty() {
                 page.entry(name, &Written::texts(items.iter().map(String::as_str)));
             }
+        }
+        if let Some(backend) = &self.backend {
+            page.entry("backend", &Written::text(backend));
         }
         page.finish()
     }

@@ -239,7 +239,7 @@ fn reproduced(page: &mut Lines<'_, '_>, replayed: &Replayed) -> fmt::Result {
                 "nothing, if the run was meant to show what the guard {guard} is for: it is off in this run"
             )
         }
-        None => "fix the code, and replay: the failure is then gone".to_owned(),
+        None => "fix the code, and check the fix with `run` on the finding's .toml file".to_owned(),
     };
     page.advice(&[repair, format!("{program} shrink {file}")])
 }

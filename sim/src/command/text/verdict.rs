@@ -49,7 +49,13 @@ pub(super) fn numbers(f: &mut fmt::Formatter<'_>, played: &Played, cells: usize)
     };
     // A test is over when its clients end, and a run that failed early never got to recover.
     if let Some(taken) = numbers.convergence_us.filter(|_| !is_test()) {
-        line("recovered", recovery(taken, numbers.convergence_bound_us))?;
+        // Other systems are first examined at the time limit, and their limit counts from there. Their time is only an upper bound.
+        let text = if played.backend == "cluster" {
+            recovery(taken, numbers.convergence_bound_us)
+        } else {
+            format!("within {} of the last fault, or of the start", span(Duration::from_micros(taken)))
+        };
+        line("recovered", text)?;
     }
     // The packets of programs say nothing to those who wrote them.
     if numbers.frames_delivered + numbers.frames_lost > 0 && played.backend != "programs" {
