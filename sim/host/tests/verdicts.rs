@@ -252,8 +252,13 @@ fn two_causes_of_one_exit_are_two_failures_and_each_keeps_its_identity() {
         let text = fs::read_to_string(small).unwrap();
         for (fails, code) in [(failed["identity"].to_string(), 0), (format!("\"stays_up: {other}\""), 1)] {
             fs::write(small, format!("fails = {fails}\n{text}")).unwrap();
-            assert_eq!(call("run", small, "").0, code, "{fails}");
+            assert_eq!(call("run", small, &format!("--seed {}", run["seed"])).0, code, "{fails}");
         }
+
+        // Other seeds of the finding can reach the other bug, which needs its own waiver in the final `[finding]` table.
+        fs::write(small, format!("fails = {}\n{text}known = ['stays_up: {other}']", failed["identity"]))
+            .unwrap();
+        assert_eq!(call("run", small, "").0, 0);
     }
 }
 
