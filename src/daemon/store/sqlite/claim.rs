@@ -41,6 +41,7 @@ pub(super) struct Noted {
 impl Claim {
     /// Creates the file if it does not exist, follows links to it, and locks it.
     pub(super) fn on(path: &Path) -> Result<Self, StoreError> {
+        refuse_orphaned_wal(path)?;
         let file = open(path)?;
         let found = file.metadata().map_err(|why| cannot_open(path, &why))?;
         let names = names_of(&found);
@@ -52,6 +53,8 @@ impl Claim {
             )));
         }
         let path = path.canonicalize().map_err(|why| cannot_open(path, &why))?;
+        // A symbolic link has its log beside its target.
+        refuse_orphaned_wal(&path)?;
         warn_if_others_can_read(&path);
         let (held, lock) = lock(&path)?;
         let file = Noted { path, identity: Identity::of(&found) };
@@ -91,6 +94,22 @@ impl Claim {
         }
         Ok(())
     }
+}
+
+/// SQLite deletes the write-ahead log of a missing or empty database. After a crash, that log is the only copy of the latest commits.
+fn refuse_orphaned_wal(path: &Path) -> Result<(), StoreError> {
+    let has_data = |path: &Path| path.metadata().is_ok_and(|found| found.len() > 0);
+    let wal = beside(path, "-wal");
+    if !has_data(&wal) || has_data(path) {
+        return Ok(());
+    }
+
+    Err(StoreError(format!(
+        "{} is missing or empty, but {} may hold its latest transactions, and a new database would discard them: put back the file \
+         that this log belongs to. To use a backup or a new database instead, move the -wal and -shm files away first",
+        path.display(),
+        wal.display()
+    )))
 }
 
 fn open(path: &Path) -> Result<File, StoreError> {

@@ -292,7 +292,7 @@ fn a_node_on_sqlite_is_installed_backed_up_upgraded_rolled_back_and_restored() {
     machine.node = None;
     let good = machine.variables["BACKUP"].clone();
     let last = fs::read(&good).unwrap();
-    fs::remove_file(machine.root.join("var/lib/firedrill/firedrill.db")).unwrap();
+    machine.shell("cd var/lib/firedrill && rm -f firedrill.db firedrill.db-wal", &machine.root).unwrap();
     assert!(!machine.paste(SQLITE.back_up).is_empty() && fs::read(&good).unwrap() == last);
 
     // A node creates an empty store in its place, whose backup succeeds. The node still refuses that ledger after a restore.

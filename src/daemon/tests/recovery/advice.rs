@@ -235,3 +235,32 @@ fn a_file_that_was_deleted_under_a_running_node_is_rescued_from_that_node() {
         assert_eq!(balance(&node.start(), "wallet:ann"), 100, "{deleted:?}");
     }
 }
+
+#[cfg(unix)]
+#[test]
+fn a_start_without_the_database_keeps_its_write_ahead_log() {
+    let mut node = Node::netting("advice-orphaned-wal", None);
+    let file = node.dir.join("node.db");
+    let away = node.dir.join("away.db");
+    std::os::unix::fs::symlink(&file, node.dir.join("link.db")).unwrap();
+
+    // Dropping the daemon kills it, so the payment is only in the log.
+    fund(&node.start(), "wallet:ann", 100);
+    fs::rename(&file, &away).unwrap();
+
+    let assert_refused = |node: &Node| {
+        let (code, said) = node.run(&[]);
+        assert!(code == 1 && said.contains("node.db-wal may hold its latest transactions"), "{said}");
+    };
+    assert_refused(&node);
+    assert!(!file.exists());
+
+    fs::write(&file, "").unwrap();
+    assert_refused(&node);
+
+    node.url = "sqlite:link.db".to_owned();
+    assert_refused(&node);
+
+    fs::rename(&away, &file).unwrap();
+    assert_eq!(balance(&node.start(), "wallet:ann"), 100);
+}
