@@ -58,6 +58,8 @@ fn a_run_is_the_same_in_any_folder_and_with_any_limits() {
     };
     let plain = play("one/plain", "umask 022");
     assert!(plain.0.to_string().contains("\"303\""), "{}", plain.0);
+    // Comparing the two runs would miss a real modification time if both files were written within one second.
+    assert!(plain.0.to_string().contains("looks.sh 644 1767139200"), "{}", plain.0);
     let limits = "umask 002; ulimit -n 64; ulimit -s $(ulimit -Hs); export TZ=Asia/Tokyo TMPDIR=/none";
     assert_eq!(play("a much/deeper and/longer path", limits), plain);
 }

@@ -169,7 +169,16 @@ pub(super) fn time_of(path: &Path, real: &fs::Metadata) -> Nanos {
 }
 
 fn is_installed(path: &Path) -> bool {
-    INSTALLED.iter().any(|root| path.starts_with(root)) || is_in_python(path)
+    is_in_python(path) || is_in_system(path, &std::env::current_dir().unwrap_or_default())
+}
+
+/// A project can itself be in a system directory, such as `/opt/app` or `/usr/src/app`. Its files are not the system's.
+fn is_in_system(path: &Path, working_dir: &Path) -> bool {
+    let Some(root) = INSTALLED.iter().map(Path::new).find(|root| path.starts_with(root)) else {
+        return false;
+    };
+    let has_project = working_dir.starts_with(root) && working_dir != root;
+    !(has_project && path.starts_with(working_dir))
 }
 
 /// Whether a path lies in the library of a virtual environment or of another Python.
@@ -179,4 +188,28 @@ fn is_in_python(path: &Path) -> bool {
 
 pub(super) fn names(directory: &Path) -> impl Iterator<Item = Name> + use<> {
     fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.file_name().into_vec())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_project_in_a_system_directory_is_not_installed_software() {
+        for (path, working_dir, expected) in [
+            ("/opt/app/main.py", "/opt/app", false),
+            ("/usr/src/app/lib/main.py", "/usr/src/app", false),
+            ("/srv/app/main.py", "/srv/app", false),
+            ("/opt/app-jdk/lib/modules", "/opt/app", true),
+            ("/usr/lib/jvm/modules", "/usr/src/app", true),
+            ("/usr/lib/jvm/modules", "/usr", true),
+            ("/usr/lib/jvm/modules", "/", true),
+        ] {
+            assert_eq!(
+                is_in_system(Path::new(path), Path::new(working_dir)),
+                expected,
+                "{path} from {working_dir}"
+            );
+        }
+    }
 }
