@@ -21,7 +21,7 @@ const HAD_MONEY: &str = "The ledger in the SQLite file of this name has had mone
 /// The beginning of the line with that ledger's id.
 const ITS_ID: &str = "Its id: ";
 /// SQLite does not check that a write-ahead log belongs to the database beside it.
-const STALE_WAL: &str = "Before you copy the ledger back, move this file and its -wal and -shm files away: SQLite would overwrite \
+const STALE_WAL: &str = "Before you copy the ledger back, move the database and its -wal and -shm files away: SQLite would overwrite \
                          the ledger with a leftover -wal. ";
 
 /// Judges whether a ledger is the one that had the money.
