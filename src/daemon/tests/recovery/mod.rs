@@ -6,6 +6,7 @@ mod advice;
 mod copies;
 mod credits;
 mod readiness;
+mod repeat;
 mod restore;
 mod server;
 mod standby;
