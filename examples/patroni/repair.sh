@@ -1,0 +1,24 @@
+#!/bin/sh
+# Removes the files that a power loss can leave behind, and that keep PostgreSQL from starting.
+
+[ -s data/postmaster.pid ] || rm -f data/postmaster.pid
+
+# The first WAL segment of a timeline repeats that of its parent up to the switch point. If a standby's copy still has zeros there, it holds
+# nothing newer, and PostgreSQL streams it again once it is gone. See ../defects/postgresql-timeline-switch.toml.
+[ -e data/standby.signal ] || exit 0
+cd data/pg_wal || exit
+segment_size=1048576
+
+for history in *.history; do
+  [ -e "$history" ] || continue
+  parent=$(tail -n 1 "$history" | cut -f 1)
+  switch_point=$(tail -n 1 "$history" | cut -f 2)
+  position=$((0x${switch_point#*/}))
+
+  segment=$(printf %08X%08X "0x${switch_point%/*}" $((position / segment_size)))
+  old=$(printf %08X "$parent")$segment
+  new=${history%.history}$segment
+
+  differing_bytes=$(cmp -l -n $((position % segment_size)) "$old" "$new" 2>/dev/null | awk '{ print $3 }' | sort -u)
+  [ "$differing_bytes" != 0 ] || rm -v "$new"
+done
