@@ -5,7 +5,7 @@
 use std::fmt::Write as _;
 use std::fs;
 
-use firedrill_core::config::{KEYS, SECTIONS, keys_of};
+use firedrill_core::config::{KEYS, SECTIONS, all_keys_of};
 use firedrill_drills::oracles::RULES;
 use firedrill_drills::scenario::catalog::{self, FactName, Form, Key, Kind, Verb};
 
@@ -199,7 +199,7 @@ fn configuration() -> String {
         page += &format!(
             "\n## `[{section}]`\n\n{about}\n\n| key | default | rule | where nodes differ |\n|---|---|---|---|\n"
         );
-        for key in keys_of(section) {
+        for key in all_keys_of(section) {
             let default = key.default.map_or_else(String::new, |default| format!("`{default}`"));
             row(&mut page, &[&format!("`{}`", key.name), &default, key.rule, key.differing.text()]);
         }

@@ -9,7 +9,7 @@ use core::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use super::issuance::keys as issuance;
 use super::netting::keys as netting;
-use super::{ClusterConfig, Config, Secret, ServerConfig, StoreConfig, StoreUrl, server};
+use super::{ClusterConfig, Config, Options, Secret, ServerConfig, StoreConfig, StoreUrl, server};
 use crate::id::ClusterName;
 use crate::limits::PUSH_INTERVAL_MS_MIN;
 
@@ -348,7 +348,7 @@ pub(super) const STORE_SECRET: Key = Key {
     differing: Differing::Compared("A node with another secret does not start on the same database."),
 };
 
-/// Every key, in the order in which to present them.
+/// Every key of [`Config`], in the order in which to present them.
 pub const KEYS: [Key; 52] = [
     ENABLED,
     SECRET,
@@ -427,6 +427,17 @@ pub const SECTIONS: [(&str, &str); 8] = [
 /// The keys of one section.
 pub fn keys_of(section: &str) -> impl Iterator<Item = &'static Key> {
     KEYS.iter().filter(move |key| key.section == section)
+}
+
+/// The keys of [`Config`] and of [`Options`]. The length of [`KEYS`] is part of its released type.
+pub(super) fn all_keys() -> impl Iterator<Item = &'static Key> {
+    KEYS.iter().chain(Options::KEYS)
+}
+
+/// The keys of one section, including those of [`Options`]. This serves the generated references, and may change.
+#[doc(hidden)]
+pub fn all_keys_of(section: &str) -> impl Iterator<Item = &'static Key> {
+    all_keys().filter(move |key| key.section == section)
 }
 
 const LOOPBACK_ANY_PORT: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0);

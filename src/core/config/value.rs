@@ -14,7 +14,7 @@ use core::ops::{Range, RangeInclusive};
 use toml::Spanned;
 use toml::de::DeValue;
 
-use super::{Secret, StoreUrl, StoreUrlError, Token, nearest};
+use super::{LedgerId, Secret, StoreUrl, StoreUrlError, Token, nearest};
 use crate::facts::Facts;
 use crate::id::{NameError, NodeId};
 use crate::issuance::decimal::Decimal;
@@ -382,6 +382,19 @@ pub(super) fn file_path(given: Given<'_>) -> Parsed<String> {
         "" => refuse("is empty".to_owned(), Some("name a file, or remove the key")),
         path => Ok(path.to_owned()),
     }
+}
+
+pub(super) fn folder_path(given: Given<'_>) -> Parsed<String> {
+    match text(given, "must be the path of a folder in double quotes")? {
+        "" => refuse("is empty".to_owned(), Some("name a folder, or remove the key")),
+        path => Ok(path.to_owned()),
+    }
+}
+
+pub(super) fn ledger_id(given: Given<'_>) -> Parsed<LedgerId> {
+    const HELP: &str = "copy ledger_id from /health of a node that runs on the right ledger";
+    let text = text(given, NAME_EXPECTED)?;
+    text.trim().parse().or_else(|error| refuse(format!("{} {error}", quoted(text)), Some(HELP)))
 }
 
 /// A list whose entries are strings that `parse` accepts.
