@@ -40,8 +40,15 @@ pub(super) struct Store {
     pub(super) ledger: u64,
     pub(super) lineage: Lineage,
     pub(super) instance: Instance,
-    /// The number of committed transactions, plus 1 if the ledger has money. Only an unused ledger is at 0.
+    /// The number of committed transactions plus 1, or 0 if the ledger never held money.
     pub(super) position: u64,
+}
+
+impl Store {
+    /// Whether this store has money, and `other` is an unrelated database that never had any.
+    pub(super) fn outranks(self, other: Self) -> bool {
+        self.position > 0 && other.position == 0 && self.lineage != other.lineage
+    }
 }
 
 /// A node's statement about its store.

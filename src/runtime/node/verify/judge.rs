@@ -1,7 +1,8 @@
 //! Decides whether a node may use its store, from what it has read there, what it remembers, and what its peers claim.
 //!
 //! Invariant: of nodes that hear each other, only those on one instance serve. A node announces an instance before it uses it, and
-//! uses it only if no peer has announced another, or if a peer serves there already.
+//! uses it only if no peer has announced another, or if a peer serves there already. A store that never held money does not count
+//! against a funded one: its node has to give way.
 //!
 //! Absent: I/O and clocks. A majority is not required, so nodes that cannot hear each other decide alone.
 //!
@@ -42,11 +43,21 @@ pub(super) struct Peers {
 }
 
 impl Peers {
-    /// The claims of those that use another instance than `store`, or are about to.
+    /// The claims of those that use another instance than `store`, or are about to, and will not give way to it.
     pub(super) fn elsewhere(&self, store: Store) -> impl Iterator<Item = (&NodeId, &Claim)> {
         self.claims.iter().filter(move |(_, claim)| {
             matches!(claim.stance, Stance::Serving | Stance::Waiting)
                 && claim.store.instance != store.instance
+                && !store.outranks(claim.store)
+        })
+    }
+
+    /// The claim of a peer that has a funded ledger elsewhere, if `store` never held money.
+    fn outranking(&self, store: Store) -> Option<&Claim> {
+        self.claims.values().find(|claim| {
+            claim.stance != Stance::Behind
+                && claim.store.instance != store.instance
+                && claim.store.outranks(store)
         })
     }
 }
@@ -103,8 +114,11 @@ impl Judge {
         let verdict = match reading {
             Reading::Silent => return self.withdraw(now, Verdict::Wait),
             Reading::Wrong(fault) => return self.withdraw(now, Verdict::Refuse(fault)),
-            Reading::Found { store, .. } if serves_on(&self.claim, store) => self.go_on(now, store, peers),
-            Reading::Found { store, lacks_writes } => self.admit(now, store, lacks_writes, peers),
+            Reading::Found { store, lacks_writes } => match peers.outranking(store) {
+                Some(funded) if !lacks_writes => self.give_way(now, store, funded, peers),
+                None if serves_on(&self.claim, store) => self.go_on(now, store, peers),
+                Some(_) | None => self.admit(now, store, lacks_writes, peers),
+            },
         };
 
         // Nodes disagree for a moment after every failover, until each has reconnected.
@@ -123,6 +137,25 @@ impl Judge {
         }
         self.disputed_at = None;
         verdict
+    }
+
+    /// Refuses a store that never held money, as if this node had heard of the funded one at its start.
+    fn give_way(&mut self, now: Instant, store: Store, funded: &Claim, peers: &Peers) -> Verdict {
+        debug_assert_eq!(store.position, 0, "a funded ledger never gives way");
+
+        // The first deposit may be newer than this node's last examination, so it only pauses at first.
+        let is_certain = self.disputed_at.is_some_and(|since| now - since >= self.patience);
+        if serves_on(&self.claim, store) && !is_certain {
+            return Verdict::Refuse(Fault::LedgerBehind);
+        }
+
+        // From now on the claim describes the funded store, so a confirmation of the other one must not carry over.
+        let was_confirmed = self.claim.is_confirmed && self.claim.stance == Stance::Behind;
+        self.served = None;
+        self.collect_reports(store, peers);
+        self.announce(now, Stance::Behind, Store { instance: store.instance, ..funded.store });
+        self.claim.is_confirmed = was_confirmed || funded.is_confirmed;
+        Verdict::Refuse(Fault::LedgerBehind)
     }
 
     /// Decides for a node that has been admitted to this instance.

@@ -94,6 +94,7 @@ fn a_store_that_lacks_transactions_stays_refused_through_a_whole_rollout() {
 
         // Both remedies of the message.
         assert_eq!(nodes.restart(0, ORIGINAL).settle(), [SERVES, BEHIND, BEHIND]);
+        assert!(nodes.judges[0].claim().is_confirmed, "the refusing nodes vouch for it");
         assert_eq!(nodes.restart(0, wrong).restart(1, wrong).restart(2, wrong).settle(), [SERVES; 3]);
     }
 }
@@ -139,7 +140,7 @@ fn both_sides_of_a_partition_stop_when_they_find_that_they_served_on_different_s
 
 #[test]
 fn a_node_that_started_first_on_the_wrong_store_stops_when_it_hears_the_others() {
-    for wrong in [OLD_COPY, STANDBY, EMPTY, FOREIGN, Store { position: 11, ..OLD_COPY }] {
+    for wrong in [OLD_COPY, STANDBY, FOREIGN, Store { position: 11, ..OLD_COPY }] {
         let mut nodes = Nodes::serving();
         nodes.isolated = Some(0);
         assert_eq!(nodes.restart(0, wrong).settle()[0], SERVES);
@@ -148,6 +149,54 @@ fn a_node_that_started_first_on_the_wrong_store_stops_when_it_hears_the_others()
         assert_eq!(nodes.restart(1, ORIGINAL).restart(2, ORIGINAL).settle(), [DIFFER; 3]);
         assert_eq!(nodes.restart(0, ORIGINAL).settle(), [SERVES; 3], "{wrong:?}");
     }
+}
+
+#[test]
+fn a_funded_ledger_never_yields_to_one_that_never_held_money() {
+    let early_dump = Store { position: 0, ..OLD_COPY };
+
+    for (unfunded, peers_restart) in [(EMPTY, false), (EMPTY, true), (early_dump, false), (early_dump, true)]
+    {
+        let mut nodes = Nodes::serving();
+        nodes.isolated = Some(0);
+        assert_eq!(nodes.restart(0, unfunded).settle(), [SERVES; 3]);
+
+        nodes.isolated = None;
+        if peers_restart {
+            nodes.restart(1, ORIGINAL).restart(2, ORIGINAL);
+        } else {
+            assert_eq!(nodes.round(), [Verdict::Wait, SERVES, SERVES]);
+        }
+        assert_eq!(nodes.settle(), [BEHIND, SERVES, SERVES]);
+        assert_eq!(nodes.judges[0].claim().stance, Stance::Behind, "it has to stop a rollout");
+
+        nodes.isolated = Some(0);
+        assert_eq!(nodes.settle(), [BEHIND, SERVES, SERVES], "it remembers what it has heard");
+        nodes.isolated = None;
+        assert_eq!(nodes.restart(0, ORIGINAL).settle(), [SERVES; 3]);
+    }
+}
+
+#[test]
+fn nodes_that_have_not_yet_seen_their_first_deposit_do_not_give_way_to_a_copy() {
+    let mut nodes = Nodes::serving();
+    let unseen = Store { position: 0, ..ORIGINAL };
+    nodes.restart(0, unseen).restart(1, unseen).restart(2, unseen).settle();
+
+    nodes.restart(0, OLD_COPY).round();
+    nodes.round();
+    nodes.stores[1..].fill(Some(ORIGINAL));
+    assert_eq!(nodes.settle(), [BEHIND, SERVES, SERVES]);
+}
+
+#[test]
+fn a_majority_on_an_empty_ledger_gives_way_to_one_funded_node() {
+    let mut nodes = Nodes::serving();
+    nodes.isolated = Some(0);
+    assert_eq!(nodes.restart(1, EMPTY).restart(2, EMPTY).settle(), [SERVES; 3]);
+
+    nodes.isolated = None;
+    assert_eq!(nodes.settle(), [SERVES, BEHIND, BEHIND]);
 }
 
 #[test]
