@@ -121,6 +121,8 @@ spec:
             - { name: FIREDRILL_NETTING__SWEEP__SETTLE_OLDER_THAN_MS, value: "120000" }
             - { name: FIREDRILL_STORE__URL, valueFrom: { secretKeyRef: { name: firedrill, key: store-url } } }
             - { name: FIREDRILL_STORE__SECRET, valueFrom: { secretKeyRef: { name: firedrill, key: store-secret } } }
+            - { name: FIREDRILL_STORE__LEDGER_ID, valueFrom: { secretKeyRef: { name: firedrill, key: ledger-id, optional: true } } }
+            - { name: FIREDRILL_STORE__STATE_FOLDER, value: "/var/lib/firedrill" }
           # A node answers once it has migrated and read its store: this allows half an hour.
           startupProbe:
             httpGet: { path: /health, port: http }
@@ -131,7 +133,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # Not /health/netting: one database would take every pod out of service.
+          # Not /health/commit: one database would take every pod out of service.
           readinessProbe:
             httpGet: { path: /health/ready, port: http }
             periodSeconds: 2
@@ -165,7 +167,7 @@ spec:
               - { key: secrets, path: secrets }
               - { key: read.tokens, path: read.tokens }
               - { key: write.tokens, path: write.tokens }
-  # For the folder of the archive, or an SQLite file. A StatefulSet cannot get a claim later.
+  # For the ledger's position and the folder of the archive. A StatefulSet cannot get a claim later.
   volumeClaimTemplates:
     - metadata:
         name: state

@@ -169,3 +169,23 @@ tests:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 40m
         exp_samples: [{ labels: '{alertname="FiredrillTransactionsLost",instance="bad"}', value: 1 }]
+  - input_series:
+      - { series: 'firedrill_netting_can_commit{instance="bad"}', values: 0x40 }
+      - { series: 'firedrill_netting_store_up{instance="bad"}', values: 1x40 }
+      - { series: 'firedrill_netting_can_commit{instance="recovered"}', values: 0x5 1x35 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{alertname="FiredrillCannotCommit",instance="bad"}', value: 1 }]
+  - input_series:
+      - { series: 'firedrill_netting_calls_total{instance="bad",operation="transfer",outcome="STORE.UNAVAILABLE"}', values: 0+1x40 }
+      - { series: 'firedrill_netting_calls_total{instance="bad",operation="balances",outcome="accepted"}', values: 0+1000x40 }
+      - { series: 'firedrill_netting_calls_total{instance="rare",operation="transfer",outcome="STORE.UNAVAILABLE"}', values: 0+1x40 }
+      - { series: 'firedrill_netting_calls_total{instance="rare",operation="transfer",outcome="accepted"}', values: 0+1000x40 }
+      - { series: 'firedrill_netting_calls_total{instance="recovered",operation="transfer",outcome="STORE.UNAVAILABLE"}', values: 0 7x40 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{alertname="FiredrillCallsFailing",instance="bad"}', value: 1 }]

@@ -90,6 +90,24 @@ groups:
         annotations:
           summary: "The node cannot read the ledger."
           description: "The log has the error of the database."
+      - alert: FiredrillCannotCommit
+        # A database that does not answer has the alert above.
+        expr: firedrill_netting_can_commit == 0 unless firedrill_netting_store_up == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The node can read its database, but cannot commit payments."
+          description: "/health/commit has the reason, and the log has the error of the database."
+      - alert: FiredrillCallsFailing
+        # By operation, so that successful reads do not hide failing payments.
+        expr: >-
+          sum without (outcome) (rate(firedrill_netting_calls_total{outcome=~"STORE.UNAVAILABLE|STORE.LOST|STORE.CONFUSED"}[2m]))
+          > 0.05 * sum without (outcome) (rate(firedrill_netting_calls_total[2m]))
+        for: 3m
+        labels: { severity: critical }
+        annotations:
+          summary: "More than 5 % of the calls of {{ $labels.operation }} fail in the store."
+          description: "The log has the error. Look for a full disk, a locked account or too few connections."
       - alert: FiredrillLedgerMissing
         expr: firedrill_netting_ledger_missing > 0
         labels: { severity: critical }
@@ -102,8 +120,8 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "The node refuses its database, or credits have stopped: {{ $labels.cause }}."
-          description: "/health/netting and the log say what to do."
+          summary: "The node refuses its database, cannot record its position, or credits have stopped: {{ $labels.cause }}."
+          description: "/health and the log say what to do."
       - alert: FiredrillTransactionsLost
         # A node can find a loss before it is scraped for the first time, and increase() would miss that.
         expr: >-

@@ -12,7 +12,8 @@ use firedrill_core::netting::store::memory::LedgerState;
 use firedrill_core::netting::store::{Accounts, Answer, Line, Request, Unavailable};
 use firedrill_runtime::node::Transfer;
 use firedrill_runtime::node::backend::{
-    CreditTerms, Gate, History, LedgerBackend, Meter, Position, Query, StoreState, in_memory,
+    CreditTerms, Gate, History, LedgerBackend, LossPolicy, Meter, Position, Query, RequestFailure,
+    StoreState, Writes, in_memory,
 };
 use firedrill_runtime::{Ledger, StoreError, StoreFuture};
 
@@ -66,6 +67,24 @@ impl LedgerBackend for SimLedger {
 
     fn position(&self) -> &Position {
         &self.position
+    }
+
+    fn execute(&self, request: Request) -> StoreFuture<'_, Result<Answer, RequestFailure>> {
+        Box::pin(async { self.handle(request).await.map_err(|Unavailable| RequestFailure::Store) })
+    }
+
+    /// The simulated database commits every transaction that reaches it.
+    fn heartbeat(&self) -> Query<'_, ()> {
+        self.query(|_| ())
+    }
+
+    /// A simulated node has no state folder.
+    fn loss_policy<'a>(&'a self, _: &'a Writes) -> StoreFuture<'a, LossPolicy> {
+        Box::pin(ready(LossPolicy::Report))
+    }
+
+    fn save_position(&self) -> Query<'_, ()> {
+        Box::pin(ready(Ok(())))
     }
 
     fn examine(&self) -> Query<'_, Option<StoreState>> {

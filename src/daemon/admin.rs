@@ -47,6 +47,7 @@ pub(crate) fn health_routes() -> Routes {
         .get_open("/health", Open::Health, health)
         .get_open("/health/ready", Open::Health, ready)
         .get_open("/health/netting", Open::Health, netting_ready)
+        .get_open("/health/commit", Open::Health, can_commit)
 }
 
 pub(crate) fn metrics_routes() -> Routes {
@@ -172,6 +173,11 @@ async fn ready(State(node): State<NodeHandle>) -> Response {
 
 async fn netting_ready(State(node): State<NodeHandle>) -> Response {
     let problem = node.netting_problem();
+    readiness(problem.is_none(), problem)
+}
+
+async fn can_commit(State(node): State<NodeHandle>) -> Response {
+    let problem = node.commit_problem();
     readiness(problem.is_none(), problem)
 }
 

@@ -102,7 +102,7 @@ Endpoints of the admin server:
   GET   /netting/scopes/SCOPE/owner  /netting/scopes/SCOPE/movements/KEY
         /netting/balances  /netting/statement  /netting/settled
         /netting/sessions/SESSION/movements  /netting/orphans  /netting/nodes
-        /netting/transfers/KEY  /health/netting
+        /netting/transfers/KEY  /health/commit  /health/netting
   POST  /netting/scopes/SCOPE/movements  /netting/scopes/SCOPE/batch
         /netting/scopes/SCOPE/session  /netting/nodes
         /netting/scopes/SCOPE/settle  /netting/transfers  /netting/sweep

@@ -1,13 +1,13 @@
 //! The production node: SQLite, PostgreSQL and HTTP around the cluster runtime.
 //!
-//! A service embeds a node with [`open`], and mounts its [`routers`]:
+//! A service embeds a node with [`open`] or [`open_with_options`], and mounts its [`routers`]:
 //!
 //! ```no_run
 //! # async fn service() -> Result<(), Box<dyn std::error::Error>> {
 //! use firedrill_daemon::{routers, settings};
 //!
-//! let settings = settings::load(None, std::env::vars_os())?;
-//! let node = firedrill_daemon::open(&settings.config).await?;
+//! let (settings, options) = settings::load_with_options(None, std::env::vars_os())?;
+//! let node = firedrill_daemon::open_with_options(&settings.config, &options).await?;
 //! node.counter("starts")?.increment()?;
 //!
 //! let app = routers::health(&node).merge(routers::metrics(&node));
@@ -29,7 +29,8 @@
 //! | `GET /members` | who is in this node's view, itself first |
 //! | `GET /health` | UP, with the state of membership, issuance, netting and archive |
 //! | `GET /health/ready` | 200, or 503 while catching up, after a start on an outdated copy, and while shutting down |
-//! | `GET /health/netting` | 200, or 503 while the database is away or wrong, credits have stopped, or accounts are frozen |
+//! | `GET /health/commit` | 200, or 503 while this node cannot commit a payment |
+//! | `GET /health/netting` | 200, or 503 while it cannot commit, credits have stopped, or accounts are frozen |
 //! | `GET /metrics` | Prometheus text |
 //! | `GET /issuance/at?z=N` | key and amount of tick N, and the row that issued it: `{"key","amount","state",…}` |
 //! | `GET /replication` | the present `zeqond`, and per origin the last durable row: `{"origins":[{"origin_node_id":"<origin>#fed","last_seq","updated_zeqond"}]}` |
@@ -78,4 +79,4 @@ pub mod settings;
 pub mod store;
 
 pub use firedrill_runtime::{Node, NodeHandle};
-pub use open::open;
+pub use open::{open, open_with_options};

@@ -59,6 +59,14 @@ struct CommandLine {
     #[arg(conflicts_with_all = ["check", "seal", "remove_future_rows", "check_archive", "reset_rows", "restore_rows", "repair"])]
     move_from: Option<PathBuf>,
 
+    /// Let this node use a ledger that lacks transactions recorded in store.state_folder, and exit
+    ///
+    /// Run this for each node after a restore, or after a failover to an asynchronous standby. Callers then have to repeat the
+    /// lost payments. With PostgreSQL, the node may be running. If nothing is lost, the command does nothing.
+    #[arg(long)]
+    #[arg(conflicts_with_all = ["check", "seal", "remove_future_rows", "check_archive", "reset_rows", "restore_rows", "repair", "move_from"])]
+    accept_loss: bool,
+
     /// Forward requests for a scope to its owner, instead of answering 421
     ///
     /// For callers behind a load balancer. The caller's token is forwarded too, so all nodes need the same tokens.
@@ -67,7 +75,8 @@ struct CommandLine {
 }
 
 fn main() -> ExitCode {
-    let CommandLine { args, repair, reset_rows, restore_rows, move_from, forward } = CommandLine::parse();
+    let CommandLine { args, repair, reset_rows, restore_rows, move_from, accept_loss, forward } =
+        CommandLine::parse();
     if args.keys {
         return answer(&settings::reference());
     }
@@ -81,8 +90,8 @@ fn main() -> ExitCode {
             Err(error) => complain(&error, FAILED),
         };
     }
-    let settings = match settings::load(args.config.as_deref(), std::env::vars_os()) {
-        Ok(settings) => settings,
+    let (settings, options) = match settings::load_with_options(args.config.as_deref(), std::env::vars_os()) {
+        Ok(loaded) => loaded,
         Err(error) => return refuse(&error),
     };
     // An empty RUST_LOG is treated as missing, and must not silence errors.
@@ -102,6 +111,9 @@ fn main() -> ExitCode {
         if let Err(error) = settings.check() {
             return refuse(&error);
         }
+        if let Err(error) = store::check_options(&settings.config, &options) {
+            return complain(&format_args!("{}: {error}", Problems::CODE), USAGE);
+        }
         let notes: String = notes.iter().map(|note| format!("  note: {note}\n")).collect();
         return answer(&format!("{}: the configuration is valid\n{notes}", settings.source_name));
     }
@@ -110,6 +122,15 @@ fn main() -> ExitCode {
         Ok(runtime) => runtime,
         Err(error) => return complain(&format_args!("cannot start the async runtime: {error}"), FAILED),
     };
+
+    // These commands would create or change a store that a node refuses.
+    let is_maintenance =
+        args.remove_future_rows || args.seal || repair || reset_rows || restore_rows.is_some();
+    if is_maintenance && let Err(error) = runtime.block_on(store::check_identity(&settings.config, &options))
+    {
+        return complain(&error, FAILED);
+    }
+
     let done = if args.remove_future_rows {
         Some(runtime.block_on(store::remove_future_rows(&settings.config)))
     } else if repair {
@@ -118,6 +139,8 @@ fn main() -> ExitCode {
         Some(runtime.block_on(store::seal(&settings.config)))
     } else if let Some(file) = &move_from {
         Some(runtime.block_on(store::move_from(file, &settings.config)))
+    } else if accept_loss {
+        Some(runtime.block_on(store::accept_loss(&settings.config, &options)))
     } else if reset_rows {
         Some(runtime.block_on(reset::reset_rows(&settings.config)))
     } else {
@@ -133,7 +156,8 @@ fn main() -> ExitCode {
         None => {}
     }
     let misrouted = if forward { Misrouted::Forward } else { Misrouted::Refuse };
-    let served = runtime.block_on(serve::serve_with(&settings.config, settings.tokens, misrouted));
+    let served =
+        runtime.block_on(serve::serve_with_options(&settings.config, &options, settings.tokens, misrouted));
     runtime.shutdown_timeout(DISK_LIMIT);
     match served {
         Ok(()) => ExitCode::SUCCESS,

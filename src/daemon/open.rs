@@ -1,6 +1,6 @@
 //! The one constructor of a node on real sockets and durable stores.
 
-use firedrill_core::config::Config;
+use firedrill_core::config::{Config, Options};
 use firedrill_runtime::node::backend::random_seed;
 use firedrill_runtime::{Node, StartError, SystemClock, TokioNet};
 use tracing::warn;
@@ -18,6 +18,17 @@ use crate::{database_url, settings, store};
 /// # Panics
 /// Outside a tokio runtime that has its time and I/O drivers enabled.
 pub async fn open(config: &Config) -> Result<Node, StartError> {
+    open_with_options(config, &Options::default()).await
+}
+
+/// Like [`open`], with the options that [`settings::load_with_options`] returns, such as `store.ledger_id`.
+///
+/// # Errors
+/// As [`open`].
+///
+/// # Panics
+/// As [`open`].
+pub async fn open_with_options(config: &Config, options: &Options) -> Result<Node, StartError> {
     if !config.cluster.enabled {
         return Err(StartError::Disabled);
     }
@@ -27,6 +38,6 @@ pub async fn open(config: &Config) -> Result<Node, StartError> {
         warn!("{note}");
     }
 
-    let stores = store::open(config).await.map_err(StartError::Store)?;
+    let stores = store::open(config, options).await.map_err(StartError::Store)?;
     Node::start(config, TokioNet, SystemClock::new(), random_seed()?, stores).await
 }

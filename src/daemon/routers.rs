@@ -31,7 +31,7 @@ use crate::admin::{api_routes, health_routes, metrics_routes};
 pub use crate::forward::Misrouted;
 use crate::netting::Refusal;
 
-/// `/health`, `/health/ready` and `/health/netting`. They check no token, whatever `server.open_health` says.
+/// `/health`, `/health/ready`, `/health/commit` and `/health/netting`. They check no token, whatever `server.open_health` says.
 pub fn health<S>(node: &NodeHandle) -> Router<S> {
     health_routes().into_router(node, Misrouted::Refuse)
 }

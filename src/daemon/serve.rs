@@ -10,7 +10,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use firedrill_core::config::Config;
+use firedrill_core::config::{Config, Options};
 use firedrill_runtime::node::HTTP_FACT;
 pub use firedrill_runtime::node::SETTLE_LIMIT;
 use firedrill_runtime::{Departure, StartError, TokioNet, refusal, resolve_advertised};
@@ -21,7 +21,7 @@ use tracing::{info, warn};
 use crate::access::{Access, Tokens};
 use crate::connections::Server;
 use crate::forward::Misrouted;
-use crate::{admin, open};
+use crate::{admin, open_with_options};
 
 /// How long running requests may take once shutdown has begun; then they are cut off.
 pub const DRAIN_LIMIT: Duration = Duration::from_secs(5);
@@ -75,6 +75,19 @@ pub async fn serve_with(
     tokens: Option<Tokens>,
     misrouted: Misrouted,
 ) -> Result<(), ServeError> {
+    serve_with_options(config, &Options::default(), tokens, misrouted).await
+}
+
+/// Like [`serve_with`], with the options that [`load_with_options`](crate::settings::load_with_options) returns.
+///
+/// # Errors
+/// As [`serve`].
+pub async fn serve_with_options(
+    config: &Config,
+    options: &Options,
+    tokens: Option<Tokens>,
+    misrouted: Misrouted,
+) -> Result<(), ServeError> {
     let mut signals = Signals::install().map_err(ServeError::Signals)?;
     let addr = config.server.bind_addr;
     let in_admin = |source| ServeError::Admin { addr, source };
@@ -86,7 +99,7 @@ pub async fn serve_with(
     config.cluster.facts =
         config.cluster.facts.clone().or_with(HTTP_FACT, reached_at(&config, admin_addr).to_string());
 
-    let node = open(&config).await?;
+    let node = open_with_options(&config, options).await?;
     let cluster_addr = node.cluster().local_addr();
     // Tests and supervisors read the addresses from this line.
     info!(node_id = %node.node_id(), %cluster_addr, %admin_addr, "listening");

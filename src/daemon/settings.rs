@@ -6,7 +6,9 @@ use std::fmt::Write as _;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use firedrill_core::config::{Config, Differing, ENV_PREFIX, Problems, SECTIONS, Secret, StoreUrl, keys_of};
+use firedrill_core::config::{
+    Config, Differing, ENV_PREFIX, Options, Problems, SECTIONS, Secret, StoreUrl, all_keys_of,
+};
 use firedrill_runtime::{load_secrets, refusal};
 
 use crate::access::Tokens;
@@ -146,17 +148,37 @@ pub(crate) fn notes(config: &Config) -> Vec<String> {
 /// Reads the file (the default one only if it exists), with the environment overriding it.
 ///
 /// # Errors
-/// [`SettingsError`], with every problem at once.
+/// [`SettingsError`], with every problem at once. A key of [`Options`] is a problem here, because it would have no effect.
 pub fn load(
     file: Option<&Path>,
     env: impl Iterator<Item = (OsString, OsString)>,
 ) -> Result<Settings, SettingsError> {
     let env = ours(env)?;
     let (source_name, text) = source(file)?;
-    let mut config = match Config::parse(&text, &env) {
-        Ok(config) => config,
-        Err(problems) => return Err(SettingsError::Invalid { source_name, problems }),
-    };
+    match Config::parse(&text, &env) {
+        Ok(config) => complete(config, source_name),
+        Err(problems) => Err(SettingsError::Invalid { source_name, problems }),
+    }
+}
+
+/// Like [`load`], and also reads the options for [`open_with_options`](crate::open_with_options).
+///
+/// # Errors
+/// [`SettingsError`], with every problem at once.
+pub fn load_with_options(
+    file: Option<&Path>,
+    env: impl Iterator<Item = (OsString, OsString)>,
+) -> Result<(Settings, Options), SettingsError> {
+    let env = ours(env)?;
+    let (source_name, text) = source(file)?;
+    match Config::parse_with_options(&text, &env) {
+        Ok((config, options)) => Ok((complete(config, source_name)?, options)),
+        Err(problems) => Err(SettingsError::Invalid { source_name, problems }),
+    }
+}
+
+/// Checks that a complete node can run with a configuration, and reads its secrets and tokens.
+fn complete(mut config: Config, source_name: String) -> Result<Settings, SettingsError> {
     if !config.cluster.enabled {
         return Err(SettingsError::Disabled { source_name });
     }
@@ -191,8 +213,8 @@ pub fn store_secret(
     }
     let (source_name, text) = source(file)?;
     let idle = IDLE.map(|(key, value)| (format!("{ENV_PREFIX}{key}"), value.to_owned()));
-    match Config::parse(&text, &idle.into()) {
-        Ok(config) => Ok(config.store.secret),
+    match Config::parse_with_options(&text, &idle.into()) {
+        Ok((config, _)) => Ok(config.store.secret),
         Err(problems) => Err(SettingsError::Invalid { source_name, problems }),
     }
 }
@@ -231,7 +253,7 @@ pub fn reference() -> String {
     for (section, about) in SECTIONS {
         let _ = writeln!(text, "[{section}]");
         wrap(about, "  ", &mut text);
-        for key in keys_of(section) {
+        for key in all_keys_of(section) {
             let default =
                 key.default.map_or_else(|| "no default".to_owned(), |value| format!("default {value}"));
             let _ = writeln!(text, "\n  {}  {}, {default}", key.name, key.kind.type_name());

@@ -189,3 +189,32 @@ fn a_node_with_other_places_than_its_ledger_does_not_start() {
         Ok(())
     });
 }
+
+#[test]
+fn a_shutdown_awaits_calls_that_their_callers_have_dropped() {
+    on_a("", |store| async move {
+        let scope = Scope::new("shop")?;
+        let mut node = store.open(&config("a", ALONE)).await?;
+
+        for round in 1..=9 {
+            let movement = pay(&round.to_string(), "external:bank", 1);
+            let call = async {
+                match round % 3 {
+                    0 => drop(node.transfer(movement).await),
+                    1 => drop(node.record(&scope, movement).await),
+                    _ => drop(node.record_all(&scope, &[movement]).await),
+                }
+            };
+            let _dropped = timeout(Duration::from_millis(round / 4 * 10), call).await;
+            node.shutdown().await;
+
+            let shop = Account::new("wallet:shop")?;
+            let lines = store.ledger(|ledger| {
+                ledger.statements.iter().find(|(place, _)| place.0 == shop).map(|(_, it)| it.count)
+            });
+            assert_eq!(lines, Some(round));
+            node = store.open(&config("a", ALONE)).await?;
+        }
+        Ok(())
+    });
+}

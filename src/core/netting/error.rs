@@ -47,7 +47,7 @@ pub enum NettingError {
     /// undecided one in its batch. The key is free.
     #[error(
         "a wallet can pay movement {0} once the session is settled that gives it the money, or an earlier movement of \
-         its batch is undecided: make the same call again"
+         its batch is undecided, or the wallet is locked in the database: make the same call again"
     )]
     Pending(Key),
     /// The session takes no movements any more.

@@ -162,7 +162,7 @@ impl From<CallError> for Refusal {
             CallError::Netting(why) => return Self::of(why),
             CallError::StoreRefused(_) => (
                 StatusCode::SERVICE_UNAVAILABLE,
-                "repeat the call when GET /health/netting answers 200; keep the key, since an earlier attempt may have taken effect",
+                "repeat the call when GET /health/commit answers 200; keep the key, since an earlier attempt may have taken effect",
             ),
             CallError::MovementAltered { .. } => (StatusCode::INTERNAL_SERVER_ERROR, MOVEMENT_HINT),
             CallError::TransferOverflow(_) => {

@@ -1,21 +1,24 @@
-//! A [`Ledger`] as a node uses it: with its witness, its inspection and its retention.
+//! A [`Ledger`] as a node uses it: with its witness, its position file, its inspection and its retention.
 
 use std::convert::Infallible;
 use std::sync::Arc;
 
-use firedrill_core::config::{Config, CreditConfig, StoreUrl};
+use firedrill_core::config::{Config, CreditConfig, LedgerId, StoreUrl};
 use firedrill_core::issuance::decimal::Decimal;
 use firedrill_core::netting::names::{Account, Currency, Key};
-use firedrill_core::netting::store::{Accounts, Answer, Line, Request, Unavailable};
+use firedrill_core::netting::store::{Accounts, Answer, Line, Post, Request, Unavailable, Verdict};
 use firedrill_runtime::node::Transfer;
 use firedrill_runtime::node::backend::{
-    CreditTerms, Gate, History, LedgerBackend, Meter, Position, Query, StoreState,
+    CreditTerms, Gate, History, LedgerBackend, LossPolicy, Meter, Position, Query, RequestFailure,
+    StoreState, Writes,
 };
 use firedrill_runtime::{Clock as _, StoreError, StoreFuture, SystemClock};
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, OnceCell};
 
+use super::identity::Expected;
 use super::inspection::inspect;
 use super::ledger::{Ledger, LedgerError};
+use super::recorder::Recorder;
 use super::retention::retain;
 use super::witness::Witness;
 
@@ -23,12 +26,37 @@ pub(super) struct Backend {
     config: Config,
     ledger: Ledger,
     witness: Arc<Mutex<Witness>>,
+    /// Set once the witness knows of a posting by this process.
+    money_noted: OnceCell<()>,
+    recorder: Option<Recorder>,
 }
 
 impl Backend {
-    pub(super) fn of(config: &Config, ledger: Ledger) -> Arc<dyn LedgerBackend> {
+    pub(super) fn of(config: &Config, expected: Expected<'_>, ledger: Ledger) -> Arc<dyn LedgerBackend> {
         let witness = Arc::new(Mutex::new(Witness::of(config, ledger.id())));
-        Arc::new(Self { config: config.clone(), ledger, witness })
+        let recorder = ledger.id().zip(expected.file).map(|(id, file)| {
+            Recorder::resume(LedgerId::from_stored(id), file, expected.recorded, &ledger.position)
+        });
+        Arc::new(Self { config: config.clone(), ledger, witness, money_noted: OnceCell::new(), recorder })
+    }
+
+    /// Leaves evidence of a commit outside the database before its caller is answered, since the process may be killed right after.
+    async fn note_commit(&self, answer: &Answer) {
+        let is_posted = *answer == Answer::Post(Post::Posted);
+        if is_posted && !self.is_shared() {
+            let note = async || {
+                let mut witness = Arc::clone(&self.witness).lock_owned().await;
+                let _logged = tokio::task::spawn_blocking(move || witness.note_money()).await;
+            };
+            self.money_noted.get_or_init(note).await;
+        }
+
+        let Some(recorder) = &self.recorder else { return };
+        let is_accepted = |verdict: &Verdict| matches!(verdict, Verdict::Accepted { .. });
+        if is_posted || matches!(answer, Answer::Verdicts(verdicts) if verdicts.iter().any(is_accepted)) {
+            recorder.mark_used();
+        }
+        recorder.committed(&self.ledger.position).await;
     }
 }
 
@@ -38,7 +66,7 @@ fn query<'a, T>(transaction: impl Future<Output = Result<T, LedgerError>> + Send
 
 impl firedrill_runtime::Ledger for Backend {
     fn handle(&self, request: Request) -> StoreFuture<'_, Result<Answer, Unavailable>> {
-        firedrill_runtime::Ledger::handle(&self.ledger, request)
+        Box::pin(async { self.execute(request).await.map_err(|_| Unavailable) })
     }
 }
 
@@ -59,8 +87,44 @@ impl LedgerBackend for Backend {
         &self.ledger.position
     }
 
+    fn execute(&self, request: Request) -> StoreFuture<'_, Result<Answer, RequestFailure>> {
+        Box::pin(async move {
+            let answer = self.ledger.execute(&request).await?;
+            if !request.is_read() {
+                self.note_commit(&answer).await;
+            }
+            Ok(answer)
+        })
+    }
+
+    fn heartbeat(&self) -> Query<'_, ()> {
+        query(self.ledger.heartbeat())
+    }
+
+    fn loss_policy<'a>(&'a self, found: &'a Writes) -> StoreFuture<'a, LossPolicy> {
+        Box::pin(async {
+            let Some(recorder) = &self.recorder else { return LossPolicy::Report };
+            recorder.loss_policy(found).await
+        })
+    }
+
+    fn save_position(&self) -> Query<'_, ()> {
+        Box::pin(async {
+            let Some(recorder) = &self.recorder else { return Ok(()) };
+            recorder.sync(&self.ledger.position).await
+        })
+    }
+
     fn examine(&self) -> Query<'_, Option<StoreState>> {
-        query(self.ledger.examine())
+        query(async {
+            let found = self.ledger.examine().await?;
+            if let Some((recorder, found)) = self.recorder.as_ref().zip(found.as_ref())
+                && found.has_money
+            {
+                recorder.mark_used();
+            }
+            Ok(found)
+        })
     }
 
     fn evidence_of_another(&self, has_money: bool, has_failed_over: bool) -> StoreFuture<'_, Option<String>> {

@@ -9,12 +9,15 @@
 mod adopt;
 mod backend;
 mod columns;
+mod identity;
 mod inspection;
 mod instance;
 mod ledger;
 mod moving;
 mod offline;
+mod position_file;
 mod postgres;
+mod recorder;
 mod retention;
 mod rows;
 mod seals;
@@ -27,7 +30,7 @@ use std::borrow::Cow;
 use std::path::Path;
 use std::sync::Arc;
 
-use firedrill_core::config::{Config, StoreUrl};
+use firedrill_core::config::{Config, Options, StoreUrl};
 use firedrill_core::id::NodeId;
 use firedrill_runtime::node::backend::{RowsBackend, Stores};
 use firedrill_runtime::{Clock as _, MemoryStore, Store, StoreError, SystemClock};
@@ -35,6 +38,8 @@ use sqlx::SqlSafeStr as _;
 use sqlx::migrate::{MigrateError, Migration, MigrationType, Migrator};
 
 use backend::Backend;
+use identity::Expected;
+pub use identity::{accept_loss, check_identity, check_options};
 pub use ledger::{Inspector, Ledger, LedgerError, Record};
 pub use moving::move_from;
 pub use offline::{repair, seal};
@@ -45,22 +50,24 @@ pub(crate) use seals::Seals;
 pub use sqlite::Sqlite;
 
 /// Opens what `[store] url` names, for issuance and netting as far as they are on. They share a file.
-pub(crate) async fn open(config: &Config) -> Result<Stores, StoreError> {
+pub(crate) async fn open(config: &Config, options: &Options) -> Result<Stores, StoreError> {
     let seals = Seals::of(config.store.secret.as_ref());
     let Config { issuance, netting, store, .. } = config;
     if issuance.is_none() && netting.is_none() {
         return Ok(Stores::default());
     }
+
+    let expected = Expected::of(config, options)?;
     match &store.url {
         StoreUrl::Memory => Ok(Stores {
             rows: issuance.as_ref().map(|_| Box::new(MemoryStore::default()) as Box<dyn Store>),
-            ledger: netting.as_ref().map(|_| Backend::of(config, Ledger::in_memory())),
+            ledger: netting.as_ref().map(|_| Backend::of(config, expected, Ledger::in_memory())),
             rows_backend: None,
         }),
         StoreUrl::Sqlite(file) => {
-            let file = sqlite::File::open(Path::new(file), seals).await?;
+            let file = expected.open_file(Path::new(file), seals).await?;
             let ledger = match netting {
-                Some(_) => Some(Backend::of(config, Ledger::on(file.again()).await?)),
+                Some(_) => Some(Backend::of(config, expected, Ledger::on(file.again()).await?)),
                 None => None,
             };
             let rows: Option<Box<dyn Store>> = match issuance {
@@ -70,6 +77,8 @@ pub(crate) async fn open(config: &Config) -> Result<Stores, StoreError> {
             Ok(Stores { rows, rows_backend: None, ledger })
         }
         StoreUrl::Postgres(url) => {
+            expected.check_store().await?;
+
             let shared_rows = match issuance {
                 Some(issuance) => {
                     let (node, seals) = (node_of(config)?, seals.clone());
@@ -78,7 +87,12 @@ pub(crate) async fn open(config: &Config) -> Result<Stores, StoreError> {
                 None => None,
             };
             let ledger = match netting {
-                Some(_) => Some(Backend::of(config, Ledger::sealed_in_postgres(url, seals).await?)),
+                Some(_) => {
+                    let ledger = Ledger::pooled_in_postgres(url, seals, options.max_connections).await?;
+                    // These are new connections, and a name or a proxy may lead elsewhere by now.
+                    expected.check_opened(&ledger)?;
+                    Some(Backend::of(config, expected, ledger))
+                }
                 None => None,
             };
             let rows = shared_rows.clone().map(|rows| Box::new(rows) as Box<dyn Store>);
@@ -112,7 +126,8 @@ pub async fn remove_future_rows(config: &Config) -> Result<String, StoreError> {
             return Err(StoreError("there are no rows on disk: [store] url keeps them in memory".to_owned()));
         }
         StoreUrl::Sqlite(file) => {
-            let mut store = Sqlite::on(sqlite::File::open(Path::new(file), seals).await?, calendar).await?;
+            let opened = Expected::of(config, &Options::default())?.open_file(Path::new(file), seals).await?;
+            let mut store = Sqlite::on(opened, calendar).await?;
             let removed = store.remove_after(last).await?;
             store.close().await;
             (file.clone(), removed)

@@ -12,16 +12,22 @@ use sqlx::Connection as _;
 use sqlx::postgres::PgConnection;
 
 use self::connect::{Options, PATIENCE, Server, Session, options};
+pub(super) use self::connect::{code, has_code};
 pub(super) use self::offline::{Target, repair, seal};
-pub(super) use self::pool::Pool;
+pub(super) use self::pool::{Place, Pool, Priority};
 pub use self::schema::Postgres;
 use super::adopt::adopt;
 use super::columns::Failure;
+use super::identity::Found;
 use super::ledger;
 use super::seals::Seals;
 
 /// Connects for the netting, and updates its tables.
-pub(super) async fn open(url: &str, seals: &Seals) -> Result<(Pool, Seals), StoreError> {
+pub(super) async fn open(
+    url: &str,
+    seals: &Seals,
+    max_connections: u16,
+) -> Result<(Pool, Seals), StoreError> {
     let (options, mut first) = connect_to_ledger(url).await?;
     let server = Server { options: &options };
     upgrade::list_versions(&mut first.connection).await.map_err(|why| server.not_migrated(&why))?;
@@ -29,7 +35,16 @@ pub(super) async fn open(url: &str, seals: &Seals) -> Result<(Pool, Seals), Stor
     upgrade::take_turn(&mut transaction).await.map_err(|why| server.problem(&why))?;
     let seals = ledger_tables(&server, &mut transaction, seals).await?;
     transaction.commit().await.map_err(|why| server.problem(&why))?;
-    Ok((Pool::new(options, first), seals))
+    Ok((Pool::new(options, first, max_connections), seals))
+}
+
+/// Reads which ledger the database has, without creating or migrating anything.
+pub(super) async fn identify(url: &str) -> Result<Found, StoreError> {
+    let (options, mut session) = connect_to_ledger(url).await?;
+    let found = Found::read(&mut session.connection).await;
+
+    let _closed = session.connection.close().await;
+    found.map_err(|why| failed(&Server { options: &options }, why))
 }
 
 /// Opens a session in the ledger's schema, and returns the options for more of them.

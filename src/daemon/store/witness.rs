@@ -20,9 +20,6 @@ use crate::archive::Archive;
 const HAD_MONEY: &str = "The ledger in the SQLite file of this name has had money.\n";
 /// The beginning of the line with that ledger's id.
 const ITS_ID: &str = "Its id: ";
-/// SQLite does not check that a write-ahead log belongs to the database beside it.
-const STALE_WAL: &str = "Before you copy the ledger back, move the database and its -wal and -shm files away: SQLite would overwrite \
-                         the ledger with a leftover -wal. ";
 
 /// Judges whether a ledger is the one that had the money.
 #[derive(Debug)]
@@ -33,6 +30,8 @@ pub(super) struct Witness {
     note: Option<PathBuf>,
     archive: Option<Archive>,
     saw_money: bool,
+    /// An examination that is under way may have read the ledger before its first posting.
+    is_just_noted: bool,
     /// Whether the log has said that the ledger is empty, and that the note cannot be written.
     told_empty: bool,
     told_unwritable: bool,
@@ -50,8 +49,9 @@ impl Witness {
             } else {
                 None
             },
-            archive: Archive::of(config),
+            archive: if *url == StoreUrl::Memory { None } else { Archive::of(config) },
             saw_money: false,
+            is_just_noted: false,
             told_empty: false,
             told_unwritable: false,
         }
@@ -65,17 +65,28 @@ impl Witness {
     /// Why this is not the ledger that had the money, and what to do; none if nothing says so.
     pub(super) fn judge(&mut self, is_empty: bool) -> Option<String> {
         let store = self.store.clone()?;
+        let is_empty = !std::mem::take(&mut self.is_just_noted) && is_empty;
         let (evidence, to_accept) = self.by_note(is_empty).or_else(|| self.by_others(is_empty)).unzip();
         if is_empty && evidence.is_none() && !std::mem::replace(&mut self.told_empty, true) {
             warn!(%store, "the ledger is empty: unless this is its first start, stop the node, and check [store] url");
         }
         let state = if is_empty { "is empty" } else { "is another one than before" };
-        let caution = if self.note.is_some() { STALE_WAL } else { "" };
         Some(format!(
-            "the ledger in {store} {state}, but {}. Stop the node, and put the ledger back or correct [store] url. {caution}To go on \
+            "the ledger in {store} {state}, but {}. Stop the node, and put the ledger back or correct [store] url. To go on \
              with this ledger instead, {}",
             evidence?, to_accept?
         ))
+    }
+
+    /// What says that the ledger had money, and how an operator overrules that. It writes nothing.
+    pub(super) fn evidence_of_money(&mut self) -> Option<(String, String)> {
+        self.by_note(true).or_else(|| self.by_others(true))
+    }
+
+    /// Writes the note for a ledger that has just received money.
+    pub(super) fn note_money(&mut self) {
+        self.by_note(false);
+        self.is_just_noted = true;
     }
 
     fn by_note(&mut self, is_empty: bool) -> Option<(String, String)> {

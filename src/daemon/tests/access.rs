@@ -74,7 +74,11 @@ fn each_request_of_the_document_needs_its_token() {
             let is_open = path.starts_with("/health") || path == "/metrics";
             if is_open {
                 // This node has no netting.
-                assert_eq!(nobody.status, if path == "/health/netting" { 503 } else { 200 }, "{path}");
+                assert_eq!(
+                    nobody.status,
+                    if ["/health/netting", "/health/commit"].contains(&path.as_str()) { 503 } else { 200 },
+                    "{path}"
+                );
                 continue;
             }
             assert_eq!(refusal(&nobody), is(401, "TOKEN.NEEDED"), "{method} {path}");

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64};
 use firedrill_core::config::{Config, CreditConfig};
 use firedrill_core::issuance::decimal::Decimal;
 use firedrill_core::netting::names::{Account, Currency, Key};
-use firedrill_core::netting::store::{Accounts, Answer, Line};
+use firedrill_core::netting::store::{Accounts, Answer, Line, Request};
 
 pub use super::exposition::CONTENT_TYPE as METRICS_CONTENT_TYPE;
 pub use super::feed::{History, Mark, mark};
@@ -48,6 +48,18 @@ pub trait LedgerBackend: Ledger {
     /// The transactions that this process knows of.
     fn position(&self) -> &Position;
 
+    /// Like [`Ledger::handle`], and tells what a failure means for other requests.
+    fn execute(&self, request: Request) -> StoreFuture<'_, Result<Answer, RequestFailure>>;
+
+    /// Commits a small write as durably as a payment. It does not advance the position, and does not queue behind callers.
+    fn heartbeat(&self) -> Query<'_, ()>;
+
+    /// What to do about a store that has only these writes, and lacks others that this node knows of.
+    fn loss_policy<'a>(&'a self, found: &'a Writes) -> StoreFuture<'a, LossPolicy>;
+
+    /// Records the position durably for the next process, if the node has a place for it.
+    fn save_position(&self) -> Query<'_, ()>;
+
     /// The state of the store; none if it now holds another ledger, or none at all.
     fn examine(&self) -> Query<'_, Option<StoreState>>;
 
@@ -86,6 +98,26 @@ pub trait LedgerBackend: Ledger {
 
     /// Closes files and connections, once there are no more requests.
     fn close(&self) -> StoreFuture<'_, ()>;
+}
+
+/// Why a request has no answer. In either case, it may have been carried out.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum RequestFailure {
+    /// The database failed or hung, so other payments probably fail too.
+    Store,
+    /// The request met a locked or altered row, a full queue or a closed [`Gate`]. That says nothing about the database.
+    Isolated,
+}
+
+/// What a node does with a store that lacks committed transactions.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum LossPolicy {
+    /// It reports the loss and serves the store, unless verification shows that the store is a copy.
+    Report,
+    /// It refuses the store until an operator accepts the loss.
+    Refuse,
+    /// An operator has accepted the loss.
+    Accepted,
 }
 
 /// Issuance rows in a database that other nodes use too.

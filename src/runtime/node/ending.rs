@@ -6,6 +6,7 @@ use std::time::Duration;
 use firedrill_core::netting::error::NettingError;
 use firedrill_core::netting::machine::Call;
 use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 
 use super::meter::Meter;
@@ -13,19 +14,39 @@ use crate::ClusterHandle;
 
 /// How long to wait before retrying what the store did not answer.
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
+/// The time between two checks for calls in flight.
+const POLL_PAUSE: Duration = Duration::from_millis(5);
 
-/// Settles what this boot opened, as far as `limit` allows. No more requests arrive.
+/// Awaits calls in flight, and settles what this boot opened, as far as `limit` allows. No more calls begin.
 pub(crate) async fn settle_all(cluster: &ClusterHandle, meter: &Meter, limit: Duration) {
-    let ours = meter.unsettled().len();
-    if ours == 0 {
+    let calls = meter.calls_in_flight();
+    let sessions = meter.unsettled().len();
+    if calls == 0 && sessions == 0 {
         return;
     }
-    info!(sessions = ours, "netting: settling this node's sessions before it leaves");
-    let in_time = tokio::time::timeout(limit, settle_each(cluster, meter)).await.is_ok();
+    info!(sessions, calls, "netting: settling this node's sessions before it leaves");
+
+    let settling = async {
+        // Settling closes a session under the movements that wait for it. But a call that hangs must leave time for the others.
+        if timeout(limit / 2, await_calls(meter)).await.is_err() {
+            settle_each(cluster, meter).await;
+            await_calls(meter).await;
+        }
+        settle_each(cluster, meter).await;
+    };
+    let in_time = timeout(limit, settling).await.is_ok();
+
+    let calls = meter.calls_in_flight();
     let left = meter.unsettled();
-    if left.is_empty() {
-        info!(sessions = ours, "netting: settled, nothing is left unposted");
-    } else {
+    if calls > 0 {
+        warn!(
+            calls,
+            "netting: calls were still running, so their results are unknown: repeat them with the same keys"
+        );
+    } else if left.is_empty() {
+        info!(sessions, "netting: settled, nothing is left unposted");
+    }
+    if !left.is_empty() {
         let (sessions, first) = (left.len(), left.first().map(tracing::field::display));
         warn!(
             sessions,
@@ -34,6 +55,12 @@ pub(crate) async fn settle_all(cluster: &ClusterHandle, meter: &Meter, limit: Du
             "netting: not settled, left as orphans: another node's sweep settles them, or POST \
              /netting/sessions/ID/recover"
         );
+    }
+}
+
+async fn await_calls(meter: &Meter) {
+    while meter.calls_in_flight() > 0 {
+        sleep(POLL_PAUSE).await;
     }
 }
 
@@ -61,7 +88,7 @@ async fn settle_each(cluster: &ClusterHandle, meter: &Meter) {
             }
         }
         if rests {
-            tokio::time::sleep(RETRY_PAUSE).await;
+            sleep(RETRY_PAUSE).await;
         }
     }
 }

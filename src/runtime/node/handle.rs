@@ -30,7 +30,7 @@ pub(super) struct Inner {
     cluster: ClusterHandle,
     /// Weak, so that a forgotten handle does not keep the store of a stopped node locked.
     netting: Option<Weak<Netting>>,
-    meter: Arc<Meter>,
+    pub(super) meter: Arc<Meter>,
     has_store: bool,
     stage: watch::Sender<Stage>,
     pub(super) next_batch: AtomicU64,
@@ -130,13 +130,20 @@ impl NodeHandle {
 
     /// Why netting does not work on this node now; none if it does.
     pub fn netting_problem(&self) -> Option<&'static str> {
+        self.commit_problem().or_else(|| self.meter().readiness.health().unable)
+    }
+
+    /// Why this node cannot commit a payment now; none if it can. This is the check for a load balancer.
+    ///
+    /// Unlike [`netting_problem`](Self::netting_problem), it ignores frozen accounts and stopped credits, which all nodes report at once.
+    pub fn commit_problem(&self) -> Option<&'static str> {
         if !self.has_netting() {
             return Some("this node has no netting: set enabled and nodes in [netting]");
         }
         if self.stage() > Stage::Serving {
             return Some("the node is stopping");
         }
-        self.meter().readiness.health().unable
+        self.meter().readiness.commit_problem()
     }
 
     /// All metrics, in the Prometheus text format. A service can append them to its own.

@@ -13,11 +13,11 @@ use firedrill_core::io::{EndpointInput, EndpointOutput, Event};
 use firedrill_core::netting::error::NettingError;
 use firedrill_core::netting::machine::{AskId, Call, CallId, NettingEvent};
 use firedrill_core::netting::names::SessionId;
-use firedrill_core::netting::store::{Answer, Mode, Phase, Request, Unavailable};
+use firedrill_core::netting::store::{Answer, Mode, Phase, Post, Request, Unavailable};
 use firedrill_core::time::Now;
 use tokio::time::Instant;
 
-use crate::node::backend::LedgerBackend;
+use crate::node::backend::{LedgerBackend, RequestFailure};
 use crate::node::health::ArchiveHealth;
 use crate::node::readiness::Readiness;
 use crate::{Ledger, Observer, StoreFuture};
@@ -189,6 +189,8 @@ pub(super) struct Counts {
     pub(super) unsettled: BTreeSet<SessionId>,
     /// Calls under way.
     calling: BTreeMap<CallId, Operation>,
+    /// Transfers under way. They do not pass through the core.
+    transfers: usize,
     /// Which session is being closed.
     closing: BTreeMap<AskId, SessionId>,
     /// Sessions that are being settled again.
@@ -243,6 +245,16 @@ impl Meter {
     /// Sessions that this boot opened and that are not settled yet.
     pub(crate) fn unsettled(&self) -> Vec<SessionId> {
         self.look().unsettled.iter().cloned().collect()
+    }
+
+    /// How many calls that move money or open a session are under way, whether or not their callers still wait.
+    pub(super) fn calls_in_flight(&self) -> usize {
+        use Operation::{OpenSession, Record, Recover, Settle};
+
+        let counts = self.look();
+        let calls =
+            counts.calling.values().filter(|call| matches!(call, Record | OpenSession | Settle | Recover));
+        calls.count() + counts.transfers
     }
 
     fn asked(&self, kind: usize, took: Duration, answered: bool) {
@@ -330,6 +342,22 @@ impl Counts {
     }
 }
 
+/// Counts a transfer as in flight until this is dropped.
+pub(super) struct TransferInFlight(Arc<Meter>);
+
+impl TransferInFlight {
+    pub(super) fn begin(meter: &Arc<Meter>) -> Self {
+        meter.look().transfers += 1;
+        Self(Arc::clone(meter))
+    }
+}
+
+impl Drop for TransferInFlight {
+    fn drop(&mut self) {
+        self.0.look().transfers -= 1;
+    }
+}
+
 /// Observes a node for its meter.
 pub(crate) struct Watch(pub(crate) Arc<Meter>);
 
@@ -352,7 +380,20 @@ impl Ledger for Metered {
         Box::pin(async move {
             let (begun, kind) = (Instant::now(), kind(&request));
             let is_credit = matches!(request, Request::Credit { .. });
-            let answer = self.ledger.handle(request).await;
+            // Settlements do not count: the node retries them by itself, so one bad session would keep it unhealthy.
+            let is_payment =
+                matches!(request, Request::Open { .. } | Request::Accept { .. } | Request::Transfer(_));
+
+            let answer = self.ledger.execute(request).await;
+            if is_payment {
+                let commits = &self.meter.readiness.commits;
+                match &answer {
+                    Ok(Answer::Verdicts(_) | Answer::Post(Post::Posted)) => commits.payment_committed(),
+                    Err(RequestFailure::Store) => commits.payment_failed(),
+                    Ok(_) | Err(RequestFailure::Isolated) => {}
+                }
+            }
+
             self.meter.asked(kind, begun.elapsed(), answer.is_ok());
             if let Ok(answer) = &answer {
                 self.meter.readiness.saw(answer);
@@ -360,7 +401,7 @@ impl Ledger for Metered {
                     self.meter.readiness.store.set_credit_refused(*answer == Answer::Overflow);
                 }
             }
-            answer
+            answer.map_err(|_| Unavailable)
         })
     }
 }

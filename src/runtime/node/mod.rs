@@ -10,6 +10,7 @@
 #[doc(hidden)]
 pub mod backend;
 mod books;
+mod commits;
 mod ending;
 mod error;
 mod exposition;
@@ -31,7 +32,7 @@ use std::ops::Deref;
 use std::sync::Arc;
 use std::time::Duration;
 
-use firedrill_core::config::{Config, Secret};
+use firedrill_core::config::{Config, LedgerId, Secret};
 pub use firedrill_core::issuance::window::{Epoch, Window};
 pub use firedrill_core::netting::error::NettingError;
 pub use firedrill_core::netting::machine::SweepReport;
@@ -106,7 +107,7 @@ impl Node {
             Driver { net, clock, seed, observer: Watch(Arc::clone(&meter)), store: stores.rows, ledger };
         let cluster = Cluster::spawn(driver.bind(&for_driver(&config)).await?);
         verifier.start(&config, &cluster, &meter.readiness.store).await;
-        log_start(&config, &cluster);
+        log_start(&config, &cluster, meter.readiness.store.ledger_id());
 
         let handle = NodeHandle::new(&config, cluster.handle().clone(), netting.as_ref(), meter);
         let mut maintenance = JoinSet::new();
@@ -119,7 +120,8 @@ impl Node {
         self.handle.clone()
     }
 
-    /// Settles this node's sessions for at most [`SETTLE_LIMIT`], leaves the cluster, and closes the stores.
+    /// Awaits calls in flight and settles this node's sessions, for at most [`SETTLE_LIMIT`]. Then it leaves the cluster, and closes
+    /// the stores.
     ///
     /// Drain your requests first: from now on, calls that move money fail with `NODE.DEPARTED`.
     pub async fn shutdown(self) -> Departure {
@@ -179,10 +181,11 @@ async fn maintain(node: NodeHandle) -> Infallible {
         biased;
         never = netting.backend.maintain(node.meter()) => never,
         never = Probe::run(&*netting.backend, node.meter()) => never,
+        never = node.meter().readiness.commits.watch(&*netting.backend) => never,
     }
 }
 
-fn log_start(config: &Config, cluster: &Cluster) {
+fn log_start(config: &Config, cluster: &Cluster, ledger_id: Option<LedgerId>) {
     let store = &config.store.url;
 
     cluster.issuance(|issuance| {
@@ -199,7 +202,8 @@ fn log_start(config: &Config, cluster: &Cluster) {
     });
 
     if let Some(netting) = &config.netting {
-        info!(%store, nodes = netting.nodes.len(), "netting: this node accepts movements for its scopes");
+        let ledger_id = ledger_id.map(tracing::field::display);
+        info!(%store, ledger_id, nodes = netting.nodes.len(), "netting: this node accepts movements for its scopes");
     }
 }
 

@@ -1,4 +1,4 @@
-//! Whether netting works on this node: its store is verified, and no account is frozen.
+//! Whether netting works on this node: its store is verified and commits writes, and no account is frozen.
 //!
 //! A probe looks for frozen accounts, so the answer does not depend on callers: none come to a node that is not ready.
 //!
@@ -17,6 +17,7 @@ use tracing::{debug, error};
 
 use crate::StoreError;
 use crate::node::backend::LedgerBackend;
+use crate::node::commits::Commits;
 use crate::node::meter::Meter;
 use crate::node::verify::StoreStatus;
 
@@ -29,6 +30,7 @@ const PAGE_REST: u32 = 50;
 #[derive(Debug, Default)]
 pub(crate) struct Readiness {
     pub(crate) store: Arc<StoreStatus>,
+    pub(crate) commits: Commits,
     frozen: Mutex<BTreeSet<Account>>,
 }
 
@@ -38,6 +40,7 @@ pub(crate) struct NettingHealth {
     /// Why it is not ready; none if it is.
     pub(crate) unable: Option<&'static str>,
     pub(crate) store_up: bool,
+    pub(crate) can_commit: bool,
     pub(crate) frozen_accounts: usize,
     pub(crate) ledger_missing: bool,
 }
@@ -47,13 +50,20 @@ impl Readiness {
         self.frozen.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Why this node cannot commit payments. Problems that affect only some accounts do not count.
+    pub(crate) fn commit_problem(&self) -> Option<&'static str> {
+        self.store.ledger_problem().or_else(|| self.commits.problem())
+    }
+
     pub(crate) fn health(&self) -> NettingHealth {
         let frozen_accounts = self.frozen().len();
         let frozen = (frozen_accounts > 0)
             .then_some("accounts were altered in the database, and are frozen: the log names them");
 
+        let commit_problem = self.commit_problem();
         NettingHealth {
-            unable: self.store.netting_problem().or(frozen),
+            unable: commit_problem.or(self.store.credit_problem()).or(frozen),
+            can_commit: commit_problem.is_none(),
             store_up: self.store.is_up(),
             frozen_accounts,
             ledger_missing: self.store.is_ledger_missing(),

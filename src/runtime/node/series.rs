@@ -47,8 +47,10 @@ impl Meter {
         counts.sessions(&mut text);
         counts.sweeps(&mut text);
         counts.archive(&mut text);
-        let NettingHealth { store_up, frozen_accounts, ledger_missing, .. } = self.readiness.health();
+        let NettingHealth { store_up, can_commit, frozen_accounts, ledger_missing, .. } =
+            self.readiness.health();
         gauge(&mut text, "store_up", "Whether the ledger answered its last probe.", store_up.into());
+        gauge(&mut text, "can_commit", "Whether this node can commit payments.", can_commit.into());
         let help = "Accounts that were altered in the database, and are refused.";
         gauge(&mut text, "frozen_accounts", help, frozen_accounts as u64);
         let help = "Whether the ledger was found empty, where there had been money.";

@@ -9,7 +9,7 @@ use tokio::time::timeout;
 
 use super::error::{CONFUSED, CallError, UNAVAILABLE};
 use super::handle::NodeHandle;
-use super::meter::Operation;
+use super::meter::{Operation, TransferInFlight};
 
 /// A transfer that is in the ledger.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -37,11 +37,14 @@ impl NodeHandle {
     pub async fn transfer(&self, movement: Movement) -> Result<Transferred, CallError> {
         let netting = self.netting()?;
         let key = movement.key().clone();
+        let in_flight = TransferInFlight::begin(&self.0.meter);
 
         let work = async move {
             // The timeout must not interrupt the transaction either.
-            let posting =
-                tokio::spawn(async move { netting.ledger.handle(Request::Transfer(movement)).await });
+            let posting = tokio::spawn(async move {
+                let _in_flight = in_flight;
+                netting.ledger.handle(Request::Transfer(movement)).await
+            });
             let answer = timeout(ANSWER_PATIENCE, posting).await.ok().and_then(|task| task.ok()?.ok());
 
             match answer {

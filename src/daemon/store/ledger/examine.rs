@@ -2,15 +2,15 @@
 
 use firedrill_core::netting::store::memory::LedgerState;
 use firedrill_core::time::WallTime;
-use firedrill_runtime::node::backend::StoreState;
+use firedrill_runtime::node::backend::{Known, StoreState, Writes};
 use sqlx::PgConnection;
 
 use super::tables::{self, Job};
-use super::{Kind, Ledger, LedgerError, in_time, on_sqlite, writes};
+use super::{Kind, Ledger, LedgerError, in_time, writes};
 use crate::store::adopt::id_of;
 use crate::store::columns::{Columns, Done, Failure};
 use crate::store::instance::{Lineage, fingerprint};
-use crate::store::postgres::Pool;
+use crate::store::postgres::{Pool, Priority};
 use crate::store::sql::Sql;
 use crate::store::table::Db;
 
@@ -21,14 +21,15 @@ const UNDEFINED_TABLE: &str = "42P01";
 impl Ledger {
     /// The state of the store; none if it now holds another ledger, or none at all.
     pub(crate) async fn examine(&self) -> Result<Option<StoreState>, LedgerError> {
-        let has_money = match &self.kind {
-            Kind::Postgres(pool) => return in_time(self.examine_postgres(pool)).await,
-            Kind::Sqlite { reader, .. } => {
-                on_sqlite(&mut *reader.lock().await, self, "BEGIN", &HasMoney).await?
-            }
-            Kind::Memory(memory) => HasMoney.in_memory(&mut *memory.lock().await),
+        // Taken first: a commit that is acknowledged during the read may be missing from it.
+        let known = self.position.known().clone();
+
+        let (has_money, writes) = match &self.kind {
+            Kind::Postgres(pool) => return in_time(self.examine_postgres(pool, known)).await,
+            Kind::Sqlite { reader, .. } => self.on_sqlite(&mut *reader.file.lock().await, &Examine).await?,
+            Kind::Memory(memory) => Examine.in_memory(&mut *memory.lock().await),
         };
-        Ok(Some(StoreState { has_money, ..StoreState::default() }))
+        Ok(Some(StoreState { has_money, writes: known.compare(writes), ..StoreState::default() }))
     }
 
     /// Makes the next transaction use a new connection, which shows where the URL leads now.
@@ -38,10 +39,8 @@ impl Ledger {
         }
     }
 
-    async fn examine_postgres(&self, pool: &Pool) -> Done<Option<StoreState>> {
-        // Taken first: a commit that is acknowledged during the read may be missing from it.
-        let known = self.position.known().clone();
-        let mut transaction = pool.begin(BEGIN).await?;
+    async fn examine_postgres(&self, pool: &Pool, known: Known) -> Done<Option<StoreState>> {
+        let mut transaction = pool.place(Priority::HealthCheck).await?.begin(BEGIN).await?;
         let instance = transaction.instance();
 
         let id = match id_of(transaction.sql()).await {
@@ -57,9 +56,9 @@ impl Ledger {
         }
 
         let mut db = Db { sql: transaction.sql(), seals: &self.seals };
-        let has_money = tables::carry_out(&mut db, &self.witness, &HasMoney).await?;
+        let (has_money, writes) = tables::carry_out(&mut db, &self.witness, &Examine).await?;
         let lineage = lineage(db.sql).await?;
-        let writes = known.compare(writes::read(db.sql).await?);
+        let writes = known.compare(writes);
         transaction.commit().await?;
 
         Ok(Some(StoreState { instance, lineage, writes, has_money }))
@@ -86,21 +85,22 @@ async fn lineage(connection: &mut PgConnection) -> Done<Lineage> {
     Ok(Lineage(fingerprint([&system, &database])))
 }
 
-/// Finds out whether the ledger has any account.
-struct HasMoney;
+/// Finds out whether the ledger has any account, and reads its position.
+struct Examine;
 
-impl Job for HasMoney {
-    type Output = bool;
+impl Job for Examine {
+    type Output = (bool, Writes);
 
     fn only_reads(&self) -> bool {
         true
     }
 
-    async fn on_tables<S: Sql>(&self, db: &mut Db<'_, S>, _now: WallTime) -> Done<bool> {
-        Ok(!db.fetch("SELECT account FROM accounts LIMIT 1", Vec::new()).await?.is_empty())
+    async fn on_tables<S: Sql>(&self, db: &mut Db<'_, S>, _now: WallTime) -> Done<Self::Output> {
+        let has_money = !db.fetch("SELECT account FROM accounts LIMIT 1", Vec::new()).await?.is_empty();
+        Ok((has_money, writes::read(db.sql).await?))
     }
 
-    fn in_memory(&self, memory: &mut LedgerState) -> bool {
-        !memory.balances.is_empty()
+    fn in_memory(&self, memory: &mut LedgerState) -> Self::Output {
+        (!memory.balances.is_empty(), Writes::default())
     }
 }

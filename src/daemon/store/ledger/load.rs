@@ -320,7 +320,7 @@ pub(super) async fn reserved_by_positions<S: Sql>(
     Ok(sums)
 }
 
-/// Reads the wallets that movements take from, unless it has.
+/// Reads the wallets that movements take from, unless it has, or they are refused anyway.
 async fn load_wallets<S: Sql>(
     db: &mut Db<'_, S>,
     memory: &mut LedgerState,
@@ -329,7 +329,9 @@ async fn load_wallets<S: Sql>(
     let wallets =
         movements.iter().flat_map(Movement::wallet_debits).map(|(account, currency, _)| (account, currency));
     let is_new = |(account, currency): &(&Account, &Currency)| {
-        memory.balances.get(*account).is_none_or(|balances| !balances.contains_key(*currency))
+        let is_refused =
+            memory.altered.iter().any(|refused| (&refused.0, &refused.1) == (*account, *currency));
+        !is_refused && memory.balances.get(*account).is_none_or(|balances| !balances.contains_key(*currency))
     };
     let wallets = wallets.filter(is_new).collect();
     load_balances(db, memory, wallets).await

@@ -16,8 +16,10 @@ mod check;
 mod clock;
 mod currency;
 mod examine;
+mod heartbeat;
 mod history;
 mod load;
+mod locks;
 mod missing;
 mod note;
 mod reconcile;
@@ -28,6 +30,7 @@ mod save;
 mod settings;
 mod settled;
 mod tables;
+mod transaction;
 mod unlisted;
 mod words;
 mod writes;
@@ -37,17 +40,15 @@ use std::path::Path;
 use std::sync::{Mutex as Lock, PoisonError};
 use std::time::Duration;
 
-use firedrill_core::config::CreditConfig;
+use firedrill_core::config::{CreditConfig, Options};
 use firedrill_core::issuance::decimal::Decimal;
-use firedrill_core::netting::machine::ANSWER_PATIENCE;
 use firedrill_core::netting::names::{Account, Currency, Key};
 use firedrill_core::netting::store::memory::LedgerState;
 use firedrill_core::netting::store::{Answer, Line, Request, Unavailable, Verdict};
 use firedrill_core::time::WallTime;
 use firedrill_runtime::node::Transfer;
-use firedrill_runtime::node::backend::{CreditTerms, Gate, History, Position};
+use firedrill_runtime::node::backend::{CreditTerms, Gate, History, Position, RequestFailure};
 use firedrill_runtime::{Clock as _, StoreError, StoreFuture, SystemClock};
-use sqlx::Connection as _;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
 use tracing::{error, info, warn};
@@ -60,14 +61,17 @@ use self::clock::{Aged, CLOCK, Confirm, GAPS, Tick, Witness};
 use self::currency::{CURRENCIES, Credited};
 pub(super) use self::history::Copy;
 use self::history::{COPY, FORKS, Follow};
+use self::locks::LockedAccounts;
 pub(super) use self::note::noted_number;
 pub(super) use self::reconcile::reconcile;
 pub(super) use self::repair::{Repaired, repair};
 use self::rows::{ACCOUNTS, LINES, MOVEMENTS, POSITIONS, POSTINGS, RESULTS, SESSIONS};
 use self::settings::{Keep, SETTINGS};
-use self::tables::{Begin, FindTransfer, Handle, Job};
+use self::tables::{Begin, FindTransfer, Handle};
+use self::transaction::{Queued, in_time};
+pub(super) use self::writes::read as read_writes;
 use super::columns::{Done, Failure};
-use super::postgres::{self, Pool};
+use super::postgres::{self, Pool, Priority, code, has_code};
 use super::seals::Seals;
 use super::sql::{Sql, Value};
 use super::sqlite::File;
@@ -75,20 +79,8 @@ use super::table::{Db, Table};
 
 /// How long closing the connections may take.
 const CLOSE_LIMIT: Duration = Duration::from_secs(5);
-/// How often a transaction is repeated because another one conflicted with it.
-const TRIES_MAX: u32 = 8;
 /// The log reports failures at most once in this time.
 const TELL_PAUSE: Duration = Duration::from_secs(10);
-/// Constraints that two transactions may violate at once: the later one starts again.
-const CONSTRAINTS: [&str; 7] = [
-    "sessions_pkey",
-    "sessions_open",
-    "movements_pkey",
-    "movements_entry",
-    "postings_pkey",
-    "accounts_pkey",
-    "lines_pkey",
-];
 /// Its tables with checksums.
 pub(super) const TABLES: [&Table; 14] = [
     &SESSIONS,
@@ -106,21 +98,44 @@ pub(super) const TABLES: [&Table; 14] = [
     &FORKS,
     &CURRENCIES,
 ];
-/// PostgreSQL's codes for conflicting transactions.
-const IN_THE_WAY: [&str; 2] = ["40001", "40P01"];
 
 /// Why a request has no answer.
 #[derive(Debug, thiserror::Error)]
 #[error("{why}")]
 pub struct LedgerError {
     why: String,
+    cause: Cause,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Cause {
+    /// The database failed or hung.
+    Store,
     /// The store works, and one of its rows is not what was written.
-    is_altered: bool,
+    AlteredRow,
+    /// Another transaction holds a lock that this one needs.
+    LockedRow,
+    /// The same in `ledger_writes`, which every payment needs.
+    LockedPosition,
+    /// The transaction got no connection, or the node refuses the store. The heartbeat shows whether the database is at fault.
+    NotAdmitted,
 }
 
 impl LedgerError {
-    const fn of(why: String) -> Self {
-        Self { why, is_altered: false }
+    fn new(cause: Cause, why: impl Into<String>) -> Self {
+        Self { why: why.into(), cause }
+    }
+}
+
+impl From<Failure> for LedgerError {
+    fn from(why: Failure) -> Self {
+        let cause = match &why {
+            Failure::Untrue(_) => Cause::AlteredRow,
+            Failure::Refused(_) | Failure::Database(sqlx::Error::PoolTimedOut) => Cause::NotAdmitted,
+            Failure::Database(why) if has_code(why, &[code::LOCK_TIMEOUT]) => Cause::LockedRow,
+            Failure::Database(_) => Cause::Store,
+        };
+        Self::new(cause, why.to_string())
     }
 }
 
@@ -137,6 +152,7 @@ pub struct Ledger {
     /// Accounts that lack postings of an older node. The database refuses such a node, and a repair needs a stop, so they stay the
     /// same.
     frozen: BTreeSet<(Account, Currency)>,
+    locked: LockedAccounts,
 }
 
 #[derive(Debug)]
@@ -145,8 +161,8 @@ enum Kind {
     Memory(Box<Mutex<LedgerState>>),
     /// One writer at a time, and somebody who reads beside it.
     Sqlite {
-        writer: Box<Mutex<File>>,
-        reader: Box<Mutex<File>>,
+        writer: Box<Queued>,
+        reader: Box<Queued>,
     },
     Postgres(Pool),
 }
@@ -168,6 +184,7 @@ impl Ledger {
             gate: Gate::default(),
             position: Position::default(),
             frozen,
+            locked: LockedAccounts::default(),
         }
     }
 
@@ -199,7 +216,7 @@ impl Ledger {
     /// Like [`Ledger::in_file`], on an open file.
     pub(crate) async fn on(file: File) -> Result<Self, StoreError> {
         let (seals, path) = (file.seals().clone(), file.path().to_owned());
-        let [reader, writer] = [file.again(), file].map(|file| Box::new(Mutex::new(file)));
+        let [reader, writer] = [file.again(), file].map(|file| Box::new(Queued::new(file)));
         let ledger = Self { copy: Copy::of_file(&path), ..Self::of(Kind::Sqlite { writer, reader }, seals) };
         ledger
             .begun()
@@ -217,7 +234,16 @@ impl Ledger {
 
     /// The same, whose rows have these checksums.
     pub(crate) async fn sealed_in_postgres(url: &str, seals: Seals) -> Result<Self, StoreError> {
-        let (pool, seals) = postgres::open(url, &seals).await?;
+        Self::pooled_in_postgres(url, seals, Options::default().max_connections).await
+    }
+
+    /// The same, for a node with this `store.max_connections`.
+    pub(super) async fn pooled_in_postgres(
+        url: &str,
+        seals: Seals,
+        max_connections: u16,
+    ) -> Result<Self, StoreError> {
+        let (pool, seals) = postgres::open(url, &seals, max_connections).await?;
         let begun = Self::of(Kind::Postgres(pool), seals).begun().await;
         begun.map_err(|why| {
             StoreError(format!("cannot open the ledger in the PostgreSQL of [store] url: {why}"))
@@ -232,8 +258,15 @@ impl Ledger {
         if *request == Request::Reconcile {
             return self.reconcile().await;
         }
-        let (answer, number) =
-            self.carry_out(&Handle { now, request, copy: &self.copy, frozen: &self.frozen }).await?;
+
+        let job = Handle { now, request, copy: &self.copy, frozen: &self.frozen, locked: BTreeSet::new() };
+        let (answer, number) = if let Kind::Postgres(pool) = &self.kind
+            && !request.is_read()
+        {
+            in_time(Box::pin(self.around_locks(pool, job))).await?
+        } else {
+            Box::pin(self.carry_out(&job)).await?
+        };
         if let Some(number) = number {
             self.copy.saw(number);
         }
@@ -322,17 +355,18 @@ impl Ledger {
         self.carry_out(&Forget { records, before_ms }).await
     }
 
-    async fn carry_out<J: Job>(&self, job: &J) -> Result<J::Output, LedgerError> {
-        match &self.kind {
-            Kind::Memory(memory) => Ok(job.in_memory(&mut *memory.lock().await)),
-            Kind::Sqlite { writer, reader } => {
-                self.gate.pass().await.map_err(|why| LedgerError::of(why.to_owned()))?;
-                let (file, begin) =
-                    if job.only_reads() { (reader, "BEGIN") } else { (writer, "BEGIN IMMEDIATE") };
-                on_sqlite(&mut *file.lock().await, self, begin, job).await
-            }
-            Kind::Postgres(pool) => in_time(on_postgres(pool, self, job)).await,
+    /// Carries out a request now, and logs a failure.
+    pub(super) async fn execute(&self, request: &Request) -> Result<Answer, RequestFailure> {
+        let answer = self.handle(SystemClock::new().now().wall, request).await;
+        self.tell(answer.as_ref().err());
+        if let Some(account) = answer.as_ref().ok().and_then(altered) {
+            self.failures.lock().unwrap_or_else(PoisonError::into_inner).tell_altered(account);
         }
+
+        answer.map_err(|why| match why.cause {
+            Cause::Store | Cause::LockedPosition => RequestFailure::Store,
+            Cause::AlteredRow | Cause::LockedRow | Cause::NotAdmitted => RequestFailure::Isolated,
+        })
     }
 
     /// Closes the store once there are no more requests: an SQLite file is then complete.
@@ -340,8 +374,8 @@ impl Ledger {
         match &self.kind {
             Kind::Memory(_) => {}
             Kind::Sqlite { writer, reader } => {
-                reader.lock().await.disconnect().await;
-                writer.lock().await.end().await;
+                reader.file.lock().await.disconnect().await;
+                writer.file.lock().await.end().await;
             }
             Kind::Postgres(pool) => {
                 // A server that does not answer must not keep a finished process alive.
@@ -357,7 +391,7 @@ impl Ledger {
         let place = match &self.kind {
             Kind::Memory(_) => Place::Memory,
             // With a connection of its own, so nobody waits.
-            Kind::Sqlite { reader, .. } => Place::Sqlite(Box::new(reader.lock().await.again())),
+            Kind::Sqlite { reader, .. } => Place::Sqlite(Box::new(reader.file.lock().await.again())),
             Kind::Postgres(pool) => Place::Postgres(pool.clone()),
         };
         Inspector { place, seals: self.seals.clone(), progress: Progress::default() }
@@ -373,14 +407,7 @@ impl Ledger {
 
 impl firedrill_runtime::Ledger for Ledger {
     fn handle(&self, request: Request) -> StoreFuture<'_, Result<Answer, Unavailable>> {
-        Box::pin(async move {
-            let answer = Self::handle(self, SystemClock::new().now().wall, &request).await;
-            self.tell(answer.as_ref().err());
-            if let Some(account) = answer.as_ref().ok().and_then(altered) {
-                self.failures.lock().unwrap_or_else(PoisonError::into_inner).tell_altered(account);
-            }
-            answer.map_err(|_| Unavailable)
-        })
+        Box::pin(async move { self.execute(&request).await.map_err(|_| Unavailable) })
     }
 }
 
@@ -417,18 +444,19 @@ impl Inspector {
                     sql.execute("COMMIT".to_owned(), Vec::new()).await?;
                     Ok(found)
                 };
-                let found = found.await;
+                let found: Done<_> = found.await;
                 if found.is_err() {
                     file.disconnect().await;
                 }
-                found.map_err(told)
+                Ok(found?)
             }
             Place::Postgres(pool) => {
                 let found = async {
-                    let mut transaction = pool.begin(sqlx::PgConnection::SNAPSHOT).await?;
+                    let mut transaction =
+                        pool.place(Priority::Caller).await?.begin(sqlx::PgConnection::SNAPSHOT).await?;
                     let found = next_page(transaction.sql(), seals, progress).await?;
                     transaction.commit().await?;
-                    Ok(found)
+                    Done::Ok(found)
                 };
                 in_time(found).await
             }
@@ -498,92 +526,24 @@ impl Failures {
             return;
         }
         let untold = self.untold;
-        let what_to_do = if why.is_altered {
-            "a row of the ledger is refused: if a node of release 0.1.0 went on after an upgrade, stop every node, and run \
-             `firedrilld --repair`; otherwise copy just that row from a backup, with its checksum"
-        } else {
-            "the netting store does not answer: check [store] url and its server"
-        };
-        error!(%why, not_shown = untold, "{what_to_do}");
-        *self = Self { told_at: Some(Instant::now()), awaited: true, untold: 0, altered_at: self.altered_at };
-    }
-}
-
-async fn on_sqlite<J: Job>(
-    file: &mut File,
-    Ledger { seals, witness, .. }: &Ledger,
-    begin: &'static str,
-    job: &J,
-) -> Result<J::Output, LedgerError> {
-    file.check().map_err(LedgerError::of)?;
-    let done = async {
-        let mut transaction = file.connection().await?.begin_with(begin).await?;
-        let answer = tables::carry_out(&mut Db { sql: &mut *transaction, seals }, witness, job).await?;
-        transaction.commit().await?;
-        Ok::<_, Failure>(answer)
-    };
-    match done.await {
-        // The file may have disappeared since it accepted this.
-        Ok(answer) => file.check().map_err(LedgerError::of).map(|()| answer),
-        Err(why) => {
-            // SQLite has already rolled back some failures itself, which the connection does not know.
-            file.disconnect().await;
-            Err(told(why))
-        }
-    }
-}
-
-/// Nobody waits for an answer after [`ANSWER_PATIENCE`]. A connection without an answer by then may be dead without
-/// knowing it. It is dropped with its transaction, which frees its place and, on the server, its locks.
-async fn in_time<T>(work: impl Future<Output = Done<T>>) -> Result<T, LedgerError> {
-    timeout(ANSWER_PATIENCE, work).await.map_err(|late| LedgerError::of(late.to_string()))?.map_err(told)
-}
-
-async fn on_postgres<J: Job>(
-    pool: &Pool,
-    Ledger { seals, witness, gate, position, .. }: &Ledger,
-    job: &J,
-) -> Done<J::Output> {
-    let begin = if job.needs_snapshot() { "BEGIN ISOLATION LEVEL REPEATABLE READ" } else { "BEGIN" };
-    let mut tries = 1;
-    loop {
-        let mut transaction = pool.begin_verified(gate, begin).await?;
-        let work = async {
-            let answer = tables::carry_out(&mut Db { sql: transaction.sql(), seals }, witness, job).await?;
-            let counted =
-                if job.is_counted() { writes::count(position, transaction.sql()).await? } else { None };
-            Ok((answer, counted))
-        };
-
-        let done = match work.await {
-            Ok((answer, counted)) => transaction.commit().await.map_err(Failure::from).map(|()| {
-                if let Some((slot, writes)) = counted {
-                    slot.committed(writes);
-                }
-                answer
-            }),
-            Err(why) => {
-                transaction
-                    .roll_back(if let Failure::Database(cause) = &why { Some(cause) } else { None })
-                    .await;
-                Err(why)
+        let what_to_do = match why.cause {
+            Cause::AlteredRow => {
+                "a row of the ledger is refused: if a node of release 0.1.0 went on after an upgrade, stop every node, and run \
+                 `firedrilld --repair`; otherwise copy just that row from a backup, with its checksum"
+            }
+            Cause::LockedRow | Cause::LockedPosition => {
+                "requests fail because of a lock in the database: find the long transaction in pg_stat_activity, and end it"
+            }
+            Cause::Store | Cause::NotAdmitted => {
+                "the netting store does not answer: check [store] url and its server"
             }
         };
-        match done {
-            Err(why) if tries < TRIES_MAX && is_in_the_way(&why) => tries += 1,
-            done => return done,
-        }
+        error!(%why, not_shown = untold, "{what_to_do}");
+        *self = Self {
+            told_at: Some(Instant::now()),
+            awaited: why.cause != Cause::LockedRow,
+            untold: 0,
+            altered_at: self.altered_at,
+        };
     }
-}
-
-fn told(why: Failure) -> LedgerError {
-    LedgerError { is_altered: matches!(why, Failure::Untrue(_)), why: why.to_string() }
-}
-
-/// Whether this transaction conflicted with another one and did nothing.
-fn is_in_the_way(why: &Failure) -> bool {
-    let Failure::Database(why) = why else { return false };
-    let Some(why) = why.as_database_error() else { return false };
-    why.code().is_some_and(|code| IN_THE_WAY.contains(&&*code))
-        || why.constraint().is_some_and(|name| CONSTRAINTS.contains(&name))
 }

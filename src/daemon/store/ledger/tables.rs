@@ -21,6 +21,7 @@ use super::save::save;
 use super::unlisted::{self, Place, Unlisted};
 use super::words::word;
 use crate::store::columns::{Columns, Done};
+use crate::store::postgres::Priority;
 use crate::store::sql::{Sql, Value};
 use crate::store::table::Db;
 
@@ -41,6 +42,10 @@ pub(super) trait Job: Sync {
     /// Whether it advances the ledger's position, because no node would make up for its loss.
     fn is_counted(&self) -> bool {
         false
+    }
+
+    fn priority(&self) -> Priority {
+        Priority::Caller
     }
 
     /// What it does with the ledger's time.
@@ -66,6 +71,8 @@ pub(super) struct Handle<'a> {
     pub(super) copy: &'a Copy,
     /// Accounts that count as altered, whatever their rows say.
     pub(super) frozen: &'a BTreeSet<Place>,
+    /// Wallets that another transaction has locked. An `Accept` does not read them, and leaves their movements undecided.
+    pub(super) locked: BTreeSet<Place>,
 }
 
 impl Job for Handle<'_> {
@@ -93,7 +100,10 @@ impl Job for Handle<'_> {
         if let Request::Settled { after } = request {
             return Ok((settled(db, *after).await?, None));
         }
+
+        // The contract leaves the movements of an altered wallet undecided, along with the rest of their batch.
         let mut memory = LedgerState::default();
+        memory.altered.clone_from(&self.locked);
         load(db, &mut memory, request).await?;
         if matches!(request, Request::Result { .. }) && has_altered_movement(&memory) {
             // The key names something else than what was recorded, so nothing is known of that.
@@ -104,7 +114,16 @@ impl Job for Handle<'_> {
             return Ok((memory.handle(now, request), None));
         }
         let before = memory.clone();
-        let answer = memory.handle(now, request);
+        let mut answer = memory.handle(now, request);
+        if let Answer::Verdicts(verdicts) = &mut answer {
+            for verdict in verdicts {
+                if matches!(verdict, Verdict::Altered(wallet) if self.locked.iter().any(|(locked, _)| locked == wallet))
+                {
+                    *verdict = Verdict::Pending;
+                }
+            }
+        }
+
         save(db, now.unix_ms(), &before, &memory).await?;
         let mut number = None;
         for id in memory.sessions.keys().filter(|id| is_settled(&memory, id) && !is_settled(&before, id)) {

@@ -1,11 +1,11 @@
-//! The table `ledger_writes`, which holds the [`Position`] of a shared ledger.
+//! The table `ledger_writes`, which holds the [`Position`] of a ledger.
 
 use firedrill_runtime::node::backend::{Position, Slot, Writes};
 
 use crate::store::columns::{Columns, Done};
 use crate::store::sql::Sql;
 
-pub(super) async fn read<S: Sql>(sql: &mut S) -> Done<Writes> {
+pub(in crate::store) async fn read<S: Sql>(sql: &mut S) -> Done<Writes> {
     let mut writes = Writes::default();
     for row in sql.fetch("SELECT node, slot, writes FROM ledger_writes".to_owned(), Vec::new()).await? {
         let mut columns = Columns::of(Some(&row));

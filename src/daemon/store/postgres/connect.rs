@@ -21,11 +21,7 @@ use crate::database_url;
 use crate::store::instance::{Instance, fingerprint};
 use crate::store::of_another_version;
 
-/// Most connections of the ledger.
-pub(super) const CONNECTIONS_MAX: u32 = 8;
-/// The rows have one more.
-const NODE_CONNECTIONS_MAX: u32 = CONNECTIONS_MAX + 1;
-/// How long to wait for one.
+/// How long to wait for a connection.
 pub(super) const PATIENCE: Duration = Duration::from_secs(5);
 /// How long to wait for a second one beside the first: less, so that this is told as the reason.
 const SECOND_PATIENCE: Duration = Duration::from_secs(4);
@@ -42,9 +38,13 @@ const SESSION_MODE: &str = "in PgBouncer, set pool_mode = session for this datab
 const NOT_SHOWN: &str = "(not shown)";
 
 /// PostgreSQL's codes, as far as the advice differs.
-mod code {
+pub(in crate::store) mod code {
+    /// Errors that another transaction causes: a unique violation, a serialization failure, a deadlock and a lock timeout.
+    pub(in crate::store) const CONTENTION: [&str; 4] = ["23505", "40001", "40P01", LOCK_TIMEOUT];
+    pub(in crate::store) const LOCK_TIMEOUT: &str = "55P03";
+    pub(in crate::store) const STARTING: &str = "57P03";
     pub(super) const DIVISION_BY_ZERO: &str = "22012";
-    pub(super) const READ_ONLY: &str = "25006";
+    pub(in crate::store) const READ_ONLY: &str = "25006";
     pub(super) const NO_STATEMENT: &str = "26000";
     /// The user does not exist, or may not connect from here.
     pub(super) const NOT_LET_IN: &str = "28000";
@@ -55,7 +55,7 @@ mod code {
     pub(super) const NO_PRIVILEGE: &str = "42501";
     pub(super) const STATEMENT_EXISTS: &str = "42P05";
     pub(super) const TABLE_EXISTS: &str = "42P07";
-    pub(super) const TOO_MANY: &str = "53300";
+    pub(in crate::store) const TOO_MANY: &str = "53300";
 }
 
 /// What every session is set to: a server with any other setting is not meant for money.
@@ -179,10 +179,15 @@ pub(super) struct Session {
 impl Session {
     /// Connects once.
     pub(super) async fn connect(options: &Options) -> Result<Self, sqlx::Error> {
-        let session = Self::prepare(PgConnection::connect_with(&options.sqlx).await?, options).await?;
+        let session = Self::connect_another(options).await?;
         // Whoever connects again has lost this one.
         options.doubt_sessions().await;
         Ok(session)
+    }
+
+    /// Connects once, beside connections that still work.
+    pub(super) async fn connect_another(options: &Options) -> Result<Self, sqlx::Error> {
+        Self::prepare(PgConnection::connect_with(&options.sqlx).await?, options).await
     }
 
     /// Connects, and waits for a server that is just starting, as a pool of sqlx does.
@@ -238,10 +243,9 @@ async fn last_text(connection: &mut PgConnection, statements: String) -> Result<
     connection.fetch_all(AssertSqlSafe(statements)).await?.last().map_or(Ok(None), |row| row.try_get(0))
 }
 
-/// Whether a failure shows that another client has prepared or dropped statements in this session.
-pub(super) fn is_crossed(why: &sqlx::Error) -> bool {
-    let code = why.as_database_error().and_then(|why| why.code());
-    code.is_some_and(|code| [code::STATEMENT_EXISTS, code::NO_STATEMENT].contains(&&*code))
+/// Whether the server has reported one of these errors.
+pub(in crate::store) fn has_code(why: &sqlx::Error, codes: &[&str]) -> bool {
+    why.as_database_error().and_then(|why| why.code()).is_some_and(|code| codes.contains(&&*code))
 }
 
 /// What is known of whether each connection has a session to itself.
@@ -262,7 +266,7 @@ enum Pooler {
     )]
     Shares,
     #[error(
-        "it serves one connection, but a second one waits; in PgBouncer, raise pool_size to {NODE_CONNECTIONS_MAX} for each node"
+        "it serves one connection, but a second one waits; in PgBouncer, raise pool_size to 9 for each node, or to its store.max_connections"
     )]
     Full,
 }
@@ -403,7 +407,7 @@ impl Server<'_> {
             ),
             code::TOO_MANY => (
                 format!("it has no free connection ({said})"),
-                format!("raise its max_connections: a node uses up to {NODE_CONNECTIONS_MAX}").into(),
+                "raise its max_connections: a node uses up to 9, unless you set store.max_connections".into(),
             ),
             code::READ_ONLY => (format!("it only reads ({said})"), "name the primary in the url, not a standby".into()),
             code::STATEMENT_EXISTS | code::NO_STATEMENT => (

@@ -3,41 +3,250 @@
 //! sqlx's pool cannot keep anything beside a connection, and a [`Session`] has to remember which session is its own.
 //!
 //! Invariant: an idle connection is in no transaction. One whose [`Transaction`] is dropped is closed, which rolls it back.
+//!
+//! Spec: docs/cluster/netting.md, Connections.
 
-use std::collections::VecDeque;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::io::ErrorKind;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use firedrill_runtime::node::backend::Gate;
 use sqlx::postgres::PgConnection;
 use sqlx::{Connection as _, Executor as _};
-use tokio::sync::{Semaphore, SemaphorePermit};
-use tokio::time::Instant;
-use tokio::time::timeout;
+use tokio::sync::{Notify, Semaphore, SemaphorePermit};
+use tokio::time::{Instant, timeout, timeout_at};
 
-use super::connect::{CONNECTIONS_MAX, Options, PATIENCE, Session, is_crossed};
+use super::connect::{Options, PATIENCE, Session, code, has_code};
 use crate::store::columns::{Done, Failure};
 use crate::store::instance::Instance;
 
-/// Up to [`CONNECTIONS_MAX`] connections, which are opened when they are needed.
+/// Older connections are replaced, so that they pick up new settings of their role and database.
+const AGE_MAX: Duration = Duration::from_secs(30 * 60);
+/// An unused connection is closed soon, because another node may need its place on the server, and a firewall may forget it.
+const IDLE_MAX: Duration = Duration::from_secs(10);
+/// The pause after the server has refused a connection. Transactions share the open ones meanwhile.
+const CONNECT_PAUSE: Duration = Duration::from_millis(250);
+
+/// Whom a transaction is for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(in crate::store) enum Priority {
+    Caller,
+    /// It never waits behind the queue of callers.
+    HealthCheck,
+}
+
+/// A limited number of connections, which are opened when they are needed.
 #[derive(Debug, Clone)]
 pub(in crate::store) struct Pool(Arc<Shared>);
 
 #[derive(Debug)]
 struct Shared {
     options: Options,
+    size: u16,
+    /// One permit for each connection.
     places: Semaphore,
-    /// They take turns, so that no firewall forgets one.
-    idle: Mutex<VecDeque<Session>>,
+    /// One permit fewer. Callers queue here first, which leaves a place for health checks.
+    callers: Semaphore,
+    /// Callers hold this while they wait for a freed connection, so that they get one in turn.
+    turn: tokio::sync::Mutex<()>,
+    freed: Notify,
+    state: Mutex<State>,
+}
+
+#[derive(Debug)]
+struct State {
+    /// The most recently used connection is last, and is used next, so that surplus ones expire.
+    idle: Vec<Pooled>,
     /// The database that the newest connection reached. Older ones may still reach a former primary, and are not used again.
-    database: Mutex<String>,
-    wants_new_connection: AtomicBool,
+    database: String,
+    /// Connections of an earlier generation are not used again.
+    generation: u64,
+    wants_new_connection: bool,
+    connect_after: Instant,
+}
+
+#[derive(Debug)]
+struct Pooled {
+    session: Session,
+    generation: u64,
+    opened_at: Instant,
+    used_at: Instant,
+}
+
+impl Pooled {
+    fn new(session: Session, generation: u64) -> Self {
+        let now = Instant::now();
+        Self { session, generation, opened_at: now, used_at: now }
+    }
+}
+
+impl State {
+    /// Removes the idle connections that must not be used again.
+    fn take_expired(&mut self) -> Vec<Pooled> {
+        let is_expired = |pooled: &mut Pooled| {
+            pooled.generation != self.generation
+                || pooled.session.database != self.database
+                || pooled.opened_at.elapsed() > AGE_MAX
+                || pooled.used_at.elapsed() > IDLE_MAX
+        };
+        self.idle.extract_if(.., is_expired).collect()
+    }
+}
+
+/// The right to use one connection.
+pub(in crate::store) struct Place<'a> {
+    pool: &'a Pool,
+    priority: Priority,
+    _permits: (Option<SemaphorePermit<'a>>, SemaphorePermit<'a>),
 }
 
 impl Pool {
+    /// `max_connections` is the limit for the whole node, whose issuance rows have a connection of their own.
+    pub(super) fn new(options: Options, first: Session, max_connections: u16) -> Self {
+        let size = max_connections.max(3) - 1;
+        let state = State {
+            database: first.database.clone(),
+            idle: vec![Pooled::new(first, 0)],
+            generation: 0,
+            wants_new_connection: false,
+            connect_after: Instant::now(),
+        };
+
+        Self(Arc::new(Shared {
+            options,
+            size,
+            places: Semaphore::new(size.into()),
+            callers: Semaphore::new((size - 1).into()),
+            turn: tokio::sync::Mutex::default(),
+            freed: Notify::new(),
+            state: Mutex::new(state),
+        }))
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.0.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Makes the next transaction open a new connection, in place of an idle one.
+    pub(in crate::store) fn reconnect(&self) {
+        self.state().wants_new_connection = true;
+    }
+
+    /// Replaces all connections, after a failure that they probably share.
+    fn discard_all(&self) {
+        self.state().generation += 1;
+    }
+
+    /// Waits in the queue for a connection.
+    pub(in crate::store) async fn place(&self, priority: Priority) -> Done<Place<'_>> {
+        let queued = async {
+            let caller = match priority {
+                Priority::Caller => self.0.callers.acquire().await.ok(),
+                Priority::HealthCheck => None,
+            };
+            let place = self.0.places.acquire().await.map_err(|_| sqlx::Error::PoolClosed)?;
+            Ok(Place { pool: self, priority, _permits: (caller, place) })
+        };
+        timeout(PATIENCE, queued).await.map_err(|_| sqlx::Error::PoolTimedOut)?
+    }
+
+    /// An idle connection may have ended, or lost its session. Only the failure of a new one is reported.
+    async fn session_in(&self, begin: &str, priority: Priority) -> Result<Pooled, sqlx::Error> {
+        loop {
+            if let Some(mut pooled) = self.idle_connection(priority).await {
+                if pooled.session.begin(begin).await.is_ok() {
+                    return Ok(pooled);
+                }
+                self.0.options.doubt_sessions().await;
+                continue;
+            }
+
+            let generation = self.state().generation;
+            match Session::connect_another(&self.0.options).await {
+                Ok(mut session) => {
+                    self.state().database.clone_from(&session.database);
+                    session.begin(begin).await?;
+                    return Ok(Pooled::new(session, generation));
+                }
+                Err(why) if is_transient(&why) => self.state().connect_after = Instant::now() + CONNECT_PAUSE,
+                Err(why) => return Err(why),
+            }
+        }
+    }
+
+    /// None if a new connection is to be opened. While the server refuses those, this waits for a freed one.
+    async fn idle_connection(&self, priority: Priority) -> Option<Pooled> {
+        let _turn = match priority {
+            Priority::Caller => Some(self.0.turn.lock().await),
+            Priority::HealthCheck => None,
+        };
+
+        loop {
+            let freed = self.0.freed.notified();
+            let (idle, expired, connect_after) = {
+                let mut state = self.state();
+                let mut expired = state.take_expired();
+                let mut idle = state.idle.pop();
+                if std::mem::take(&mut state.wants_new_connection) {
+                    expired.extend(idle.take());
+                }
+                (idle, expired, state.connect_after)
+            };
+
+            close_all(expired).await;
+            if idle.is_some() || Instant::now() >= connect_after {
+                return idle;
+            }
+            let _try_again = timeout_at(connect_after, freed).await;
+        }
+    }
+
+    fn give_back(&self, mut pooled: Pooled) {
+        pooled.used_at = Instant::now();
+        self.state().idle.push(pooled);
+        self.0.freed.notify_waiters();
+    }
+
+    /// Waits for the transactions that have begun, refuses others, and closes every connection.
+    pub(in crate::store) async fn close(&self) {
+        let _all = self.0.places.acquire_many(self.0.size.into()).await;
+        self.0.places.close();
+
+        let idle = std::mem::take(&mut self.state().idle);
+        close_all(idle).await;
+    }
+}
+
+/// Closing sends a message, and waits for no answer.
+async fn close_all(connections: Vec<Pooled>) {
+    for pooled in connections {
+        let _closed = pooled.session.connection.close().await;
+    }
+}
+
+/// Whether the server is restarting or full, so that another attempt to connect may succeed.
+fn is_transient(why: &sqlx::Error) -> bool {
+    matches!(why, sqlx::Error::Io(why) if why.kind() == ErrorKind::ConnectionRefused)
+        || has_code(why, &[code::TOO_MANY, code::STARTING])
+}
+
+impl<'a> Place<'a> {
+    /// Begins a transaction with this statement.
+    pub(in crate::store) async fn begin(self, begin: &str) -> Result<Transaction<'a>, sqlx::Error> {
+        let begun = timeout(PATIENCE, self.pool.session_in(begin, self.priority)).await;
+        let pooled = begun.map_err(|_| sqlx::Error::PoolTimedOut)??;
+        Ok(Transaction { pooled, place: self })
+    }
+
     /// Begins a transaction on the instance that the node has verified.
-    pub(in crate::store) async fn begin_verified(&self, gate: &Gate, begin: &str) -> Done<Transaction<'_>> {
+    pub(in crate::store) async fn begin_verified(
+        mut self,
+        gate: &Gate,
+        begin: &str,
+    ) -> Done<Transaction<'a>> {
+        let Self { pool, priority, .. } = self;
         let since = Instant::now();
+
         loop {
             let transaction = self.begin(begin).await?;
             if gate.admits(transaction.instance()) {
@@ -47,106 +256,45 @@ impl Pool {
             // The verifier needs a connection, too.
             transaction.roll_back(None).await;
             gate.wait(since).await.map_err(|why| Failure::Refused(why.to_owned()))?;
-        }
-    }
-
-    pub(super) fn new(options: Options, first: Session) -> Self {
-        let places = Semaphore::new(CONNECTIONS_MAX as usize);
-        let database = Mutex::new(first.database.clone());
-        let idle = Mutex::new([first].into());
-        Self(Arc::new(Shared {
-            options,
-            places,
-            idle,
-            database,
-            wants_new_connection: AtomicBool::new(false),
-        }))
-    }
-
-    /// Makes the next transaction open a new connection, in place of an idle one.
-    pub(in crate::store) fn reconnect(&self) {
-        self.0.wants_new_connection.store(true, Ordering::Relaxed);
-    }
-
-    fn database(&self) -> MutexGuard<'_, String> {
-        self.0.database.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn idle(&self) -> MutexGuard<'_, VecDeque<Session>> {
-        self.0.idle.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Begins a transaction with this statement.
-    pub(in crate::store) async fn begin(&self, begin: &str) -> Result<Transaction<'_>, sqlx::Error> {
-        let begun = async {
-            let place = self.0.places.acquire().await.map_err(|_| sqlx::Error::PoolClosed)?;
-            Ok(Transaction { session: self.session_in(begin).await?, pool: self, _place: place })
-        };
-        timeout(PATIENCE, begun).await.map_err(|_| sqlx::Error::PoolTimedOut)?
-    }
-
-    /// An idle connection may have ended, or lost its session. Only the failure of a new one is reported.
-    async fn session_in(&self, begin: &str) -> Result<Session, sqlx::Error> {
-        let wants_new = self.0.wants_new_connection.swap(false, Ordering::Relaxed);
-        loop {
-            let Some(mut session) = self.idle().pop_front() else { break };
-            if wants_new {
-                break;
-            }
-            if session.database != *self.database() {
-                continue;
-            }
-            if session.begin(begin).await.is_ok() {
-                return Ok(session);
-            }
-            self.0.options.doubt_sessions().await;
-        }
-        let mut session = Session::await_server(&self.0.options).await?;
-        self.database().clone_from(&session.database);
-        session.begin(begin).await?;
-        Ok(session)
-    }
-
-    /// Waits for the transactions that have begun, refuses others, and closes every connection.
-    pub(in crate::store) async fn close(&self) {
-        let _all = self.0.places.acquire_many(CONNECTIONS_MAX).await;
-        self.0.places.close();
-        let idle = std::mem::take(&mut *self.idle());
-        for session in idle {
-            let _closed = session.connection.close().await;
+            self = pool.place(priority).await?;
         }
     }
 }
 
 /// A transaction, in the session of its connection.
 pub(in crate::store) struct Transaction<'a> {
-    session: Session,
-    pool: &'a Pool,
-    _place: SemaphorePermit<'a>,
+    pooled: Pooled,
+    place: Place<'a>,
 }
 
 impl Transaction<'_> {
     pub(in crate::store) fn sql(&mut self) -> &mut PgConnection {
-        &mut self.session.connection
+        &mut self.pooled.session.connection
     }
 
     pub(in crate::store) fn instance(&self) -> Instance {
-        self.session.instance()
+        self.pooled.session.instance()
     }
 
     pub(in crate::store) async fn commit(mut self) -> Result<(), sqlx::Error> {
-        self.session.commit().await?;
-        self.pool.idle().push_back(self.session);
+        self.pooled.session.commit().await?;
+        self.place.pool.give_back(self.pooled);
         Ok(())
     }
 
     /// Ends it after a failure, which is the database's if there is a `cause`.
+    ///
+    /// The connection is kept only if it is known to be innocent. A session keeps the settings that it started with, so it could go
+    /// on failing after the database is repaired.
     pub(in crate::store) async fn roll_back(mut self, cause: Option<&sqlx::Error>) {
-        if cause.is_none_or(|cause| cause.as_database_error().is_some() && !is_crossed(cause)) {
-            // A connection that fails at this is closed, which has the same effect.
-            if self.session.connection.execute("ROLLBACK").await.is_ok() {
-                self.pool.idle().push_back(self.session);
-            }
+        if cause.is_some_and(|cause| has_code(cause, &[code::READ_ONLY])) {
+            self.place.pool.discard_all();
+        }
+
+        // Closing a connection also rolls its transaction back.
+        let is_innocent = cause.is_none_or(|cause| has_code(cause, &code::CONTENTION));
+        if is_innocent && self.sql().execute("ROLLBACK").await.is_ok() {
+            self.place.pool.give_back(self.pooled);
         }
     }
 }

@@ -10,15 +10,18 @@
 //! The files are readable for their owner only; SQLite gives its log the permissions of the database.
 
 use std::fs::{File, Metadata, TryLockError};
-use std::io;
+use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 
 use firedrill_runtime::{StoreError, refusal};
+
+use super::stamp::MainFile;
 
 /// A file under lock.
 #[derive(Debug)]
 pub(super) struct Claim {
     file: Noted,
+    pub(super) main: MainFile,
     lock: Noted,
     /// Held until this is dropped.
     held: File,
@@ -57,8 +60,11 @@ impl Claim {
         refuse_orphaned_wal(&path)?;
         warn_if_others_can_read(&path);
         let (held, lock) = lock(&path)?;
+        refuse_foreign_journal(&path, found.len())?;
+
+        let main = MainFile::open(&path).map_err(|why| cannot_open(&path, &why))?;
         let file = Noted { path, identity: Identity::of(&found) };
-        Ok(Self { file, lock, held })
+        Ok(Self { file, main, lock, held })
     }
 
     /// The path of the file, without links.
@@ -97,7 +103,7 @@ impl Claim {
 }
 
 /// SQLite deletes the write-ahead log of a missing or empty database. After a crash, that log is the only copy of the latest commits.
-fn refuse_orphaned_wal(path: &Path) -> Result<(), StoreError> {
+pub(in crate::store) fn refuse_orphaned_wal(path: &Path) -> Result<(), StoreError> {
     let has_data = |path: &Path| path.metadata().is_ok_and(|found| found.len() > 0);
     let wal = beside(path, "-wal");
     if !has_data(&wal) || has_data(path) {
@@ -110,6 +116,26 @@ fn refuse_orphaned_wal(path: &Path) -> Result<(), StoreError> {
         path.display(),
         wal.display()
     )))
+}
+
+/// A process that is killed while it creates a database can leave a rollback journal, by which SQLite truncates the file to nothing.
+fn refuse_foreign_journal(path: &Path, length: u64) -> Result<(), StoreError> {
+    const MAGIC: u32 = 0xd9d5_05f9;
+
+    let journal = beside(path, "-journal");
+    let mut header = [[0; 4]; 7];
+    let read = File::open(&journal).and_then(|mut journal| journal.read_exact(header.as_flattened_mut()));
+    let [magic, .., initial_pages, _sector_size, page_size] = header.map(u32::from_be_bytes);
+
+    // A new database has one page when it switches to WAL mode.
+    if read.is_ok() && magic == MAGIC && initial_pages == 0 && length > page_size.into() {
+        return Err(StoreError(format!(
+            "{} is left from the creation of another database, and SQLite would empty {}: move that journal away",
+            journal.display(),
+            path.display()
+        )));
+    }
+    Ok(())
 }
 
 fn open(path: &Path) -> Result<File, StoreError> {
@@ -164,7 +190,7 @@ fn lock(path: &Path) -> Result<(File, Noted), StoreError> {
 }
 
 /// `path` with a suffix.
-fn beside(path: &Path, suffix: &str) -> PathBuf {
+pub(super) fn beside(path: &Path, suffix: &str) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     name.push(suffix);
     name.into()

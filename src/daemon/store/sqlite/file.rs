@@ -1,19 +1,22 @@
 //! One SQLite file: claimed, checked, with up-to-date tables, and connections to it.
 
+use std::io;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use firedrill_core::issuance::window::Calendar;
-use firedrill_runtime::{Clock as _, StoreError, SystemClock};
+use firedrill_runtime::{Clock as _, StoreError, SystemClock, refusal};
 use sqlx::Connection as _;
 use sqlx::migrate::MigrateError;
 use sqlx::sqlite::{SqliteConnectOptions, SqliteConnection, SqliteJournalMode, SqliteSynchronous};
 use tracing::warn;
 
-use super::claim::{Claim, Noted};
+use super::claim::{Claim, Noted, beside};
 use super::migrations::MIGRATIONS;
 use super::moved::Moved;
+use super::stamp::{BEGIN_WRITE, begin_run};
+use super::wal;
 use crate::store::adopt::{ALL_TABLES, adopt};
 use crate::store::columns::{Done, Failure};
 use crate::store::rows::Rows;
@@ -52,9 +55,21 @@ pub(super) mod code {
 #[derive(Debug)]
 pub struct File {
     connected: Option<(SqliteConnection, Noted)>,
+    /// A read-only connection never copies the log into the file.
+    is_read_only: bool,
     seals: Seals,
     /// Released last, by its last user.
     claim: Arc<Claim>,
+}
+
+impl Drop for File {
+    fn drop(&mut self) {
+        if self.claim.main.is_overwritten() {
+            // Closing the last connection would write the log into the other database, and sqlx cannot turn that off. The lock
+            // stays too, because this process must not open the file again beside a leaked connection.
+            std::mem::forget((self.connected.take(), Arc::clone(&self.claim)));
+        }
+    }
 }
 
 impl File {
@@ -63,11 +78,16 @@ impl File {
     /// # Errors
     /// [`StoreError`] says what is wrong with which file, and what to do; the file is as it was.
     pub(crate) async fn open(path: &Path, seals: Seals) -> Result<Self, StoreError> {
+        Self::open_unchanged(path, seals).await?.updated().await
+    }
+
+    /// Like [`File::open`], but commits nothing. The tables may be those of any release until [`File::updated`].
+    pub(in crate::store) async fn open_unchanged(path: &Path, seals: Seals) -> Result<Self, StoreError> {
         let (file, moved) = Self::claim(path, seals).await?;
         if let Some(moved) = moved {
             return Err(moved.refusal(file.path()));
         }
-        file.updated().await
+        Ok(file)
     }
 
     /// Like [`File::open`], also for a file whose move to a PostgreSQL has begun.
@@ -80,15 +100,48 @@ impl File {
     }
 
     async fn claim(path: &Path, seals: Seals) -> Result<(Self, Option<Moved>), StoreError> {
-        let mut file = Self { connected: None, seals, claim: Arc::new(Claim::on(path)?) };
-        file.check_health().await?;
+        let mut file =
+            Self { connected: None, is_read_only: false, seals, claim: Arc::new(Claim::on(path)?) };
+        file.check_with_log().await?;
 
         let moved = async { Moved::read(file.connection().await?).await }.await;
         let moved = moved.map_err(|why| file.problem("open", &why))?;
         Ok((file, moved))
     }
 
-    async fn updated(mut self) -> Result<Self, StoreError> {
+    /// Checks the file, and a log that an earlier process has left, before SQLite may merge the two.
+    async fn check_with_log(&mut self) -> Result<(), StoreError> {
+        let log = beside(self.path(), "-wal");
+        let stamps = match std::fs::File::open(&log).and_then(wal::stamps) {
+            Err(why) if why.kind() == io::ErrorKind::NotFound => None,
+            read => read.map_err(|why| StoreError(refusal::reading(&log, &why)))?,
+        };
+        let Some(stamps) = stamps else { return self.check_health().await };
+
+        let claim = Arc::clone(&self.claim);
+        let mut reader = self.again();
+        reader.is_read_only = true;
+        let checked = if claim.main.rejects(&stamps, reader.connection().await.ok()).await {
+            Err(StoreError(format!(
+                "{} was not written for this {}, and would damage it; nothing was changed. The log may hold the latest \
+                 transactions of the file that was here before: put that file back. To use this one instead, move the -wal and -shm \
+                 files away, and bring its own -wal if it has one",
+                log.display(),
+                claim.path().display()
+            )))
+        } else {
+            reader.check_health().await.map_err(|StoreError(why)| {
+                StoreError(format!(
+                    "{why}. If you have just put this file here, move the -wal of the previous one away"
+                ))
+            })
+        };
+        reader.disconnect().await;
+        checked
+    }
+
+    /// Migrates the tables, and prepares them for this process.
+    pub(in crate::store) async fn updated(mut self) -> Result<Self, StoreError> {
         self.migrate().await?;
         self.adopt().await?;
         Ok(self)
@@ -98,9 +151,15 @@ impl File {
     async fn adopt(&mut self) -> Result<(), StoreError> {
         let seals = self.seals.clone();
         let adopted = async {
-            let mut transaction = self.connection().await?.begin_with("BEGIN IMMEDIATE").await?;
+            let mut transaction = self.connection().await?.begin_with(BEGIN_WRITE).await?;
             let seals = adopt(&mut *transaction, &seals, ALL_TABLES).await?;
+            let run = begin_run(&mut transaction).await?;
             transaction.commit().await?;
+
+            // From now on the file itself differs from all earlier copies. On a full disk, a later checkpoint achieves that.
+            let _attempted =
+                sqlx::query("PRAGMA wal_checkpoint(PASSIVE)").execute(self.connection().await?).await;
+            self.claim.main.watch(run).await;
             Ok(seals)
         };
         let adopted: Done<Seals> = adopted.await;
@@ -120,7 +179,12 @@ impl File {
 
     /// The same file for another part of this process, with a connection of its own.
     pub(crate) fn again(&self) -> Self {
-        Self { connected: None, seals: self.seals.clone(), claim: Arc::clone(&self.claim) }
+        Self {
+            connected: None,
+            is_read_only: false,
+            seals: self.seals.clone(),
+            claim: Arc::clone(&self.claim),
+        }
     }
 
     /// Its path, without links.
@@ -138,10 +202,22 @@ impl File {
 
     /// The connection.
     pub(crate) async fn connection(&mut self) -> Result<&mut SqliteConnection, sqlx::Error> {
+        if self.is_overwritten().await {
+            return Err(sqlx::Error::Io(io::Error::other(format!(
+                "another database was copied over {} while this process was using it, so nothing more is written: stop the \
+                 process, move the -wal and -shm files away, and start it again",
+                self.path().display()
+            ))));
+        }
+
         let connected = match self.connected.take() {
             Some(connected) => connected,
             None => {
+                // Another file at this path would get the log of ours.
+                self.claim.check(None).map_err(io::Error::other)?;
+
                 let options = SqliteConnectOptions::new()
+                    .read_only(self.is_read_only)
                     .filename(self.claim.path())
                     .journal_mode(SqliteJournalMode::Wal)
                     .synchronous(SqliteSynchronous::Full)
@@ -156,9 +232,15 @@ impl File {
         Ok(&mut self.connected.insert(connected).0)
     }
 
+    async fn is_overwritten(&self) -> bool {
+        self.claim.main.look().await;
+        self.claim.main.is_overwritten()
+    }
+
     /// Closes the connection: with the last one, the log is copied into the file and removed.
     pub(crate) async fn disconnect(&mut self) {
-        if let Some((connection, _)) = self.connected.take()
+        if !self.is_overwritten().await
+            && let Some((connection, _)) = self.connected.take()
             && let Err(why) = connection.close().await
         {
             warn!(file = %self.path().display(), %why, "the file was not closed cleanly; its log stays");

@@ -1,7 +1,7 @@
 //! The migrations of a SQLite file. A committed one never changes.
 
 /// The tables, by version.
-pub(super) const MIGRATIONS: [(i64, &str, &str); 12] = [
+pub(super) const MIGRATIONS: [(i64, &str, &str); 13] = [
     (1, "rows", include_str!("../../migrations/sqlite/1_rows.sql")),
     (2, "calendar", include_str!("../../migrations/sqlite/2_calendar.sql")),
     (3, "netting", include_str!("../../migrations/sqlite/3_netting.sql")),
@@ -14,4 +14,5 @@ pub(super) const MIGRATIONS: [(i64, &str, &str); 12] = [
     (10, "seals", include_str!("../../migrations/sqlite/10_seals.sql")),
     (11, "upkeep", include_str!("../../migrations/sqlite/11_upkeep.sql")),
     (12, "currencies", include_str!("../../migrations/sqlite/12_currencies.sql")),
+    (13, "verification", include_str!("../../migrations/sqlite/13_verification.sql")),
 ];

@@ -11,6 +11,8 @@ mod claim;
 mod file;
 mod migrations;
 mod moved;
+mod stamp;
+mod wal;
 
 use std::path::Path;
 use std::time::Duration;
@@ -20,9 +22,11 @@ use firedrill_runtime::StoreError;
 use sqlx::Row as _;
 use sqlx::sqlite::SqliteConnection;
 
+pub(super) use self::claim::refuse_orphaned_wal;
 pub(super) use self::file::File;
 use self::file::{RESTORE, advice, code, result_code};
 pub(super) use self::moved::Moved;
+pub(super) use self::stamp::BEGIN_WRITE;
 use super::columns::Failure;
 use super::rows::{Database, Rows};
 use super::seals::Seals;
@@ -53,7 +57,7 @@ impl Rows<File> {
 
 impl Database for File {
     type Connection = SqliteConnection;
-    const BEGIN: &'static str = "BEGIN IMMEDIATE";
+    const BEGIN: &'static str = BEGIN_WRITE;
     /// A disk may hang for as long as it likes: nobody else could tell what becomes of the write.
     const PATIENCE: Duration = Duration::MAX;
 

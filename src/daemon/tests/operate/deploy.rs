@@ -38,6 +38,14 @@ fn pod(test: &str, number: usize, store_url: &str) -> Command {
     for entry in list.take_while(|line| line.trim().starts_with('-')) {
         let (variable, source) = entry.trim().strip_prefix("- { name: ").unwrap().split_once(", ").unwrap();
         let value = match (source.split('"').nth(1), behind(source, "fieldPath: ").next()) {
+            (Some(value), _) if behind(STATEFUL_SET, "name: state, mountPath: ").eq([value]) => {
+                ".".to_owned()
+            }
+            // The page adds this key after the first start.
+            (None, None) if source.contains("optional: true") => {
+                assert!(HANDBOOK.contains(&format!("\"{}\"", behind(source, "key: ").next().unwrap())));
+                continue;
+            }
             (Some(value), _) => env
                 .iter()
                 .fold(value.replace(mount, &mounted.display().to_string()), |text, (earlier, is)| {
@@ -122,8 +130,12 @@ fn a_node_has_every_metric_label_and_route_that_the_alerts_and_their_page_name()
     }
     for (before, rest) in ALERTS.lines().filter_map(|line| line.split_once("=~\"")) {
         let selector = before.rsplit(['(', ' ']).next().unwrap();
+        let (name, label) = selector.split_once('{').unwrap();
         for value in rest.split('"').next().unwrap().split('|') {
-            assert!(metrics.contains(&format!("{selector}=\"{value}\"")), "there is no {selector}={value}");
+            let is_match = |line: &str| {
+                line.starts_with(&format!("{name}{{")) && line.contains(&format!("{label}=\"{value}\""))
+            };
+            assert!(metrics.lines().any(is_match), "there is no {selector}={value}");
         }
     }
     for route in behind(ALERTS, " /").chain(behind(ALERTS, "\"/")) {

@@ -1,8 +1,8 @@
 //! `docs/cluster/operate.md`, followed by a shell: install, back up, restore, upgrade and roll back.
 //!
 //! The machine is a folder. This file stands in for systemd, by what the installed unit says, and everything belongs to the
-//! user of the test. `FIREDRILL_TEST_PREVIOUS` may name the binary of a release to upgrade from and roll back to, if
-//! that knows the settings in `deploy/systemd/firedrill.toml`.
+//! user of the test. `FIREDRILL_TEST_PREVIOUS` may name the binary of a release to upgrade from and roll back to. The
+//! ledger is then not pinned, since no release has those settings.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -26,8 +26,9 @@ const LATER_MIGRATION: &str = "INSERT INTO _sqlx_migrations (version, descriptio
 const SYSTEMD_RUN: &str = r#"#!/bin/sh -e
 while [ "$1" != -- ]; do
   case $1 in
+  --property=StateDirectory=*) mkdir -p "$(dirname "$0")/../../../var/lib/${1#*=*=}" ;;
   --property=WorkingDirectory=*) mkdir -p "${1#*=*=}" && cd "${1#*=*=}" ;;
-  --property=EnvironmentFile=-*) while read -r line; do export "$line"; done <"${1#*=-}" ;;
+  --property=EnvironmentFile=-*) while read -r line; do [ -z "$line" ] || export "$line"; done <"${1#*=-}" ;;
   esac
   shift
 done
@@ -51,15 +52,19 @@ struct Machine {
     /// What the page says to have in the shell.
     variables: BTreeMap<&'static str, String>,
     node: Option<Daemon>,
+    /// Whether it uses `store.ledger_id` and `store.state_folder`.
+    is_pinned: bool,
 }
 
 impl Machine {
     /// One with a clone, in which the previous version was built, and the current one was downloaded to.
-    fn new(name: &str, store_url: Option<&str>) -> Self {
+    fn new(name: &str, store_url: Option<&str>, is_pinned: bool) -> Self {
+        let is_pinned = is_pinned && std::env::var_os("FIREDRILL_TEST_PREVIOUS").is_none();
         let root = scratch(name);
         let ports = [":3000", ":7946"].map(|port| (port, format!(":{}", free_addr().port())));
         let path = format!("{}/usr/local/bin:{}", root.display(), std::env::var("PATH").unwrap());
-        let machine = Self { root, ports, variables: BTreeMap::from([("PATH", path)]), node: None };
+        let machine =
+            Self { root, ports, variables: BTreeMap::from([("PATH", path)]), node: None, is_pinned };
         for folder in [
             "usr/local/bin",
             "etc/systemd/system",
@@ -79,6 +84,7 @@ impl Machine {
         ] {
             let text =
                 fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(file)).unwrap();
+            let text = if is_pinned { text } else { text.replace("\nstate_folder", "\n# state_folder") };
             fs::write(machine.root.join("clone").join(file), machine.here(&text)).unwrap();
         }
         let previous = std::env::var("FIREDRILL_TEST_PREVIOUS").unwrap_or_else(|_| CURRENT.to_owned());
@@ -129,6 +135,7 @@ impl Machine {
             let command = self.here(without_comment(&command).0);
             match command.split(' ').collect::<Vec<_>>()[..] {
                 ["useradd", ..] => {}
+                ["as-firedrill", .., "--accept-loss"] if !self.is_pinned => {}
                 ["cd", to] => folder.push(to),
                 ["systemctl", "start", "firedrilld"] | ["systemctl", "enable", "--now", "firedrilld"] => {
                     assert!(self.node.is_none(), "{heading}: the node runs already");
@@ -165,7 +172,9 @@ impl Machine {
         let unit = fs::read_to_string(self.root.join("etc/systemd/system/firedrilld.service")).unwrap();
         let setting =
             |name: &str| unit.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix('=')).unwrap();
-        fs::create_dir_all(self.root.join("var/lib").join(setting("StateDirectory"))).unwrap();
+        for folder in unit.lines().filter_map(|line| line.strip_prefix("StateDirectory=")) {
+            fs::create_dir_all(self.root.join("var/lib").join(folder)).unwrap();
+        }
         let environment = fs::read_to_string(setting("EnvironmentFile").trim_start_matches('-')).unwrap();
         let mut words = setting("ExecStart").split(' ');
         let mut command = Command::new(words.next().unwrap());
@@ -213,6 +222,14 @@ impl Machine {
     /// The life of a node. `migrate` is a command that does to the store what a later version would.
     fn live(&mut self, Sections { back_up, restore }: Sections, migrate: &str) {
         self.follow("Install with systemd");
+        if self.is_pinned {
+            self.follow("Pin the ledger");
+            let mut elsewhere = self.service();
+            elsewhere
+                .env("FIREDRILL_STORE__URL", "sqlite:other.db")
+                .env("FIREDRILL_SERVER__BIND_ADDR", "127.0.0.1:0");
+            assert!(Daemon::try_spawn(elsewhere).is_err_and(|why| why.contains("store.ledger_id is")));
+        }
         assert_eq!(self.pay("one", 100), "posted");
         let tip = self.seals_above(0);
         let audit = |machine: &Self| {
@@ -274,10 +291,26 @@ impl Machine {
 
 #[test]
 fn a_node_on_sqlite_is_installed_backed_up_upgraded_rolled_back_and_restored() {
+    on_sqlite("operate-handbook-sqlite", true);
+}
+
+#[tokio::test]
+async fn a_node_on_postgresql_is_installed_backed_up_upgraded_rolled_back_and_restored() {
+    on_postgresql("operate_handbook", true).await;
+}
+
+#[tokio::test]
+#[ignore = "runs in .ci/run"]
+async fn a_ledger_that_is_not_pinned_is_restored_without_accepting_the_loss() {
+    on_sqlite("operate-handbook-unpinned", false);
+    on_postgresql("operate_handbook_unpinned", false).await;
+}
+
+fn on_sqlite(name: &str, is_pinned: bool) {
     if !is_installed("sqlite3") || !is_installed("curl") {
         return;
     }
-    let mut machine = Machine::new("operate-handbook-sqlite", None);
+    let mut machine = Machine::new(name, None, is_pinned);
     machine.live(
         SQLITE,
         &format!("sqlite3 -cmd '.timeout 5000' var/lib/firedrill/firedrill.db \"{LATER_MIGRATION}\""),
@@ -295,11 +328,8 @@ fn a_node_on_sqlite_is_installed_backed_up_upgraded_rolled_back_and_restored() {
     machine.shell("cd var/lib/firedrill && rm -f firedrill.db firedrill.db-wal", &machine.root).unwrap();
     assert!(!machine.paste(SQLITE.back_up).is_empty() && fs::read(&good).unwrap() == last);
 
-    // A node creates an empty store in its place, whose backup succeeds. The node still refuses that ledger after a restore.
-    machine.node = Some(Daemon::spawn(machine.service()));
-    machine.back_up(SQLITE.back_up);
-    machine.follow(SQLITE.restore);
-    assert_eq!(machine.node().get("/netting/balances").status, 503);
+    // The restores have kept the evidence of the ledger, so the node creates no empty store in its place.
+    assert!(Daemon::try_spawn(machine.service()).is_err_and(|why| why.contains("has no ledger")));
 
     machine.variables.insert("BACKUP", good);
     machine.follow(SQLITE.restore);
@@ -312,29 +342,26 @@ fn a_node_on_sqlite_is_installed_backed_up_upgraded_rolled_back_and_restored() {
     assert_eq!(machine.state(), json!(["current", 120]));
 }
 
-#[tokio::test]
-async fn a_node_on_postgresql_is_installed_backed_up_upgraded_rolled_back_and_restored() {
-    const NAME: &str = "operate_handbook";
-    let Some(url) = postgres(NAME).await else { return };
+async fn on_postgresql(name: &str, is_pinned: bool) {
+    let Some(url) = postgres(name).await else { return };
     if !is_installed("pg_dump") || !is_installed("curl") {
         return;
     }
     let (administrator, server) = user_and_host(&url);
     let (host, port) = server.rsplit_once(':').unwrap();
-    let role = format!("DO $$ BEGIN CREATE ROLE {NAME} LOGIN; EXCEPTION WHEN duplicate_object THEN END $$");
-    execute(&url, &format!("{role}; ALTER DATABASE {NAME} OWNER TO {NAME}")).await;
-    let mut machine =
-        Machine::new("operate-handbook-postgres", Some(&format!("postgres://{NAME}@{server}/{NAME}")));
+    let role = format!("DO $$ BEGIN CREATE ROLE {name} LOGIN; EXCEPTION WHEN duplicate_object THEN END $$");
+    execute(&url, &format!("{role}; ALTER DATABASE {name} OWNER TO {name}")).await;
+    let mut machine = Machine::new(name, Some(&format!("postgres://{name}@{server}/{name}")), is_pinned);
     let variables =
-        [("PGHOST", host), ("PGPORT", port), ("PGUSER", administrator), ("DATABASE", NAME), ("OWNER", NAME)];
+        [("PGHOST", host), ("PGPORT", port), ("PGUSER", administrator), ("DATABASE", name), ("OWNER", name)];
     machine.variables.extend(variables.map(|(name, value)| (name, value.to_owned())));
-    machine.live(POSTGRESQL, &format!("psql {NAME} --command=\"{LATER_MIGRATION}\""));
+    machine.live(POSTGRESQL, &format!("psql {name} --command=\"{LATER_MIGRATION}\""));
 
     // The dump of a database without tables neither replaces the last backup nor the ledger.
     let good = machine.variables["BACKUP"].clone();
     machine.variables.insert("DATABASE", "template1".to_owned());
     machine.back_up(POSTGRESQL.back_up);
-    machine.variables.insert("DATABASE", NAME.to_owned());
+    machine.variables.insert("DATABASE", name.to_owned());
     assert!(!machine.paste(POSTGRESQL.restore).is_empty());
     assert_eq!(machine.pay("three", 3), "already");
 
@@ -346,13 +373,14 @@ async fn a_node_on_postgresql_is_installed_backed_up_upgraded_rolled_back_and_re
     let load = blocks(PAGE).into_iter().find(|block| block.heading == POSTGRESQL.restore).unwrap();
     machine.shell(load.text, &machine.root).unwrap();
     machine.shell(load.text, &machine.root).unwrap_err();
-    machine.shell(&format!("dropdb {NAME}_restored"), &machine.root).unwrap();
+    machine.shell(&format!("dropdb {name}_restored"), &machine.root).unwrap();
 }
 
 #[test]
 fn every_shell_block_of_the_page_is_followed() {
     let followed = [
         "Install with systemd",
+        "Pin the ledger",
         "Upgrade",
         "Roll back",
         SQLITE.back_up,
@@ -363,7 +391,7 @@ fn every_shell_block_of_the_page_is_followed() {
     let others =
         blocks(PAGE).into_iter().filter(|block| block.language == "sh" && !followed.contains(&block.heading));
     // It needs a cluster; `deploy.rs` compares it with the StatefulSet.
-    assert_eq!(others.map(|block| block.heading).collect::<Vec<_>>(), ["Install on Kubernetes"]);
+    assert_eq!(others.map(|block| block.heading).collect::<Vec<_>>(), ["Install on Kubernetes"; 2]);
 }
 
 #[test]

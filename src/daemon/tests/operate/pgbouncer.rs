@@ -107,8 +107,10 @@ async fn in_session_mode_a_node_works_and_keeps_its_settings_and_its_lock() {
                 .await
                 .unwrap();
         }
-        let expected =
-            ["postings", "spine"].map(|table| (table.to_owned(), "on, read committed, 3s, 5s, 5".to_owned()));
+        // A payment shortens the lock timeout for its own transaction.
+        let expected = [("postings", "250ms"), ("spine", "5s")].map(|(table, lock_timeout)| {
+            (table.to_owned(), format!("on, read committed, 3s, {lock_timeout}, 5"))
+        });
         assert_eq!(seen, expected);
         let locks = "SELECT count(*) FROM pg_locks JOIN pg_database ON oid = database \
                      WHERE locktype = 'advisory' AND mode = 'ExclusiveLock' AND datname = current_database()";

@@ -10,7 +10,7 @@ use crate::ledger::pay;
 use crate::support::{Daemon, postgres};
 
 /// Ann pays all her 100. Returns the status.
-fn spend(node: &Daemon, payee: &str) -> u16 {
+pub(super) fn spend(node: &Daemon, payee: &str) -> u16 {
     node.post_json("/netting/transfers", &json!(pay(payee, "wallet:ann", payee, 100))).status
 }
 
@@ -22,7 +22,7 @@ fn client(node: &Node, program: &str, args: &[&str]) {
 }
 
 /// Dumps the node's database into a new one, and returns the URL of that.
-fn copy(node: &Node, name: &str) -> String {
+pub(super) fn copy(node: &Node, name: &str) -> String {
     let url = block_on(postgres(name)).unwrap();
     client(node, "pg_dump", &["--format=custom", "--file=dump"]);
     client(&node.at(&url), "pg_restore", &["--single-transaction", "dump"]);

@@ -3,8 +3,12 @@
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 mod advice;
+mod commits;
 mod copies;
 mod credits;
+mod files;
+mod identity;
+mod locks;
 mod readiness;
 mod repeat;
 mod restore;
@@ -18,6 +22,7 @@ use serde_json::{Value, json};
 use sqlx::{AssertSqlSafe, Connection as _};
 
 use crate::failover::patiently;
+use crate::ledger::pay;
 use crate::support::{Daemon, cluster_env, free_addr, postgres, run, scratch};
 
 /// The configuration of a node, and its folder, which stays between starts.
@@ -89,6 +94,11 @@ impl Node {
         Daemon::spawn(self.command())
     }
 
+    /// What the node prints when it refuses to start.
+    fn refusal(&self) -> String {
+        Daemon::try_spawn(self.command()).err().expect("the node must not start")
+    }
+
     /// The [`outcome`] of a run that ends by itself.
     pub(crate) fn run(&self, args: &[&str]) -> (i32, String) {
         let mut command = self.command();
@@ -135,6 +145,30 @@ pub(crate) fn fund(node: &Daemon, wallet: &str, minor: i64) {
     ]});
     let answer = node.post_json("/netting/transfers", &transfer);
     assert_eq!(answer.status, 200, "{answer:?}");
+}
+
+/// Transfers one cent from the bank, and returns the status.
+fn deposit(node: &Daemon, key: &str, wallet: &str) -> u16 {
+    node.post_json("/netting/transfers", &json!(pay(key, "external:bank", wallet, 1))).status
+}
+
+/// Runs `work` while an administrator's transaction is open, which begins with these statements.
+fn in_transaction(url: &str, statements: &str, work: impl FnOnce() + Send) {
+    block_on(async {
+        let statements = sqlx::raw_sql(AssertSqlSafe(statements.to_owned()));
+        // On another thread, `work` can use a runtime of its own.
+        let work = || std::thread::scope(|scope| drop(scope.spawn(work)));
+
+        if url.starts_with("sqlite:") {
+            let mut connection = sqlx::SqliteConnection::connect(url).await.unwrap();
+            statements.execute(&mut connection).await.unwrap();
+            work();
+        } else {
+            let mut connection = sqlx::PgConnection::connect(url).await.unwrap();
+            statements.execute(&mut connection).await.unwrap();
+            work();
+        }
+    });
 }
 
 fn balance(node: &Daemon, wallet: &str) -> Value {

@@ -46,6 +46,7 @@ fn a_frozen_account_is_found_without_any_caller_and_thaws_with_a_reconcile() {
         sql(&node.url, "UPDATE accounts SET minor = 999 WHERE account = 'wallet:ann'");
         becomes_unready(&daemon, "frozen");
         assert_eq!(daemon.metric("firedrill_netting_frozen_accounts"), 1);
+        assert_eq!(daemon.get("/health/commit").status, 200, "the load balancer keeps the node");
         assert!(!daemon.get("/health").body.contains("wallet:ann"), "health needs no token");
         assert_eq!(daemon.post("/netting/reconcile").status, 200);
         becomes_ready(&daemon);
@@ -82,12 +83,16 @@ fn a_new_file_in_the_place_of_one_with_money_is_reported_until_that_is_back_or_g
     daemon.stop();
 
     fs::rename(&file, &away).unwrap();
+    says(&node.refusal(), &["has no ledger", "node.db.had-money says that it had money"]);
+    assert!(!file.exists());
+
+    node.at("sqlite:empty.db").start().stop();
+    fs::copy(node.dir.join("empty.db"), &file).unwrap();
     // It stays the wrong one after a restart.
     for minor in [1, 2] {
         let daemon = node.start();
         becomes_unready(&daemon, "not the ledger that had the money");
         daemon.logs("node.db.had-money says that it had money");
-        daemon.logs("-wal and -shm");
         assert_eq!(daemon.metric("firedrill_netting_ledger_missing"), 1);
         for payer in ["external:bank", "wallet:ann"] {
             let transfer = json!(pay(payer, payer, "wallet:bob", minor));
@@ -103,7 +108,7 @@ fn a_new_file_in_the_place_of_one_with_money_is_reported_until_that_is_back_or_g
     assert_eq!(balance(&daemon, "wallet:ann"), 100);
     daemon.stop();
 
-    fs::remove_file(&file).unwrap();
+    fs::copy(node.dir.join("empty.db"), &file).unwrap();
     let daemon = node.start();
     becomes_unready(&daemon, "not the ledger that had the money");
     fs::remove_file(node.dir.join("node.db.had-money")).unwrap();
@@ -131,6 +136,9 @@ fn archive_files_of_this_node_show_that_an_empty_ledger_is_the_wrong_one() {
         for name in ["ledger-a-17.jsonl.gz", "ledger-a-1-17.jsonl"] {
             fs::write(node.dir.join(name), "").unwrap();
         }
+        says(&node.refusal(), &["has no ledger", "netting.archive.folder has files of this node"]);
+
+        node.clone().with("NETTING__ARCHIVE__FOLDER", "elsewhere").start().stop();
         let daemon = node.start();
         becomes_unready(&daemon, "not the ledger that had the money");
         fs::remove_file(node.dir.join("ledger-a-17.jsonl.gz")).unwrap();

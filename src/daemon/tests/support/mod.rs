@@ -88,29 +88,36 @@ impl Daemon {
     }
 
     /// Starts a command and waits until it listens.
-    pub(crate) fn spawn(mut command: Command) -> Self {
+    pub(crate) fn spawn(command: Command) -> Self {
+        Self::try_spawn(command).unwrap_or_else(|why| panic!("{why}"))
+    }
+
+    /// The same for a node that may refuse to start. The error has its log.
+    pub(crate) fn try_spawn(mut command: Command) -> Result<Self, String> {
         command.args(["--log-format", "json"]).stdout(Stdio::null()).stderr(Stdio::piped());
         let mut child = command.spawn().unwrap();
         let lines = BufReader::new(child.stderr.take().unwrap()).lines();
         let log = Arc::new(Mutex::new(Vec::new()));
         let written = Arc::clone(&log);
-        std::thread::spawn(move || {
+        let reader = std::thread::spawn(move || {
             for line in lines.map_while(Result::ok) {
                 written.lock().unwrap().push(line);
             }
         });
         let listening = eventually("the daemon listens", || {
             if let Some(status) = child.try_wait().unwrap() {
-                panic!("it ended with {status}: {:#?}", log.lock().unwrap());
+                return reader
+                    .is_finished()
+                    .then(|| Err(format!("it ended with {status}: {}", log.lock().unwrap().join("\n"))));
             }
             let log = log.lock().unwrap();
             let fields =
                 |line: &String| serde_json::from_str::<Value>(line).ok().map(|line| line["fields"].clone());
-            log.iter().filter_map(fields).find(|fields| fields["message"] == "listening")
-        });
+            log.iter().filter_map(fields).find(|fields| fields["message"] == "listening").map(Ok)
+        })?;
         let addr = |key: &str| listening[key].as_str().unwrap().parse().unwrap();
         let (cluster, admin) = (addr("cluster_addr"), addr("admin_addr"));
-        Self { child, cluster, admin, log }
+        Ok(Self { child, cluster, admin, log })
     }
 
     pub(crate) fn get(&self, path: &str) -> Answer {

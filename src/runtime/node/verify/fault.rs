@@ -7,26 +7,30 @@ pub(crate) enum Fault {
     LedgerReplaced,
     LedgerBehind,
     LedgerMoved,
+    LossNotAccepted,
     PeersDiffer,
     IssuerGone,
     CreditsAhead,
     CurrencyExhausted,
     CreditAccountFull,
     RowsUnwritable,
+    PositionUnwritable,
 }
 
 impl Fault {
-    pub(crate) const ALL: [Self; 10] = [
+    pub(crate) const ALL: [Self; 12] = [
         Self::LedgerMissing,
         Self::LedgerReplaced,
         Self::LedgerBehind,
         Self::LedgerMoved,
+        Self::LossNotAccepted,
         Self::PeersDiffer,
         Self::IssuerGone,
         Self::CreditsAhead,
         Self::CurrencyExhausted,
         Self::CreditAccountFull,
         Self::RowsUnwritable,
+        Self::PositionUnwritable,
     ];
 
     /// Its label in health and metrics.
@@ -36,12 +40,14 @@ impl Fault {
             Self::LedgerReplaced => "ledger_replaced",
             Self::LedgerBehind => "ledger_behind",
             Self::LedgerMoved => "ledger_moved",
+            Self::LossNotAccepted => "loss_not_accepted",
             Self::PeersDiffer => "peers_differ",
             Self::IssuerGone => "issuer_gone",
             Self::CreditsAhead => "credits_ahead",
             Self::CurrencyExhausted => "currency_exhausted",
             Self::CreditAccountFull => "credit_account_full",
             Self::RowsUnwritable => "rows_unwritable",
+            Self::PositionUnwritable => "position_unwritable",
         }
     }
 
@@ -64,6 +70,14 @@ impl Fault {
             Self::LedgerMoved => {
                 "this SQLite file is an old copy of a ledger that a peer has in a PostgreSQL: name that PostgreSQL in [store] url, \
                  and restart the node"
+            }
+            Self::LossNotAccepted => {
+                "the database lacks transactions that this node has recorded in store.state_folder: let [store] url lead to the \
+                 original again. To give those transactions up, run `firedrilld --accept-loss` for each node"
+            }
+            Self::PositionUnwritable => {
+                "the position of the ledger cannot be recorded, so a later start may serve an outdated copy: the log names the \
+                 file and the error"
             }
             Self::PeersDiffer => {
                 "nodes of this cluster use different databases. During a move or a failover, this ends when the last node has \

@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use firedrill_core::config::{ClusterConfig, Config};
+use firedrill_core::config::{ClusterConfig, Config, LedgerId};
 use tokio::time::{Instant, sleep, timeout};
 use tracing::{error, info, warn};
 
@@ -16,7 +16,7 @@ use super::judge::{Judge, Peers, Reading, Verdict};
 use super::status::StoreStatus;
 use super::{PAUSE, SILENCE};
 use crate::ClusterHandle;
-use crate::node::backend::{LedgerBackend, StoreState};
+use crate::node::backend::{LedgerBackend, LossPolicy, StoreState};
 
 /// The time between two looks at the peers' claims, and the least between two examinations.
 const TICK: Duration = Duration::from_millis(100);
@@ -41,6 +41,8 @@ struct State {
     examined: Option<(Result<StoreState, Fault>, Instant)>,
     /// The evidence for [`Fault::LedgerMissing`], for the log.
     evidence: Option<String>,
+    /// Whether an operator has accepted the loss that the last examination found.
+    is_loss_accepted: bool,
     is_unreadable: bool,
     /// Whether this is a backup of an SQLite file from before its move. That stays true when the peer who showed it is gone.
     has_moved: bool,
@@ -55,6 +57,7 @@ impl LedgerCheck {
         status: Arc<StoreStatus>,
     ) -> Self {
         ledger.position().count_as(cluster.node_id());
+        status.lock().ledger_id = ledger.id().map(LedgerId::from_stored);
 
         let now = Instant::now();
         let state = State {
@@ -62,6 +65,7 @@ impl LedgerCheck {
             exchange: ledger.is_shared().then(Exchange::default),
             examined: None,
             evidence: None,
+            is_loss_accepted: false,
             is_unreadable: false,
             has_moved: false,
             reconnect_at: now,
@@ -117,11 +121,35 @@ impl LedgerCheck {
                 Some(found) => self.ask_witness(found).await,
                 None => Err(Fault::LedgerReplaced),
             };
-            self.state().examined = Some((result, Instant::now()));
+            let policy = match &result {
+                Ok(found) if found.writes.missing > 0 => self.ledger.loss_policy(&found.writes.found).await,
+                Ok(_) | Err(_) => LossPolicy::Report,
+            };
+
+            let mut state = self.state();
+            let result = if policy == LossPolicy::Refuse { Err(Fault::LossNotAccepted) } else { result };
+            state.is_loss_accepted = policy == LossPolicy::Accepted;
+            state.examined = Some((result, Instant::now()));
         }
 
         self.status.lock().answered_at = answered_at;
         self.decide();
+        if answered_at.is_some() && self.status.lock().is_verified {
+            self.save_position().await;
+        }
+    }
+
+    async fn save_position(&self) {
+        let saved = self.ledger.save_position().await;
+
+        let was_unwritable =
+            std::mem::replace(&mut self.status.lock().is_position_unwritable, saved.is_err());
+        if let Err(why) = saved
+            && !was_unwritable
+        {
+            let fault = Fault::PositionUnwritable;
+            error!(cause = fault.cause(), %why, "{}", fault.message());
+        }
     }
 
     async fn ask_witness(&self, found: StoreState) -> Result<StoreState, Fault> {
@@ -187,11 +215,18 @@ impl LedgerCheck {
         // This process may have committed more since the examination.
         let is_served = state.judge.served().is_some_and(|served| served.instance == found.instance);
         let known = if is_served { self.ledger.position().total() } else { 0 };
-        let position = found.writes.total().max(known).saturating_add(found.has_money.into());
+        // Rejected payments are transactions too, and must not make an empty ledger look funded.
+        let position = if found.has_money { found.writes.total().max(known).saturating_add(1) } else { 0 };
 
         let store =
             Store { ledger: self.ledger_id(), lineage: found.lineage, instance: found.instance, position };
-        Reading::Found { store, lacks_writes: found.writes.missing > 0 }
+
+        // Until it has served, the node knows only what an earlier process recorded. The loss policy has judged that.
+        let has_served = state.judge.served().is_some();
+        Reading::Found {
+            store,
+            lacks_writes: found.writes.missing > 0 && has_served && !state.is_loss_accepted,
+        }
     }
 
     fn report_loss(&self, transactions: u64) {
@@ -210,10 +245,11 @@ impl LedgerCheck {
         let fault = if let Verdict::Refuse(fault) = verdict { Some(fault) } else { None };
         let is_first_check =
             state.judge.served().is_none() && claim.stance == Stance::Waiting && fault.is_none();
+        let began_outdated = state.judge.served().is_none() && fault == Some(Fault::LossNotAccepted);
 
         let mut status = self.status.lock();
         status.is_verified = matches!(verdict, Verdict::Serve { .. });
-        status.holds_rollout = is_first_check || claim.stance == Stance::Behind;
+        status.holds_rollout = is_first_check || began_outdated || claim.stance == Stance::Behind;
         if std::mem::replace(&mut status.ledger_fault, fault) == fault {
             return;
         }

@@ -1,4 +1,4 @@
-//! The position of a shared ledger: how many transactions each node has committed, and how many of them this process knows of.
+//! The position of a ledger: how many transactions each node has committed, and how many of them this process knows of.
 //!
 //! The log position of PostgreSQL cannot serve for this. It means nothing in a restored dump, and a promoted standby soon passes
 //! the position at which its primary ended.
@@ -9,7 +9,7 @@ use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use firedrill_core::id::NodeId;
 
 /// The number of committed transactions, by node and slot.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Writes(pub BTreeMap<(String, i64), u64>);
 
 impl Writes {
@@ -17,7 +17,15 @@ impl Writes {
         self.0.values().fold(0, |sum, writes| sum.saturating_add(*writes))
     }
 
-    fn raise(&mut self, slot: (String, i64), writes: u64) {
+    /// How many of these transactions `other` lacks.
+    pub fn missing_from(&self, other: &Self) -> u64 {
+        let lacking =
+            |(slot, known): (_, &u64)| known.saturating_sub(other.0.get(slot).copied().unwrap_or(0));
+        self.0.iter().map(lacking).fold(0, u64::saturating_add)
+    }
+
+    /// Raises the count of a slot to at least `writes`.
+    pub fn raise(&mut self, slot: (String, i64), writes: u64) {
         let known = self.0.entry(slot).or_default();
         *known = writes.max(*known);
     }
@@ -26,7 +34,8 @@ impl Writes {
 /// What a process knows to be committed.
 #[derive(Debug, Clone, Default)]
 pub struct Known {
-    writes: Writes,
+    /// The highest count that it has seen in each slot.
+    pub writes: Writes,
     /// How many losses it has accepted.
     losses: u64,
 }
@@ -34,9 +43,7 @@ pub struct Known {
 impl Known {
     /// Compares this with what a store had at a later time.
     pub fn compare(self, found: Writes) -> Comparison {
-        let lacking =
-            |(slot, known): (_, &u64)| known.saturating_sub(found.0.get(slot).copied().unwrap_or(0));
-        let missing = self.writes.0.iter().map(lacking).fold(0, u64::saturating_add);
+        let missing = self.writes.missing_from(&found);
         Comparison { found, missing, losses: self.losses }
     }
 }
@@ -44,7 +51,7 @@ impl Known {
 /// The writes of a store, compared with those that the process knew of before it read them.
 #[derive(Debug, Clone, Default)]
 pub struct Comparison {
-    found: Writes,
+    pub(crate) found: Writes,
     /// Known writes that the store lacks.
     pub(crate) missing: u64,
     losses: u64,

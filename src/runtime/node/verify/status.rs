@@ -4,6 +4,7 @@ use std::fmt::Write as _;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use firedrill_core::config::LedgerId;
 use serde::Serialize;
 use tokio::time::Instant;
 
@@ -20,6 +21,8 @@ pub(crate) struct StoreStatus(Mutex<Findings>);
 pub(super) struct Findings {
     /// When the last examination of the ledger was answered; none if it failed.
     pub(super) answered_at: Option<Instant>,
+    pub(super) ledger_id: Option<LedgerId>,
+    pub(super) is_position_unwritable: bool,
     pub(super) is_verified: bool,
     pub(super) holds_rollout: bool,
     pub(super) ledger_fault: Option<Fault>,
@@ -32,6 +35,8 @@ pub(super) struct Findings {
 /// The component `store` of `/health`.
 #[derive(Debug, Serialize)]
 pub(crate) struct StoreHealth {
+    /// The value for `store.ledger_id`; none without a durable ledger.
+    ledger_id: Option<String>,
     faults: Vec<FaultHealth>,
     lost_transactions: u64,
     rewritten_rows: u64,
@@ -62,8 +67,17 @@ impl StoreStatus {
         self.lock().holds_rollout
     }
 
-    /// Why netting is not ready, as far as the verification knows.
-    pub(crate) fn netting_problem(&self) -> Option<&'static str> {
+    pub(crate) fn ledger_id(&self) -> Option<LedgerId> {
+        self.lock().ledger_id
+    }
+
+    /// Why credits have stopped.
+    pub(crate) fn credit_problem(&self) -> Option<&'static str> {
+        self.lock().credit_fault.map(Fault::message)
+    }
+
+    /// Why no request can use the ledger, as far as the verification knows.
+    pub(crate) fn ledger_problem(&self) -> Option<&'static str> {
         if !self.is_up() {
             return Some("the database does not answer, or is not usable yet: the log says why");
         }
@@ -71,7 +85,7 @@ impl StoreStatus {
         let found = self.lock();
         let pending =
             (!found.is_verified).then_some("the node is comparing its database with those of its peers");
-        found.ledger_fault.or(found.credit_fault).map(Fault::message).or(pending)
+        found.ledger_fault.map(Fault::message).or(pending)
     }
 
     /// Notes whether the ledger refused the last credit, because the account would overflow.
@@ -82,9 +96,12 @@ impl StoreStatus {
     pub(crate) fn health(&self) -> StoreHealth {
         let found = self.lock();
         let rows_fault = found.rows.is_failing.load(Relaxed).then_some(Fault::RowsUnwritable);
-        let faults = [found.ledger_fault, found.credit_fault, rows_fault].into_iter().flatten();
+        let position_fault = found.is_position_unwritable.then_some(Fault::PositionUnwritable);
+        let faults =
+            [found.ledger_fault, found.credit_fault, rows_fault, position_fault].into_iter().flatten();
 
         StoreHealth {
+            ledger_id: found.ledger_id.map(|id| id.to_string()),
             faults: faults
                 .map(|fault| FaultHealth { cause: fault.cause(), message: fault.message() })
                 .collect(),

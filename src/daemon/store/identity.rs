@@ -1,0 +1,255 @@
+//! Compares a store with the ledger that a node expects, before anything is created or written there.
+//!
+//! Spec: docs/cluster/recovery.md, An empty ledger; An older ledger.
+
+use std::path::Path;
+
+use firedrill_core::config::{Config, LedgerId, Options, StoreUrl};
+use firedrill_runtime::node::backend::{LossPolicy, Writes};
+use firedrill_runtime::{StoreError, refusal};
+use tracing::warn;
+
+use super::adopt::id_of;
+use super::columns::Done;
+use super::position_file::{Location, PositionFile, Recorded};
+use super::seals::Seals;
+use super::sql::Sql;
+use super::sqlite::{File, refuse_orphaned_wal};
+use super::witness::Witness;
+use super::{Ledger, ledger, postgres};
+
+/// What a store of any release holds.
+#[derive(Debug)]
+pub(super) enum Found {
+    Nothing,
+    /// Release 0.1.0 gave its ledgers no id.
+    Unidentified,
+    Ledger(Recorded),
+}
+
+impl Found {
+    pub(super) async fn read<S: Sql>(sql: &mut S) -> Done<Self> {
+        let tables = sql.fetch(S::TABLES.to_owned(), Vec::new()).await?.concat();
+        let has_table = |name: &str| tables.contains(&name.into());
+        if !has_table("accounts") {
+            return Ok(Self::Nothing);
+        }
+
+        let id = if has_table("sealed") { id_of(sql).await? } else { None };
+        let Some(id) = id else { return Ok(Self::Unidentified) };
+
+        let writes =
+            if has_table("ledger_writes") { ledger::read_writes(sql).await? } else { Writes::default() };
+        Ok(Self::Ledger(Recorded { ledger: LedgerId::from_stored(id), writes }))
+    }
+
+    async fn in_file(file: &mut File) -> Result<Self, StoreError> {
+        let found = async { Self::read(file.connection().await?).await }.await;
+        found.map_err(|why| StoreError(format!("cannot open {}: {why}", file.path().display())))
+    }
+
+    async fn in_store(url: &StoreUrl) -> Result<Self, StoreError> {
+        match url {
+            StoreUrl::Postgres(url) => postgres::identify(url).await,
+            StoreUrl::Sqlite(path) if has_database(Path::new(path))? => {
+                let mut file = File::open_unchanged(Path::new(path), Seals::default()).await?;
+                let found = Self::in_file(&mut file).await;
+                file.disconnect().await;
+                found
+            }
+            StoreUrl::Sqlite(_) | StoreUrl::Memory => Ok(Self::Nothing),
+        }
+    }
+}
+
+/// False if opening the file would create a database. Opening also explains any other error.
+fn has_database(path: &Path) -> Result<bool, StoreError> {
+    refuse_orphaned_wal(path)?;
+    Ok(match path.metadata() {
+        Ok(file) => file.len() > 0,
+        Err(why) => why.kind() != std::io::ErrorKind::NotFound,
+    })
+}
+
+/// What the settings and the files of a node say about its ledger.
+#[derive(Debug)]
+pub(super) struct Expected<'a> {
+    config: &'a Config,
+    pinned: Option<LedgerId>,
+    pub(super) file: Option<PositionFile>,
+    pub(super) recorded: Option<Recorded>,
+}
+
+impl<'a> Expected<'a> {
+    /// Fails if the node could not honour its options.
+    pub(super) fn of(config: &'a Config, options: &Options) -> Result<Self, StoreError> {
+        let is_guarded = options.ledger_id.is_some() || options.state_folder.is_some();
+        if is_guarded && config.store.url == StoreUrl::Memory {
+            return Err(StoreError(
+                "store.ledger_id and store.state_folder protect a durable ledger, but [store] url keeps it in memory: correct the \
+                 url, or remove those keys"
+                    .to_owned(),
+            ));
+        }
+
+        let file = PositionFile::of(config, options);
+        let recorded = match &file {
+            Some(file) if file.location == Location::StateFolder => read_state(file)?,
+            Some(file) => file.read().unwrap_or_else(|why| {
+                warn!(
+                    why = refusal::reading(&file.path, &why),
+                    "an older copy of the ledger would go unnoticed at this start"
+                );
+                None
+            }),
+            None => None,
+        };
+        Ok(Self { config, pinned: options.ledger_id, file, recorded })
+    }
+
+    /// The record in `store.state_folder`.
+    fn state(&self) -> Option<(&PositionFile, &Recorded)> {
+        self.file.as_ref().filter(|file| file.location == Location::StateFolder).zip(self.recorded.as_ref())
+    }
+
+    /// Refuses another ledger than the expected one, and a store in which opening would create another.
+    fn check(&self, found: &Found) -> Result<(), StoreError> {
+        let (id, content) = match found {
+            Found::Nothing => (None, "no ledger".to_owned()),
+            Found::Unidentified => (None, "a ledger without an id".to_owned()),
+            Found::Ledger(found) => (Some(found.ledger), format!("the ledger {}", found.ledger)),
+        };
+
+        let (evidence, to_accept) = if let Some(pinned) = self.pinned.filter(|pinned| id != Some(*pinned)) {
+            (format!("store.ledger_id is {pinned}"), "remove that setting".to_owned())
+        } else if let Some((file, recorded)) =
+            self.state().filter(|(_, recorded)| id != Some(recorded.ledger))
+        {
+            let file = file.path.display();
+            (
+                format!("{file} says that this node used the ledger {}", recorded.ledger),
+                format!("remove {file}"),
+            )
+        } else if let Found::Nothing = found
+            && let Some(evidence) = Witness::of(self.config, None).evidence_of_money()
+        {
+            evidence
+        } else {
+            return Ok(());
+        };
+
+        Err(StoreError(format!(
+            "{} has {content}, but {evidence}. Nothing was written there: mount its volume, put the ledger back, or correct [store] \
+             url. To give that ledger up instead, {to_accept}",
+            self.config.store.url
+        )))
+    }
+
+    /// Like [`Expected::check`], with a connection of its own. It opens none if any store would pass.
+    pub(super) async fn check_store(&self) -> Result<(), StoreError> {
+        if self.check(&Found::Nothing).is_ok() {
+            return Ok(());
+        }
+        self.check(&Found::in_store(&self.config.store.url).await?)
+    }
+
+    pub(super) fn check_opened(&self, ledger: &Ledger) -> Result<(), StoreError> {
+        let identified =
+            |id| Found::Ledger(Recorded { ledger: LedgerId::from_stored(id), writes: Writes::default() });
+        self.check(&ledger.id().map_or(Found::Unidentified, identified))
+    }
+
+    /// Opens an SQLite file for a node.
+    pub(super) async fn open_file(&self, path: &Path, seals: Seals) -> Result<File, StoreError> {
+        if !has_database(path)? {
+            self.check(&Found::Nothing)?;
+        }
+
+        let mut file = File::open_unchanged(path, seals).await?;
+        let found = Found::in_file(&mut file).await?;
+        if let Err(why) = self.check(&found).and_then(|()| self.check_position(&found)) {
+            file.disconnect().await;
+            return Err(why);
+        }
+        file.updated().await
+    }
+
+    /// An SQLite file may only lack its `-wal`, which would no longer fit after the first write. So the node must not start on it.
+    fn check_position(&self, found: &Found) -> Result<(), StoreError> {
+        let (Some((file, recorded)), Found::Ledger(found)) = (self.state(), found) else { return Ok(()) };
+        let lost = recorded.writes.missing_from(&found.writes);
+        if lost == 0 || file.loss_policy(found) == LossPolicy::Accepted {
+            return Ok(());
+        }
+
+        Err(StoreError(format!(
+            "{} lacks {lost} of the transactions that {} has recorded. Nothing was written there: put the latest file back, with \
+             its -wal if it has one. To give those transactions up, run `firedrilld --accept-loss`",
+            self.config.store.url,
+            file.path.display()
+        )))
+    }
+}
+
+/// The folder is never created, because a missing one may be a volume that is not mounted.
+fn read_state(file: &PositionFile) -> Result<Option<Recorded>, StoreError> {
+    file.probe().map_err(|why| {
+        let why = refusal::writing(&file.path, &why);
+        StoreError(format!(
+            "store.state_folder: {why}; mount or create that folder, and let the node's user write to it"
+        ))
+    })?;
+
+    file.read().map_err(|why| {
+        let why = refusal::reading(&file.path, &why);
+        StoreError(format!(
+            "store.state_folder: {why}; if you are sure that the ledger is complete, remove that file"
+        ))
+    })
+}
+
+/// Checks the options without opening the store. This serves `firedrilld --check`, and may change.
+#[doc(hidden)]
+pub fn check_options(config: &Config, options: &Options) -> Result<(), StoreError> {
+    Expected::of(config, options).map(drop)
+}
+
+/// Fails unless the store has the ledger that the node expects. This serves the maintenance commands of `firedrilld`, and may change.
+#[doc(hidden)]
+pub async fn check_identity(config: &Config, options: &Options) -> Result<(), StoreError> {
+    Expected::of(config, options)?.check_store().await
+}
+
+/// Lets a node go on with a ledger that lacks transactions which `store.state_folder` has recorded. Returns what was done.
+///
+/// On PostgreSQL the node may be running, and then resumes by itself. The ledger is not changed.
+///
+/// # Errors
+/// [`StoreError`] if the store cannot be read or has another ledger, or if the folder cannot be written.
+pub async fn accept_loss(config: &Config, options: &Options) -> Result<String, StoreError> {
+    let expected = Expected::of(config, options)?;
+    let Some((file, recorded)) = expected.state() else {
+        return Ok(
+            "there is no loss to accept: store.state_folder is not set, or has no position of this node\n"
+                .to_owned(),
+        );
+    };
+
+    let store = &config.store.url;
+    let found = Found::in_store(store).await?;
+    expected.check(&found)?;
+    let Found::Ledger(found) = found else { unreachable!("the store has the recorded ledger") };
+
+    let lost = recorded.writes.missing_from(&found.writes);
+    if lost == 0 {
+        return Ok(format!(
+            "there is no loss to accept: {store} has every transaction that this node has recorded\n"
+        ));
+    }
+
+    file.accept(&found).map_err(|why| StoreError(refusal::writing(&file.acceptance(), &why)))?;
+    Ok(format!(
+        "{store} lacks {lost} of the recorded transactions, and this node now goes on without them: callers have to repeat the \
+         lost payments\n"
+    ))
+}

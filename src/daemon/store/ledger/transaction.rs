@@ -1,0 +1,233 @@
+//! Runs a [`Job`] as a transaction: its place in the queue, its retries, and its count in the ledger's position.
+
+use std::time::Duration;
+
+use firedrill_core::netting::machine::ANSWER_PATIENCE;
+use firedrill_core::netting::store::Request;
+use sqlx::Connection as _;
+use tokio::sync::{Mutex, MutexGuard};
+use tokio::time::{Instant, sleep, timeout};
+
+use super::locks::{BEGIN_IMPATIENT, POLL_INTERVAL, WAIT_MAX};
+use super::tables::{self, Handle, Job};
+use super::{Cause, Kind, Ledger, LedgerError, writes};
+use crate::store::columns::{Done, Failure};
+use crate::store::postgres::{Place, Pool, Priority, code, has_code};
+use crate::store::sqlite::{BEGIN_WRITE, File};
+use crate::store::table::Db;
+
+/// How often a transaction is repeated because another one conflicted with it.
+const TRIES_MAX: u32 = 8;
+/// Constraints that two transactions may violate at once: the later one starts again.
+const CONSTRAINTS: [&str; 7] = [
+    "sessions_pkey",
+    "sessions_open",
+    "movements_pkey",
+    "movements_entry",
+    "postings_pkey",
+    "accounts_pkey",
+    "lines_pkey",
+];
+/// PostgreSQL's codes for conflicting transactions.
+const IN_THE_WAY: [&str; 2] = ["40001", "40P01"];
+/// How long a request may wait for an SQLite connection. Its caller has given up by then.
+const QUEUE_TIME_MAX: Duration = ANSWER_PATIENCE;
+
+/// One connection to an SQLite file, and the queue for it.
+#[derive(Debug)]
+pub(super) struct Queued {
+    /// Callers queue here first, so that a health check waits for one transaction at most.
+    callers: Mutex<()>,
+    pub(super) file: Mutex<File>,
+}
+
+impl Queued {
+    pub(super) fn new(file: File) -> Self {
+        Self { callers: Mutex::default(), file: Mutex::new(file) }
+    }
+
+    async fn lock(&self, priority: Priority) -> MutexGuard<'_, File> {
+        let _first_in_line = match priority {
+            Priority::Caller => Some(self.callers.lock().await),
+            Priority::HealthCheck => None,
+        };
+        self.file.lock().await
+    }
+}
+
+impl Ledger {
+    pub(super) async fn carry_out<J: Job>(&self, job: &J) -> Result<J::Output, LedgerError> {
+        match &self.kind {
+            Kind::Memory(memory) => Ok(job.in_memory(&mut *memory.lock().await)),
+            Kind::Sqlite { writer, reader } => {
+                self.gate.pass().await.map_err(|why| LedgerError::new(Cause::NotAdmitted, why))?;
+
+                let queue = if job.only_reads() { reader } else { writer };
+                let Ok(mut file) = timeout(QUEUE_TIME_MAX, queue.lock(job.priority())).await else {
+                    return Err(LedgerError::new(
+                        Cause::NotAdmitted,
+                        "earlier transactions on the file take too long",
+                    ));
+                };
+                self.on_sqlite(&mut file, job).await
+            }
+            Kind::Postgres(pool) => {
+                let begin =
+                    if job.needs_snapshot() { "BEGIN ISOLATION LEVEL REPEATABLE READ" } else { "BEGIN" };
+                in_time(async { self.on_postgres(pool, pool.place(job.priority()).await?, begin, job).await })
+                    .await
+            }
+        }
+    }
+
+    pub(super) async fn on_sqlite<J: Job>(&self, file: &mut File, job: &J) -> Result<J::Output, LedgerError> {
+        let check = |file: &File| file.check().map_err(|why| LedgerError::new(Cause::Store, why));
+        check(file)?;
+
+        let done = async {
+            let begin = if job.only_reads() { "BEGIN" } else { BEGIN_WRITE };
+            let mut transaction = file.connection().await?.begin_with(begin).await?;
+            let mut db = Db { sql: &mut *transaction, seals: &self.seals };
+            let answer = tables::carry_out(&mut db, &self.witness, job).await?;
+            let counted = if job.is_counted() { writes::count(&self.position, db.sql).await? } else { None };
+
+            transaction.commit().await?;
+            if let Some((slot, writes)) = counted {
+                slot.committed(writes);
+            }
+            Done::Ok(answer)
+        };
+
+        match done.await {
+            // The file may have disappeared since it accepted this.
+            Ok(answer) => check(file).map(|()| answer),
+            Err(why) => {
+                // SQLite has already rolled back some failures itself, which the connection does not know.
+                file.disconnect().await;
+                Err(why.into())
+            }
+        }
+    }
+
+    /// Carries out a request that writes to PostgreSQL, so that it never waits long for a lock while it holds a connection.
+    pub(super) async fn around_locks<'a>(
+        &self,
+        pool: &Pool,
+        mut job: Handle<'a>,
+    ) -> Result<<Handle<'a> as Job>::Output, LedgerError> {
+        let request = job.request;
+        let began = Instant::now();
+
+        loop {
+            job.locked = self.locked.wait(pool, &self.gate, request).await?;
+            // An `Accept` has the movements of many callers, and goes on with those that it can decide.
+            if let Some((account, _)) = job.locked.first() {
+                let why =
+                    LedgerError::new(Cause::LockedRow, format!("another transaction keeps {account} locked"));
+                if !matches!(request, Request::Accept { .. }) {
+                    return Err(why);
+                }
+                self.tell(Some(&why));
+            }
+
+            // A request that was ahead in the queue may have found another lock.
+            let place = pool.place(Priority::Caller).await?;
+            if !self.locked.needed_by(request).is_subset(&job.locked) {
+                continue;
+            }
+
+            let mut done = self.on_postgres(pool, place, BEGIN_IMPATIENT, &job).await;
+            if is_lock_timeout(&done) {
+                done = self
+                    .locked
+                    .diagnose(pool, &self.gate, request)
+                    .await
+                    .map_err(LedgerError::from)
+                    .and(done);
+            }
+            if !is_lock_timeout(&done) || began.elapsed() > WAIT_MAX {
+                return done;
+            }
+            sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    async fn on_postgres<'a, J: Job>(
+        &self,
+        pool: &'a Pool,
+        mut place: Place<'a>,
+        begin: &str,
+        job: &J,
+    ) -> Result<J::Output, LedgerError> {
+        let mut tries = 1;
+
+        loop {
+            let mut transaction = place.begin_verified(&self.gate, begin).await?;
+            let mut is_counting = false;
+            let work = async {
+                let mut db = Db { sql: transaction.sql(), seals: &self.seals };
+                let answer = tables::carry_out(&mut db, &self.witness, job).await?;
+
+                is_counting = job.is_counted();
+                let counted = if is_counting { writes::count(&self.position, db.sql).await? } else { None };
+                Done::Ok((answer, counted))
+            };
+
+            let why = match work.await {
+                Ok((answer, counted)) => match transaction.commit().await {
+                    Ok(()) => {
+                        if let Some((slot, writes)) = counted {
+                            slot.committed(writes);
+                        }
+                        return Ok(answer);
+                    }
+                    Err(why) => why.into(),
+                },
+                Err(why) => {
+                    transaction
+                        .roll_back(if let Failure::Database(cause) = &why { Some(cause) } else { None })
+                        .await;
+                    why
+                }
+            };
+
+            // A read-only session may date from before a repair, and the pool has now discarded all of those.
+            let is_read_only = matches!(&why, Failure::Database(why) if has_code(why, &[code::READ_ONLY]));
+            let is_repeated =
+                if is_read_only { tries == 1 } else { tries < TRIES_MAX && is_in_the_way(&why) };
+            if !is_repeated {
+                let mut why = LedgerError::from(why);
+                if is_counting && why.cause == Cause::LockedRow {
+                    why.cause = Cause::LockedPosition;
+                }
+                return Err(why);
+            }
+
+            tries += 1;
+            place = pool.place(job.priority()).await?;
+        }
+    }
+}
+
+/// Nobody waits for an answer after [`ANSWER_PATIENCE`]. A connection without an answer by then may be dead without
+/// knowing it. It is dropped with its transaction, which frees its place and, on the server, its locks.
+pub(super) async fn in_time<T, E: Into<LedgerError>>(
+    work: impl Future<Output = Result<T, E>>,
+) -> Result<T, LedgerError> {
+    let done = timeout(ANSWER_PATIENCE, work)
+        .await
+        .map_err(|late| LedgerError::new(Cause::Store, late.to_string()))?;
+    done.map_err(Into::into)
+}
+
+fn is_lock_timeout<T>(done: &Result<T, LedgerError>) -> bool {
+    matches!(done, Err(LedgerError { cause: Cause::LockedRow | Cause::LockedPosition, .. }))
+}
+
+/// Whether this transaction conflicted with another one and did nothing.
+fn is_in_the_way(why: &Failure) -> bool {
+    let Failure::Database(why) = why else { return false };
+    let Some(why) = why.as_database_error() else { return false };
+    why.code().is_some_and(|code| IN_THE_WAY.contains(&&*code))
+        || why.constraint().is_some_and(|name| CONSTRAINTS.contains(&name))
+}

@@ -1,0 +1,260 @@
+//! A file outside the database, in which a node records the position of its ledger for its next start.
+//!
+//! The first line is a [`Header`]. Each further line is `["node",slot,writes]`, and the highest count of a slot is valid. Lines are
+//! appended, so that a torn write loses nothing older.
+//!
+//! Invariant: the file is never ahead of the ledger, since it records only committed transactions.
+//!
+//! Spec: docs/cluster/recovery.md, An older ledger.
+
+use std::fs::{self, File};
+use std::io::{self, ErrorKind, Write as _};
+use std::path::{Path, PathBuf};
+
+use firedrill_core::config::{Config, LedgerId, Options, StoreUrl};
+use firedrill_runtime::node::backend::{LossPolicy, Writes};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use serde::{Deserialize, Serialize};
+
+const FORMAT: u32 = 1;
+/// A file that has grown by this much is rewritten.
+const APPENDED_BYTES_MAX: usize = 256 << 10;
+/// The characters of a node id that are escaped in a file name.
+const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
+
+#[derive(Serialize, Deserialize)]
+struct Header {
+    format: u32,
+    ledger_id: String,
+}
+
+/// The content of a position file.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Recorded {
+    pub(super) ledger: LedgerId,
+    pub(super) writes: Writes,
+}
+
+impl Recorded {
+    fn read(path: &Path) -> io::Result<Option<Self>> {
+        let bytes = match fs::read(path) {
+            Err(why) if why.kind() == ErrorKind::NotFound => return Ok(None),
+            bytes => bytes?,
+        };
+        let recorded = Self::parse(&bytes)
+            .ok_or_else(|| io::Error::other("it is damaged, or a later version wrote it"))?;
+        Ok(Some(recorded))
+    }
+
+    fn parse(bytes: &[u8]) -> Option<Self> {
+        let mut lines = bytes.split(|byte| *byte == b'\n');
+        let header: Header = serde_json::from_slice(lines.next()?).ok()?;
+        if header.format != FORMAT {
+            return None;
+        }
+
+        // A power loss can tear the lines that were not synced yet.
+        let mut writes = Writes::default();
+        for (node, slot, count) in lines.filter_map(|line| serde_json::from_slice(line).ok()) {
+            writes.raise((node, slot), count);
+        }
+        Some(Self { ledger: header.ledger_id.parse().ok()?, writes })
+    }
+
+    fn text(&self) -> io::Result<String> {
+        let header = serde_json::to_string(&Header { format: FORMAT, ledger_id: self.ledger.to_string() })?;
+        Ok(format!("{header}\n{}", self.lines_since(&Writes::default())))
+    }
+
+    fn lines_since(&self, earlier: &Writes) -> String {
+        let changed = self.writes.0.iter().filter(|(slot, count)| earlier.0.get(slot) != Some(count));
+        changed.map(|((node, slot), count)| format!("{}\n", serde_json::json!([node, slot, count]))).collect()
+    }
+
+    /// Replaces the file atomically and durably.
+    fn write(&self, path: &Path) -> io::Result<()> {
+        let mut options = File::options();
+        options.write(true).create(true).truncate(true);
+        #[cfg(unix)]
+        std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+
+        let partial = path.with_added_extension("new");
+        let mut file = options.open(&partial)?;
+        file.write_all(self.text()?.as_bytes())?;
+        file.sync_all()?;
+
+        fs::rename(&partial, path)?;
+        #[cfg(unix)]
+        File::open(path.with_file_name("."))?.sync_all()?;
+        Ok(())
+    }
+}
+
+/// Where a node keeps the file.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Location {
+    /// Only here does the file make the node refuse an older ledger.
+    StateFolder,
+    BesideSqlite,
+    /// This folder may be remote, or absent. Payments never wait for it.
+    ArchiveFolder,
+}
+
+/// The position file of one node.
+#[derive(Debug, Clone)]
+pub(super) struct PositionFile {
+    pub(super) path: PathBuf,
+    pub(super) location: Location,
+}
+
+impl PositionFile {
+    /// None if the node has no durable ledger, or no folder to write to.
+    pub(super) fn of(config: &Config, options: &Options) -> Option<Self> {
+        let netting = config.netting.as_ref()?;
+        let node = config.cluster.node_id.as_ref().map_or("node", |node| node.as_str());
+        let name = format!("{}.position", utf8_percent_encode(node, ESCAPED));
+
+        let (path, location) = match (&config.store.url, &options.state_folder) {
+            (StoreUrl::Memory, _) => return None,
+            (_, Some(folder)) => (Path::new(folder).join(name), Location::StateFolder),
+            (StoreUrl::Sqlite(file), None) => (format!("{file}.position").into(), Location::BesideSqlite),
+            (StoreUrl::Postgres(_), None) => {
+                let folder = netting.archive.as_ref()?.folder.as_ref()?;
+                (Path::new(folder).join(format!(".{name}")), Location::ArchiveFolder)
+            }
+        };
+        Some(Self { path, location })
+    }
+
+    pub(super) fn read(&self) -> io::Result<Option<Recorded>> {
+        Recorded::read(&self.path)
+    }
+
+    /// Checks that the file can be written, without changing it.
+    pub(super) fn probe(&self) -> io::Result<()> {
+        let probe = self.path.with_added_extension(format!("probe-{}", std::process::id()));
+        File::create(&probe)?;
+        fs::remove_file(probe)
+    }
+
+    /// The operator's consent is a second file, so that it can be written while the node runs.
+    pub(super) fn acceptance(&self) -> PathBuf {
+        self.path.with_extension("accepted")
+    }
+
+    /// Lets the node go on from this position, once. A ledger that is older still stays refused.
+    pub(super) fn accept(&self, found: &Recorded) -> io::Result<()> {
+        found.write(&self.acceptance())
+    }
+
+    /// What to do about a ledger that lacks recorded transactions.
+    pub(super) fn loss_policy(&self, found: &Recorded) -> LossPolicy {
+        if self.location != Location::StateFolder {
+            return LossPolicy::Report;
+        }
+
+        let accepted = Recorded::read(&self.acceptance()).ok().flatten();
+        let covers = |accepted: Recorded| {
+            accepted.ledger == found.ledger && accepted.writes.missing_from(&found.writes) == 0
+        };
+        if accepted.is_some_and(covers) { LossPolicy::Accepted } else { LossPolicy::Refuse }
+    }
+}
+
+/// Keeps a position file up to date.
+#[derive(Debug)]
+pub(super) struct PositionWriter {
+    file: PositionFile,
+    /// What the file has. None at the start and after an error, when its last line may be torn.
+    saved: Option<Writes>,
+    appended_bytes: usize,
+    is_synced: bool,
+}
+
+impl PositionWriter {
+    pub(super) const fn new(file: PositionFile) -> Self {
+        Self { file, saved: None, appended_bytes: 0, is_synced: true }
+    }
+
+    /// Records a position, so that it survives a crash of the process.
+    pub(super) fn write(&mut self, position: Recorded) -> io::Result<()> {
+        // After a loss, the higher counts have to go.
+        let earlier = self.saved.take().filter(|saved| saved.missing_from(&position.writes) == 0);
+
+        if let Some(earlier) = earlier
+            && self.appended_bytes < APPENDED_BYTES_MAX
+            && let Ok(mut file) = File::options().append(true).open(&self.file.path)
+        {
+            let lines = position.lines_since(&earlier);
+            file.write_all(lines.as_bytes())?;
+            self.appended_bytes += lines.len();
+            self.is_synced &= lines.is_empty();
+        } else {
+            position.write(&self.file.path)?;
+            self.appended_bytes = 0;
+            self.is_synced = true;
+        }
+
+        self.saved = Some(position.writes);
+        Ok(())
+    }
+
+    /// Records a position, so that it also survives a power loss. This uses up the acceptance of a loss.
+    pub(super) fn write_durably(&mut self, position: Recorded) -> io::Result<()> {
+        self.write(position)?;
+        if !self.is_synced {
+            File::options().append(true).open(&self.file.path)?.sync_data()?;
+            self.is_synced = true;
+        }
+
+        if self.file.location == Location::StateFolder && self.file.acceptance().exists() {
+            fs::remove_file(self.file.acceptance())?;
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use firedrill_core::rng::Seed;
+
+    use super::*;
+
+    #[test]
+    fn a_torn_file_keeps_its_synced_lines_and_is_never_ahead() {
+        let mut rng = Seed::from_u64(1).rng();
+
+        for _ in 0..300 {
+            let mut position = Recorded {
+                ledger: LedgerId::from_stored(rng.u64().cast_signed()),
+                writes: Writes::default(),
+            };
+            position.writes.raise(("a \"\n".to_owned(), 0), 1);
+            let synced = position.clone();
+            let mut bytes = synced.text().unwrap().into_bytes();
+            let synced_bytes = bytes.len() as u64;
+
+            for count in 2..20 {
+                let earlier = position.writes.clone();
+                position.writes.raise(("b".to_owned(), rng.between(0, 11).cast_signed()), count);
+                bytes.extend(position.lines_since(&earlier).bytes());
+            }
+            assert_eq!(Recorded::parse(&bytes).as_ref(), Some(&position));
+
+            let mut cuts =
+                [(); 3].map(|()| usize::try_from(rng.between(synced_bytes, bytes.len() as u64)).unwrap());
+            cuts.sort_unstable();
+            bytes[cuts[0]..cuts[1]].fill(0);
+            let found = Recorded::parse(&bytes[..cuts[2]]).unwrap();
+            assert_eq!(synced.writes.missing_from(&found.writes), 0);
+            assert_eq!(found.writes.missing_from(&position.writes), 0);
+        }
+    }
+
+    #[test]
+    fn only_format_1_is_read() {
+        let text = "{\"format\":1,\"ledger_id\":\"0000000000000007\"}\n[\"a\",0,3]\n";
+        assert_eq!(Recorded::parse(text.as_bytes()).unwrap().text().unwrap(), text);
+        assert_eq!(Recorded::parse(text.replace(":1", ":2").as_bytes()), None);
+    }
+}

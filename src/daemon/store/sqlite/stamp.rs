@@ -1,0 +1,180 @@
+//! Keeps a write-ahead log away from a database file that it was not written for.
+//!
+//! SQLite applies any valid log that it finds beside a database. If an operator has put another file there, even an older copy of
+//! the same one, that destroys the file. So every transaction replaces a random *stamp*, and notes the previous one. A log belongs
+//! to a file if it mentions the file's stamp: the file is then the state before the log, or a checkpoint of it.
+//!
+//! Spec: docs/cluster/recovery.md, A leftover log.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::io::{self, Read as _, Seek as _};
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::SystemTime;
+
+use sqlx::Connection as _;
+use sqlx::sqlite::{SqliteConnectOptions, SqliteConnection};
+use tokio::sync::Mutex;
+
+use super::wal::{Stamp, TAG};
+use crate::store::sql::Sql;
+
+/// Begins a transaction that writes.
+pub(in crate::store) const BEGIN_WRITE: &str =
+    "BEGIN IMMEDIATE; UPDATE file_stamp SET commits = commits + 1, previous = latest, latest = randomblob(8)";
+
+/// Stands for the stamp of a file that has none yet.
+const UNSTAMPED: Stamp = [0; 8];
+
+/// Marks the file as opened by this process, in a transaction that began with [`BEGIN_WRITE`]. Returns the id of this run.
+pub(super) async fn begin_run(transaction: &mut SqliteConnection) -> Result<i64, sqlx::Error> {
+    const UPSERT: &str = "INSERT INTO file_stamp VALUES (1, random(), 0, $1, $2, randomblob(8)) \
+                          ON CONFLICT DO UPDATE SET run = excluded.run, commits = 0 RETURNING run";
+    sqlx::query_scalar(UPSERT).bind(&TAG[..]).bind(&UNSTAMPED[..]).fetch_one(transaction).await
+}
+
+/// What identifies the content of a database.
+#[derive(Debug, Default)]
+struct Content {
+    ledger: Option<i64>,
+    has_money: bool,
+    stamp: Option<StampRow>,
+}
+
+#[derive(Debug)]
+struct StampRow {
+    run: i64,
+    commits: i64,
+    latest: Vec<u8>,
+}
+
+impl Content {
+    /// Reads a database of any release.
+    async fn read(connection: &mut SqliteConnection) -> Result<Self, sqlx::Error> {
+        let tables: Vec<String> =
+            sqlx::query_scalar(<SqliteConnection as Sql>::TABLES).fetch_all(&mut *connection).await?;
+        let has_table = |name: &str| tables.iter().any(|table| table == name);
+
+        let mut content = Self::default();
+        if has_table("sealed") {
+            content.ledger =
+                sqlx::query_scalar("SELECT id FROM sealed").fetch_optional(&mut *connection).await?;
+        }
+        if has_table("accounts") {
+            content.has_money = sqlx::query_scalar("SELECT EXISTS (SELECT 1 FROM accounts)")
+                .fetch_one(&mut *connection)
+                .await?;
+        }
+        if has_table("file_stamp") {
+            let row = sqlx::query_as("SELECT run, commits, latest FROM file_stamp")
+                .fetch_optional(connection)
+                .await?;
+            content.stamp = row.map(|(run, commits, latest)| StampRow { run, commits, latest });
+        }
+        Ok(content)
+    }
+}
+
+/// The database file by itself, without its log.
+#[derive(Debug)]
+pub(super) struct MainFile {
+    path: PathBuf,
+    seen: Mutex<Seen>,
+    is_overwritten: AtomicBool,
+}
+
+#[derive(Debug)]
+struct Seen {
+    /// It stays open, because closing any file descriptor of a database releases SQLite's POSIX locks on it.
+    file: fs::File,
+    /// The id of this process's run, once it has begun.
+    run: Option<i64>,
+    /// How many commits of this run the file had. None until a checkpoint has brought the first.
+    commits: Option<i64>,
+    /// The modification time at which the file was last found right.
+    modified: Option<SystemTime>,
+}
+
+impl Seen {
+    /// A backup made by `VACUUM INTO` has the stamp of its original, but other pages. It is never in WAL mode.
+    fn is_in_wal_mode(&mut self) -> bool {
+        const READ_VERSION: usize = 19;
+
+        let mut header = [0; READ_VERSION + 1];
+        let read = self.file.rewind().and_then(|()| self.file.read_exact(&mut header));
+        read.is_ok() && header[READ_VERSION] == 2
+    }
+}
+
+impl MainFile {
+    pub(super) fn open(path: &Path) -> io::Result<Self> {
+        let seen = Seen { file: fs::File::open(path)?, run: None, commits: None, modified: None };
+        Ok(Self { path: path.to_owned(), seen: Mutex::new(seen), is_overwritten: AtomicBool::new(false) })
+    }
+
+    /// None if the file cannot be read without its log, as in the middle of a checkpoint.
+    async fn content(&self) -> Option<Content> {
+        // An immutable database is read without its log, and without locks.
+        let options = SqliteConnectOptions::new().filename(&self.path).read_only(true).immutable(true);
+        let mut connection = SqliteConnection::connect_with(&options).await.ok()?;
+
+        let content = Content::read(&mut connection).await;
+        let _nothing_was_written = connection.close().await;
+        content.ok()
+    }
+
+    /// Whether a log with these stamps was written for another file. `with_log` is a read-only connection, if one could be opened.
+    pub(super) async fn rejects(
+        &self,
+        log: &BTreeSet<Stamp>,
+        with_log: Option<&mut SqliteConnection>,
+    ) -> bool {
+        // A file that is not intact by itself needs its log.
+        let Some(alone) = self.content().await else { return false };
+
+        let stamp = alone.stamp.as_ref().map_or(&UNSTAMPED[..], |row| &row.latest);
+        let lacks_stamp = !log.is_empty() && !log.contains(stamp);
+        if lacks_stamp || !self.seen.lock().await.is_in_wal_mode() {
+            return true;
+        }
+
+        // Earlier releases and other programs write no stamps. Their logs must at least not replace the ledger.
+        let Some(with_log) = with_log else { return false };
+        Content::read(with_log).await.is_ok_and(|combined| match alone.ledger {
+            Some(id) => combined.ledger != Some(id),
+            None => alone.has_money && !combined.has_money,
+        })
+    }
+
+    /// From now on, only checkpoints of this run may change the file.
+    pub(super) async fn watch(&self, run: i64) {
+        self.seen.lock().await.run = Some(run);
+        self.look().await;
+    }
+
+    /// Checks whether another database was copied over the file. That keeps the inode, so SQLite does not notice it.
+    pub(super) async fn look(&self) {
+        let mut seen = self.seen.lock().await;
+        let modified = seen.file.metadata().and_then(|file| file.modified()).ok();
+        if seen.run.is_none() || modified == seen.modified {
+            return;
+        }
+        let Some(content) = self.content().await else { return };
+
+        let commits = content.stamp.filter(|row| Some(row.run) == seen.run).map(|row| row.commits);
+        let is_overwritten = commits < seen.commits || !seen.is_in_wal_mode();
+        self.is_overwritten.store(is_overwritten, Ordering::SeqCst);
+        if is_overwritten {
+            seen.modified = None;
+        } else {
+            seen.modified = modified;
+            seen.commits = commits;
+        }
+    }
+
+    /// The result of the last [`look`](Self::look).
+    pub(super) fn is_overwritten(&self) -> bool {
+        self.is_overwritten.load(Ordering::SeqCst)
+    }
+}

@@ -1,0 +1,141 @@
+//! Reads the stamps in a write-ahead log, without applying it. SQLite's "Database File Format" specifies the log.
+//!
+//! Invariant: exactly those frames count that SQLite's recovery would apply.
+
+use std::collections::BTreeSet;
+use std::io::{self, Read};
+
+/// Precedes the two stamps in the row of `file_stamp`. It is not valid UTF-8, so no key or account name can imitate it.
+pub(super) const TAG: &[u8; 8] = b"\xffstamp\xff\xfe";
+
+const MAGIC_LITTLE_ENDIAN: u32 = 0x377f_0682;
+const MAGIC_BIG_ENDIAN: u32 = 0x377f_0683;
+
+/// A random value that identifies the state of a file after one transaction.
+pub(super) type Stamp = [u8; 8];
+
+/// The stamps before and after each committed transaction. None if the log has no such transaction.
+pub(super) fn stamps(mut log: impl Read) -> io::Result<Option<BTreeSet<Stamp>>> {
+    let mut header = [[0; 4]; 8];
+    if !fill(&mut log, header.as_flattened_mut())? {
+        return Ok(None);
+    }
+
+    let [magic, _version, page_size, _checkpoint, salt_1, salt_2, sum_1, sum_2] =
+        header.map(u32::from_be_bytes);
+    let word = match magic {
+        MAGIC_LITTLE_ENDIAN => u32::from_le_bytes,
+        MAGIC_BIG_ENDIAN => u32::from_be_bytes,
+        _ => return Ok(None),
+    };
+    let mut sums = checksum([0, 0], &header[..6], word);
+    if sums != [sum_1, sum_2] || !page_size.is_power_of_two() || !(512..=65_536).contains(&page_size) {
+        return Ok(None);
+    }
+
+    let mut committed = None::<BTreeSet<Stamp>>;
+    let mut pending = BTreeSet::new();
+    let mut frame = [[0; 4]; 6];
+    let mut page = vec![[0; 4]; page_size as usize / 4];
+    while fill(&mut log, frame.as_flattened_mut())? && fill(&mut log, page.as_flattened_mut())? {
+        let [_page_number, pages_after_commit, salts_and_sums @ ..] = frame.map(u32::from_be_bytes);
+        sums = checksum(checksum(sums, &frame[..2], word), &page, word);
+        if salts_and_sums != [salt_1, salt_2, sums[0], sums[1]] {
+            // A torn write, or a frame from before the last checkpoint.
+            break;
+        }
+
+        // The only row of a table lies at the end of its page.
+        if let [.., tag, previous, latest] = page.as_flattened().as_chunks().0
+            && tag == TAG
+        {
+            pending.extend([*previous, *latest]);
+        }
+        if pages_after_commit > 0 {
+            committed.get_or_insert_default().extend(std::mem::take(&mut pending));
+        }
+    }
+    Ok(committed)
+}
+
+/// Returns false if the log ends before `buffer` is full.
+fn fill(log: &mut impl Read, buffer: &mut [u8]) -> io::Result<bool> {
+    match log.read_exact(buffer) {
+        Err(why) if why.kind() == io::ErrorKind::UnexpectedEof => Ok(false),
+        read => read.map(|()| true),
+    }
+}
+
+fn checksum([mut first, mut second]: [u32; 2], words: &[[u8; 4]], word: fn([u8; 4]) -> u32) -> [u32; 2] {
+    let (pairs, rest) = words.as_chunks();
+    debug_assert!(rest.is_empty(), "the checksum covers pairs of words");
+
+    for [even, odd] in pairs {
+        first = first.wrapping_add(word(*even)).wrapping_add(second);
+        second = second.wrapping_add(word(*odd)).wrapping_add(first);
+    }
+    [first, second]
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use firedrill_core::rng::Seed;
+    use sqlx::{Connection as _, SqliteConnection};
+
+    use super::*;
+    use crate::store::Seals;
+    use crate::store::sqlite::{BEGIN_WRITE, File};
+
+    async fn latest(connection: &mut SqliteConnection) -> Stamp {
+        let stamp: Vec<u8> =
+            sqlx::query_scalar("SELECT latest FROM file_stamp").fetch_one(connection).await.unwrap();
+        stamp.try_into().unwrap()
+    }
+
+    #[tokio::test]
+    async fn a_damaged_log_has_the_stamps_of_the_transactions_that_sqlite_recovers() {
+        let dir = std::env::temp_dir().join(format!("firedrill-wal-{}", std::process::id()));
+        fs::create_dir_all(&dir).unwrap();
+        let mut file = File::open(&dir.join("a.db"), Seals::default()).await.unwrap();
+
+        // The row grows when `commits` needs another byte.
+        let connection = file.connection().await.unwrap();
+        let mut history = vec![latest(connection).await];
+        for _ in 0..12 {
+            let mut transaction = connection.begin_with(BEGIN_WRITE).await.unwrap();
+            let change = "UPDATE swept SET times = times + 1; UPDATE file_stamp SET commits = commits * 16";
+            sqlx::raw_sql(change).execute(&mut *transaction).await.unwrap();
+            transaction.commit().await.unwrap();
+            history.push(latest(connection).await);
+        }
+        let database = fs::read(dir.join("a.db")).unwrap();
+        let log = fs::read(dir.join("a.db-wal")).unwrap();
+        file.disconnect().await;
+        assert_eq!(stamps(&log[..]).unwrap(), Some(history.iter().copied().collect()));
+
+        let mut rng = Seed::from_u64(1).rng();
+        for case in 0..60 {
+            let at = usize::try_from(rng.between(0, if case % 5 == 0 { 60 } else { 100_000 })).unwrap();
+            let mut damaged = log.clone();
+            if case % 2 == 0 {
+                damaged.truncate(at);
+            } else {
+                damaged[at] ^= 1 << rng.between(0, 7);
+            }
+            fs::write(dir.join("b.db"), &database).unwrap();
+            fs::write(dir.join("b.db-wal"), &damaged).unwrap();
+
+            let mut copy =
+                SqliteConnection::connect(&format!("sqlite:{}/b.db", dir.display())).await.unwrap();
+            let recovered = latest(&mut copy).await;
+            copy.close().await.unwrap();
+
+            let commits = history.iter().position(|stamp| *stamp == recovered).unwrap();
+            let expected = (commits > 0).then(|| history[..=commits].iter().copied().collect());
+            assert_eq!(stamps(&damaged[..]).unwrap(), expected, "case {case}, byte {at}");
+        }
+        fs::remove_dir_all(&dir).unwrap();
+    }
+}
