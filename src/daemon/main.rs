@@ -31,10 +31,17 @@ struct CommandLine {
     /// Add missing postings to statements and balances, and exit
     ///
     /// Use this when the log or POST /netting/reconcile reports such postings. Stop all nodes first, and run it once.
-    /// Stored sessions and movements, and postings by an older version, are accepted as correct.
+    /// If it finds rows that it cannot verify, it lists them, changes nothing, and exits with 1.
     #[arg(long, conflicts_with_all = ["check", "seal", "remove_future_rows", "check_archive"])]
     #[arg(conflicts_with_all = ["reset_rows", "restore_rows"])]
     repair: bool,
+
+    /// With --repair, accept the rows that it cannot verify, and give them checksums
+    ///
+    /// Money moves as these rows say. Run --repair alone first, and compare each row that it lists with your callers' records.
+    #[arg(long, requires = "repair")]
+    #[arg(conflicts_with_all = ["check", "seal", "remove_future_rows", "check_archive", "reset_rows", "restore_rows", "move_from"])]
+    trust_unverified: bool,
 
     /// Remove the issuance rows that cannot be trusted, and exit
     ///
@@ -64,7 +71,7 @@ struct CommandLine {
     /// Run this for each node after a restore, or after a failover to an asynchronous standby. Callers then have to repeat the
     /// lost payments. With PostgreSQL, the node may be running. If nothing is lost, the command does nothing.
     #[arg(long)]
-    #[arg(conflicts_with_all = ["check", "seal", "remove_future_rows", "check_archive", "reset_rows", "restore_rows", "repair", "move_from"])]
+    #[arg(conflicts_with_all = ["check", "seal", "remove_future_rows", "check_archive", "reset_rows", "restore_rows", "repair", "move_from", "trust_unverified"])]
     accept_loss: bool,
 
     /// Forward requests for a scope to its owner, instead of answering 421
@@ -75,7 +82,7 @@ struct CommandLine {
 }
 
 fn main() -> ExitCode {
-    let CommandLine { args, repair, reset_rows, restore_rows, move_from, accept_loss, forward } =
+    let CommandLine { args, repair, trust_unverified, reset_rows, restore_rows, move_from, accept_loss, forward } =
         CommandLine::parse();
     if args.keys {
         return answer(&settings::reference());
@@ -133,6 +140,8 @@ fn main() -> ExitCode {
 
     let done = if args.remove_future_rows {
         Some(runtime.block_on(store::remove_future_rows(&settings.config)))
+    } else if repair && trust_unverified {
+        Some(runtime.block_on(store::repair_trusting_unverified(&settings.config)))
     } else if repair {
         Some(runtime.block_on(store::repair(&settings.config)))
     } else if args.seal {

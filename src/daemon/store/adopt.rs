@@ -101,9 +101,8 @@ async fn is_empty<S: Sql>(db: &mut Db<'_, S>, tables: &[&Table]) -> Done<bool> {
     Ok(true)
 }
 
-/// Gives every row a checksum of this node, whatever it says. Returns how many had another.
-pub(super) async fn seal<S: Sql>(db: &mut Db<'_, S>, tables: &[&Table]) -> Done<usize> {
-    let mut sealed = 0;
+/// Gives every row a checksum of this node, whatever it says.
+pub(super) async fn seal<S: Sql>(db: &mut Db<'_, S>, tables: &[&Table]) -> Done<()> {
     for table in tables {
         let mut last: Option<Vec<Value>> = None;
         loop {
@@ -113,10 +112,9 @@ pub(super) async fn seal<S: Sql>(db: &mut Db<'_, S>, tables: &[&Table]) -> Done<
             for (row, is_true) in rows {
                 if !is_true {
                     db.update(table, row).await?;
-                    sealed += 1;
                 }
             }
         }
     }
-    Ok(sealed)
+    Ok(())
 }

@@ -42,7 +42,7 @@ use identity::Expected;
 pub use identity::{accept_loss, check_identity, check_options};
 pub use ledger::{Inspector, Ledger, LedgerError, Record};
 pub use moving::move_from;
-pub use offline::{repair, seal};
+pub use offline::{repair, repair_trusting_unverified, seal};
 pub use postgres::Postgres;
 pub use rows::Rows;
 use rows::SharedRows;

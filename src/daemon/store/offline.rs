@@ -10,7 +10,7 @@ use firedrill_runtime::{StoreError, refusal};
 use sqlx::Connection as _;
 
 use super::columns::Done;
-use super::ledger::{self, Copy, Ledger, Repaired};
+use super::ledger::{self, Copy, Ledger, Repaired, Unverified};
 use super::postgres;
 use super::seals::Seals;
 use super::sqlite::File;
@@ -55,12 +55,26 @@ pub async fn seal(config: &Config) -> Result<String, StoreError> {
     Ok(format!("{done}\n"))
 }
 
-/// Enters every posting into the statements and balances that lack it, for an operator who has stopped all nodes and trusts the
-/// sessions, movements and postings. Returns what was done.
+/// Enters every posting into the statements and balances that lack it, for an operator who has stopped all nodes. Returns what was
+/// done.
 ///
 /// # Errors
-/// [`StoreError`] says why not, or what is still wrong, and what to do.
+/// [`StoreError`] says why not, or what is still wrong, and what to do. If rows have no valid checksum and cannot be rebuilt from
+/// others, it lists them, and nothing is repaired.
 pub async fn repair(config: &Config) -> Result<String, StoreError> {
+    repair_with(config, Unverified::Refuse).await
+}
+
+/// Like [`repair`], but accepts the rows that it lists as unverified, and gives them checksums. Money moves as these rows say, so
+/// an operator has to confirm them first.
+///
+/// # Errors
+/// As [`repair`]. No row is accepted unless the whole ledger is consistent afterwards.
+pub async fn repair_trusting_unverified(config: &Config) -> Result<String, StoreError> {
+    repair_with(config, Unverified::Trust).await
+}
+
+async fn repair_with(config: &Config, unverified: Unverified) -> Result<String, StoreError> {
     let nothing = |why: &str| Err(StoreError(format!("there is no ledger to repair: {why}")));
     let seals = Seals::of(config.store.secret.as_ref());
     let (repaired, ledger) = match &config.store.url {
@@ -70,19 +84,25 @@ pub async fn repair(config: &Config) -> Result<String, StoreError> {
             // In the wrong folder, a new file would be found sound.
             std::fs::metadata(path).map_err(|why| StoreError(refusal::reading(Path::new(path), &why)))?;
             let mut file = File::open(Path::new(path), seals).await?;
-            let repaired =
-                repair_file(&mut file).await.map_err(|why| StoreError(format!("{path}: {why}")))?;
-            (repaired, Ledger::on(file).await?)
+            match repair_file(&mut file, unverified).await {
+                Ok(repaired) => (repaired, Ledger::on(file).await?),
+                Err(why) => {
+                    // The operator may copy or replace the file next, so no log should stay beside it.
+                    file.end().await;
+                    return Err(StoreError(format!("{path}: {why}")));
+                }
+            }
         }
         StoreUrl::Postgres(url) => {
-            (postgres::repair(url, &seals).await?, Ledger::sealed_in_postgres(url, seals).await?)
+            (postgres::repair(url, &seals, unverified).await?, Ledger::sealed_in_postgres(url, seals).await?)
         }
     };
-    let Repaired { postings, balances, rows } = repaired;
+    let Repaired { postings, balances, trusted } = repaired;
     let mut done = format!(
-        "{}: {} postings were entered into their statements, and {rows} other rows of sessions got a checksum",
+        "{}: {} postings were entered into their statements, and {} unverified rows got a checksum{trusted}",
         config.store.url,
-        postings.len()
+        postings.len(),
+        trusted.count
     );
     // Writing to a String cannot fail.
     for posting in postings {
@@ -103,10 +123,11 @@ pub async fn repair(config: &Config) -> Result<String, StoreError> {
     Ok(format!("{done}\n"))
 }
 
-async fn repair_file(file: &mut File) -> Done<Repaired> {
+async fn repair_file(file: &mut File, unverified: Unverified) -> Done<Repaired> {
     let (seals, copy) = (file.seals().clone(), Copy::of_file(file.path()));
     let mut transaction = file.connection().await?.begin_with("BEGIN IMMEDIATE").await?;
-    let repaired = ledger::repair(&mut Db { sql: &mut *transaction, seals: &seals }, &copy).await?;
+    let repaired =
+        ledger::repair(&mut Db { sql: &mut *transaction, seals: &seals }, &copy, unverified).await?;
     transaction.commit().await?;
     Ok(repaired)
 }

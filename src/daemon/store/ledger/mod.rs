@@ -64,7 +64,7 @@ use self::history::{COPY, FORKS, Follow};
 use self::locks::LockedAccounts;
 pub(super) use self::note::noted_number;
 pub(super) use self::reconcile::reconcile;
-pub(super) use self::repair::{Repaired, repair};
+pub(super) use self::repair::{Repaired, Unverified, repair};
 use self::rows::{ACCOUNTS, LINES, MOVEMENTS, POSITIONS, POSTINGS, RESULTS, SESSIONS};
 use self::settings::{Keep, SETTINGS};
 use self::tables::{Begin, FindTransfer, Handle};

@@ -33,8 +33,6 @@ pub(super) type Place = (Account, Currency);
 pub(super) struct Unlisted {
     pub(super) posting: String,
     pub(super) leg: Leg,
-    /// Whether the posting is what was written.
-    pub(super) is_true: bool,
     /// Whether its line was removed; one of an older node never had any.
     pub(super) had_line: bool,
 }
@@ -79,7 +77,7 @@ pub(super) async fn timed<S: Sql>(db: &mut Db<'_, S>, after: &str) -> Done<Page>
 
 async fn among<S: Sql>(db: &mut Db<'_, S>, which: &str, values: Vec<Value>) -> Done<Vec<Unlisted>> {
     let mut found = Vec::new();
-    for (row, is_true) in db.find_each(&POSTINGS, &format!("{which} ORDER BY id"), values).await? {
+    for (row, _) in db.find_each(&POSTINGS, &format!("{which} ORDER BY id"), values).await? {
         let mut memory = LedgerState::default();
         let had_line = row.last() != Some(&Value::Int(0));
         // The inspection names one that cannot be read.
@@ -88,7 +86,7 @@ async fn among<S: Sql>(db: &mut Db<'_, S>, which: &str, values: Vec<Value>) -> D
                 .postings
                 .into_iter()
                 .flat_map(|(id, legs)| legs.into_iter().map(move |leg| (id.clone(), leg)));
-            found.extend(legs.map(|(posting, leg)| Unlisted { posting, leg, is_true, had_line }));
+            found.extend(legs.map(|(posting, leg)| Unlisted { posting, leg, had_line }));
         }
     }
     let names: BTreeSet<&str> = found.iter().map(|one| one.posting.as_str()).collect();

@@ -10,7 +10,7 @@ use sqlx::postgres::PgConnection;
 use super::{Options, Server, Session, connect_to_ledger, failed, ledger_tables, schema, upgrade};
 use crate::store::adopt::adopt;
 use crate::store::columns::{Columns, Done, Failure};
-use crate::store::ledger::{self, Copy, Repaired};
+use crate::store::ledger::{self, Copy, Repaired, Unverified};
 use crate::store::migrator;
 use crate::store::rows::SPINE;
 use crate::store::seals::Seals;
@@ -40,7 +40,11 @@ pub(in crate::store) async fn seal(url: &str, seals: &Seals, nets: bool) -> Resu
 }
 
 /// Repairs the ledger.
-pub(in crate::store) async fn repair(url: &str, seals: &Seals) -> Result<Repaired, StoreError> {
+pub(in crate::store) async fn repair(
+    url: &str,
+    seals: &Seals,
+    unverified: Unverified,
+) -> Result<Repaired, StoreError> {
     let (options, Session { mut connection, .. }) = connect_to_ledger(url).await?;
     let server = Server { options: &options };
     let failed = |why| failed(&server, why);
@@ -48,7 +52,7 @@ pub(in crate::store) async fn repair(url: &str, seals: &Seals) -> Result<Repaire
     be_alone(&mut transaction).await.map_err(failed)?;
     let seals = ledger_tables(&server, &mut transaction, seals).await?;
     let mut db = Db { sql: &mut *transaction, seals: &seals };
-    let repaired = ledger::repair(&mut db, &Copy::default()).await.map_err(failed)?;
+    let repaired = ledger::repair(&mut db, &Copy::default(), unverified).await.map_err(failed)?;
     transaction.commit().await.map_err(|why| server.problem(&why))?;
     let _closed = connection.close().await;
     Ok(repaired)

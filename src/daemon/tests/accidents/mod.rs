@@ -7,6 +7,7 @@ mod keys;
 mod races;
 mod reads;
 mod reconcile;
+mod repair;
 mod restore;
 mod seal;
 mod settings;
@@ -67,10 +68,10 @@ impl Node {
         Daemon::spawn(self.command())
     }
 
-    /// What it prints with a flag, or why it fails.
-    fn run(&self, flag: &str) -> Result<String, String> {
+    /// What it prints with these space-separated flags, or why it fails.
+    fn run(&self, flags: &str) -> Result<String, String> {
         let mut command = self.command();
-        command.arg(flag);
+        command.args(flags.split(' '));
         let output = run(command);
         let text = |bytes| String::from_utf8(bytes).unwrap();
         if output.status.success() { Ok(text(output.stdout)) } else { Err(text(output.stderr)) }

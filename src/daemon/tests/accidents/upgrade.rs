@@ -315,7 +315,12 @@ async fn what_an_older_node_posted_is_never_dropped_and_a_repair_brings_it_into_
         );
         ledger.close().await;
 
-        let done = node.run("--repair").unwrap();
+        let done = if sealed {
+            node.run("--repair").unwrap()
+        } else {
+            assert!(node.run("--repair").unwrap_err().contains("postings with id tx_sixty"));
+            node.run("--repair --trust-unverified").unwrap()
+        };
         assert!(
             done.contains("entered tx_sixty") && done.contains("wallet:ann has 40 minor units of EUR"),
             "{done}"
@@ -347,7 +352,8 @@ async fn a_session_that_an_older_node_left_open_leads_to_the_repair() {
     eventually("the log names the repair", || daemon.log().contains("--repair").then_some(()));
     assert!(!daemon.log().contains("check [store] url and its server"), "{}", daemon.log());
     stop(daemon);
-    node.run("--repair").unwrap();
+    assert!(node.run("--repair").unwrap_err().contains("--trust-unverified"));
+    node.run("--repair --trust-unverified").unwrap();
     let daemon = node.start();
     assert_eq!(daemon.post("/netting/sessions/sess:s:1-1/recover").status, 200);
     assert_eq!((balance(&daemon, "wallet:ann"), balance(&daemon, "wallet:bob")), (Ok((40, 0)), Ok((60, 0))));
