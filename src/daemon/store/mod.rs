@@ -65,7 +65,8 @@ pub(crate) async fn open(config: &Config, options: &Options) -> Result<Stores, S
             rows_backend: None,
         }),
         StoreUrl::Sqlite(file) => {
-            let file = expected.open_file(Path::new(file), seals).await?;
+            let mut file = expected.open_file(Path::new(file), seals).await?;
+            moving::record_owner(&mut file, config.cluster.node_id.as_ref()).await;
             let ledger = match netting {
                 Some(_) => Some(Backend::of(config, expected, Ledger::on(file.again()).await?)),
                 None => None,

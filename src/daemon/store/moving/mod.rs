@@ -7,6 +7,7 @@
 //!
 //! Spec: docs/cluster/operate.md, Move from SQLite to PostgreSQL.
 
+mod owner;
 mod tables;
 
 use std::collections::BTreeMap;
@@ -19,6 +20,7 @@ use firedrill_runtime::{StoreError, refusal};
 use sqlx::{Connection as _, PgConnection, SqliteConnection};
 use tracing::info;
 
+pub(super) use self::owner::record_owner;
 use super::adopt::id_of;
 use super::columns::{Columns, Done, Failure};
 use super::postgres::Target;
@@ -52,7 +54,9 @@ impl Part {
             Self::Rows => &["spine", "promised", "heads"],
         };
 
-        for table in tables {
+        // A file that has not been migrated yet may lack some.
+        let existing = tables::names(sql).await?;
+        for table in tables.iter().filter(|table| existing.contains(**table)) {
             if !sql.fetch(format!("SELECT 'row' FROM {table} LIMIT 1"), Vec::new()).await?.is_empty() {
                 return Ok(true);
             }
@@ -76,7 +80,14 @@ pub async fn move_from(path: &Path, config: &Config) -> Result<String, StoreErro
     check_header(path)?;
 
     let (mut file, moved) = File::open_to_move(path, Seals::of(config.store.secret.as_ref())).await?;
-    let result = move_file(&mut file, moved, url, config).await;
+    // The check comes before the migrations, so a refused file still opens in the release that wrote it.
+    let result = match check_node(&mut file, config).await {
+        Ok(()) => {
+            file = file.updated().await?;
+            move_file(&mut file, moved, url, config).await
+        }
+        Err(why) => Err(why),
+    };
     file.end().await;
 
     result.map_err(|why| {
@@ -107,6 +118,18 @@ fn check_header(path: &Path) -> Result<(), StoreError> {
         "{} is not an SQLite file: name the file that [store] url had until now",
         path.display()
     )))
+}
+
+/// Refuses to move issuance rows under another node's id, even if `[issuance]` is off. A ledger is shared, so any node may move it.
+async fn check_node(file: &mut File, config: &Config) -> Done<()> {
+    let source = file.connection().await?;
+    if !Part::Rows.is_in(source).await? {
+        return Ok(());
+    }
+
+    let node = node_of(config).map_err(|StoreError(why)| Failure::Refused(why))?;
+    let has_seeds = !config.cluster.seed_peers.is_empty() || !config.cluster.seed_names.is_empty();
+    owner::check(source, node, has_seeds).await
 }
 
 /// Refuses a file that is older than the note beside it.

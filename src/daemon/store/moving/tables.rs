@@ -140,7 +140,7 @@ impl Summary {
     }
 }
 
-async fn texts<S: Sql>(sql: &mut S, statement: &str, parameters: Vec<Value>) -> Done<Vec<String>> {
+pub(super) async fn texts<S: Sql>(sql: &mut S, statement: &str, parameters: Vec<Value>) -> Done<Vec<String>> {
     let rows = sql.fetch(statement.to_owned(), parameters).await?;
     rows.iter().map(|row| Columns::of(Some(row)).text("a name")).collect()
 }

@@ -90,13 +90,12 @@ impl File {
         Ok(file)
     }
 
-    /// Like [`File::open`], also for a file whose move to a PostgreSQL has begun.
+    /// Claims and checks a file, even if its move to a PostgreSQL has begun. [`File::updated`] finishes opening it.
     pub(in crate::store) async fn open_to_move(
         path: &Path,
         seals: Seals,
     ) -> Result<(Self, Option<Moved>), StoreError> {
-        let (file, moved) = Self::claim(path, seals).await?;
-        Ok((file.updated().await?, moved))
+        Self::claim(path, seals).await
     }
 
     async fn claim(path: &Path, seals: Seals) -> Result<(Self, Option<Moved>), StoreError> {

@@ -40,14 +40,22 @@ impl Source {
     }
 
     fn command(&self, url: &str) -> Command {
-        command(self.test, "a", &[("a", free::<1>()[0])], url, &SETTINGS)
+        self.command_as("a", url)
+    }
+
+    fn command_as(&self, node: &str, url: &str) -> Command {
+        command(self.test, node, &[(node, free::<1>()[0])], url, &SETTINGS)
+    }
+
+    fn move_as(&self, node: &str, url: &str) -> Command {
+        let mut command = self.command_as(node, url);
+        command.args(["--move-from", self.path()]);
+        command
     }
 
     #[track_caller]
     fn move_to(&self, url: &str, code: i32, says: &str) {
-        let mut command = self.command(url);
-        command.args(["--move-from", self.path()]);
-        assert_ends(command, code, says);
+        assert_ends(self.move_as("a", url), code, says);
     }
 
     async fn execute(&self, sql: &'static str) {
@@ -215,4 +223,86 @@ async fn a_node_on_a_backup_from_before_the_move_refuses_it_once_it_hears_a_peer
     assert_eq!(peer.post_json("/netting/transfers", &withdrawal).status, 200);
     peer.stop();
     assert_eq!(stale.post_json("/netting/transfers", &withdrawal).status, 503);
+}
+
+/// Releases up to 0.1.3 do not record the node of a file.
+const FORGET_OWNER: &str = "DROP TABLE IF EXISTS used_by";
+
+fn await_row(node: &Daemon) {
+    eventually("a row", || node.get("/audit").json()["rows"].as_u64().filter(|rows| *rows > 0));
+}
+
+#[tokio::test]
+#[ignore = "runs in .ci/run"]
+async fn rows_are_moved_under_another_id_only_after_the_node_has_run_under_it() {
+    let Some(url) = postgres("move_wrong_id").await else { return };
+    let (source, node) = Source::start("move_wrong_id");
+    await_row(&node);
+    node.stop();
+
+    for preparation in ["SELECT 1", FORGET_OWNER] {
+        source.execute(preparation).await;
+        let before = std::fs::read(source.path()).unwrap();
+
+        for issuance in ["true", "false"] {
+            let mut command = source.move_as("b", &url);
+            command.env("FIREDRILL_ISSUANCE__ENABLED", issuance);
+            assert_ends(command, 1, "belongs to node a, but cluster.node_id is b");
+        }
+        assert!(std::fs::read(source.path()).unwrap() == before, "the file was changed");
+    }
+
+    let mut target = PgConnection::connect(&url).await.unwrap();
+    assert!(
+        sqlx::query("SELECT 1 FROM pg_stat_user_tables").fetch_all(&mut target).await.unwrap().is_empty()
+    );
+
+    Daemon::spawn(source.command_as("b", &source.url)).stop();
+    source.move_to(&url, 1, "belongs to node b");
+    assert_ends(source.move_as("b", &url), 0, "issuance rows: ");
+}
+
+#[tokio::test]
+#[ignore = "runs in .ci/run"]
+async fn the_file_of_a_standby_belongs_to_it_although_all_rows_are_the_issuers() {
+    let Some(url) = postgres("move_standby").await else { return };
+    let (issuer, a) = Source::start("move_standby");
+    let standby = Source { test: issuer.test, url: format!("{}.standby", issuer.url) };
+    let mut command = standby.command_as("b", &standby.url);
+    command
+        .env("FIREDRILL_NETTING__ENABLED", "false")
+        .env("FIREDRILL_CLUSTER__SEED_PEERS", a.cluster.to_string());
+    command.env("FIREDRILL_ISSUANCE__PULL_Z", "2");
+
+    await_row(&a);
+    let b = Daemon::spawn(command);
+    a.post_json("/netting/scopes/s/movements", &pay("k", "wallet:ann", "wallet:bob", 1));
+    await_row(&b);
+    b.stop();
+    a.stop();
+
+    standby.move_to(&url, 1, "belongs to node b");
+    issuer.execute(FORGET_OWNER).await;
+    assert_ends(issuer.move_as("b", &url), 1, "belongs to node a");
+
+    standby.execute(FORGET_OWNER).await;
+    assert_ends(standby.move_as("b", &url), 0, "cluster.node_id cannot be checked");
+    issuer.move_to(&url, 0, "issuance rows: ");
+
+    // After an upgrade from 0.1.0, only its seed peers tell a standby from a lone issuer.
+    standby.execute("DELETE FROM had_peers; UPDATE _sqlx_migrations SET installed_on = '2020-01-01' WHERE version < 4").await;
+    assert_ends(standby.move_as("b", &url), 1, "first start b on it once");
+
+    let mut seeded = standby.move_as("b", &url);
+    seeded.env("FIREDRILL_CLUSTER__SEED_PEERS", free::<1>()[0].to_string());
+    assert_ends(seeded, 0, "cluster.node_id cannot be checked");
+}
+
+#[tokio::test]
+async fn any_node_moves_a_ledger_without_issuance_rows() {
+    let Some(url) = postgres("move_ledger_only").await else { return };
+    let source = Source::stopped("move_ledger_only");
+    source.execute("DELETE FROM spine; DELETE FROM promised").await;
+
+    assert_ends(source.move_as("b", &url), 0, "balances: 2, verified");
 }

@@ -230,6 +230,24 @@ async fn the_sqlite_file_of_each_release_moves_to_postgresql_and_gives_the_same_
     report(&found);
 }
 
+#[tokio::test]
+async fn the_sqlite_file_of_each_release_is_left_untouched_by_a_move_under_another_id() {
+    let Some(url) = support::postgres("released_wrong_id").await else { return };
+    for store in stores_with("store.db") {
+        let mut command = command("wrong_id", &store);
+        let file = sqlite_copy("wrong_id", &store);
+        let file = file.trim_start_matches("sqlite:");
+        let before = fs::read(file).unwrap();
+
+        command.env("FIREDRILL_CLUSTER__NODE_ID", "job").env("FIREDRILL_NETTING__NODES", "job");
+        command.env("FIREDRILL_STORE__URL", &url).args(["--move-from", file]);
+        let refused = support::run(command);
+
+        assert!(String::from_utf8_lossy(&refused.stderr).contains("belongs to node a,"), "{refused:?}");
+        assert!(fs::read(file).unwrap() == before, "{} was changed", store.display());
+    }
+}
+
 #[test]
 fn the_archive_of_each_release_checks_until_it_is_altered() {
     for store in stores_with("archive.jsonl") {
