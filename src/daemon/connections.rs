@@ -5,16 +5,24 @@
 //! connection that has waited longest without a complete request makes room for the newcomer. The gossip treats
 //! strangers in the same way.
 //!
-//! Invariant: file descriptors remain for the gossip and the stores, however many clients there are.
+//! Requests that are being answered keep their connections, so they have a lower limit. Beyond it they are refused at once: a
+//! caller that waited in the listen queue would keep health checks waiting behind it.
+//!
+//! Invariants: file descriptors remain for the gossip and the stores, and connections for health checks, however many clients
+//! there are.
 
 use std::convert::Infallible;
+use std::io;
+use std::net::SocketAddr;
 use std::pin::pin;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use axum::Router;
 use axum::body::{Body, Bytes};
 use axum::extract::{DefaultBodyLimit, FromRequest as _, Request};
+use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
 use firedrill_core::limits::{INBOUND_MAX, MEMBERS_MAX};
 use hyper::body::Incoming;
@@ -22,16 +30,26 @@ use hyper::server::conn::http1;
 use hyper::service::{Service as _, service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, watch};
 use tracing::warn;
 
 use crate::access::{Access, Rejection};
-use crate::forward::Misrouted;
-use crate::netting::BODY_BYTES_MAX;
+use crate::forward::{Budget, Misrouted};
+use crate::netting::{BODY_BYTES_MAX, Refusal};
 
 /// Most connections, if the system allows that many files.
-const CONNECTIONS_MAX: u64 = 256;
+const CONNECTIONS_MAX: u64 = 1_280;
+/// One in this many connections is kept free of callers' requests, for health checks and refusals.
+const SPARE_PARTS: usize = 5;
+/// Most connections without a complete request. Anybody can open those, and each may buffer a head.
+const WAITING_MAX: usize = 256;
+/// A request counts once for each such part of its body, which bounds the memory of those that are being answered.
+const BODY_BYTES_PER_PERMIT: usize = BODY_BYTES_MAX / 4;
+/// The length of the listen queue. If a burst of callers overflows it, a health check has to repeat its SYN a second later.
+const BACKLOG: u32 = 4_096;
+/// How long a new connection is safe from newer ones, so that a burst does not close it before its request is read.
+const GRACE: Duration = Duration::from_millis(50);
 /// Connections that are always allowed.
 const CONNECTIONS_MIN: u64 = 16;
 /// Files that the rest of the process may need: one connection from and one to every member, and some for stores, logs
@@ -59,7 +77,7 @@ impl Server {
     /// Serves until `stopping` is set, then until every request under way is answered.
     pub(crate) async fn serve(self: Arc<Self>, listener: TcpListener, stopping: watch::Receiver<bool>) {
         let mut stop = stopping.clone();
-        let connections = connections_max(FILES_RESERVED + self.misrouted.files_max());
+        let connections = connections_max(self.misrouted.files_per_connection());
         let room = Arc::new(Room::new(connections));
         let accepting = async {
             loop {
@@ -90,16 +108,22 @@ impl Server {
                 .max_buf_size(HEAD_BYTES_MAX)
                 .serve_connection(TokioIo::new(stream), answers)
         );
+
+        if tokio::time::timeout(GRACE, connection.as_mut()).await.is_ok() {
+            return;
+        }
+        place.eviction.is_allowed.store(true, Ordering::Relaxed);
+
         tokio::select! {
             biased;
-            () = place.makes_room.notified() => return,
+            () = place.eviction.signal.notified() => return,
             () = until_set(&mut stopping) => connection.as_mut().graceful_shutdown(),
             // An error on a connection concerns only its client.
             _ = connection.as_mut() => return,
         }
         tokio::select! {
             biased;
-            () = place.makes_room.notified() => {}
+            () = place.eviction.signal.notified() => {}
             _ = connection => {}
         }
     }
@@ -114,11 +138,46 @@ impl Server {
             Err(rejection) => return Ok(rejection.into_response()),
         };
         let _answering = place.answer()?;
-        let request = Request::from_parts(head, Body::from(body));
+
+        let Ok(_permits) = place.room.requests.try_acquire_many(permits_for(head.uri.path(), &body)) else {
+            return Ok(busy());
+        };
+
+        let mut request = Request::from_parts(head, Body::from(body));
+        request.extensions_mut().insert(place.room.forwards);
         let answer: Result<Response, Infallible> =
             TowerToHyperService::new(self.router.clone()).call(request).await;
         Ok(answer.unwrap_or_else(|never| match never {}))
     }
+}
+
+/// How much of the limit on requests one of them takes.
+fn permits_for(path: &str, body: &Bytes) -> u32 {
+    // These are answered from memory, so they cannot pile up.
+    if path.starts_with("/health") || path == "/metrics" {
+        return 0;
+    }
+
+    let parts = body.len().div_ceil(BODY_BYTES_PER_PERMIT).max(1);
+    u32::try_from(parts).expect("a body has at most BODY_BYTES_MAX bytes")
+}
+
+/// Refuses a request beyond the limit, and frees its connection.
+fn busy() -> Response {
+    let error = "this node is answering as many requests as it can hold".to_owned();
+    let hint =
+        "nothing was done; repeat the call with the same key, and check GET /health/netting if this persists";
+    let refusal = Refusal::new(StatusCode::SERVICE_UNAVAILABLE, "SERVER.BUSY", error, hint);
+    ([(header::CONNECTION, "close")], refusal).into_response()
+}
+
+/// Like [`TcpListener::bind`], with a longer listen queue.
+pub(crate) fn listen(addr: SocketAddr) -> io::Result<TcpListener> {
+    let socket = if addr.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
+    // On Windows, this option would allow taking over a port that is in use.
+    socket.set_reuseaddr(cfg!(unix))?;
+    socket.bind(addr)?;
+    socket.listen(BACKLOG)
 }
 
 /// Reads a body to its end.
@@ -151,39 +210,66 @@ async fn accept(listener: &TcpListener) -> TcpStream {
 struct Room {
     places: Arc<Semaphore>,
     /// The connections that have not sent a complete request, longest wait first.
-    waiting: Mutex<Vec<Arc<Notify>>>,
+    waiting: Mutex<Vec<Arc<Eviction>>>,
+    /// Notified when a connection stops waiting or ends.
+    freed: Notify,
+    /// Permits for the requests that are being answered.
+    requests: Semaphore,
+    forwards: Budget,
+}
+
+/// How a connection is told to end for another.
+#[derive(Default)]
+struct Eviction {
+    /// Set once [`GRACE`] has passed.
+    is_allowed: AtomicBool,
+    signal: Notify,
 }
 
 impl Room {
     fn new(places: u32) -> Self {
-        Self { places: Arc::new(Semaphore::new(places as usize)), waiting: Mutex::default() }
+        let places = places as usize;
+        let requests = places - places / SPARE_PARTS;
+        assert!(requests < places, "callers must leave a connection for health checks");
+
+        Self {
+            places: Arc::new(Semaphore::new(places)),
+            waiting: Mutex::default(),
+            freed: Notify::new(),
+            requests: Semaphore::new(requests),
+            forwards: Budget::of_server(requests),
+        }
     }
 
     /// Takes a place for a newcomer. If there is none, the connection that has waited longest loses its place; those
     /// that are being answered keep theirs.
     async fn enter(self: Arc<Self>) -> Place {
-        let mut permit = Arc::clone(&self.places).try_acquire_owned().ok();
         let permit = loop {
-            if let Some(permit) = permit {
+            // Created before the check, so that no notification is missed.
+            let freed = self.freed.notified();
+            if self.waiting().len() < WAITING_MAX
+                && let Ok(permit) = Arc::clone(&self.places).try_acquire_owned()
+            {
                 break permit;
             }
+
             self.make_room();
-            let freed = tokio::time::timeout(ROOM_PAUSE, Arc::clone(&self.places).acquire_owned()).await;
-            permit = freed.ok().and_then(Result::ok);
+            let _elapsed = tokio::time::timeout(ROOM_PAUSE, freed).await;
         };
-        let makes_room = Arc::new(Notify::new());
-        self.waiting().push(Arc::clone(&makes_room));
-        Place { room: self, makes_room, _permit: permit }
+
+        let eviction = Arc::default();
+        self.waiting().push(Arc::clone(&eviction));
+        Place { room: self, eviction, permit: Some(permit) }
     }
 
     fn make_room(&self) {
         let mut waiting = self.waiting();
-        if !waiting.is_empty() {
-            waiting.remove(0).notify_one();
+        if let Some(oldest) = waiting.iter().position(|one| one.is_allowed.load(Ordering::Relaxed)) {
+            waiting.remove(oldest).signal.notify_one();
         }
     }
 
-    fn waiting(&self) -> MutexGuard<'_, Vec<Arc<Notify>>> {
+    fn waiting(&self) -> MutexGuard<'_, Vec<Arc<Eviction>>> {
         self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -191,9 +277,8 @@ impl Room {
 /// The place of one connection.
 struct Place {
     room: Arc<Room>,
-    /// Notified when the connection has to end for another.
-    makes_room: Arc<Notify>,
-    _permit: OwnedSemaphorePermit,
+    eviction: Arc<Eviction>,
+    permit: Option<OwnedSemaphorePermit>,
 }
 
 impl Place {
@@ -205,13 +290,18 @@ impl Place {
     /// Whether it was waiting, and was not asked to end.
     fn stop_waiting(&self) -> bool {
         let mut waiting = self.room.waiting();
-        let found = waiting.iter().position(|one| Arc::ptr_eq(one, &self.makes_room));
-        found.map(|place| waiting.remove(place)).is_some()
+        let found = waiting.iter().position(|one| Arc::ptr_eq(one, &self.eviction));
+        let was_waiting = found.map(|place| waiting.remove(place)).is_some();
+
+        self.room.freed.notify_waiters();
+        was_waiting
     }
 }
 
 impl Drop for Place {
     fn drop(&mut self) {
+        // The newcomer that is woken next has to find the place free, or it would evict another connection.
+        drop(self.permit.take());
         self.stop_waiting();
     }
 }
@@ -221,7 +311,7 @@ struct Answering<'a>(&'a Place);
 
 impl Drop for Answering<'_> {
     fn drop(&mut self) {
-        self.0.room.waiting().push(Arc::clone(&self.0.makes_room));
+        self.0.room.waiting().push(Arc::clone(&self.0.eviction));
     }
 }
 
@@ -233,9 +323,9 @@ struct MadeRoom;
 /// How many connections there may be, so that files remain for the other parts of the process. Raises the system's
 /// limit if allowed.
 #[cfg(unix)]
-fn connections_max(reserved: u64) -> u32 {
+fn connections_max(files_each: u64) -> u32 {
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
-    let wanted = reserved + CONNECTIONS_MAX;
+    let wanted = FILES_RESERVED + CONNECTIONS_MAX * files_each;
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
     let mut files = current.unwrap_or(u64::MAX);
     if files < wanted {
@@ -244,19 +334,20 @@ fn connections_max(reserved: u64) -> u32 {
             files = raised;
         }
     }
-    if files < reserved + CONNECTIONS_MIN {
+    if files < FILES_RESERVED + CONNECTIONS_MIN * files_each {
         warn!(
             files,
             "this process may only open a few files, and a large cluster needs more: raise the limit to {wanted} \
              (ulimit -n, or LimitNOFILE= in systemd)"
         );
     }
-    let connections = files.saturating_sub(reserved).clamp(CONNECTIONS_MIN, CONNECTIONS_MAX);
+    let connections =
+        (files.saturating_sub(FILES_RESERVED) / files_each).clamp(CONNECTIONS_MIN, CONNECTIONS_MAX);
     u32::try_from(connections).unwrap_or(u32::MAX)
 }
 
 /// How many connections there may be.
 #[cfg(not(unix))]
-fn connections_max(_reserved: u64) -> u32 {
+fn connections_max(_files_each: u64) -> u32 {
     u32::try_from(CONNECTIONS_MAX).unwrap_or(u32::MAX)
 }

@@ -1,12 +1,14 @@
 //! Forwards a request to the owner of its scope, for callers that cannot choose their node.
 //!
 //! Invariants: a request makes at most one hop, and only to a member, whose gossip is authenticated. It is sent at most once, with
-//! the caller's key and credentials. Once it may have left this node, a failure is reported as an unknown outcome.
+//! the caller's key and credentials. Once it may have left this node, a failure is reported as an unknown outcome. Owners
+//! that do not answer leave capacity for those that do.
 //!
 //! Spec: docs/cluster/netting.md, Forwarding.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use axum::Router;
@@ -25,7 +27,6 @@ use hyper_util::client::legacy::Client;
 use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
-use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 use crate::access::Rejection;
@@ -52,8 +53,10 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 const ANSWER_TIMEOUT: Duration = ANSWER_PATIENCE.saturating_add(Duration::from_secs(2));
 /// Shorter than the owner keeps an idle connection: a request must not cross its close.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(5);
-/// Half of a node's connections. Two nodes that used all of theirs to wait for each other would deadlock.
-const UNDER_WAY_MAX: usize = 128;
+/// Most requests that wait for one owner.
+const PER_OWNER_MAX: usize = 128;
+/// Each owner can use one part in this many of the [`Budget`], even if others have exhausted it.
+const GUARANTEED_PARTS: usize = 64;
 /// Enough for a full batch in which every movement is refused.
 const ANSWER_BYTES_MAX: usize = 16 << 20;
 
@@ -69,11 +72,69 @@ pub enum Misrouted {
 }
 
 impl Misrouted {
-    /// The file descriptors to set aside: for requests under way, and as many for idle connections to other owners.
-    pub(crate) const fn files_max(self) -> u64 {
+    /// The file descriptors to plan for each connection of the server. Half of its requests may have a connection to an owner, and
+    /// as many are allowed for idle connections to other owners.
+    pub(crate) const fn files_per_connection(self) -> u64 {
         match self {
-            Self::Refuse => 0,
-            Self::Forward => 2 * UNDER_WAY_MAX as u64,
+            Self::Refuse => 1,
+            Self::Forward => 2,
+        }
+    }
+}
+
+/// How many forwarded requests all owners share. The daemon's server puts this into the extensions of each request.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Budget(usize);
+
+impl Budget {
+    /// For the server of a service that embeds the node, whose limits are unknown.
+    const EMBEDDED: Self = Self(2 * PER_OWNER_MAX);
+
+    /// Half of a server's requests. Two nodes that used all of theirs to wait for each other could answer nothing.
+    pub(crate) const fn of_server(requests_max: usize) -> Self {
+        Self(requests_max / 2)
+    }
+}
+
+/// The number of requests that wait for each owner. An owner without any has no entry.
+#[derive(Default)]
+struct UnderWay(Mutex<BTreeMap<NodeId, usize>>);
+
+impl UnderWay {
+    /// Counts a request until the result is dropped, unless the owner has its share already.
+    fn admit<'a>(&'a self, owner: &'a NodeId, Budget(budget): Budget) -> Result<Admitted<'a>, Failure> {
+        let mut counts = self.counts();
+        let waiting = counts.get(owner).copied().unwrap_or(0);
+        let free = budget.saturating_sub(counts.values().sum());
+
+        // With a fixed share, a few stuck owners would take everything. This one shrinks with what is left.
+        let share = free.max(budget / GUARANTEED_PARTS).clamp(1, PER_OWNER_MAX);
+        if waiting >= share {
+            return Err(Failure::NotSent(format!("{waiting} forwarded requests are waiting for it already")));
+        }
+
+        counts.insert(owner.clone(), waiting + 1);
+        Ok(Admitted { under_way: self, owner })
+    }
+
+    fn counts(&self) -> MutexGuard<'_, BTreeMap<NodeId, usize>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+struct Admitted<'a> {
+    under_way: &'a UnderWay,
+    owner: &'a NodeId,
+}
+
+impl Drop for Admitted<'_> {
+    fn drop(&mut self) {
+        let mut counts = self.under_way.counts();
+        let waiting = counts.get_mut(self.owner).expect("an admitted request is counted");
+
+        *waiting -= 1;
+        if *waiting == 0 {
+            counts.remove(self.owner);
         }
     }
 }
@@ -83,7 +144,7 @@ struct Forwarder {
     cluster: ClusterName,
     /// None if this node only receives forwarded requests.
     client: Option<Client<HttpConnector, Body>>,
-    under_way: Semaphore,
+    under_way: UnderWay,
 }
 
 /// Why the owner's answer is missing.
@@ -109,8 +170,7 @@ pub(crate) fn layer(
     });
 
     let cluster = node.cluster().view().cluster;
-    let forwarder =
-        Forwarder { node: node.clone(), cluster, client, under_way: Semaphore::new(UNDER_WAY_MAX) };
+    let forwarder = Forwarder { node: node.clone(), cluster, client, under_way: UnderWay::default() };
     routes.route_layer(from_fn_with_state(Arc::new(forwarder), route))
 }
 
@@ -140,13 +200,14 @@ async fn route(
         return next.run(request).await;
     };
 
+    let budget = request.extensions().get().copied().unwrap_or(Budget::EMBEDDED);
     let headers = request.headers().clone();
     let body = match Bytes::from_request(request, &()).await {
         Ok(body) => body,
         Err(why) => return Rejection::Body(why).into_response(),
     };
 
-    let result = forwarder.send(client, &owner, &uri, headers, body).await;
+    let result = forwarder.send(client, &owner, budget, &uri, headers, body).await;
     node.meter().forwarded(match result {
         Ok(_) => Forwarded::Answered,
         Err(Failure::NotSent(_)) => Forwarded::NotSent,
@@ -160,6 +221,7 @@ impl Forwarder {
         &self,
         client: &Client<HttpConnector, Body>,
         owner: &Owner,
+        budget: Budget,
         uri: &Uri,
         headers: HeaderMap,
         body: Bytes,
@@ -170,8 +232,7 @@ impl Forwarder {
         }
         let address =
             owner.address.ok_or_else(|| not_sent("it has no fact `http` with its IP address and port"))?;
-        let _under_way =
-            self.under_way.try_acquire().map_err(|_| not_sent("too many requests are being forwarded"))?;
+        let _admitted = self.under_way.admit(&owner.node, budget)?;
 
         let path = uri.path_and_query().map_or("/", |path| path.as_str());
         let request = Request::post(format!("http://{address}{path}")).body(Body::from(body));
@@ -238,5 +299,23 @@ impl Failure {
 
         let hint = "repeat the call with the same key; GET /members shows whether the owner is up";
         Refusal::new(StatusCode::SERVICE_UNAVAILABLE, code, error, hint).into_response()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn stuck_owners_leave_a_share_for_each_other_owner_and_give_theirs_back() {
+        let owners: Vec<_> = (0..9).map(|n| NodeId::new(&format!("n{n}")).unwrap()).collect();
+        let under_way = UnderWay::default();
+
+        let fill = |owner| (0..1_000).filter_map(|_| under_way.admit(owner, Budget(512)).ok()).collect();
+        let admitted: Vec<Vec<_>> = owners.iter().map(fill).collect();
+        assert_eq!(admitted.iter().map(Vec::len).collect::<Vec<_>>(), [128, 128, 128, 64, 32, 16, 8, 8, 8]);
+
+        drop(admitted);
+        assert!(under_way.counts().is_empty());
     }
 }

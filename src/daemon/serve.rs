@@ -14,12 +14,11 @@ use firedrill_core::config::{Config, Options};
 use firedrill_runtime::node::HTTP_FACT;
 pub use firedrill_runtime::node::SETTLE_LIMIT;
 use firedrill_runtime::{Departure, StartError, TokioNet, refusal, resolve_advertised};
-use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tracing::{info, warn};
 
 use crate::access::{Access, Tokens};
-use crate::connections::Server;
+use crate::connections::{Server, listen};
 use crate::forward::Misrouted;
 use crate::{admin, open_with_options};
 
@@ -91,7 +90,7 @@ pub async fn serve_with_options(
     let mut signals = Signals::install().map_err(ServeError::Signals)?;
     let addr = config.server.bind_addr;
     let in_admin = |source| ServeError::Admin { addr, source };
-    let listener = TcpListener::bind(addr).await.map_err(in_admin)?;
+    let listener = listen(addr).map_err(in_admin)?;
     let admin_addr = listener.local_addr().map_err(in_admin)?;
 
     let mut config = config.clone();

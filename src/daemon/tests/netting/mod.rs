@@ -12,6 +12,7 @@ mod embedded;
 mod forwarding;
 mod moving;
 mod one;
+mod overload;
 mod refused;
 mod two;
 
