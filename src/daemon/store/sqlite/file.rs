@@ -276,6 +276,7 @@ impl File {
                               ORDER BY name";
         let found = async {
             let connection = self.connection().await?;
+            super::version::warn_if_affected(connection).await?;
             let (clock, began) = (SystemClock::new(), SystemClock::new().now().instant);
             let goes_on = move || clock.now().instant.since(began) < CHECK_LIMIT;
             connection.lock_handle().await?.set_progress_handler(CHECK_EVERY, goes_on);

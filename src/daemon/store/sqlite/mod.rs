@@ -13,6 +13,7 @@ mod migrations;
 mod moved;
 mod stamp;
 mod wal;
+mod version;
 
 use std::path::Path;
 use std::time::Duration;
