@@ -82,8 +82,16 @@ struct CommandLine {
 }
 
 fn main() -> ExitCode {
-    let CommandLine { args, repair, trust_unverified, reset_rows, restore_rows, move_from, accept_loss, forward } =
-        CommandLine::parse();
+    let CommandLine {
+        args,
+        repair,
+        trust_unverified,
+        reset_rows,
+        restore_rows,
+        move_from,
+        accept_loss,
+        forward,
+    } = CommandLine::parse();
     if args.keys {
         return answer(&settings::reference());
     }

@@ -13,7 +13,7 @@ use super::columns::Done;
 use super::ledger::{self, Copy, Ledger, Repaired, Unverified};
 use super::postgres;
 use super::seals::Seals;
-use super::sqlite::File;
+use super::sqlite::{BEGIN_WRITE, File};
 use super::table::Db;
 
 /// Most findings that an error names.
@@ -125,7 +125,7 @@ async fn repair_with(config: &Config, unverified: Unverified) -> Result<String, 
 
 async fn repair_file(file: &mut File, unverified: Unverified) -> Done<Repaired> {
     let (seals, copy) = (file.seals().clone(), Copy::of_file(file.path()));
-    let mut transaction = file.connection().await?.begin_with("BEGIN IMMEDIATE").await?;
+    let mut transaction = file.connection().await?.begin_with(BEGIN_WRITE).await?;
     let repaired =
         ledger::repair(&mut Db { sql: &mut *transaction, seals: &seals }, &copy, unverified).await?;
     transaction.commit().await?;

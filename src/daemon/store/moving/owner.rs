@@ -4,32 +4,30 @@
 //! would start without rows, and begin the issuance again.
 //!
 //! The origin of a row does not identify the file, because every node stores the rows of all issuers. So a node records its id in
-//! the table `used_by`. Like `moved_to`, that is no migration: earlier releases ignore it, and it is not moved.
+//! the table `used_by`, which is not moved.
 
 use std::collections::BTreeSet;
 
 use firedrill_core::id::NodeId;
 use firedrill_core::issuance::row::Origin;
-use sqlx::SqliteConnection;
+use sqlx::{Connection as _, SqliteConnection};
 use tracing::warn;
 
 use super::tables::{names, texts};
 use crate::store::columns::{Done, Failure};
 use crate::store::sql::Sql as _;
-use crate::store::sqlite::File;
+use crate::store::sqlite::{BEGIN_WRITE, File};
 
 /// Records the node that runs on a file. Only a move needs this, so a failure does not stop the node.
 pub(in crate::store) async fn record_owner(file: &mut File, node: Option<&NodeId>) {
-    const CREATE: &str =
-        "CREATE TABLE IF NOT EXISTS used_by (one INTEGER PRIMARY KEY CHECK (one = 1), node TEXT NOT NULL)";
     const UPSERT: &str =
         "INSERT INTO used_by VALUES (1, $1) ON CONFLICT (one) DO UPDATE SET node = $1 WHERE node <> $1";
 
     let Some(node) = node else { return };
     let recorded = async {
-        let connection = file.connection().await?;
-        connection.execute(CREATE.to_owned(), Vec::new()).await?;
-        connection.execute(UPSERT.to_owned(), vec![node.as_str().into()]).await
+        let mut transaction = file.connection().await?.begin_with(BEGIN_WRITE).await?;
+        transaction.execute(UPSERT.to_owned(), vec![node.as_str().into()]).await?;
+        transaction.commit().await
     };
 
     if let Err(why) = recorded.await {

@@ -12,8 +12,8 @@ mod file;
 mod migrations;
 mod moved;
 mod stamp;
-mod wal;
 mod version;
+mod wal;
 
 use std::path::Path;
 use std::time::Duration;

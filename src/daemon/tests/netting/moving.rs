@@ -226,7 +226,7 @@ async fn a_node_on_a_backup_from_before_the_move_refuses_it_once_it_hears_a_peer
 }
 
 /// Releases up to 0.1.3 do not record the node of a file.
-const FORGET_OWNER: &str = "DROP TABLE IF EXISTS used_by";
+const FORGET_OWNER: &str = "DELETE FROM used_by";
 
 fn await_row(node: &Daemon) {
     eventually("a row", || node.get("/audit").json()["rows"].as_u64().filter(|rows| *rows > 0));
