@@ -14,7 +14,7 @@ use axum::routing::{get, post};
 use axum::serve::Listener;
 use axum::{Json, Router};
 use firedrill_daemon::routers::{self, error_response};
-use firedrill_runtime::node::{Account, Currency, Epoch, Key, Leg, Movement, Retry, Scope};
+use firedrill_runtime::node::{Account, Currency, Epoch, HeldLease, Key, Leg, Movement, Retry, Scope};
 use firedrill_runtime::{Counter, Node, NodeHandle};
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -73,19 +73,17 @@ pub struct Report {
 
 /// Every node runs this, and the one that holds the lease publishes.
 pub async fn report(node: NodeHandle, publish: impl Fn(Report)) {
-    while let Some(lease) = node.wait_for_lease().await {
-        let job = async {
-            loop {
-                publish(Report {
-                    node: node.node_id().to_string(),
-                    epoch: lease.epoch(),
-                    visits: visits(&node).get(),
-                });
-                sleep(REPORT_EVERY).await;
-            }
-        };
-        lease.run(job).await;
-    }
+    let job = async |lease: HeldLease| {
+        loop {
+            publish(Report {
+                node: node.node_id().to_string(),
+                epoch: lease.epoch(),
+                visits: visits(&node).get(),
+            });
+            sleep(REPORT_EVERY).await;
+        }
+    };
+    node.run_under_lease(job).await;
 }
 
 fn visits(node: &NodeHandle) -> Counter {

@@ -10,12 +10,16 @@ use firedrill_core::issuance::row::Lease;
 use firedrill_core::issuance::seal::Role;
 use firedrill_core::issuance::spine::Spine;
 use firedrill_core::issuance::window::{Epoch, Window};
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::handle::{NodeHandle, Stage};
 
 /// A lease can lapse without any input to the core, so subscribers poll for it.
 const POLL_EVERY: Duration = Duration::from_millis(50);
+/// The first pause before a job that returned is started again.
+const RESTART_PAUSE_MIN: Duration = Duration::from_secs(1);
+/// The longest such pause. It bounds how long a job stays down after the cause of its failures is repaired.
+const RESTART_PAUSE_MAX: Duration = Duration::from_secs(30);
 
 /// What a node believes about the lease.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -127,17 +131,46 @@ impl NodeHandle {
         self.holding().map(|(epoch, _)| HeldLease { node: self.clone(), epoch })
     }
 
-    /// Waits until this node holds the lease. `None` once it is [stopping](Self::stopping), or if `[issuance]` is off.
+    /// Runs a job whenever this node holds the lease. Returns once the node is [stopping](Self::stopping), or at once if
+    /// `[issuance]` is off.
+    ///
+    /// The job is dropped when the lease is lost, as in [`HeldLease::run`]. If it returns, the node keeps the lease and starts it
+    /// again after a pause, which doubles from 1 s to 30 s. The pause is reset when a job has run for 30 s, or the lease was lost.
+    /// A panic of the job is not caught.
     ///
     /// ```no_run
     /// # async fn send_reminders(_: firedrill_runtime::node::Epoch) {}
-    /// # async fn job(node: firedrill_runtime::NodeHandle) {
-    /// while let Some(lease) = node.wait_for_lease().await {
-    ///     lease.run(send_reminders(lease.epoch())).await;
-    ///     lease.lost().await;
-    /// }
+    /// # fn start(node: firedrill_runtime::NodeHandle) {
+    /// tokio::spawn(async move { node.run_under_lease(|lease| send_reminders(lease.epoch())).await });
     /// # }
     /// ```
+    pub async fn run_under_lease<F>(&self, mut job: impl FnMut(HeldLease) -> F)
+    where
+        F: Future<Output = ()>,
+    {
+        while let Some(lease) = self.wait_for_lease().await {
+            // The pauses run under the lease too, so that its loss or a shutdown ends them.
+            let restart_forever = async {
+                let mut pause = RESTART_PAUSE_MIN;
+                loop {
+                    let started = Instant::now();
+                    job(lease.clone()).await;
+
+                    if started.elapsed() >= RESTART_PAUSE_MAX {
+                        pause = RESTART_PAUSE_MIN;
+                    }
+                    sleep(pause).await;
+                    pause = RESTART_PAUSE_MAX.min(pause * 2);
+                }
+            };
+            lease.run(restart_forever).await;
+        }
+    }
+
+    /// Waits until this node holds the lease. `None` once it is [stopping](Self::stopping), or if `[issuance]` is off.
+    ///
+    /// On the holder this returns almost at once, so a loop around it needs a pause of its own.
+    /// [`run_under_lease`](Self::run_under_lease) is such a loop.
     pub async fn wait_for_lease(&self) -> Option<HeldLease> {
         self.lease()?;
         // A loop around this call must not starve the node, even if its body never waits.
