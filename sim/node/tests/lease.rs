@@ -155,3 +155,12 @@ fn without_issuance_no_job_runs() {
         Ok(())
     });
 }
+
+#[test]
+fn a_new_fenced_cluster_has_a_holder_within_seconds() {
+    let fenced = "[issuance]\nenabled = true\nissuer = 'a'\neligible = ['a', 'b', 'c']\nfencing = 'majority'";
+    on_first(&["b", "c"], fenced, |node| async move {
+        timeout(Duration::from_secs(6), node.wait_for_lease()).await?.unwrap();
+        Ok(())
+    });
+}

@@ -91,9 +91,25 @@ impl Issuance {
     /// A peer has sent its rows, so messages pass both ways: it is asked for its waiver, and a holder that returns asks for promises.
     pub(super) fn greet_elector(&mut self, now: Instant, peer: &NodeId) {
         self.ask_again_on_return(now);
-        let fence = self.fence.as_ref().filter(|_| self.awaits_waivers(now));
-        if let Some(notice) = fence.and_then(|fence| fence.elector.notice(now, peer)) {
+
+        // An elector of a new cluster needs waivers too, since it cannot tell an empty disk from a lost one.
+        if self.electorate.includes(&self.me)
+            && let Some(notice) = self.fence.as_ref().and_then(|fence| fence.elector.notice(now, peer))
+        {
             self.send(peer, Message::Vote(notice));
+        }
+    }
+
+    /// An elector says that it is starting, which can end with any waiver. The first issuer of a cluster then asks again soon.
+    ///
+    /// The usual long pause keeps two claimants from blocking each other. Only one node is the first issuer, so any rival still pauses.
+    pub(super) fn retry_first_claim(&mut self) {
+        let is_first_issuer = self.spine.fold().lease.is_none() && self.config.issuer == self.me;
+        if is_first_issuer
+            && let Some(fence) = &mut self.fence
+            && let Some(sent) = fence.claimant.last_sent()
+        {
+            fence.claimant.ask_again(sent.after(self.spans.probe));
         }
     }
 

@@ -6,7 +6,7 @@ use super::Issuance;
 use crate::id::NodeId;
 use crate::issuance::election::{Answer, Ballot, Condition, Consent, Decision, Field, Outcome, Round};
 use crate::issuance::event::IssuanceEvent;
-use crate::issuance::fence::{Handled, Intent, PromiseRecord, Reply, Request};
+use crate::issuance::fence::{Handled, Intent, PromiseRecord, Reply, Request, Verdict};
 use crate::issuance::message::{Probe, Standing};
 use crate::issuance::seal::Role;
 use crate::issuance::window::Epoch;
@@ -274,8 +274,11 @@ impl Issuance {
     pub(crate) fn voted(&mut self, from: &NodeId, reply: &Reply) {
         self.takes_part(from);
         self.stirred = true;
-        if let Some(fence) = &mut self.fence {
-            (self.rules.count_vote)(&mut fence.claimant, from, reply);
+        let Some(fence) = &mut self.fence else { return };
+
+        let is_counted = (self.rules.count_vote)(&mut fence.claimant, from, reply);
+        if is_counted && reply.verdict == Verdict::Starting {
+            self.retry_first_claim();
         }
     }
 
