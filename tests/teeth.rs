@@ -166,6 +166,7 @@ const TEETH: &[(&str, Breakage, &str)] = &[
     ("seals_caught_up", Guard("return_waits"), "returns-and-seals"),
     ("seals_caught_up", Guard("successor_answers_late"), "returns-during-the-first-row"),
     ("promoted_in_silence", Guard("goodbye_ends_with_rows"), "goodbye-and-new-rows"),
+    ("promoted_by_rule", Guard("goodbye_ends_with_rows"), "stored-goodbye-and-new-rows"),
     ("seals_above_tip", Guard("resume_from_shared_tip"), "failover-drill"),
     ("seals_by_sane_clock", Guard("clock_checked"), "clock-forward-issuer"),
     ("seals_by_sane_clock", Guard("gap_explained"), "boots-before-the-network"),

@@ -35,6 +35,7 @@ use crate::io::{
     Alarm, Command, EndpointInput, EndpointOutput, Event, InboundId, Lane, LinkId, NodeInput, NodeOutput,
     Outbox, Outgoing, Refusal, Wake,
 };
+use crate::issuance::writer::{LastWrites, Token, Written};
 use crate::limits::FRAME_PREFIX_BYTES;
 use crate::link::inbound::Inbound;
 use crate::link::outbound::{Outbound, Report};
@@ -76,6 +77,8 @@ pub struct Endpoint {
     outbound: Outbound,
     inbound: Inbound,
     phase: Phase,
+    /// The disk writes that the departure still waits for.
+    last_writes: Option<LastWrites>,
     /// None while the secret is empty: the endpoint then sends and accepts no frame.
     key: Option<Key>,
     /// What peers may sign with, too, while the secret is replaced.
@@ -96,7 +99,7 @@ pub struct Endpoint {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Phase {
     Running,
-    /// The farewells are being written, at most until then.
+    /// The farewells and the last batches are being written, at most until then.
     Departing {
         until: Instant,
     },
@@ -126,6 +129,7 @@ impl Endpoint {
             outbound: Outbound::new(timing.redial, seed.fork("outbound"), rules),
             inbound: Inbound::new(timing.idle, timing.rest, rules),
             phase: Phase::Running,
+            last_writes: None,
             key: key_of(&cluster.secret),
             accepted: cluster.accepted_secrets.iter().filter_map(key_of).collect(),
             cluster: cluster.cluster_name.clone(),
@@ -155,6 +159,7 @@ impl Endpoint {
             EndpointInput::Written { link } => self.outbound.report(at, link, Report::Written, out),
             EndpointInput::Persisted { token, written } => {
                 self.tell_node(now, NodeInput::Persisted { token, written }, out);
+                self.continue_last_writes(token, written, out);
             }
             EndpointInput::Answered { ask, answer } => {
                 self.tell_node(now, NodeInput::Answered { ask, answer }, out);
@@ -361,7 +366,8 @@ impl Endpoint {
         self.inbound.wake(now.instant, out);
         if let Phase::Departing { until } = self.phase {
             let pending = self.outbound.farewell_pending();
-            if !pending || now.instant >= until {
+            let is_done = !pending && self.last_writes.is_none();
+            if is_done || now.instant >= until {
                 self.depart(!pending && !self.outbound.losses().farewell, out);
             }
         }
@@ -376,6 +382,20 @@ impl Endpoint {
         match self.phase {
             Phase::Departing { until } => Some(until),
             Phase::Running | Phase::Departed => None,
+        }
+    }
+
+    /// A node takes no input after its goodbye, so the endpoint finishes its writes.
+    fn continue_last_writes(&mut self, answered: Token, written: Written, out: &mut Outbox<EndpointOutput>) {
+        let Some(writes) = self.last_writes.take_if(|writes| writes.under_way == answered) else { return };
+        debug_assert!(matches!(self.phase, Phase::Departing { .. }), "a running node starts its own writes");
+
+        // After a refusal, the rows of the next batch could leave a gap in their stream.
+        if written == Written::Durable
+            && let Some((token, batch)) = writes.next
+        {
+            self.last_writes = Some(LastWrites { under_way: token, next: None });
+            out.push(EndpointOutput::Persist { token, batch });
         }
     }
 
@@ -400,6 +420,8 @@ impl Endpoint {
                 NodeOutput::Alarm(alarm) => out.push(EndpointOutput::Alarm(alarm)),
                 NodeOutput::Departed => {
                     self.phase = Phase::Departing { until: now.instant.after(self.rules.departure) };
+                    self.last_writes =
+                        self.node.issuance().and_then(|issuance| issuance.last_writes(now.instant));
                 }
             }
         }

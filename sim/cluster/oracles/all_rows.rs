@@ -162,6 +162,8 @@ pub struct Holdings {
     pub heard: BTreeSet<NodeId>,
     /// Those of them that said goodbye.
     pub(super) goodbyes: BTreeMap<NodeId, Goodbye>,
+    /// For each goodbye that any boot of this host heard, the last stream of that member which it knew then.
+    pub(super) ended_streams: BTreeSet<Origin>,
     /// Whether any boot of this host has said goodbye, also one that was killed before it had ended.
     pub(super) ever_departed: bool,
     /// Whether an operator paused it.
@@ -277,6 +279,7 @@ impl AllRows {
             } else if let Event::MemberLeft { id } = event {
                 let stream = issuance.spine().last_boot(id);
                 holdings.goodbyes.insert(id.clone(), Goodbye { stream, back_at: None });
+                holdings.ended_streams.extend(stream.map(|boot| Origin { node: id.clone(), boot }));
             }
         }
         holdings.ever_departed |= look.node.has_departed();
@@ -347,6 +350,7 @@ impl AllRows {
             booted_at: look.now.instant,
             tip_rose_at: look.now.instant,
             ever_durable: std::mem::take(&mut holdings.ever_durable),
+            ended_streams: std::mem::take(&mut holdings.ended_streams),
             ever_departed: holdings.ever_departed,
             at_boot,
             heard: heard.collect(),

@@ -12,6 +12,7 @@ use firedrill_core::config::{Fencing, IssuanceConfig};
 use firedrill_core::id::NodeId;
 use firedrill_core::issuance::election::{Answer, Electorate};
 use firedrill_core::issuance::event::IssuanceEvent;
+use firedrill_core::issuance::row::Origin;
 use firedrill_core::issuance::window::{Epoch, Window};
 
 use super::all_rows::epoch_told;
@@ -92,8 +93,10 @@ fn forbidden(turn: &Turn<'_>, me: &NodeId, epoch: Epoch) -> Option<String> {
     if !field.contains(me) {
         return Some(String::from("it is not eligible"));
     }
-    if field.len() < 2 {
-        return Some(String::from("it has heard no other candidate since its boot"));
+    if field.len() < 2 && !ever_heard_goodbye(turn) {
+        return Some(String::from(
+            "it has heard no other candidate since its boot, nor a goodbye of the holder",
+        ));
     }
     if let Err(unfit) = turn.issuance.able() {
         return Some(format!("it could not seal: {unfit}"));
@@ -119,6 +122,14 @@ fn forbidden(turn: &Turn<'_>, me: &NodeId, epoch: Epoch) -> Option<String> {
             None
         }
     })
+}
+
+/// Whether some boot of this host heard the holder's goodbye, and it has no row of a later stream. A return without rows is not
+/// considered, since a crash can lose the write that withdraws the goodbye.
+fn ever_heard_goodbye(turn: &Turn<'_>) -> bool {
+    let Some(lease) = &turn.holdings.lease else { return false };
+    let Some(boot) = turn.issuance.spine().last_boot(&lease.holder) else { return false };
+    turn.holdings.ended_streams.contains(&Origin { node: lease.holder.clone(), boot })
 }
 
 /// The answers that count: with a fence, only those of nodes with the same electorate.

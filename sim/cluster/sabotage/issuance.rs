@@ -53,7 +53,7 @@ pub(super) const TABLE: &[Sabotage] = &[
         without: "a node that has not heard the issuer return replaces it while its new rows arrive",
         drill: "restart the issuer, and cut the way to the first in rank after its goodbye",
         shown: shown_in("goodbye-and-new-rows"),
-        caught_by: &["promoted_in_silence"],
+        caught_by: &["promoted_by_rule", "promoted_in_silence"],
         ..ISSUANCE
     },
     Sabotage {

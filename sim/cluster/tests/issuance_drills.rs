@@ -6,7 +6,7 @@ use std::path::Path;
 
 use firedrill_core::config::{Differing, KEYS};
 use firedrill_drills::drill::{self, RunOptions};
-use firedrill_drills::engine::EngineKind;
+use firedrill_drills::engine::{EngineKind, Wire};
 use firedrill_drills::outcome::{Outcome, Verdict};
 use firedrill_drills::sabotage::{self, SABOTAGE};
 use firedrill_drills::scenario::{LoadOptions, Scenario};
@@ -249,4 +249,28 @@ fn every_key_that_nodes_may_differ_in_is_drilled() {
             && !shown.contains(&key.path().as_str())
     });
     assert_eq!(drilled, may_differ.map(|key| key.path()).collect::<Vec<_>>(), "add a value to OTHERWISE");
+}
+
+/// The successor stops before its disk has the issuer's last rows and goodbye, and at later stages of the takeover.
+/// This cannot be a shipped drill: on the fast wire, a departure takes no time.
+#[test]
+fn a_successor_that_stops_at_any_stage_of_a_handover_issues_after_its_restart() {
+    for stop_ms in [10_030, 10_130, 10_400, 10_750, 11_000, 12_000] {
+        let text = format!(
+            "name = 'stops'\nabout = 'The successor stops.'\ntime_limit = '30s'\n[nodes]\nnames = ['a', 'b']\n\
+             [config.issuance]\nissuer = 'a'\nsilence_z = 12\nboot_grace_z = 4\ncheck_z = 3\npull_z = 5\n\
+             [[step]]\nat = '5s'\ndisk = {{ target = 'b', latency = '100ms' }}\n\
+             [[step]]\nat = '10s'\nstop = 'a'\n\
+             [[step]]\nat = '{stop_ms}ms'\nstop = 'b'\n\
+             [[step]]\nat = '13s'\nrestart = 'b'\n\
+             [[expect]]\nfrom = '13s'\nby = '28s'\nevent = {{ sealed = 'b' }}"
+        );
+        let load_options = LoadOptions::for_engine(EngineKind::Event);
+        let scenario = Scenario::parse(&text, Path::new("stops.toml"), &|_| unreachable!(), load_options)
+            .expect("the scenario is valid");
+
+        let options = RunOptions { wire: Some(Wire::Full), ..RunOptions::default() };
+        let outcome = drill::run(&scenario, &options).expect("the event engine runs it");
+        assert_eq!(outcome.verdict, Verdict::Pass, "stopped at {stop_ms} ms: {}", failure(&outcome));
+    }
 }

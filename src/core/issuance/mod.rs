@@ -12,6 +12,7 @@ pub mod decimal;
 pub mod election;
 pub mod event;
 pub mod fence;
+mod goodbyes;
 pub mod machine;
 pub mod message;
 pub mod missing;

@@ -16,6 +16,7 @@ use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 use super::fence::PromiseRecord;
+use super::goodbyes::is_goodbye;
 use super::missing::Head;
 use super::present::Vouched;
 use super::row::{Origin, Stamped};
@@ -43,6 +44,8 @@ pub struct Batch {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ahead: Option<Window>,
     /// The ends of streams whose rows are missing here; each replaces the note about the same stream.
+    ///
+    /// The goodbye of a holder is such a note too, about a stream without rows whose number is `u64::MAX`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub heads: BTreeMap<Origin, Head>,
 }
@@ -51,6 +54,10 @@ impl Batch {
     /// Whether it contains nothing that has to last.
     pub fn is_empty(&self) -> bool {
         self.rows.is_empty() && self.promised.is_none() && !self.had_peers && self.heads.is_empty()
+    }
+
+    fn has_goodbye(&self) -> bool {
+        self.heads.iter().any(|(origin, head)| is_goodbye(origin, *head))
     }
 }
 
@@ -101,6 +108,14 @@ pub(crate) struct Settled {
     pub(crate) promised: Option<PromiseRecord>,
     /// The row sealed by this node in it, written or given up.
     pub(crate) sealed: Option<Stamped>,
+}
+
+/// The writes that a departing node waits for.
+#[derive(Debug)]
+pub(crate) struct LastWrites {
+    pub(crate) under_way: Token,
+    /// The write to start once that one is durable.
+    pub(crate) next: Option<(Token, Batch)>,
 }
 
 impl Writer {
@@ -192,6 +207,19 @@ impl Writer {
                 Some(Settled { written, rows: Vec::new(), promised: batch.promised, sealed })
             }
         }
+    }
+
+    /// The writes after which every queued goodbye is durable. None if there is no such goodbye, or the disk refuses writes.
+    pub(crate) fn last_writes(&self) -> Option<LastWrites> {
+        let write = self.under_way.as_ref()?;
+        if !self.waiting.has_goodbye() {
+            return write.batch.has_goodbye().then_some(LastWrites { under_way: write.token, next: None });
+        }
+
+        // The holder's last rows go with its goodbye. A row that this node sealed does not, as no peer would receive it.
+        let mut batch = self.waiting.clone();
+        leave_out_joined(&mut batch.rows);
+        Some(LastWrites { under_way: write.token, next: Some((self.next, batch)) })
     }
 
     fn is_idle(&self) -> bool {

@@ -13,6 +13,7 @@ use crate::id::{Incarnation, NodeId};
 use crate::issuance::election::Decision;
 use crate::issuance::message::Page;
 use crate::issuance::row::Lease;
+use crate::issuance::writer::LastWrites;
 use crate::limits::{FAREWELLS, PAGE_BYTES_MAX};
 use crate::rules::Guard;
 use crate::time::{Duration, Instant, Now};
@@ -86,10 +87,19 @@ impl Issuance {
             // Who had promised to support it may support this node now.
             fence.claimant.ask_again(now);
         }
+
+        if let Some(stream) = stream {
+            let (origin, head) = self.goodbyes.insert(peer, stream);
+            self.writer.note(origin, head);
+        }
     }
 
     /// A peer came into view. If it is the issuer that said goodbye, it goes on where it was.
     pub(super) fn returned(&mut self, peer: &NodeId) {
+        if let Some((origin, head)) = self.goodbyes.withdraw(peer) {
+            self.writer.note(origin, head);
+        }
+
         let now = self.at.instant;
         let is_away = |resigned: &&mut Resignation| {
             resigned.lease.holder == *peer && resigned.until == Instant::FAR_FUTURE
@@ -114,10 +124,33 @@ impl Issuance {
     /// The goodbye of the present holder, unless it is back.
     pub(super) fn resignation(&self, now: Instant) -> Option<&Resignation> {
         self.resigned.as_ref().filter(|Resignation { lease, stream, until, .. }| {
-            let seals_again = self.spine.last_boot(&lease.holder) != *stream
-                && self.turned_off != Some(Guard::GoodbyeEndsWithRows);
+            let seals_again = self.has_new_stream(&lease.holder, *stream);
             now < *until && self.spine.fold().lease.as_ref() == Some(lease) && !seals_again
         })
+    }
+
+    /// The holder of the lease, if it said goodbye to this boot or an earlier one, and there is no sign of its return.
+    ///
+    /// Unlike a [`Resignation`], this shortens no wait: another node may have taken over while this one was down.
+    pub(super) fn departed_holder(&self) -> Option<&NodeId> {
+        let holder = &self.spine.fold().lease.as_ref()?.holder;
+        let stream = self.goodbyes.last_stream(holder)?;
+        (!self.has_new_stream(holder, Some(stream))).then_some(holder)
+    }
+
+    /// Whether rows show that a holder is back, whose last stream was `at_goodbye` when it left.
+    fn has_new_stream(&self, holder: &NodeId, at_goodbye: Option<Incarnation>) -> bool {
+        self.spine.last_boot(holder) != at_goodbye && self.turned_off != Some(Guard::GoodbyeEndsWithRows)
+    }
+
+    /// The writes that a node which stops now has to finish, so that it does not forget a holder's goodbye.
+    pub(crate) fn last_writes(&self, now: Instant) -> Option<LastWrites> {
+        let mut writes = self.writer.last_writes()?;
+        if let Some((_, batch)) = &mut writes.next {
+            batch.present = self.present.at(now);
+            batch.ahead = self.first_ahead();
+        }
+        Some(writes)
     }
 
     /// Whether the holder of the lease has said goodbye, and had time to come back.

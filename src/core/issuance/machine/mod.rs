@@ -5,8 +5,8 @@
 //!
 //! Invariants: a row is sent, shown and counted only when it is durable here; received rows are in the fold at once;
 //! only one row of this node waits to become durable; only these survive a restart: the spine, what is known to be
-//! missing from it, the record of promises, whether there ever was a peer, and, on a machine that kept running, the
-//! present.
+//! missing from it, the record of promises, the goodbyes of holders, whether there ever was a peer, and, on a machine
+//! that kept running, the present.
 //!
 //! Absent: membership (the owner of this machine reports who came and went), addresses, bytes.
 //!
@@ -33,6 +33,7 @@ use self::handover::Resignation;
 use super::election::{Answer, Decision, Electorate, Round};
 use super::event::IssuanceEvent;
 use super::fence::{Claimant, Elector, Intent, PromiseRecord};
+use super::goodbyes::Goodbyes;
 use super::missing::{Head, Missing};
 use super::present::{Present, Reading, Vouched};
 use super::replication::Pulls;
@@ -69,7 +70,7 @@ pub struct Recovered {
     /// From which window its rows are from the future.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ahead: Option<Window>,
-    /// The ends of streams whose rows it lacked.
+    /// The ends of streams whose rows it lacked, and the other notes of [`Batch::heads`].
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub heads: BTreeMap<Origin, Head>,
 }
@@ -162,6 +163,8 @@ pub struct Issuance {
     sealed_window: Option<Window>,
     /// The last goodbye of a holder.
     resigned: Option<Resignation>,
+    /// The goodbyes of holders, including those that earlier boots heard.
+    goodbyes: CopyOnWrite<Goodbyes>,
     /// The epoch of a promotion that is not sealed yet.
     promoted: Option<Epoch>,
     /// The epoch at which this boot was issuer last, until it stands down.
@@ -292,6 +295,8 @@ impl Issuance {
             let claimant = Claimant::new(electorate.clone(), span, seed, now, rules);
             CopyOnWrite::new(Fence { elector, claimant, intent: Intent::Nothing, held: None })
         });
+        let mut heads = recovered.heads;
+        let goodbyes = Goodbyes::recover(&mut heads);
         let settings = Settings::of(config);
         let fold = spine.fold();
         Self {
@@ -338,6 +343,7 @@ impl Issuance {
             sealed_at: None,
             sealed_window: None,
             resigned: None,
+            goodbyes: CopyOnWrite::new(goodbyes),
             promoted: None,
             issued_at: None,
             paused: false,
@@ -354,7 +360,7 @@ impl Issuance {
             turn: 0,
             stirred: true,
             wishes: Vec::new(),
-            missing: Missing::recover(recovered.heads, &spine),
+            missing: Missing::recover(heads, &spine),
             spine,
             config: CopyOnWrite::new(config.clone()),
         }

@@ -171,7 +171,12 @@ impl Issuance {
 
     /// The candidates.
     pub fn candidates(&self) -> Field {
-        Field::new(&self.me, self.heard.iter(), &self.electorate)
+        let field = Field::new(&self.me, self.heard.iter(), &self.electorate);
+        let Some(holder) = self.departed_holder() else { return field };
+
+        // A holder is never its own successor, so it need not be eligible any more. It only keeps the field from being one.
+        let ranked: BTreeSet<&NodeId> = field.ranked().chain([holder]).collect();
+        ranked.into_iter().cloned().collect()
     }
 
     /// What this node's own fitness depends on.
