@@ -5,7 +5,7 @@ use std::io::IsTerminal as _;
 use std::process::ExitCode;
 
 use firedrill_daemon::routers::{self, Authentication, Misrouted};
-use firedrill_daemon::settings;
+use firedrill_daemon::settings::{self, Settings};
 use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -21,7 +21,7 @@ async fn main() -> ExitCode {
 }
 
 async fn run() -> Result<(), Box<dyn Error>> {
-    let config = settings::load(None, std::env::vars_os())?.config;
+    let (Settings { config, .. }, options) = settings::load_with_options(None, std::env::vars_os())?;
     let tokens = Authentication::tokens(&config.server)?;
     let listener = TcpListener::bind(config.server.bind_addr).await?;
 
@@ -33,7 +33,7 @@ async fn run() -> Result<(), Box<dyn Error>> {
         }
     };
 
-    let node = firedrill_daemon::open(&config).await?;
+    let node = firedrill_daemon::open_with_options(&config, &options).await?;
     let app = service::routes(&node).nest("/admin", routers::admin(&node, tokens, Misrouted::Forward));
     tokio::spawn(service::report(node.handle(), |report| tracing::info!(?report)));
 
