@@ -95,7 +95,8 @@ fn with_fencing_nothing_is_sealed_before_a_majority_has_promised() {
         rig.joins(peer);
         rig.answers(peer, vec![]);
     }
-    rig.pass(100, DURABLE);
+    // Its own elector is starting for 45 Z. It asks once more after that, and an answer to that request still counts.
+    rig.pass(50, DURABLE);
     assert_eq!(rig.seals(), NONE);
     let request = |rig: &Rig| {
         rig.sent.iter().rev().find_map(|(to, message)| match message {
