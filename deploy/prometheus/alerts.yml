@@ -130,7 +130,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The ledger has lost committed transactions, as after a failover to an asynchronous standby."
-          description: "Callers have to repeat their latest calls, each under its key."
+          description: "Callers have to repeat their latest calls: follow Repeat lost payments in the operating guide."
       - alert: FiredrillAccountsFrozen
         expr: firedrill_netting_frozen_accounts > 0
         labels: { severity: critical }

@@ -79,6 +79,10 @@ impl LedgerBackend for SimLedger {
     }
 
     /// A simulated node has no state folder.
+    fn refuses_losses(&self) -> bool {
+        false
+    }
+
     fn loss_policy<'a>(&'a self, _: &'a Writes) -> StoreFuture<'a, LossPolicy> {
         Box::pin(ready(LossPolicy::Report))
     }

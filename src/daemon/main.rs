@@ -155,7 +155,8 @@ fn main() -> ExitCode {
     } else if args.seal {
         Some(runtime.block_on(store::seal(&settings.config)))
     } else if let Some(file) = &move_from {
-        Some(runtime.block_on(store::move_from(file, &settings.config)))
+        let checked = runtime.block_on(store::check_move_source(file, &settings.config, &options));
+        Some(checked.and_then(|()| runtime.block_on(store::move_from(file, &settings.config))))
     } else if accept_loss {
         Some(runtime.block_on(store::accept_loss(&settings.config, &options)))
     } else if reset_rows {

@@ -101,6 +101,10 @@ impl LedgerBackend for Backend {
         query(self.ledger.heartbeat())
     }
 
+    fn refuses_losses(&self) -> bool {
+        self.recorder.as_ref().is_some_and(Recorder::refuses_losses)
+    }
+
     fn loss_policy<'a>(&'a self, found: &'a Writes) -> StoreFuture<'a, LossPolicy> {
         Box::pin(async {
             let Some(recorder) = &self.recorder else { return LossPolicy::Report };

@@ -52,7 +52,7 @@ impl Found {
         match url {
             StoreUrl::Postgres(url) => postgres::identify(url).await,
             StoreUrl::Sqlite(path) if has_database(Path::new(path))? => {
-                let mut file = File::open_unchanged(Path::new(path), Seals::default()).await?;
+                let (mut file, _moved) = File::open_to_move(Path::new(path), Seals::default()).await?;
                 let found = Self::in_file(&mut file).await;
                 file.disconnect().await;
                 found
@@ -150,7 +150,14 @@ impl<'a> Expected<'a> {
         if self.check(&Found::Nothing).is_ok() {
             return Ok(());
         }
-        self.check(&Found::in_store(&self.config.store.url).await?)
+
+        let found = Found::in_store(&self.config.store.url).await?;
+        self.check(&found)?;
+        if matches!(self.config.store.url, StoreUrl::Sqlite(_)) {
+            self.check_position(&found)
+        } else {
+            Ok(())
+        }
     }
 
     pub(super) fn check_opened(&self, ledger: &Ledger) -> Result<(), StoreError> {
@@ -174,7 +181,7 @@ impl<'a> Expected<'a> {
         file.updated().await
     }
 
-    /// An SQLite file may only lack its `-wal`, which would no longer fit after the first write. So the node must not start on it.
+    /// An SQLite file may only lack its `-wal`, which would no longer fit after the first write. So nothing may write to it.
     fn check_position(&self, found: &Found) -> Result<(), StoreError> {
         let (Some((file, recorded)), Found::Ledger(found)) = (self.state(), found) else { return Ok(()) };
         let lost = recorded.writes.missing_from(&found.writes);
@@ -220,6 +227,17 @@ pub async fn check_identity(config: &Config, options: &Options) -> Result<(), St
     Expected::of(config, options)?.check_store().await
 }
 
+/// The same for a file that is about to be moved to PostgreSQL. This serves `firedrilld --move-from`, and may change.
+#[doc(hidden)]
+pub async fn check_move_source(file: &Path, config: &Config, options: &Options) -> Result<(), StoreError> {
+    let mut source = config.clone();
+    source.store.url = StoreUrl::Sqlite(file.display().to_string());
+
+    // A node that has recorded no position may bring only issuance rows, whatever ledger it is pinned to.
+    let expected = Expected::of(&source, options)?;
+    if expected.state().is_some() { expected.check_store().await } else { Ok(()) }
+}
+
 /// Lets a node go on with a ledger that lacks transactions which `store.state_folder` has recorded. Returns what was done.
 ///
 /// On PostgreSQL the node may be running, and then resumes by itself. The ledger is not changed.
@@ -249,7 +267,7 @@ pub async fn accept_loss(config: &Config, options: &Options) -> Result<String, S
 
     file.accept(&found).map_err(|why| StoreError(refusal::writing(&file.acceptance(), &why)))?;
     Ok(format!(
-        "{store} lacks {lost} of the recorded transactions, and this node now goes on without them: callers have to repeat the \
+        "{store} lacks {lost} of the recorded transactions, and this node no longer refuses it for that. Callers have to repeat the \
          lost payments\n"
     ))
 }

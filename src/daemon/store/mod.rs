@@ -39,7 +39,7 @@ use sqlx::migrate::{MigrateError, Migration, MigrationType, Migrator};
 
 use backend::Backend;
 use identity::Expected;
-pub use identity::{accept_loss, check_identity, check_options};
+pub use identity::{accept_loss, check_identity, check_move_source, check_options};
 pub use ledger::{Inspector, Ledger, LedgerError, Record};
 pub use moving::move_from;
 pub use offline::{repair, repair_trusting_unverified, seal};

@@ -26,6 +26,7 @@ const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'
 struct Header {
     format: u32,
     ledger_id: String,
+    reported_total: u64,
 }
 
 /// The content of a position file.
@@ -54,7 +55,7 @@ impl Recorded {
         }
 
         // A power loss can tear the lines that were not synced yet.
-        let mut writes = Writes::default();
+        let mut writes = Writes { reported_total: header.reported_total, ..Writes::default() };
         for (node, slot, count) in lines.filter_map(|line| serde_json::from_slice(line).ok()) {
             writes.raise((node, slot), count);
         }
@@ -62,12 +63,16 @@ impl Recorded {
     }
 
     fn text(&self) -> io::Result<String> {
-        let header = serde_json::to_string(&Header { format: FORMAT, ledger_id: self.ledger.to_string() })?;
+        let header = serde_json::to_string(&Header {
+            format: FORMAT,
+            ledger_id: self.ledger.to_string(),
+            reported_total: self.writes.reported_total,
+        })?;
         Ok(format!("{header}\n{}", self.lines_since(&Writes::default())))
     }
 
     fn lines_since(&self, earlier: &Writes) -> String {
-        let changed = self.writes.0.iter().filter(|(slot, count)| earlier.0.get(slot) != Some(count));
+        let changed = self.writes.slots.iter().filter(|(slot, count)| earlier.slots.get(slot) != Some(count));
         changed.map(|((node, slot), count)| format!("{}\n", serde_json::json!([node, slot, count]))).collect()
     }
 
@@ -149,9 +154,7 @@ impl PositionFile {
 
     /// What to do about a ledger that lacks recorded transactions.
     pub(super) fn loss_policy(&self, found: &Recorded) -> LossPolicy {
-        if self.location != Location::StateFolder {
-            return LossPolicy::Report;
-        }
+        debug_assert_eq!(self.location, Location::StateFolder, "no other file refuses a ledger");
 
         let accepted = Recorded::read(&self.acceptance()).ok().flatten();
         let covers = |accepted: Recorded| {
@@ -182,6 +185,7 @@ impl PositionWriter {
         let earlier = self.saved.take().filter(|saved| saved.missing_from(&position.writes) == 0);
 
         if let Some(earlier) = earlier
+            && earlier.reported_total == position.writes.reported_total
             && self.appended_bytes < APPENDED_BYTES_MAX
             && let Ok(mut file) = File::options().append(true).open(&self.file.path)
         {
@@ -253,7 +257,7 @@ mod tests {
 
     #[test]
     fn only_format_1_is_read() {
-        let text = "{\"format\":1,\"ledger_id\":\"0000000000000007\"}\n[\"a\",0,3]\n";
+        let text = "{\"format\":1,\"ledger_id\":\"0000000000000007\",\"reported_total\":4}\n[\"a\",0,3]\n";
         assert_eq!(Recorded::parse(text.as_bytes()).unwrap().text().unwrap(), text);
         assert_eq!(Recorded::parse(text.replace(":1", ":2").as_bytes()), None);
     }

@@ -11,6 +11,7 @@ use firedrill_runtime::{StoreError, refusal};
 use tokio::sync::Mutex;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
+use tracing::warn;
 
 use super::position_file::{Location, PositionFile, PositionWriter, Recorded};
 
@@ -42,6 +43,12 @@ impl Recorder {
         let is_used = AtomicBool::new(recorded.is_some());
         if let Some(recorded) = recorded {
             position.known().writes = recorded.writes;
+        } else if file.location == Location::StateFolder {
+            warn!(
+                file = %file.path.display(),
+                "store.state_folder has no position of this node, so an outdated ledger would be served: unless the folder or the \
+                 ledger is new, stop the node, and check that the folder's volume is mounted"
+            );
         }
 
         let writer = Arc::new(Mutex::new(PositionWriter::new(file.clone())));
@@ -88,9 +95,13 @@ impl Recorder {
         spawn_blocking(move || write(&mut writer, recorded)).await?
     }
 
-    pub(super) async fn loss_policy(&self, found: &Writes) -> LossPolicy {
+    pub(super) fn refuses_losses(&self) -> bool {
         // Without a record, there would be nothing for an operator to accept.
-        if !self.is_used.load(Ordering::Relaxed) {
+        self.file.location == Location::StateFolder && self.is_used.load(Ordering::Relaxed)
+    }
+
+    pub(super) async fn loss_policy(&self, found: &Writes) -> LossPolicy {
+        if !self.refuses_losses() {
             return LossPolicy::Report;
         }
 

@@ -54,6 +54,9 @@ pub trait LedgerBackend: Ledger {
     /// Commits a small write as durably as a payment. It does not advance the position, and does not queue behind callers.
     fn heartbeat(&self) -> Query<'_, ()>;
 
+    /// Whether a loss of transactions needs the consent of an operator.
+    fn refuses_losses(&self) -> bool;
+
     /// What to do about a store that has only these writes, and lacks others that this node knows of.
     fn loss_policy<'a>(&'a self, found: &'a Writes) -> StoreFuture<'a, LossPolicy>;
 

@@ -58,7 +58,7 @@ impl Commits {
 
         if recent.heartbeat_at.elapsed() > HEARTBEAT_AGE_MAX {
             Some(
-                "the database does not commit writes, as when it is read-only, full or locked: the log says why",
+                "the database does not commit writes, as when it is read-only, full, locked or waiting for a standby: the log says why",
             )
         } else if recent.failures > 0 && recent.failed_at.elapsed() < FAILURE_AGE_MAX {
             Some("the latest payments failed to commit: the log has the database's error")

@@ -532,7 +532,8 @@ impl Failures {
                  `firedrilld --repair`; otherwise copy just that row from a backup, with its checksum"
             }
             Cause::LockedRow | Cause::LockedPosition => {
-                "requests fail because of a lock in the database: find the long transaction in pg_stat_activity, and end it"
+                "requests fail because of a lock in the database: find the long transaction in pg_stat_activity, and end it. If it \
+                 waits for SyncRep, bring the synchronous standby back instead"
             }
             Cause::Store | Cause::NotAdmitted => {
                 "the netting store does not answer: check [store] url and its server"

@@ -95,6 +95,7 @@ impl Ledger {
             if let Some((slot, writes)) = counted {
                 slot.committed(writes);
             }
+            file.check_content().await?;
             Done::Ok(answer)
         };
 

@@ -2,7 +2,7 @@
 
 use firedrill_runtime::node::backend::{Position, Slot, Writes};
 
-use crate::store::columns::{Columns, Done};
+use crate::store::columns::{Columns, Done, Failure};
 use crate::store::sql::Sql;
 
 pub(in crate::store) async fn read<S: Sql>(sql: &mut S) -> Done<Writes> {
@@ -11,7 +11,7 @@ pub(in crate::store) async fn read<S: Sql>(sql: &mut S) -> Done<Writes> {
         let mut columns = Columns::of(Some(&row));
         let node = columns.text("ledger_writes.node")?;
         let slot = columns.int("ledger_writes.slot")?;
-        writes.0.insert((node, slot), columns.count("ledger_writes.writes")?);
+        writes.slots.insert((node, slot), columns.count("ledger_writes.writes")?);
     }
     Ok(writes)
 }
@@ -24,5 +24,11 @@ pub(super) async fn count<'a, S: Sql>(position: &'a Position, sql: &mut S) -> Do
 
     let found = sql.fetch(INCREMENT.to_owned(), vec![slot.node.as_str().into(), slot.number.into()]).await?;
     let writes = Columns::of(found.first()).count("ledger_writes.writes")?;
+    if slot.has_reached(writes) {
+        // New transactions would make up for the lost ones in the count, before the next verification sees the loss.
+        return Err(Failure::Refused(
+            "the ledger has lost transactions, and has to be verified again".to_owned(),
+        ));
+    }
     Ok(Some((slot, writes)))
 }

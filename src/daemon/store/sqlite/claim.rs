@@ -34,9 +34,16 @@ impl Drop for Claim {
     }
 }
 
+/// The identities of SQLite's log, and of its index.
+#[derive(Debug)]
+pub(super) struct Log {
+    wal: Noted,
+    shm: Noted,
+}
+
 /// A file's identity.
 #[derive(Debug)]
-pub(super) struct Noted {
+struct Noted {
     path: PathBuf,
     identity: Identity,
 }
@@ -62,7 +69,7 @@ impl Claim {
         let (held, lock) = lock(&path)?;
         refuse_foreign_journal(&path, found.len())?;
 
-        let main = MainFile::open(&path).map_err(|why| cannot_open(&path, &why))?;
+        let main = MainFile::open(&path, beside(&path, "-wal")).map_err(|why| cannot_open(&path, &why))?;
         let file = Noted { path, identity: Identity::of(&found) };
         Ok(Self { file, main, lock, held })
     }
@@ -73,22 +80,28 @@ impl Claim {
     }
 
     /// The identity of SQLite's log, once a connection is open. The log disappears with the last connection.
-    pub(super) fn log(&self) -> io::Result<Noted> {
-        let path = beside(&self.file.path, "-wal");
-        let identity = Identity::of(&std::fs::metadata(&path)?);
-        Ok(Noted { path, identity })
+    pub(super) fn log(&self) -> io::Result<Log> {
+        let noted = |suffix| {
+            let path = beside(&self.file.path, suffix);
+            std::fs::metadata(&path).map(|found| Noted { path, identity: Identity::of(&found) })
+        };
+        Ok(Log { wal: noted("-wal")?, shm: noted("-shm")? })
     }
 
     /// Whether the files are still the ones that were opened, including the log that a connection recorded.
     ///
     /// # Errors
     /// Which one is not, and what to do.
-    pub(super) fn check(&self, log: Option<&Noted>) -> Result<(), String> {
+    pub(super) fn check(&self, log: Option<&Log>) -> Result<(), String> {
         const RESCUE: &str = "everything written to it would be lost: move it back. If it is gone, do not stop the node yet, \
                               which has the last copy open: on Linux, copy the file and its -wal from /proc/PID/fd to a new \
                               name, then stop the node, and give that name in [store] url";
         const RESTART: &str = "another process could open the store: move it back, or restart the node";
-        let files = [(&self.file, RESCUE)].into_iter().chain(log.map(|log| (log, RESCUE)));
+        const REINDEX: &str =
+            "another program could discard the latest transactions: move it back, or restart the node";
+
+        let logs = log.into_iter().flat_map(|log| [(&log.wal, RESCUE), (&log.shm, REINDEX)]);
+        let files = [(&self.file, RESCUE)].into_iter().chain(logs);
         for (Noted { path, identity }, what_to_do) in files.chain([(&self.lock, RESTART)]) {
             if !std::fs::metadata(path).is_ok_and(|found| Identity::of(&found) == *identity) {
                 return Err(format!(

@@ -12,7 +12,7 @@ use sqlx::migrate::MigrateError;
 use sqlx::sqlite::{SqliteConnectOptions, SqliteConnection, SqliteJournalMode, SqliteSynchronous};
 use tracing::warn;
 
-use super::claim::{Claim, Noted, beside};
+use super::claim::{Claim, Log, beside};
 use super::migrations::MIGRATIONS;
 use super::moved::Moved;
 use super::stamp::{BEGIN_WRITE, begin_run};
@@ -54,7 +54,7 @@ pub(super) mod code {
 /// One connection to the file; none after a failure, until it is needed again.
 #[derive(Debug)]
 pub struct File {
-    connected: Option<(SqliteConnection, Noted)>,
+    connected: Option<(SqliteConnection, Log)>,
     /// A read-only connection never copies the log into the file.
     is_read_only: bool,
     seals: Seals,
@@ -201,13 +201,7 @@ impl File {
 
     /// The connection.
     pub(crate) async fn connection(&mut self) -> Result<&mut SqliteConnection, sqlx::Error> {
-        if self.is_overwritten().await {
-            return Err(sqlx::Error::Io(io::Error::other(format!(
-                "another database was copied over {} while this process was using it, so nothing more is written: stop the \
-                 process, move the -wal and -shm files away, and start it again",
-                self.path().display()
-            ))));
-        }
+        self.check_content().await?;
 
         let connected = match self.connected.take() {
             Some(connected) => connected,
@@ -229,6 +223,18 @@ impl File {
             }
         };
         Ok(&mut self.connected.insert(connected).0)
+    }
+
+    /// Fails if a copy has overwritten the file or its log. Call it after a commit too, so that the loss of that commit is noticed.
+    pub(in crate::store) async fn check_content(&self) -> Result<(), sqlx::Error> {
+        if !self.is_overwritten().await {
+            return Ok(());
+        }
+        Err(sqlx::Error::Io(io::Error::other(format!(
+            "another database was copied over {} while this process was using it, so nothing more is written: stop the process, \
+             put the latest file back if you still have it, and start again",
+            self.path().display()
+        ))))
     }
 
     async fn is_overwritten(&self) -> bool {

@@ -17,7 +17,7 @@ use sqlx::Connection as _;
 use sqlx::sqlite::{SqliteConnectOptions, SqliteConnection};
 use tokio::sync::Mutex;
 
-use super::wal::{Stamp, TAG};
+use super::wal::{Stamp, TAG, Tail};
 use crate::store::sql::Sql;
 
 /// Begins a transaction that writes.
@@ -80,6 +80,7 @@ impl Content {
 #[derive(Debug)]
 pub(super) struct MainFile {
     path: PathBuf,
+    log: PathBuf,
     seen: Mutex<Seen>,
     is_overwritten: AtomicBool,
 }
@@ -94,6 +95,7 @@ struct Seen {
     commits: Option<i64>,
     /// The modification time at which the file was last found right.
     modified: Option<SystemTime>,
+    log: Tail,
 }
 
 impl Seen {
@@ -108,9 +110,20 @@ impl Seen {
 }
 
 impl MainFile {
-    pub(super) fn open(path: &Path) -> io::Result<Self> {
-        let seen = Seen { file: fs::File::open(path)?, run: None, commits: None, modified: None };
-        Ok(Self { path: path.to_owned(), seen: Mutex::new(seen), is_overwritten: AtomicBool::new(false) })
+    pub(super) fn open(path: &Path, log: PathBuf) -> io::Result<Self> {
+        let seen = Seen {
+            file: fs::File::open(path)?,
+            run: None,
+            commits: None,
+            modified: None,
+            log: Tail::default(),
+        };
+        Ok(Self {
+            path: path.to_owned(),
+            log,
+            seen: Mutex::new(seen),
+            is_overwritten: AtomicBool::new(false),
+        })
     }
 
     /// None if the file cannot be read without its log, as in the middle of a checkpoint.
@@ -153,11 +166,21 @@ impl MainFile {
         self.look().await;
     }
 
-    /// Checks whether another database was copied over the file. That keeps the inode, so SQLite does not notice it.
+    /// Checks whether another database was copied over the file or its log. That keeps the inode, so SQLite does not notice it.
     pub(super) async fn look(&self) {
         let mut seen = self.seen.lock().await;
+        if seen.run.is_none() {
+            return;
+        }
+
+        // Between two checkpoints, an older copy differs only in its log. SQLite holds no locks on that file.
+        if matches!(fs::File::open(&self.log).and_then(|log| seen.log.advance(log)), Ok(false)) {
+            seen.modified = None;
+            return self.is_overwritten.store(true, Ordering::SeqCst);
+        }
+
         let modified = seen.file.metadata().and_then(|file| file.modified()).ok();
-        if seen.run.is_none() || modified == seen.modified {
+        if modified == seen.modified {
             return;
         }
         let Some(content) = self.content().await else { return };

@@ -3,7 +3,7 @@
 //! Invariant: exactly those frames count that SQLite's recovery would apply.
 
 use std::collections::BTreeSet;
-use std::io::{self, Read};
+use std::io::{self, Read, Seek, SeekFrom};
 
 /// Precedes the two stamps in the row of `file_stamp`. It is not valid UTF-8, so no key or account name can imitate it.
 pub(super) const TAG: &[u8; 8] = b"\xffstamp\xff\xfe";
@@ -56,6 +56,64 @@ pub(super) fn stamps(mut log: impl Read) -> io::Result<Option<BTreeSet<Stamp>>> 
         }
     }
     Ok(committed)
+}
+
+/// The latest commit that was seen in a log which is in use.
+///
+/// SQLite draws new salts whenever it restarts the log, and copies them into each frame. Until then, the log only grows.
+#[derive(Debug, Default)]
+pub(super) struct Tail {
+    salts: [u32; 2],
+    frames: u64,
+}
+
+impl Tail {
+    /// Moves on to the latest commit. Returns false if an earlier one is gone, because an older copy has overwritten the log.
+    pub(super) fn advance(&mut self, mut log: impl Read + Seek) -> io::Result<bool> {
+        const HEADER_BYTES: u64 = 32;
+        const FRAME_HEADER_BYTES: u64 = 24;
+
+        let Some(header @ [_, _, page_size, _, salt_1, salt_2]) = words_at(&mut log, 0)? else {
+            return Ok(true);
+        };
+        let salts = [salt_1, salt_2];
+        if salts != self.salts {
+            *self = Self { salts, frames: 0 };
+        }
+
+        // Frames are numbered from 1. None if the log has not reached this one.
+        let mut is_commit = |number: u64| -> io::Result<Option<bool>> {
+            let offset = HEADER_BYTES + (number - 1) * (FRAME_HEADER_BYTES + u64::from(page_size));
+            let frame = words_at(&mut log, offset)?.filter(|frame| frame[2..4] == salts);
+            Ok(frame.map(|[_, pages_after_commit, ..]| pages_after_commit > 0))
+        };
+        if self.frames > 0 && is_commit(self.frames)?.is_none() {
+            // Another connection may have restarted the log just now.
+            return Ok(words_at(&mut log, 0)? != Some(header));
+        }
+
+        // This runs around every transaction, so it searches in growing steps instead of reading each frame.
+        let mut last = self.frames;
+        let mut step = 1;
+        while step > 0 {
+            let Some(is_commit) = is_commit(last + step)? else {
+                step /= 4;
+                continue;
+            };
+            last += step;
+            step *= 4;
+            if is_commit {
+                self.frames = last;
+            }
+        }
+        Ok(true)
+    }
+}
+
+fn words_at(log: &mut (impl Read + Seek), offset: u64) -> io::Result<Option<[u32; 6]>> {
+    let mut words = [[0; 4]; 6];
+    log.seek(SeekFrom::Start(offset))?;
+    Ok(fill(log, words.as_flattened_mut())?.then(|| words.map(u32::from_be_bytes)))
 }
 
 /// Returns false if the log ends before `buffer` is full.

@@ -231,6 +231,7 @@ fn of_release(release: &str, statement: &str) -> [Files; 2] {
         killed = Some(Files::read(&dir, "node.db"))
     });
     let killed = killed.unwrap();
+    assert!(killed.log.is_some());
     [Files { log: None, ..killed.clone() }, killed]
 }
 
@@ -266,4 +267,39 @@ fn the_rollback_journal_of_a_new_database_does_not_empty_a_ledger() {
 
     says(&node.refusal(), &["move that journal away"]);
     assert!(Files::read(&node.dir, "node.db") == before);
+}
+
+#[test]
+fn a_running_node_leaves_an_older_copy_of_its_file_and_log_intact() {
+    let node = Node::netting("files-live-pair", None);
+    let daemon = node.start();
+    assert_eq!(deposit(&daemon, "kept", "wallet:ann"), 200);
+
+    let copy = |from: &str, to: &str| {
+        for suffix in ["", "-wal"] {
+            fs::copy(node.dir.join(format!("{from}{suffix}")), node.dir.join(format!("{to}{suffix}")))
+                .unwrap();
+        }
+    };
+
+    copy("node.db", "old");
+    assert_eq!(deposit(&daemon, "lost", "wallet:ann"), 200);
+    copy("old", "node.db");
+    assert_eq!(deposit(&daemon, "refused", "wallet:ann"), 503);
+    daemon.stop();
+
+    assert_eq!(node.start().metric("firedrill_store_lost_transactions_total"), 1);
+    assert_eq!(postings(&node.dir), ["tx_kept".to_owned()].into());
+}
+
+#[test]
+fn no_payment_is_acknowledged_while_the_index_of_the_log_is_gone() {
+    let node = Node::netting("files-index", None);
+    let daemon = node.start();
+    assert_eq!(deposit(&daemon, "kept", "wallet:ann"), 200);
+
+    remove(&node.dir, &["node.db-shm"]);
+    assert_eq!(deposit(&daemon, "refused", "wallet:ann"), 503);
+    daemon.stop();
+    assert_eq!(balance(&node.start(), "wallet:ann"), 1);
 }

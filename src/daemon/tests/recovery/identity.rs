@@ -58,6 +58,9 @@ fn a_file_without_its_log_is_refused_until_the_log_is_back_or_the_loss_is_accept
     fs::copy(path("node.db"), path("old")).unwrap();
     fs::rename(path("node.db-wal"), path("log")).unwrap();
     says(&node.refusal(), &["lacks 1 of the transactions", "--accept-loss"]);
+    for command in [&["--repair"][..], &["--seal"], &["--move-from", "node.db"]] {
+        says(&node.run(command).1, &["lacks 1 of the transactions"]);
+    }
 
     fs::rename(path("log"), path("node.db-wal")).unwrap();
     let daemon = node.start();
@@ -88,6 +91,7 @@ fn a_state_folder_that_cannot_protect_the_ledger_is_reported() {
     let node = with_state(node);
     assert_eq!(spend(&node.at("sqlite:typo.db").start(), "wallet:bob"), 402);
     let daemon = node.start();
+    daemon.logs("has no position of this node");
     fund(&daemon, "wallet:ann", 100);
 
     fs::rename(node.dir.join("state"), node.dir.join("away")).unwrap();
@@ -193,4 +197,44 @@ fn a_node_that_has_served_an_empty_database_gives_way_to_a_funded_peer() {
     assert_eq!(b.get("/health/ready").status, 503);
     assert_eq!(spend(&a, "wallet:bob"), 200);
     assert!(!a.log().contains("peers_differ"));
+}
+
+#[test]
+fn new_payments_do_not_hide_that_the_tables_went_backwards_under_a_running_node() {
+    for url in stores("identity_hidden") {
+        let node = with_state(Node::netting("identity-hidden", url.as_deref()));
+        let daemon = node.start();
+        fund(&daemon, "wallet:ann", 100);
+        fund(&daemon, "wallet:dan", 1);
+
+        // As `.restore` in sqlite3 does, this changes the file through an ordinary transaction.
+        sql(&node.url, "UPDATE ledger_writes SET writes = 1");
+        assert_eq!(spend(&daemon, "wallet:bob"), 503);
+        has_fault(&daemon, "loss_not_accepted");
+    }
+}
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn a_node_with_a_state_folder_refuses_a_loss_that_only_its_peer_has_seen() {
+    let Some(url) = block_on(postgres("identity_peer")) else { return };
+    let [node_a, node_b] = Node::pair("identity-peer", &url).map(with_state);
+    let a = node_a.start();
+    fund(&a, "wallet:ann", 100);
+    let restored = copy(&node_a, "identity_peer_restored");
+    assert_eq!(spend(&a, "wallet:bob"), 200);
+    drop(a);
+
+    let a = node_a.at(&restored).start();
+    let b = node_b.at(&restored).start();
+    assert_eq!(spend(&b, "wallet:cy"), 503);
+    has_fault(&b, "loss_not_accepted");
+    b.stop();
+    a.stop();
+
+    // It remembers the report, which does not count against the original.
+    has_fault(&node_b.at(&restored).start(), "loss_not_accepted");
+    assert_eq!(balance(&node_b.start(), "wallet:bob"), 100);
+    says(&node_b.at(&restored).run(&["--accept-loss"]).1, &["lacks 1 of"]);
+    assert_eq!(spend(&node_b.at(&restored).start(), "wallet:cy"), 200);
 }

@@ -163,6 +163,8 @@ fn in_transaction(url: &str, statements: &str, work: impl FnOnce() + Send) {
             let mut connection = sqlx::SqliteConnection::connect(url).await.unwrap();
             statements.execute(&mut connection).await.unwrap();
             work();
+            // A dropped connection would delete its log some time later, when another may have that name.
+            connection.close().await.unwrap();
         } else {
             let mut connection = sqlx::PgConnection::connect(url).await.unwrap();
             statements.execute(&mut connection).await.unwrap();

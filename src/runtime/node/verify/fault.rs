@@ -72,7 +72,7 @@ impl Fault {
                  and restart the node"
             }
             Self::LossNotAccepted => {
-                "the database lacks transactions that this node has recorded in store.state_folder: let [store] url lead to the \
+                "the database lacks transactions that this node or a peer has seen, and store.state_folder is set: let [store] url lead to the \
                  original again. To give those transactions up, run `firedrilld --accept-loss` for each node"
             }
             Self::PositionUnwritable => {

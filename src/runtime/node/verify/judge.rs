@@ -27,6 +27,8 @@ pub(super) enum Reading {
     Silent,
     /// It is wrong, whatever the peers say.
     Wrong(Fault),
+    /// It lacks transactions of the `expected` store, and no operator has accepted that.
+    Incomplete { expected: Store },
     /// It holds the ledger. `lacks_writes` if this process knows of transactions that are not in it.
     Found { store: Store, lacks_writes: bool },
 }
@@ -114,6 +116,12 @@ impl Judge {
         let verdict = match reading {
             Reading::Silent => return self.withdraw(now, Verdict::Wait),
             Reading::Wrong(fault) => return self.withdraw(now, Verdict::Refuse(fault)),
+            Reading::Incomplete { expected } => {
+                // Peers that never saw those transactions learn of the loss from this claim.
+                self.announce(now, Stance::Idle, expected);
+                self.disputed_at = None;
+                return Verdict::Refuse(Fault::LossNotAccepted);
+            }
             Reading::Found { store, lacks_writes } => match peers.outranking(store) {
                 Some(funded) if !lacks_writes => self.give_way(now, store, funded, peers),
                 None if serves_on(&self.claim, store) => self.go_on(now, store, peers),

@@ -16,7 +16,7 @@ use super::judge::{Judge, Peers, Reading, Verdict};
 use super::status::StoreStatus;
 use super::{PAUSE, SILENCE};
 use crate::ClusterHandle;
-use crate::node::backend::{LedgerBackend, LossPolicy, StoreState};
+use crate::node::backend::{Instance, LedgerBackend, LossPolicy, StoreState};
 
 /// The time between two looks at the peers' claims, and the least between two examinations.
 const TICK: Duration = Duration::from_millis(100);
@@ -41,8 +41,10 @@ struct State {
     examined: Option<(Result<StoreState, Fault>, Instant)>,
     /// The evidence for [`Fault::LedgerMissing`], for the log.
     evidence: Option<String>,
-    /// Whether an operator has accepted the loss that the last examination found.
-    is_loss_accepted: bool,
+    /// What to do about a loss that the last examination found.
+    loss_policy: LossPolicy,
+    /// Whether a peer has reported a loss that is not in the position file yet.
+    has_unsaved_report: bool,
     is_unreadable: bool,
     /// Whether this is a backup of an SQLite file from before its move. That stays true when the peer who showed it is gone.
     has_moved: bool,
@@ -65,7 +67,8 @@ impl LedgerCheck {
             exchange: ledger.is_shared().then(Exchange::default),
             examined: None,
             evidence: None,
-            is_loss_accepted: false,
+            loss_policy: LossPolicy::Report,
+            has_unsaved_report: false,
             is_unreadable: false,
             has_moved: false,
             reconnect_at: now,
@@ -127,14 +130,15 @@ impl LedgerCheck {
             };
 
             let mut state = self.state();
-            let result = if policy == LossPolicy::Refuse { Err(Fault::LossNotAccepted) } else { result };
-            state.is_loss_accepted = policy == LossPolicy::Accepted;
+            state.loss_policy = policy;
             state.examined = Some((result, Instant::now()));
         }
 
         self.status.lock().answered_at = answered_at;
         self.decide();
-        if answered_at.is_some() && self.status.lock().is_verified {
+
+        let is_served = answered_at.is_some() && self.status.lock().is_verified;
+        if std::mem::take(&mut self.state().has_unsaved_report) || is_served {
             self.save_position().await;
         }
     }
@@ -173,7 +177,18 @@ impl LedgerCheck {
         let peers = state.exchange.as_mut().map(|exchange| exchange.peers(&self.cluster, self.ledger_id()));
         let peers = peers.unwrap_or_default();
 
-        let verdict = state.judge.decide(now, reading, &peers);
+        let mut verdict = state.judge.decide(now, reading, &peers);
+        if let Verdict::Serve { lost: lost @ 1.. } = verdict
+            && self.ledger.refuses_losses()
+            && state.loss_policy != LossPolicy::Accepted
+        {
+            // Only a peer saw the last transactions before a failover. A position is their number plus 1.
+            self.ledger.position().known().writes.reported_total =
+                state.judge.claim().store.position + lost - 1;
+            state.has_unsaved_report = true;
+            verdict = state.judge.decide(now, self.reading(state), &peers);
+        }
+
         let claim = state.judge.claim();
         if let (Stance::Serving, Some((Ok(found), _))) = (claim.stance, &state.examined) {
             let by_peers = if let Verdict::Serve { lost } = verdict { lost } else { 0 };
@@ -221,12 +236,19 @@ impl LedgerCheck {
         let store =
             Store { ledger: self.ledger_id(), lineage: found.lineage, instance: found.instance, position };
 
+        let is_accepted = state.loss_policy == LossPolicy::Accepted;
+        let reported = self.ledger.position().known().writes.reported_total;
+        if state.loss_policy == LossPolicy::Refuse || (reported > found.writes.total() && !is_accepted) {
+            // The instance that had those transactions is unknown after a restart.
+            let position = self.ledger.position().total().max(reported).saturating_add(1);
+            return Reading::Incomplete {
+                expected: Store { position, instance: Instance::default(), ..store },
+            };
+        }
+
         // Until it has served, the node knows only what an earlier process recorded. The loss policy has judged that.
         let has_served = state.judge.served().is_some();
-        Reading::Found {
-            store,
-            lacks_writes: found.writes.missing > 0 && has_served && !state.is_loss_accepted,
-        }
+        Reading::Found { store, lacks_writes: found.writes.missing > 0 && has_served && !is_accepted }
     }
 
     fn report_loss(&self, transactions: u64) {
@@ -235,7 +257,8 @@ impl LedgerCheck {
             error!(
                 transactions,
                 "the ledger has lost committed transactions, as after a restore or a failover to an asynchronous standby. Netting \
-                 goes on without them: callers have to repeat their latest calls, in the original order and each under its key"
+                 goes on without them: callers have to repeat their latest calls, as \"Repeat lost payments\" in the operating guide \
+                 describes"
             );
         }
     }

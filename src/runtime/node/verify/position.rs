@@ -8,25 +8,31 @@ use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
 use firedrill_core::id::NodeId;
 
-/// The number of committed transactions, by node and slot.
+/// The number of committed transactions.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Writes(pub BTreeMap<(String, i64), u64>);
+pub struct Writes {
+    /// By node and slot.
+    pub slots: BTreeMap<(String, i64), u64>,
+    /// A higher total that a peer has seen, or 0. Peers do not gossip their slots.
+    pub reported_total: u64,
+}
 
 impl Writes {
     fn total(&self) -> u64 {
-        self.0.values().fold(0, |sum, writes| sum.saturating_add(*writes))
+        self.slots.values().fold(0, |sum, writes| sum.saturating_add(*writes))
     }
 
     /// How many of these transactions `other` lacks.
     pub fn missing_from(&self, other: &Self) -> u64 {
         let lacking =
-            |(slot, known): (_, &u64)| known.saturating_sub(other.0.get(slot).copied().unwrap_or(0));
-        self.0.iter().map(lacking).fold(0, u64::saturating_add)
+            |(slot, known): (_, &u64)| known.saturating_sub(other.slots.get(slot).copied().unwrap_or(0));
+        let by_slot = self.slots.iter().map(lacking).fold(0, u64::saturating_add);
+        by_slot.max(self.reported_total.saturating_sub(other.total().max(other.reported_total)))
     }
 
     /// Raises the count of a slot to at least `writes`.
     pub fn raise(&mut self, slot: (String, i64), writes: u64) {
-        let known = self.0.entry(slot).or_default();
+        let known = self.slots.entry(slot).or_default();
         *known = writes.max(*known);
     }
 }
@@ -101,7 +107,7 @@ impl Position {
             return comparison.missing;
         }
 
-        for (slot, writes) in &comparison.found.0 {
+        for (slot, writes) in &comparison.found.slots {
             known.writes.raise(slot.clone(), *writes);
         }
         0
@@ -133,6 +139,11 @@ pub struct Slot<'a> {
 }
 
 impl Slot<'_> {
+    /// Whether an earlier transaction has already raised the counter to `writes`, which means that the store went backwards.
+    pub fn has_reached(&self, writes: u64) -> bool {
+        self.position.known().writes.slots.get(&(self.node.to_string(), self.number)) >= Some(&writes)
+    }
+
     /// The transaction that raised the counter to `writes` is committed.
     pub fn committed(self, writes: u64) {
         self.position.known().writes.raise((self.node.to_string(), self.number), writes);
@@ -153,7 +164,10 @@ mod tests {
     fn a_loss_is_reported_once_and_new_writes_of_another_node_do_not_hide_it() {
         let position = Position::default();
         let compare = |a, b| {
-            let found = Writes([(("a".to_owned(), 0), a), (("b".to_owned(), 0), b)].into());
+            let found = Writes {
+                slots: [(("a".to_owned(), 0), a), (("b".to_owned(), 0), b)].into(),
+                reported_total: 0,
+            };
             position.known().clone().compare(found)
         };
         assert_eq!(position.accept(&compare(10, 1)), 0);
