@@ -118,8 +118,10 @@ pub(super) async fn load<S: Sql>(
             // The locks come first, so that a retry waits for an attempt that is under way, and then sees its posting.
             load_accounts(db, memory, movement.legs()).await?;
             let names = [transfer_id(movement.key())];
-            load_postings(db, memory, &names).await?;
-            check_new(db, memory, &names).await?;
+            if has_trace(db, &names[0]).await? {
+                load_postings(db, memory, &names).await?;
+                check_new(db, memory, &names).await?;
+            }
         }
         Request::Credit { account, currency, .. } => {
             let owing = Account::issuance();
@@ -249,6 +251,13 @@ pub(super) async fn load_postings<S: Sql>(
         take_posting(memory, &POSTINGS.sound(row)?)?;
     }
     Ok(())
+}
+
+/// Whether a posting or any of its lines exists. Most keys are new, and this shows that in one round trip instead of two.
+async fn has_trace<S: Sql>(db: &mut Db<'_, S>, name: &str) -> Done<bool> {
+    const TRACES: &str =
+        "SELECT id FROM postings WHERE id = $1 UNION ALL SELECT posting FROM lines WHERE posting = $1";
+    Ok(!db.fetch(TRACES, vec![name.into()]).await?.is_empty())
 }
 
 /// Makes sure that a posting that is not there never was: its lines would still say so, unless it is old enough to have left the

@@ -31,10 +31,12 @@ impl Sql for SqliteConnection {
     ) -> Result<Rows, sqlx::Error> {
         let statement =
             format!("SELECT json_group_array(json_array({columns})) FROM (SELECT {columns} {from})");
-        let all = self.fetch(statement, parameters).await?;
-        let Some(Value::Text(text)) = all.first().and_then(|row| row.first()) else { return Ok(Vec::new()) };
+        // Unlike `fetch_all`, this does not wait for a second message that ends the result.
+        let arguments: SqliteArguments = arguments(parameters)?;
+        let text: String =
+            sqlx::query_scalar_with(AssertSqlSafe(statement), arguments).fetch_one(self).await?;
         let rows: Vec<Vec<Json>> =
-            serde_json::from_str(text).map_err(|why| sqlx::Error::Decode(why.into()))?;
+            serde_json::from_str(&text).map_err(|why| sqlx::Error::Decode(why.into()))?;
         let value = |json: Json| match json {
             Json::String(text) => Ok(Value::Text(text)),
             Json::Null => Ok(Value::Nothing),

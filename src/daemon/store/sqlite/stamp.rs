@@ -174,7 +174,7 @@ impl MainFile {
         }
 
         // Between two checkpoints, an older copy differs only in its log. SQLite holds no locks on that file.
-        if matches!(fs::File::open(&self.log).and_then(|log| seen.log.advance(log)), Ok(false)) {
+        if matches!(fs::File::open(&self.log).and_then(|log| seen.log.advance(&log)), Ok(false)) {
             seen.modified = None;
             return self.is_overwritten.store(true, Ordering::SeqCst);
         }

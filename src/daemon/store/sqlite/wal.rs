@@ -3,7 +3,8 @@
 //! Invariant: exactly those frames count that SQLite's recovery would apply.
 
 use std::collections::BTreeSet;
-use std::io::{self, Read, Seek, SeekFrom};
+use std::fs::File;
+use std::io::{self, Read};
 
 /// Precedes the two stamps in the row of `file_stamp`. It is not valid UTF-8, so no key or account name can imitate it.
 pub(super) const TAG: &[u8; 8] = b"\xffstamp\xff\xfe";
@@ -69,11 +70,11 @@ pub(super) struct Tail {
 
 impl Tail {
     /// Moves on to the latest commit. Returns false if an earlier one is gone, because an older copy has overwritten the log.
-    pub(super) fn advance(&mut self, mut log: impl Read + Seek) -> io::Result<bool> {
+    pub(super) fn advance(&mut self, log: &File) -> io::Result<bool> {
         const HEADER_BYTES: u64 = 32;
         const FRAME_HEADER_BYTES: u64 = 24;
 
-        let Some(header @ [_, _, page_size, _, salt_1, salt_2]) = words_at(&mut log, 0)? else {
+        let Some(header @ [_, _, page_size, _, salt_1, salt_2]) = words_at(log, 0)? else {
             return Ok(true);
         };
         let salts = [salt_1, salt_2];
@@ -82,38 +83,45 @@ impl Tail {
         }
 
         // Frames are numbered from 1. None if the log has not reached this one.
-        let mut is_commit = |number: u64| -> io::Result<Option<bool>> {
+        let is_commit = |number: u64| -> io::Result<Option<bool>> {
             let offset = HEADER_BYTES + (number - 1) * (FRAME_HEADER_BYTES + u64::from(page_size));
-            let frame = words_at(&mut log, offset)?.filter(|frame| frame[2..4] == salts);
+            let frame = words_at(log, offset)?.filter(|frame| frame[2..4] == salts);
             Ok(frame.map(|[_, pages_after_commit, ..]| pages_after_commit > 0))
         };
         if self.frames > 0 && is_commit(self.frames)?.is_none() {
             // Another connection may have restarted the log just now.
-            return Ok(words_at(&mut log, 0)? != Some(header));
+            return Ok(words_at(log, 0)? != Some(header));
         }
 
-        // This runs around every transaction, so it searches in growing steps instead of reading each frame.
+        // This runs around every transaction, so it is an exponential search instead of a read of each frame.
         let mut last = self.frames;
         let mut step = 1;
+        let mut has_overshot = false;
         while step > 0 {
-            let Some(is_commit) = is_commit(last + step)? else {
-                step /= 4;
-                continue;
-            };
-            last += step;
-            step *= 4;
-            if is_commit {
+            let frame = is_commit(last + step)?;
+            has_overshot |= frame.is_none();
+            if frame.is_some() {
+                last += step;
+            }
+            if frame == Some(true) {
                 self.frames = last;
             }
+            step = if has_overshot { step / 2 } else { step * 2 };
         }
         Ok(true)
     }
 }
 
-fn words_at(log: &mut (impl Read + Seek), offset: u64) -> io::Result<Option<[u32; 6]>> {
+/// None if the log ends before them.
+fn words_at(log: &File, offset: u64) -> io::Result<Option<[u32; 6]>> {
+    #[cfg(unix)]
+    let read_at = std::os::unix::fs::FileExt::read_at;
+    #[cfg(windows)]
+    let read_at = std::os::windows::fs::FileExt::seek_read;
+
     let mut words = [[0; 4]; 6];
-    log.seek(SeekFrom::Start(offset))?;
-    Ok(fill(log, words.as_flattened_mut())?.then(|| words.map(u32::from_be_bytes)))
+    let is_complete = read_at(log, words.as_flattened_mut(), offset)? == size_of_val(&words);
+    Ok(is_complete.then(|| words.map(u32::from_be_bytes)))
 }
 
 /// Returns false if the log ends before `buffer` is full.
@@ -171,6 +179,16 @@ mod tests {
         let database = fs::read(dir.join("a.db")).unwrap();
         let log = fs::read(dir.join("a.db-wal")).unwrap();
         file.disconnect().await;
+
+        // Each of these transactions wrote two frames.
+        for commits in 1..=12 {
+            let mut tail = Tail::default();
+            for (commits, has_grown) in [(commits, true), (commits - 1, false), (12, true)] {
+                fs::write(dir.join("tail"), &log[..32 + commits * 2 * (24 + 4_096)]).unwrap();
+                assert_eq!(tail.advance(&fs::File::open(dir.join("tail")).unwrap()).unwrap(), has_grown);
+            }
+        }
+
         assert_eq!(stamps(&log[..]).unwrap(), Some(history.iter().copied().collect()));
 
         let mut rng = Seed::from_u64(1).rng();
