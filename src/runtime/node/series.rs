@@ -196,7 +196,7 @@ mod tests {
             }
         }
         assert!(series.contains("firedrill_netting_calls_total{operation=\"record\",outcome=\"accepted\"}"));
-        assert_eq!(heads.len(), 22, "{heads:?}");
+        assert_eq!(heads.len(), 23, "{heads:?}");
     }
 
     #[test]
