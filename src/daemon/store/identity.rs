@@ -227,7 +227,7 @@ pub async fn check_identity(config: &Config, options: &Options) -> Result<(), St
     Expected::of(config, options)?.check_store().await
 }
 
-/// The same for a file that is about to be moved to PostgreSQL. This serves `firedrilld --move-from`, and may change.
+/// Like [`check_identity`], for a file that is to be moved. This serves `firedrilld --move-from`, and may change.
 #[doc(hidden)]
 pub async fn check_move_source(file: &Path, config: &Config, options: &Options) -> Result<(), StoreError> {
     let mut source = config.clone();

@@ -55,8 +55,7 @@ pub async fn seal(config: &Config) -> Result<String, StoreError> {
     Ok(format!("{done}\n"))
 }
 
-/// Enters every posting into the statements and balances that lack it, for an operator who has stopped all nodes. Returns what was
-/// done.
+/// Adds missing postings to statements and balances, and returns a report. All nodes have to be stopped.
 ///
 /// # Errors
 /// [`StoreError`] says why not, or what is still wrong, and what to do. If rows have no valid checksum and cannot be rebuilt from
