@@ -189,6 +189,12 @@ impl Endpoint {
         self.node = NodeSlot::Shared(self.snapshot());
     }
 
+    /// As [`Node::raise_fact`]. Unlike `node_mut`, it works with cheap snapshots.
+    #[doc(hidden)]
+    pub fn raise_fact(&mut self, name: &str, value: alloc::string::String) {
+        self.node.raise_fact(name, value);
+    }
+
     /// The node as it is now. Later inputs do not change the result.
     #[doc(hidden)]
     pub fn snapshot(&self) -> Arc<Node> {

@@ -12,6 +12,7 @@ use crate::driver::{Bound, Driver, Observer, StartError};
 use crate::handle::{ClusterHandle, Departure};
 use crate::net::{Net, TokioNet};
 use crate::store::{Ledger, Store};
+use crate::task::spawn;
 
 /// A running node and its task. Dereferences to its [`ClusterHandle`]; clone that for request handlers.
 ///
@@ -87,7 +88,7 @@ impl Cluster {
 
     pub(crate) fn spawn(bound: Bound<impl Net>) -> Self {
         let handle = bound.handle();
-        let task = tokio::spawn(bound.run()).abort_handle();
+        let task = spawn(bound.run()).abort_handle();
         Self { handle, task }
     }
 

@@ -40,6 +40,7 @@ use crate::refusal;
 use crate::secrets::{self, load_secrets};
 use crate::shared::{Effect, Shared};
 use crate::store::{Ledger, Store, StoreError};
+use crate::task::inherit;
 use crate::unused::{UnusedKey, unused_keys};
 
 /// Observes every step of a node: an oracle, a digest, a flight recorder. `()` observes nothing.
@@ -282,7 +283,7 @@ impl Asks {
     fn ask(&mut self, ask: AskId, request: Request) {
         // Without a ledger there is no netting, and there are no requests.
         let Some(ledger) = self.ledger.clone() else { return };
-        self.under_way.spawn(async move { (ask, ledger.handle(request).await) });
+        self.under_way.spawn(inherit(async move { (ask, ledger.handle(request).await) }));
     }
 
     /// Waits for the next answer, for ever while there are no requests. May be dropped and called again.

@@ -133,7 +133,7 @@ impl ClusterHandle {
     #[doc(hidden)]
     pub fn raise_fact(&self, name: &str, value: String) {
         if let Some(mut state) = self.shared.drive() {
-            state.endpoint.node_mut().raise_fact(name, value);
+            state.endpoint.raise_fact(name, value);
         }
         self.shared.changed.notify_one();
     }

@@ -44,7 +44,10 @@ pub mod refusal;
 mod secrets;
 mod shared;
 mod store;
+#[doc(hidden)]
+pub mod task;
 mod unused;
+mod watched;
 
 pub use advertise::resolve_advertised;
 pub use clock::{Clock, SystemClock, Uptime};

@@ -9,10 +9,10 @@ use std::net::SocketAddr;
 use std::pin::Pin;
 
 use firedrill_core::limits::LOOKUP_PAUSE;
-use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 
 use crate::net::Net;
+use crate::task::{sleep, timeout};
 
 /// The names of one node's seeds.
 pub(crate) struct Names<N> {

@@ -21,12 +21,13 @@ use firedrill_core::issuance::writer::{Batch, Token};
 use firedrill_core::netting::error::NettingError;
 use firedrill_core::netting::machine::{self as netting, AskId, Call, CallId};
 use firedrill_core::netting::store::Request;
-use tokio::sync::{Notify, broadcast, oneshot, watch};
+use tokio::sync::{Notify, broadcast, oneshot};
 
 use crate::clock::Clock;
 use crate::driver::Observer;
 use crate::handle::{CommandError, Departure, MemberEvent};
 use crate::journal::Journal;
+use crate::watched::Watched;
 
 /// How many membership events a slow subscriber may fall behind before it misses some.
 const EVENTS_KEPT: usize = 256;
@@ -57,7 +58,7 @@ pub(crate) struct Shared {
     /// A command was handled outside the driver: there may be effects, and a new wake-up time.
     pub(crate) changed: Notify,
     /// How the node ended, once it has.
-    ended: watch::Sender<Option<Departure>>,
+    ended: Watched<Option<Departure>>,
     /// Seeds to dial, too, that the driver has not taken yet.
     joined: Mutex<Vec<String>>,
 }
@@ -85,7 +86,7 @@ impl Shared {
             calls: BTreeMap::new(),
             next_call: CallId(0),
         };
-        let ended = watch::Sender::new(None);
+        let ended = Watched::new(None);
         Self {
             node_id,
             local_addr,
@@ -148,18 +149,16 @@ impl Shared {
         state.events = None;
         state.calls.clear();
         drop(state);
-        self.ended.send_replace(Some(how));
+        self.ended.update(|_| Some(how));
     }
 
     pub(crate) fn has_ended(&self) -> bool {
-        self.ended.borrow().is_some()
+        self.ended.get().is_some()
     }
 
     /// Waits until the node has ended.
     pub(crate) async fn ended(&self) -> Departure {
-        let mut ended = self.ended.subscribe();
-        // The sender lives in `self`, so waiting cannot fail.
-        let how = ended.wait_for(Option::is_some).await.ok().and_then(|how| *how);
+        let how = self.ended.wait_for(|how| how.is_some()).await;
         how.unwrap_or(Departure::Cut)
     }
 }

@@ -6,11 +6,11 @@ use std::time::Duration;
 use firedrill_core::netting::error::NettingError;
 use firedrill_core::netting::machine::Call;
 use tokio::task::JoinSet;
-use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 
 use super::meter::Meter;
 use crate::ClusterHandle;
+use crate::task::{inherit, sleep, timeout};
 
 /// How long to wait before retrying what the store did not answer.
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
@@ -71,10 +71,10 @@ async fn settle_each(cluster: &ClusterHandle, meter: &Meter) {
         let mut settles = JoinSet::new();
         for session in meter.unsettled().into_iter().filter(|session| !failed.contains(session)) {
             let cluster = cluster.clone();
-            settles.spawn(async move {
+            settles.spawn(inherit(async move {
                 let end = cluster.call(Call::Recover(session.clone())).await;
                 (session, end)
-            });
+            }));
         }
         if settles.is_empty() {
             return;

@@ -11,11 +11,12 @@ use firedrill_core::netting::names::SessionId;
 use firedrill_core::netting::store::memory::Session;
 use firedrill_core::netting::store::{Answer, Request, SettledSession};
 use sha2::{Digest as _, Sha256};
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use super::error::{CONFUSED, CallError};
 use super::handle::{NodeHandle, Stage};
 use super::meter::Operation;
+use crate::task::sleep;
 
 /// How often the store is asked while a caller waits.
 const PAUSE: Duration = Duration::from_millis(250);

@@ -10,7 +10,7 @@ use firedrill_core::config::Config;
 use firedrill_core::id::{NameError, NodeId};
 use firedrill_core::netting::error::NettingError;
 use firedrill_core::node::MemberView;
-use tokio::sync::{Mutex, watch};
+use tokio::sync::Mutex;
 
 use super::backend::LedgerBackend;
 use super::error::CallError;
@@ -18,6 +18,7 @@ use super::exposition;
 use super::health::{Health, IssuanceHealth};
 use super::meter::Meter;
 use super::verify::StoreStatus;
+use crate::watched::Watched;
 use crate::{ClusterHandle, Counter, Ledger};
 
 /// The API of a running [`Node`](super::Node). Clones are cheap, and refer to the same node.
@@ -32,7 +33,7 @@ pub(super) struct Inner {
     netting: Option<Weak<Netting>>,
     pub(super) meter: Arc<Meter>,
     has_store: bool,
-    stage: watch::Sender<Stage>,
+    stage: Watched<Stage>,
     pub(super) next_batch: AtomicU64,
     /// Each audit copies all rows, so only one runs at a time.
     pub(super) auditing: Arc<Mutex<()>>,
@@ -68,7 +69,7 @@ impl NodeHandle {
             netting: netting.map(Arc::downgrade),
             meter,
             has_store: config.issuance.is_some() || config.netting.is_some(),
-            stage: watch::Sender::new(Stage::Serving),
+            stage: Watched::new(Stage::Serving),
             next_batch: AtomicU64::new(0),
             auditing: Arc::default(),
             reconciling: Arc::default(),
@@ -103,11 +104,9 @@ impl NodeHandle {
 
     /// Completes once a shutdown has begun, or the node has ended in another way.
     pub async fn stopping(&self) {
-        let mut stage = self.0.stage.subscribe();
-
         tokio::select! {
             biased;
-            _ = stage.wait_for(|stage| *stage > Stage::Serving) => {}
+            _ = self.0.stage.wait_for(|stage| stage > Stage::Serving) => {}
             _ = self.cluster().ended() => {}
         }
     }
@@ -180,11 +179,11 @@ impl NodeHandle {
     }
 
     pub(super) fn stage(&self) -> Stage {
-        if self.cluster().shared.has_ended() { Stage::Closed } else { *self.0.stage.borrow() }
+        if self.cluster().shared.has_ended() { Stage::Closed } else { self.0.stage.get() }
     }
 
     pub(super) fn advance(&self, to: Stage) {
-        self.0.stage.send_modify(|stage| *stage = to.max(*stage));
+        self.0.stage.update(|stage| to.max(stage));
     }
 }
 

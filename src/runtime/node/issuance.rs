@@ -10,9 +10,10 @@ use firedrill_core::issuance::row::Lease;
 use firedrill_core::issuance::seal::Role;
 use firedrill_core::issuance::spine::Spine;
 use firedrill_core::issuance::window::{Epoch, Window};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::Instant;
 
 use super::handle::{NodeHandle, Stage};
+use crate::task::{sleep, timeout};
 
 /// A lease can lapse without any input to the core, so subscribers poll for it.
 const POLL_EVERY: Duration = Duration::from_millis(50);

@@ -358,12 +358,17 @@ impl Drop for TransferInFlight {
     }
 }
 
-/// Observes a node for its meter.
-pub(crate) struct Watch(pub(crate) Arc<Meter>);
+/// Observes a node for its meter, and for one more observer.
+pub(crate) struct Watch<O> {
+    pub(crate) meter: Arc<Meter>,
+    pub(crate) next: O,
+}
 
-impl Observer for Watch {
-    fn handled(&mut self, _: &Endpoint, _: Now, input: &EndpointInput, outputs: &[EndpointOutput]) {
-        let mut counts = self.0.look();
+impl<O: Observer> Observer for Watch<O> {
+    fn handled(&mut self, endpoint: &Endpoint, now: Now, input: &EndpointInput, outputs: &[EndpointOutput]) {
+        self.next.handled(endpoint, now, input, outputs);
+
+        let mut counts = self.meter.look();
         counts.input(input);
         outputs.iter().for_each(|output| counts.output(output));
     }

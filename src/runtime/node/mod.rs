@@ -33,6 +33,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use firedrill_core::config::{Config, LedgerId, Secret};
+use firedrill_core::endpoint::Endpoint;
 pub use firedrill_core::issuance::window::{Epoch, Window};
 pub use firedrill_core::netting::error::NettingError;
 pub use firedrill_core::netting::machine::SweepReport;
@@ -41,7 +42,9 @@ pub use firedrill_core::netting::names::{Account, Currency, Key, Scope, SessionI
 pub use firedrill_core::netting::store::{
     Accounts, Balance, Balances, Journal, Line, Outcome, Reason, Report, SettledSession, Unsettled,
 };
+use firedrill_core::node::Recovered;
 use firedrill_core::rng::Seed;
+use firedrill_core::time::Now;
 use tokio::task::JoinSet;
 use tracing::{info, warn};
 
@@ -59,7 +62,8 @@ pub use self::sessions::{HTTP_FACT, MovementStatus, Owner, Recorded, Settlement}
 pub use self::transfers::{Transfer, Transferred};
 use self::verify::Verifier;
 use self::verify::settings::prepare_credits;
-use crate::{Clock, Cluster, Departure, Driver, Ledger, Net, StartError, resolve_advertised};
+use crate::task::inherit;
+use crate::{Clock, Cluster, Departure, Driver, Ledger, Net, Observer, StartError, resolve_advertised};
 
 /// How long sessions may take to settle at shutdown. Those that remain are orphans.
 pub const SETTLE_LIMIT: Duration = Duration::from_secs(5);
@@ -84,7 +88,21 @@ impl Node {
         net: impl Net,
         clock: impl Clock,
         seed: Seed,
+        stores: Stores,
+    ) -> Result<Self, StartError> {
+        Self::start_with(config, net, clock, seed, stores, (), Endpoint::new).await
+    }
+
+    /// Like [`start`](Self::start), with an observer, and with `boot` as in [`Driver::bind_with`]. This serves `firedrill-drills`.
+    #[doc(hidden)]
+    pub async fn start_with(
+        config: &Config,
+        net: impl Net,
+        clock: impl Clock,
+        seed: Seed,
         mut stores: Stores,
+        observer: impl Observer,
+        boot: impl FnOnce(&Config, Seed, Recovered, Now) -> Endpoint,
     ) -> Result<Self, StartError> {
         let has_peers = config.netting.as_ref().is_some_and(|netting| netting.nodes.len() > 1);
         if has_peers && stores.ledger.as_ref().is_some_and(|ledger| !ledger.is_shared()) {
@@ -103,15 +121,15 @@ impl Node {
         });
         let ledger: Option<Arc<dyn Ledger>> = netting.as_ref().map(|netting| Arc::clone(&netting.ledger));
 
-        let driver =
-            Driver { net, clock, seed, observer: Watch(Arc::clone(&meter)), store: stores.rows, ledger };
-        let cluster = Cluster::spawn(driver.bind(&for_driver(&config)).await?);
+        let observer = Watch { meter: Arc::clone(&meter), next: observer };
+        let driver = Driver { net, clock, seed, observer, store: stores.rows, ledger };
+        let cluster = Cluster::spawn(driver.bind_with(&for_driver(&config), boot).await?);
         verifier.start(&config, &cluster, &meter.readiness.store).await;
         log_start(&config, &cluster, meter.readiness.store.ledger_id());
 
         let handle = NodeHandle::new(&config, cluster.handle().clone(), netting.as_ref(), meter);
         let mut maintenance = JoinSet::new();
-        maintenance.spawn(maintain(handle.clone()));
+        maintenance.spawn(inherit(maintain(handle.clone())));
         Ok(Self { handle, cluster, netting, verifier, maintenance })
     }
 

@@ -12,7 +12,7 @@ use std::time::Duration;
 use firedrill_core::netting::names::Account;
 use firedrill_core::netting::store::{ACCOUNTS_MAX, Accounts, Answer, Balances, Verdict};
 use serde::Serialize;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 use tracing::{debug, error};
 
 use crate::StoreError;
@@ -20,6 +20,7 @@ use crate::node::backend::LedgerBackend;
 use crate::node::commits::Commits;
 use crate::node::meter::Meter;
 use crate::node::verify::StoreStatus;
+use crate::task::sleep;
 
 /// Between two probes.
 const PAUSE: Duration = Duration::from_secs(1);

@@ -10,11 +10,11 @@ use firedrill_core::netting::movement::Movement;
 use firedrill_core::netting::names::{Key, Scope, SessionId};
 use firedrill_core::netting::store::{Answer, Outcome, Report, Request, Unsettled, Verdict};
 use firedrill_core::placement::Placement;
-use tokio::time::timeout;
 
 use super::error::{CONFUSED, CallError, UNAVAILABLE};
 use super::handle::NodeHandle;
 use super::store_calls::Attempt;
+use crate::task::timeout;
 
 /// The name of the fact in `cluster.facts` that says where a node answers HTTP, as in `http=10.0.1.7:8080`.
 pub const HTTP_FACT: &str = "http";

@@ -5,13 +5,13 @@ use std::sync::Arc;
 use firedrill_core::netting::error::NettingError;
 use firedrill_core::netting::machine::{ANSWER_PATIENCE, Call, Reply};
 use firedrill_core::netting::store::{Answer, Request};
-use tokio::time::timeout;
 use tracing::warn;
 
 use super::backend::Query;
 use super::error::{CallError, UNAVAILABLE};
 use super::handle::{Netting, NodeHandle, Stage};
 use super::meter::{ACCEPTED, Operation};
+use crate::task::{spawn, timeout};
 
 /// One call's use of the store. It tells a store that the node refuses from one that has not answered.
 pub(super) struct Attempt {
@@ -76,7 +76,7 @@ impl NodeHandle {
         let attempt = self.attempt()?;
         let node = self.clone();
 
-        let task = tokio::spawn(async move { node.counted(operation, work.await) });
+        let task = spawn(async move { node.counted(operation, work.await) });
         task.await.unwrap_or(Err(UNAVAILABLE)).map_err(|why| attempt.explain(why))
     }
 

@@ -5,11 +5,11 @@ use firedrill_core::netting::machine::ANSWER_PATIENCE;
 use firedrill_core::netting::movement::{Leg, Movement};
 use firedrill_core::netting::names::Key;
 use firedrill_core::netting::store::{Answer, Post, Request};
-use tokio::time::timeout;
 
 use super::error::{CONFUSED, CallError, UNAVAILABLE};
 use super::handle::NodeHandle;
 use super::meter::{Operation, TransferInFlight};
+use crate::task::{spawn, timeout};
 
 /// A transfer that is in the ledger.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -41,7 +41,7 @@ impl NodeHandle {
 
         let work = async move {
             // The timeout must not interrupt the transaction either.
-            let posting = tokio::spawn(async move {
+            let posting = spawn(async move {
                 let _in_flight = in_flight;
                 netting.ledger.handle(Request::Transfer(movement)).await
             });

@@ -11,7 +11,7 @@ use firedrill_core::id::NodeId;
 use firedrill_core::issuance::decimal::Decimal;
 use firedrill_core::issuance::standstill::Standstill;
 use firedrill_core::netting::machine::CREDIT_PAUSE;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 use tracing::{error, info};
 
 use super::fault::Fault;
@@ -19,6 +19,7 @@ use super::settings::capacity;
 use super::status::StoreStatus;
 use crate::ClusterHandle;
 use crate::node::backend::LedgerBackend;
+use crate::task::sleep;
 
 /// Adding up the rows takes the node's lock, so this runs less often than the other checks.
 const PAUSE: Duration = Duration::from_secs(3);

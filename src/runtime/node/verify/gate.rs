@@ -3,10 +3,12 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use tokio::sync::{Notify, watch};
-use tokio::time::{Instant, timeout};
+use tokio::sync::Notify;
+use tokio::time::Instant;
 
 use crate::node::backend::Instance;
+use crate::task::timeout;
+use crate::watched::Watched;
 
 /// How long a transaction waits for a verification. It leaves time for the transaction itself before its caller gives up.
 const WAIT_MAX: Duration = Duration::from_secs(7);
@@ -30,14 +32,14 @@ pub(crate) enum Access {
 /// The access that the verifier has set, and a way for transactions to wake the verifier.
 #[derive(Debug, Default)]
 pub struct Gate {
-    access: watch::Sender<Access>,
+    access: Watched<Access>,
     wanted: Notify,
     admitted: AtomicU64,
 }
 
 impl Gate {
     pub(crate) fn set(&self, access: Access) {
-        self.access.send_if_modified(|old| std::mem::replace(old, access) != access);
+        self.access.update(|_| access);
     }
 
     /// Completes when a transaction waits for a verification.
@@ -52,13 +54,13 @@ impl Gate {
 
     /// Why access is denied, provided that no transaction has begun since [`Gate::admitted`] returned `admitted`.
     pub(crate) fn denial_since(&self, admitted: u64) -> Option<&'static str> {
-        let Access::Denied(reason) = *self.access.borrow() else { return None };
+        let Access::Denied(reason) = self.access.get() else { return None };
         (self.admitted() == admitted).then_some(reason)
     }
 
     /// Whether the verifier refuses the store.
     pub fn is_denied(&self) -> bool {
-        matches!(*self.access.borrow(), Access::Denied(_))
+        matches!(self.access.get(), Access::Denied(_))
     }
 
     /// Waits until a transaction may begin on a store that has only one instance. The error says why it may not.
@@ -73,16 +75,17 @@ impl Gate {
     /// Whether a transaction may run on this instance now.
     pub fn admits(&self, instance: Instance) -> bool {
         // Counted under the lock, so that whoever sees a later denial also sees this transaction.
-        let access = self.access.borrow();
-        let is_admitted = [Access::Unchecked, Access::Granted(instance)].contains(&access);
-        self.admitted.fetch_add(is_admitted.into(), Ordering::SeqCst);
-        is_admitted
+        self.access.with(|access| {
+            let is_admitted = [Access::Unchecked, Access::Granted(instance)].contains(&access);
+            self.admitted.fetch_add(is_admitted.into(), Ordering::SeqCst);
+            is_admitted
+        })
     }
 
     /// Asks for a verification, and waits until a transaction that first tried at `since` should try again.
     pub async fn wait(&self, since: Instant) -> Result<(), &'static str> {
-        let mut access = self.access.subscribe();
-        if let Access::Denied(reason) = *access.borrow() {
+        let access = self.access.get();
+        if let Access::Denied(reason) = access {
             return Err(reason);
         }
         if since.elapsed() > WAIT_MAX {
@@ -90,7 +93,7 @@ impl Gate {
         }
 
         self.wanted.notify_one();
-        let _unchanged = timeout(RETRY_PAUSE, access.changed()).await;
+        let _unchanged = timeout(RETRY_PAUSE, self.access.wait_for(|new| new != access)).await;
         Ok(())
     }
 }

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use firedrill_core::config::{ClusterConfig, Config, LedgerId};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::Instant;
 use tracing::{error, info, warn};
 
 use super::claim::{Claim, Stance, Store};
@@ -17,6 +17,7 @@ use super::status::StoreStatus;
 use super::{PAUSE, SILENCE};
 use crate::ClusterHandle;
 use crate::node::backend::{Instance, LedgerBackend, LossPolicy, StoreState};
+use crate::task::{sleep, timeout};
 
 /// The time between two looks at the peers' claims, and the least between two examinations.
 const TICK: Duration = Duration::from_millis(100);

@@ -24,7 +24,6 @@ use std::time::Duration;
 
 use firedrill_core::config::Config;
 use tokio::task::JoinSet;
-use tokio::time::{sleep, timeout};
 
 use self::gate::Access;
 use self::gossip::Exchange;
@@ -32,6 +31,7 @@ use self::ledger::LedgerCheck;
 pub(crate) use self::status::{StoreHealth, StoreStatus};
 use super::backend::{LedgerBackend, RowsBackend, Stores};
 use crate::ClusterHandle;
+use crate::task::{inherit, sleep, timeout};
 
 /// The time between two examinations of the store.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -73,12 +73,12 @@ impl Verifier {
     ) {
         if let Some(rows) = self.rows.take() {
             status.lock().rows = rows.status();
-            self.tasks.spawn(async move {
+            self.tasks.spawn(inherit(async move {
                 loop {
                     sleep(PAUSE).await;
                     rows.verify().await;
                 }
-            });
+            }));
         }
 
         let Some(ledger) = self.ledger.take() else { return };
@@ -86,12 +86,12 @@ impl Verifier {
             Arc::new(LedgerCheck::new(config, Arc::clone(&ledger), cluster.clone(), Arc::clone(status)));
         let _late = timeout(SILENCE, check.examine()).await;
 
-        self.tasks.spawn(Arc::clone(&check).watch_store());
+        self.tasks.spawn(inherit(Arc::clone(&check).watch_store()));
         if ledger.id().is_some() {
-            self.tasks.spawn(Arc::clone(&check).watch_peers());
+            self.tasks.spawn(inherit(Arc::clone(&check).watch_peers()));
         }
         if let Some(credit) = config.netting.as_ref().and_then(|netting| netting.credit.clone()) {
-            self.tasks.spawn(credits::watch(credit, ledger, cluster.clone(), Arc::clone(status)));
+            self.tasks.spawn(inherit(credits::watch(credit, ledger, cluster.clone(), Arc::clone(status))));
         }
         self.check = Some(check);
     }
