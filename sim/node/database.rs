@@ -7,17 +7,26 @@ use std::collections::BTreeMap;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use firedrill_core::netting::machine::ANSWER_PATIENCE;
 use firedrill_core::netting::store::memory::LedgerState;
+use firedrill_core::netting::store::{Answer, Request};
+use firedrill_core::time::WallTime;
 use firedrill_runtime::StoreError;
+use firedrill_runtime::node::backend::{CreditTerms, Instance, Position, Query, StoreState};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 use turmoil::Sim;
 use turmoil::net::{TcpListener, TcpStream};
 
+use crate::host::wall_clock;
+use crate::ledger::Connection;
+
 const PORT: u16 = 5432;
+/// How soon a supervisor would start a node again that has found its database away.
+const RESTART_PAUSE: Duration = Duration::from_millis(500);
 
 type Transaction = Box<dyn FnOnce(&mut Tables) + Send>;
 
@@ -96,4 +105,61 @@ impl Database {
         state.in_flight.insert(state.last_number, transaction);
         state.last_number
     }
+}
+
+/// This database has one copy, and commits every transaction that reaches it.
+impl Connection for Database {
+    fn ledger_id(&self) -> i64 {
+        1
+    }
+
+    fn instance(&self) -> Instance {
+        Instance::default()
+    }
+
+    fn execute<'a>(&'a self, request: Request, _: &'a Position) -> Query<'a, Answer> {
+        Box::pin(self.transact(move |tables| tables.ledger.handle(wall_clock(), &request)))
+    }
+
+    fn read<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&mut LedgerState, WallTime) -> T + Send + 'static,
+    ) -> Query<'_, T> {
+        Box::pin(self.transact(|tables| read(&mut tables.ledger, wall_clock())))
+    }
+
+    fn heartbeat(&self) -> Query<'_, ()> {
+        self.read(|_, _| ())
+    }
+
+    fn examine<'a>(&'a self, _: &'a Position) -> Query<'a, Option<StoreState>> {
+        self.read(|ledger, _| {
+            Some(StoreState { has_money: !ledger.balances.is_empty(), ..StoreState::default() })
+        })
+    }
+
+    fn keep_terms(&self, terms: CreditTerms) -> Query<'_, ()> {
+        let terms = Arc::new(terms);
+
+        Box::pin(async move {
+            loop {
+                let terms = Arc::clone(&terms);
+                match self.transact(move |tables| keep(tables, &terms)).await {
+                    Ok(kept) => return kept,
+                    Err(_) => tokio::time::sleep(RESTART_PAUSE).await,
+                }
+            }
+        })
+    }
+}
+
+fn keep(tables: &mut Tables, terms: &CreditTerms) -> Result<(), StoreError> {
+    let conflict =
+        terms.settings.iter().find_map(|setting| setting.conflict(tables.settings.get(setting.name)?));
+    if let Some(conflict) = conflict {
+        return Err(StoreError(format!("its ledger is kept with {conflict}")));
+    }
+
+    tables.settings.extend(terms.settings.iter().map(|setting| (setting.name, setting.value.clone())));
+    Ok(())
 }

@@ -1,60 +1,91 @@
-//! One node's access to the simulated ledger. The contract that SQLite and PostgreSQL use carries out its requests.
+//! One node's access to a simulated ledger. The turmoil engine of `firedrill-drills` uses this module too, and it may change.
 
 use std::convert::Infallible;
 use std::future::{pending, ready};
-use std::sync::Arc;
-use std::time::Duration;
 
 use firedrill_core::config::CreditConfig;
 use firedrill_core::issuance::decimal::Decimal;
 use firedrill_core::netting::names::{Account, Currency, Key};
 use firedrill_core::netting::store::memory::LedgerState;
 use firedrill_core::netting::store::{Accounts, Answer, Line, Request, Unavailable};
+use firedrill_core::time::WallTime;
 use firedrill_runtime::node::Transfer;
 use firedrill_runtime::node::backend::{
-    CreditTerms, Gate, History, LedgerBackend, LossPolicy, Meter, Position, Query, RequestFailure,
+    CreditTerms, Gate, History, Instance, LedgerBackend, LossPolicy, Meter, Position, Query, RequestFailure,
     StoreState, Writes, in_memory,
 };
 use firedrill_runtime::{Ledger, StoreError, StoreFuture};
+use tokio::time::Instant;
 
-use crate::database::{Database, Tables};
-use crate::host::wall_clock;
+/// The connection from one node to a simulated database. After an error, a transaction may have run, or may still run.
+pub trait Connection: Send + Sync + 'static {
+    /// The id of the ledger that the node found at its start.
+    fn ledger_id(&self) -> i64;
 
-/// How soon a supervisor would start a node again that has found its database away.
-const RESTART_PAUSE: Duration = Duration::from_millis(500);
+    /// The copy of the ledger that a transaction would reach now.
+    fn instance(&self) -> Instance;
 
-pub(crate) struct SimLedger {
-    database: Database,
+    /// Carries out a request of the netting. A database that can lose transactions counts them in `position`.
+    fn execute<'a>(&'a self, request: Request, position: &'a Position) -> Query<'a, Answer>;
+
+    /// Runs a transaction that changes nothing. It receives the ledger and the database's clock.
+    fn read<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&mut LedgerState, WallTime) -> T + Send + 'static,
+    ) -> Query<'_, T>;
+
+    /// As [`LedgerBackend::heartbeat`].
+    fn heartbeat(&self) -> Query<'_, ()>;
+
+    /// As [`LedgerBackend::examine`].
+    fn examine<'a>(&'a self, position: &'a Position) -> Query<'a, Option<StoreState>>;
+
+    /// As [`LedgerBackend::keep_terms`].
+    fn keep_terms(&self, terms: CreditTerms) -> Query<'_, ()>;
+}
+
+/// The ledger back end of a simulated node.
+pub struct SimLedger<C> {
+    connection: C,
     gate: Gate,
     position: Position,
 }
 
-impl SimLedger {
-    pub(crate) fn new(database: Database) -> Self {
-        Self { database, gate: Gate::default(), position: Position::default() }
+impl<C: Connection> SimLedger<C> {
+    /// A back end for one boot of a node.
+    pub fn new(connection: C) -> Self {
+        Self { connection, gate: Gate::default(), position: Position::default() }
+    }
+
+    /// Waits until the node has verified the copy of the ledger that its connection leads to.
+    async fn pass_gate(&self) -> Result<(), StoreError> {
+        let since = Instant::now();
+        while !self.gate.admits(self.connection.instance()) {
+            self.gate.wait(since).await.map_err(|why| StoreError(why.to_owned()))?;
+        }
+        Ok(())
     }
 
     fn query<T: Send + 'static>(
         &self,
-        transaction: impl FnOnce(&mut LedgerState) -> T + Send + 'static,
+        read: impl FnOnce(&mut LedgerState, WallTime) -> T + Send + 'static,
     ) -> Query<'_, T> {
         Box::pin(async {
-            self.gate.pass().await.map_err(|why| StoreError(why.to_owned()))?;
-            self.database.transact(|tables| transaction(&mut tables.ledger)).await
+            self.pass_gate().await?;
+            self.connection.read(read).await
         })
     }
 }
 
-impl Ledger for SimLedger {
+impl<C: Connection> Ledger for SimLedger<C> {
     fn handle(&self, request: Request) -> StoreFuture<'_, Result<Answer, Unavailable>> {
-        let answer = self.query(move |ledger| ledger.handle(wall_clock(), &request));
-        Box::pin(async { answer.await.map_err(|_| Unavailable) })
+        Box::pin(async { self.execute(request).await.map_err(|_| Unavailable) })
     }
 }
 
-impl LedgerBackend for SimLedger {
+impl<C: Connection> LedgerBackend for SimLedger<C> {
     fn id(&self) -> Option<i64> {
-        Some(1)
+        Some(self.connection.ledger_id())
     }
 
     fn is_shared(&self) -> bool {
@@ -70,12 +101,17 @@ impl LedgerBackend for SimLedger {
     }
 
     fn execute(&self, request: Request) -> StoreFuture<'_, Result<Answer, RequestFailure>> {
-        Box::pin(async { self.handle(request).await.map_err(|Unavailable| RequestFailure::Store) })
+        Box::pin(async {
+            self.pass_gate().await.map_err(|_| RequestFailure::Isolated)?;
+            self.connection.execute(request, &self.position).await.map_err(|_| RequestFailure::Store)
+        })
     }
 
-    /// The simulated database commits every transaction that reaches it.
     fn heartbeat(&self) -> Query<'_, ()> {
-        self.query(|_| ())
+        Box::pin(async {
+            self.pass_gate().await?;
+            self.connection.heartbeat().await
+        })
     }
 
     /// A simulated node has no state folder.
@@ -92,10 +128,7 @@ impl LedgerBackend for SimLedger {
     }
 
     fn examine(&self) -> Query<'_, Option<StoreState>> {
-        let state = |tables: &mut Tables| {
-            Some(StoreState { has_money: !tables.ledger.balances.is_empty(), ..StoreState::default() })
-        };
-        Box::pin(self.database.transact(state))
+        self.connection.examine(&self.position)
     }
 
     /// A simulated node keeps no files beside its ledger.
@@ -107,53 +140,43 @@ impl LedgerBackend for SimLedger {
     fn reconnect(&self) {}
 
     fn keep_terms(&self, terms: CreditTerms) -> Query<'_, ()> {
-        let terms = Arc::new(terms);
-
-        Box::pin(async move {
-            loop {
-                let terms = Arc::clone(&terms);
-                match self.database.transact(move |tables| keep(tables, &terms)).await {
-                    Ok(kept) => return kept,
-                    Err(_) => tokio::time::sleep(RESTART_PAUSE).await,
-                }
-            }
-        })
+        self.connection.keep_terms(terms)
     }
 
     fn credited<'a>(&'a self, credit: &'a CreditConfig) -> Query<'a, Option<Decimal>> {
         let credit = credit.clone();
-        self.query(move |ledger| Some(in_memory::credited(ledger, &credit.currency, credit.places)))
+        self.query(move |ledger, _| Some(in_memory::credited(ledger, &credit.currency, credit.places)))
     }
 
     fn probe(&self, accounts: Accounts) -> Query<'_, Answer> {
-        self.query(|ledger| ledger.handle(wall_clock(), &Request::Balances(accounts)))
+        self.query(|ledger, now| ledger.handle(now, &Request::Balances(accounts)))
     }
 
     fn history(&self, numbers: [u64; 2]) -> Query<'_, History> {
-        self.query(move |ledger| in_memory::history(ledger, numbers))
+        self.query(move |ledger, _| in_memory::history(ledger, numbers))
     }
 
     fn first_line<'a>(&'a self, account: &'a Account, currency: &'a Currency) -> Query<'a, Option<Line>> {
         let account = account.clone();
         let currency = currency.clone();
-        self.query(move |ledger| in_memory::first_line(ledger, &account, &currency))
+        self.query(move |ledger, _| in_memory::first_line(ledger, &account, &currency))
     }
 
     fn find_transfer<'a>(&'a self, key: &'a Key) -> Query<'a, Option<Transfer>> {
         let key = key.clone();
-        self.query(move |ledger| in_memory::find_transfer(ledger, &key))
+        self.query(move |ledger, _| in_memory::find_transfer(ledger, &key))
     }
 
     /// Only a node of an earlier release leaves such postings.
     fn unlisted_postings<'a>(&'a self, _: &'a Account) -> Query<'a, Vec<String>> {
-        self.query(|_| Vec::new())
+        self.query(|_, _| Vec::new())
     }
 
     fn confirm_clock(&self) -> Query<'_, i64> {
-        self.query(|_| wall_clock().unix_ms())
+        self.query(|_, now| now.unix_ms())
     }
 
-    /// No row is ever altered, and no run lasts as long as a retention period.
+    /// There are no checksums to inspect, and no run lasts as long as a retention period.
     fn maintain<'a>(&'a self, _: &'a Meter) -> StoreFuture<'a, Infallible> {
         Box::pin(pending())
     }
@@ -161,15 +184,4 @@ impl LedgerBackend for SimLedger {
     fn close(&self) -> StoreFuture<'_, ()> {
         Box::pin(ready(()))
     }
-}
-
-fn keep(tables: &mut Tables, terms: &CreditTerms) -> Result<(), StoreError> {
-    let conflict =
-        terms.settings.iter().find_map(|setting| setting.conflict(tables.settings.get(setting.name)?));
-    if let Some(conflict) = conflict {
-        return Err(StoreError(format!("its ledger is kept with {conflict}")));
-    }
-
-    tables.settings.extend(terms.settings.iter().map(|setting| (setting.name, setting.value.clone())));
-    Ok(())
 }

@@ -26,7 +26,8 @@
 
 mod database;
 mod host;
-mod ledger;
+#[doc(hidden)]
+pub mod ledger;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

@@ -10,7 +10,7 @@ use firedrill_core::time::Instant;
 use firedrill_world::Sieve;
 
 use super::words;
-use crate::engine::{Fault, OwnFault, StoreFault, Way};
+use crate::engine::{Database, ExtraFault, Fault, OwnFault, StoreFault, Way};
 use crate::outcome::Applied;
 use crate::scenario::model::{HostIx, LinkSpec, Scenario, StepIx};
 
@@ -64,6 +64,26 @@ impl Log {
             let (by, fault) = (self.by.words(scenario), told(fault, scenario));
             self.entries.push(Applied { at_us: at.as_micros(), by, fault });
         }
+    }
+
+    pub(super) fn injected(&mut self, at: Instant, fault: &ExtraFault, scenario: &Scenario) {
+        if !self.on {
+            return;
+        }
+
+        let name = |host: &HostIx| words::host_name(scenario, *host);
+        let fault = match fault {
+            ExtraFault::FailAccept(host) => format!("fail an accept of {}", name(host)),
+            ExtraFault::Balance { account, is_altered: true, .. } => {
+                format!("alter the balance of {account}")
+            }
+            ExtraFault::Balance { account, .. } => format!("restore the balance of {account}"),
+            ExtraFault::Backup => "back up the store".to_owned(),
+            ExtraFault::Redirect(host, Database::Original) => format!("point {} at the store", name(host)),
+            ExtraFault::Redirect(host, Database::Backup) => format!("point {} at the backup", name(host)),
+            ExtraFault::Redirect(host, Database::Empty) => format!("point {} at an empty store", name(host)),
+        };
+        self.entries.push(Applied { at_us: at.as_micros(), by: self.by.words(scenario), fault });
     }
 
     /// An operator's command to a node: not a fault, but it makes the run a different one.

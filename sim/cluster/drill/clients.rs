@@ -5,20 +5,21 @@
 //! same legs. Occasionally it asks again although it was answered, and occasionally with other legs; the cluster must
 //! distinguish the two.
 //!
-//! Absent: what the answers should be; the oracles judge that.
+//! Absent: what the answers should be; the reference model judges that.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use firedrill_core::netting::error::NettingError;
-use firedrill_core::netting::machine::{Call, CallId};
+use firedrill_core::netting::machine::Call;
 use firedrill_core::netting::movement::{Leg, Movement};
 use firedrill_core::netting::names::{Account, Currency, Key, Scope};
 use firedrill_core::time::Instant;
+use firedrill_runtime::node::CallError;
 use firedrill_world::{Rng, Seed};
 
-use crate::engine::Replied;
-use crate::scenario::model::{HostIx, Transfers};
+use crate::engine::api::{CallNumber, Response};
+use crate::scenario::model::Transfers;
 
 /// How long a client waits before it asks again.
 pub(super) const PAUSE: Duration = Duration::from_millis(500);
@@ -41,7 +42,7 @@ struct Wish {
     /// How often it was told to wait for money.
     waits: u8,
     /// Its last call.
-    call: Option<(HostIx, CallId)>,
+    call: Option<CallNumber>,
 }
 
 /// What a client does at its turn.
@@ -60,7 +61,7 @@ pub(super) struct Clients {
     rng: Rng,
     made: u64,
     wishes: BTreeMap<u64, Wish>,
-    asked: BTreeMap<(HostIx, CallId), u64>,
+    asked: BTreeMap<CallNumber, u64>,
     answered: VecDeque<Wish>,
     /// Names are made once: copies of one compare without reading their text.
     wallets: Vec<Account>,
@@ -177,23 +178,19 @@ impl Clients {
     }
 
     /// A call was made.
-    pub(super) fn asked(&mut self, number: u64, host: HostIx, id: CallId) {
-        self.asked.insert((host, id), number);
+    pub(super) fn asked(&mut self, number: u64, call: CallNumber) {
+        self.asked.insert(call, number);
         if let Some(wish) = self.wishes.get_mut(&number) {
-            wish.call = Some((host, id));
+            wish.call = Some(call);
         }
     }
 
-    /// A host has ended: what it was asked is answered by nobody.
-    pub(super) fn down(&mut self, host: HostIx) {
-        self.asked.retain(|(asked, _), _| *asked != host);
-    }
-
     /// A reply came. The wish to ask again and when, if it is not answered.
-    pub(super) fn replied(&mut self, host: HostIx, id: CallId, reply: &Replied) -> Option<(u64, Duration)> {
-        let number = self.asked.remove(&(host, id))?;
+    pub(super) fn replied(&mut self, call: CallNumber, reply: &Response) -> Option<(u64, Duration)> {
+        let number = self.asked.remove(&call)?;
         match reply {
-            Ok(_) | Err(NettingError::InsufficientFunds { .. } | NettingError::Conflict(_)) => {
+            Ok(_)
+            | Err(CallError::Netting(NettingError::InsufficientFunds { .. } | NettingError::Conflict(_))) => {
                 let wish = self.wishes.remove(&number)?;
                 if self.answered.len() == ANSWERED_MAX {
                     self.answered.pop_front();
@@ -201,11 +198,11 @@ impl Clients {
                 self.answered.push_back(wish);
                 None
             }
-            Err(NettingError::Misrouted { owner, .. }) => {
+            Err(CallError::Netting(NettingError::Misrouted { owner, .. })) => {
                 self.wishes.get_mut(&number)?.sent_to = Some(owner.as_str().to_owned());
                 Some((number, PAUSE / 10))
             }
-            Err(NettingError::Pending(_)) => {
+            Err(CallError::Netting(NettingError::Pending(_))) => {
                 let wish = self.wishes.get_mut(&number)?;
                 wish.waits += 1;
                 if wish.waits == WAITS_MAX {
@@ -219,11 +216,11 @@ impl Clients {
     }
 }
 
-fn pick<T: Clone>(rng: &mut Rng, from: &[T]) -> T {
+pub(super) fn pick<T: Clone>(rng: &mut Rng, from: &[T]) -> T {
     from[usize::try_from(rng.between(0, from.len() as u64 - 1)).unwrap_or(0)].clone()
 }
 
 /// What is made here keeps the rules.
-fn name<T, E: std::fmt::Debug>(made: Result<T, E>) -> T {
+pub(super) fn name<T, E: std::fmt::Debug>(made: Result<T, E>) -> T {
     made.expect("it is made by the rules")
 }

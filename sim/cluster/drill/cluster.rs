@@ -14,6 +14,7 @@ use firedrill_core::time::{Instant, micros};
 use firedrill_world::{Rng, Seed};
 
 use super::applied::{By, Log};
+use super::call_step::Caller;
 use super::lease::{Line, names_the_line};
 use super::money::Money;
 use super::observer::Observer;
@@ -59,6 +60,7 @@ pub(super) struct Cluster<'e, 's> {
     pub(super) increments: u64,
     /// What the drill has to do with money.
     pub(super) money: Money,
+    pub(super) caller: Caller,
     /// What was applied, where it is asked for.
     pub(super) log: Log,
 }
@@ -88,6 +90,7 @@ impl<'e, 's> Cluster<'e, 's> {
             applied: 0,
             increments: 0,
             money: Money::new(scenario, seed),
+            caller: Caller::new(scenario, seed),
             log,
         }
     }
@@ -154,6 +157,7 @@ impl<'e, 's> Cluster<'e, 's> {
         if self.engine.state(host) == HostState::Down {
             self.strike(&start);
         }
+        self.observer.expectations.started(host, &*self.engine);
         self.hand_list(host, agenda);
         self.look_up_seeds(host, agenda);
     }
@@ -163,7 +167,9 @@ impl<'e, 's> Cluster<'e, 's> {
         let now = self.engine.now();
         // An earlier boot of the host may have a lookup on the agenda, too.
         let is_due = self.lookups.get(&host).is_none_or(|next| *next <= now);
-        if self.scenario.seeds_by_name && is_due && self.engine.state(host) != HostState::Down {
+        // A whole node looks them up by itself.
+        let is_needed = self.scenario.seeds_by_name && !self.engine.runs_whole_nodes();
+        if is_needed && is_due && self.engine.state(host) != HostState::Down {
             let seeds = self.observer.world.host(host).facts.seeds.clone();
             self.engine.command(host, Command::Seeds(seeds), &mut self.observer);
             let next = now.after(LOOKUP_PAUSE);
@@ -174,6 +180,7 @@ impl<'e, 's> Cluster<'e, 's> {
 
     /// Applies a fault as it is.
     pub(super) fn strike(&mut self, fault: &Fault) -> FaultId {
+        self.engine.flush(&mut self.observer);
         let now = self.engine.now();
         self.last_fault = now;
         self.applied += 1;
@@ -304,6 +311,7 @@ impl Levers for Cluster<'_, '_> {
 
     fn end_own(&mut self, token: Token) {
         let hushed = self.standing.hushed(token);
+        self.inject(self.standing.undo_extra(token));
         let faults = self.standing.end(token);
         self.strike_all(&faults);
         self.operate(&hushed, Order::Resume);

@@ -4,9 +4,10 @@
 //! A fact's truth is stored per host and checked again only when that host's view or document changed, so a handled
 //! input that changes nothing costs a comparison. A node that has said goodbye is not asked.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use firedrill::drill::{self, Decision, Demand, Witnesses};
+use firedrill::scenario::Belief;
 use firedrill_core::id::{CounterName, NodeId};
 use firedrill_core::io::Event;
 use firedrill_core::metrics::Metrics;
@@ -17,17 +18,25 @@ use firedrill_core::time::Instant;
 use super::{belief, pattern, stored, timeline, words};
 use crate::engine::{Engine, HostState, Step, clocks};
 use crate::outcome::ExpectationResult;
+use crate::scenario::catalog;
 use crate::scenario::model::{Bound, EventPattern, Fact, HostIx, Scenario, Window};
 
 /// What each host says of a fact, the store where that is asked; none where it does not run, or is not asked.
 type Says = Vec<Option<bool>>;
 
-/// What the workload added, by counter.
-type Truth = BTreeMap<CounterName, u64>;
+/// What facts depend on besides the state of cores.
+#[derive(Debug, Default)]
+struct Truth {
+    /// What the workload added, by counter.
+    added: BTreeMap<CounterName, u64>,
+    /// The readiness of the hosts whose handle reports it. It overrides that of the core.
+    readiness: BTreeMap<HostIx, bool>,
+}
 
 /// A node to be asked, and its counts for when a fact is about those.
 #[derive(Clone, Copy)]
 struct Witness<'a> {
+    host: HostIx,
     node: &'a Node,
     metrics: &'a dyn Fn() -> Metrics,
 }
@@ -68,6 +77,8 @@ struct Verdicts<'s> {
     scenario: &'s Scenario,
     all: drill::Expectations<'s, Fact>,
     says: Vec<Says>,
+    /// The hosts that run, and cannot be asked yet.
+    booting: BTreeSet<HostIx>,
     open: Open,
 }
 
@@ -85,11 +96,12 @@ impl<'s> Expectations<'s> {
         Self {
             scenario,
             audited: vec![vec![None; hosts]; expects],
-            truth: Truth::new(),
+            truth: Truth::default(),
             verdicts: Verdicts {
                 scenario,
                 all: drill::Expectations::new(&scenario.expects),
                 says: vec![Says::new(); expects],
+                booting: BTreeSet::new(),
                 open: Open {
                     on_change: vec![Vec::new(); hosts],
                     on_step: vec![Vec::new(); hosts],
@@ -194,7 +206,7 @@ impl<'s> Expectations<'s> {
                     continue;
                 }
             }
-            let witness = Witness { node: step.node, metrics: &|| step.metrics() };
+            let witness = Witness { host: step.host, node: step.node, metrics: &|| step.metrics() };
             let says = says(fact, witness, &self.truth);
             if std::mem::replace(&mut self.verdicts.says[ix][step.host.0], says) != says {
                 let told = || vec![testify(self.scenario, step.host, fact, witness, &self.truth)];
@@ -203,11 +215,45 @@ impl<'s> Expectations<'s> {
         }
     }
 
+    /// A host was started. On turmoil, its node exists only from the next tick on.
+    pub(super) fn started(&mut self, host: HostIx, engine: &dyn Engine) {
+        let mut exists = false;
+        engine.with_node(host, &mut |_| exists = true);
+        if !exists && engine.state(host) != HostState::Down {
+            self.verdicts.booting.insert(host);
+        }
+    }
+
+    /// A host has taken its first step, so the facts that waited for it can be decided.
+    pub(super) fn booted(&mut self, host: HostIx, at: Instant) {
+        if self.verdicts.booting.remove(&host) {
+            for ix in self.verdicts.open.of(host) {
+                self.verdicts.weigh(ix, at, Vec::new);
+            }
+        }
+    }
+
+    /// The handle of a host reports another readiness.
+    pub(super) fn readiness(&mut self, host: HostIx, at: Instant, is_ready: bool) {
+        self.truth.readiness.insert(host, is_ready);
+
+        for ix in self.verdicts.open.of(host) {
+            let fact = &self.scenario.expects[ix].fact;
+            if let Fact::Claim(_, claim) = fact
+                && fact.is_readiness()
+                && let Some(says) = &mut self.verdicts.says[ix][host.0]
+            {
+                *says = claim.is_met_by(&Belief::Truth(is_ready));
+                let name = words::host_name(self.scenario, host);
+                self.verdicts.weigh(ix, at, || vec![format!("{name} has ready {is_ready}")]);
+            }
+        }
+    }
+
     /// A host went down: it is not asked any more, and what the others say counts alone.
     pub(super) fn down(&mut self, host: HostIx, at: Instant) {
-        let Open { on_change, on_step, .. } = &self.verdicts.open;
-        let list: Vec<usize> = on_change[host.0].iter().chain(&on_step[host.0]).copied().collect();
-        for ix in list {
+        self.verdicts.booting.remove(&host);
+        for ix in self.verdicts.open.of(host) {
             self.verdicts.says[ix][host.0] = None;
             self.audited[ix][host.0] = None;
             self.verdicts.weigh(ix, at, Vec::new);
@@ -216,7 +262,7 @@ impl<'s> Expectations<'s> {
 
     /// The workload added to a counter.
     pub(super) fn incremented(&mut self, counter: &CounterName, by: u64, at: Instant, engine: &dyn Engine) {
-        let sum = self.truth.entry(counter.clone()).or_default();
+        let sum = self.truth.added.entry(counter.clone()).or_default();
         *sum = sum.saturating_add(by);
         for ix in self.verdicts.open.on_truth.clone() {
             self.ask_everybody(ix, at, engine);
@@ -305,6 +351,12 @@ impl Verdicts<'_> {
         // What must never be so must not be so on any node.
         let holds =
             if expect.window == Window::Never { says.iter().copied().max().flatten() } else { verdict(says) };
+        // One host can refute that all agree, but a host that is still booting has not agreed.
+        let is_refuted = holds == Some(expect.window == Window::Never);
+        if !is_refuted && self.booting.iter().any(|host| self.open.of(*host).contains(&ix)) {
+            return;
+        }
+
         self.all.weigh(ix, clocks::world_instant(at), holds, testify);
         self.all.note_unasked(ix, || unasked(self.scenario, &expect.fact, says));
         if !self.all.is_open(ix) {
@@ -319,6 +371,11 @@ impl Verdicts<'_> {
 }
 
 impl Open {
+    /// The expectations that ask this host.
+    fn of(&self, host: HostIx) -> Vec<usize> {
+        self.on_change[host.0].iter().chain(&self.on_step[host.0]).copied().collect()
+    }
+
     /// An expectation is decided.
     fn close(&mut self, ix: usize) {
         let Self { on_change, on_step, on_store, on_truth } = self;
@@ -345,7 +402,7 @@ impl Everybody<'_> {
         for host in asked(self.scenario, fact) {
             if self.engine.state(host) != HostState::Down {
                 let metrics = || self.engine.metrics(host).unwrap_or_default();
-                self.engine.with_node(host, &mut |node| ask(host, Witness { node, metrics: &metrics }));
+                self.engine.with_node(host, &mut |node| ask(host, Witness { host, node, metrics: &metrics }));
             }
         }
     }
@@ -388,6 +445,13 @@ fn verdict(says: &[Option<bool>]) -> Option<bool> {
     says.iter().flatten().copied().reduce(|all, one| all && one)
 }
 
+fn believed(row: &catalog::Fact, witness: Witness<'_>, truth: &Truth) -> Option<Belief> {
+    match truth.readiness.get(&witness.host) {
+        Some(is_ready) if row.name == catalog::READY => Some(Belief::Truth(*is_ready)),
+        Some(_) | None => row.believed(witness.node),
+    }
+}
+
 /// What one node says of a fact.
 fn says(fact: &Fact, witness: Witness<'_>, truth: &Truth) -> Option<bool> {
     let node = witness.node;
@@ -396,12 +460,12 @@ fn says(fact: &Fact, witness: Witness<'_>, truth: &Truth) -> Option<bool> {
     }
     match fact {
         Fact::View { members, .. } => Some(view_is(node, members)),
-        Fact::Counter { name, value, .. } => Some(meets(*value, node.counter(name), truth.get(name))),
+        Fact::Counter { name, value, .. } => Some(meets(*value, node.counter(name), truth.added.get(name))),
         Fact::Metric { name, label, value, .. } => {
             let reading = metric(witness, name, label.as_ref());
             Some(reading.is_some_and(|reading| meets(*value, reading, None)))
         }
-        Fact::Claim(row, claim) => row.believed(node).map(|belief| claim.is_met_by(&belief)),
+        Fact::Claim(row, claim) => believed(row, witness, truth).map(|belief| claim.is_met_by(&belief)),
         Fact::Lease { .. } | Fact::Decision { .. } | Fact::Audit { .. } => belief::holds(fact, node),
         Fact::Event(_) | Fact::Balance { .. } | Fact::Session { .. } => None,
     }
@@ -419,7 +483,7 @@ fn testify(scenario: &Scenario, host: HostIx, fact: &Fact, witness: Witness<'_>,
             format!("{name} sees {}", words::list(ids))
         }
         Fact::Counter { name: counter, value: Bound::Truth, .. } => {
-            let added = truth.get(counter).copied().unwrap_or_default();
+            let added = truth.added.get(counter).copied().unwrap_or_default();
             format!("{name} reads {} of {added}", node.counter(counter))
         }
         Fact::Counter { name: counter, .. } => format!("{name} reads {}", node.counter(counter)),
@@ -427,7 +491,7 @@ fn testify(scenario: &Scenario, host: HostIx, fact: &Fact, witness: Witness<'_>,
             Some(reading) => format!("{name} has {reading}"),
             None => format!("{name} has no such series"),
         },
-        Fact::Claim(row, claim) => match row.believed(node) {
+        Fact::Claim(row, claim) => match believed(row, witness, truth) {
             Some(belief) => {
                 let belief = belief.say(|host| words::host_name(scenario, host));
                 format!("{name} has {} {belief}", claim.subject)

@@ -20,6 +20,9 @@
 mod agreement;
 mod applied;
 mod belief;
+mod call_step;
+pub(crate) mod call_words;
+mod calls;
 mod clients;
 mod cluster;
 mod expect;
@@ -257,7 +260,9 @@ fn conduct_before<'s>(
         .map_err(|problem| RunError::Oracle { scenario: scenario.name.clone(), problem })?;
     let digest = if options.keep_trail { Digest::with_trail() } else { Digest::new() };
     let witness_follows = witness.as_ref().is_some_and(|witness| witness.follows_traffic());
-    let observer = Observer::new(scenario, world, oracles, digest, options).before(witness);
+    engine.prepare(scenario);
+    let observer =
+        Observer::new(scenario, world, oracles, digest, options, engine.runs_whole_nodes()).before(witness);
     let log = Log::new(options.keep_schedule);
     if witness_follows {
         engine.record_traffic();

@@ -14,10 +14,12 @@ use firedrill_core::netting::store::Request;
 use firedrill_core::placement::Placement;
 use firedrill_world::{Rng, Seed};
 
+use super::calls::CallOptions;
 use super::clients::{Clients, PATIENCE, PAUSE, Turn};
 use super::cluster::{Cluster, add};
 use super::tasks::Due;
 use crate::engine::HostState;
+use crate::engine::api::Operation;
 use crate::scenario::model::{Action, HostIx, Scenario, Work, owned};
 
 /// The longest that a list is on its way to a node, in milliseconds.
@@ -64,7 +66,7 @@ impl Money {
         self.known = self.list.clone();
     }
 
-    fn owner(&self, scope: &Scope) -> Option<HostIx> {
+    pub(super) fn owner(&self, scope: &Scope) -> Option<HostIx> {
         self.hosts.get(self.list.as_ref()?.owner_of(scope)).copied()
     }
 
@@ -103,26 +105,26 @@ impl Cluster<'_, '_> {
         let Some((call, scope, sent_to)) = clients.call(now, wish) else { return };
         let sent = sent_to.and_then(|id| NodeId::new(&id).ok()).and_then(|id| hosts.get(&id).copied());
         let owner = known.as_ref().and_then(|list| hosts.get(list.owner_of(&scope)).copied());
-        let asked = sent.or(owner).filter(|host| self.observer.has_booted(*host)).and_then(|host| {
-            let id = self.engine.call(host, call, &mut self.observer)?;
-            clients.asked(wish, host, id);
-            Some(())
-        });
+        let asked =
+            sent.or(owner).and_then(|host| self.call(host, Operation::Core(call), CallOptions::default()));
+
+        let Some(clients) = &mut self.money.clients[workload] else { return };
+        if let Some(call) = asked {
+            clients.asked(wish, call);
+        }
         let again = now.after(if asked.is_some() { PATIENCE } else { PAUSE });
         clients.asks_at(wish, again);
         add(agenda, again, Due::Client(workload, wish));
     }
 
-    /// Lets clients read what nodes replied, and forget what those that ended were asked.
+    /// Lets clients read what nodes replied.
     pub(super) fn take_replies(&mut self, agenda: &mut Agenda<Due>) {
         let now = self.engine.now();
-        for host in self.observer.take_ended() {
-            self.money.clients.iter_mut().flatten().for_each(|clients| clients.down(host));
-        }
-        for (host, id, reply) in self.observer.take_replies() {
+        for (call, reply) in std::mem::take(&mut self.observer.calls.responses) {
+            self.caller.received(&reply);
             for (ix, clients) in self.money.clients.iter_mut().enumerate() {
                 let Some(clients) = clients else { continue };
-                if let Some((wish, pause)) = clients.replied(host, id, &reply) {
+                if let Some((wish, pause)) = clients.replied(call, &reply) {
                     let again = now.after(pause);
                     clients.asks_at(wish, again);
                     add(agenda, again, Due::Client(ix, wish));
@@ -165,7 +167,7 @@ impl Cluster<'_, '_> {
         if self.engine.state(host) == HostState::Down {
             return;
         }
-        if self.engine.call(host, Call::SetNodes(list), &mut self.observer).is_none() {
+        if self.call(host, Operation::Core(Call::SetNodes(list)), CallOptions::default()).is_none() {
             add(agenda, self.engine.now().after(PAUSE), Due::List(host));
         }
     }

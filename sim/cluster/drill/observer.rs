@@ -7,10 +7,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use firedrill_core::io::{Command, Event};
-use firedrill_core::netting::machine::CallId;
 use firedrill_core::time::Instant;
 
 use super::agreement::Agreement;
+use super::calls::Calls;
 use super::expect::Expectations;
 use super::happening::Lookout;
 use super::reach::{CLOCK_STEPPED_CUT_OFF, INCARNATION_REUSED, MACHINE_STARTED_CUT_OFF, Reach};
@@ -19,10 +19,13 @@ use super::timeline::{self, Timeline};
 use super::witness::{Failed, Gone, Witness};
 use super::{RunOptions, pattern, words};
 use crate::digest::Digest;
-use crate::engine::{Cause, Engine, Fault, Flow, Loss, Replied, Step, Transaction, Watch};
+use crate::engine::api::Observation;
+use crate::engine::{Cause, Engine, Fault, Flow, Loss, Step, Transaction, Watch};
+use crate::oracles::model::{self, Model};
 use crate::oracles::{Oracles, World, progress};
 use crate::outcome::{EntryKind, Violation, effort};
 use crate::scenario::model::{HostIx, Scenario, Start, StepIx};
+use crate::scenario::unobserved::makes_calls;
 
 /// How many inputs may pass between two checks of the cancel flag.
 const CANCEL_EVERY: u32 = 1 << 12;
@@ -64,10 +67,7 @@ pub(super) struct Observer<'s> {
     /// How many reused incarnations have been reported.
     reuses_told: usize,
     witness: Option<&'s mut dyn Witness>,
-    /// What nodes replied to calls, not yet read.
-    replies: Vec<(HostIx, CallId, Replied)>,
-    /// Hosts that ended since the replies were read.
-    ended: Vec<HostIx>,
+    pub(super) calls: Calls,
     /// Failed, and not yet shown to the witness: expectations by position, an oracle as `None`.
     unshown: Vec<Option<usize>>,
 }
@@ -79,7 +79,11 @@ impl<'s> Observer<'s> {
         oracles: Oracles,
         digest: Digest,
         options: &RunOptions,
+        has_whole_nodes: bool,
     ) -> Self {
+        let has_model = makes_calls(scenario) && !scenario.oracles_off.contains_key(model::RULE.name);
+        let model = has_model.then(|| Box::new(Model::new(scenario.hosts.len(), has_whole_nodes)));
+
         Self {
             scenario,
             world,
@@ -105,8 +109,7 @@ impl<'s> Observer<'s> {
             cancelled: false,
             reuses_told: 0,
             witness: None,
-            replies: Vec::new(),
-            ended: Vec::new(),
+            calls: Calls::new(model),
             unshown: Vec::new(),
         }
     }
@@ -139,6 +142,9 @@ impl<'s> Observer<'s> {
             witness.fault(at, fault);
         }
         self.world.fault_applied(at, fault);
+        if let Some(model) = &mut self.calls.model {
+            model.fault(at, fault);
+        }
         if let Some((host, trace)) = clock_fault(fault)
             && self.world.is_cut_off(host)
         {
@@ -176,16 +182,6 @@ impl<'s> Observer<'s> {
     /// The steps whose event came since the last call, when and where.
     pub(super) fn take_triggered(&mut self) -> Vec<(StepIx, Instant, HostIx)> {
         std::mem::take(&mut self.triggered)
-    }
-
-    /// What nodes replied to calls since the last look.
-    pub(super) fn take_replies(&mut self) -> Vec<(HostIx, CallId, Replied)> {
-        std::mem::take(&mut self.replies)
-    }
-
-    /// Hosts that ended since the last look.
-    pub(super) fn take_ended(&mut self) -> Vec<HostIx> {
-        std::mem::take(&mut self.ended)
     }
 
     /// Whether the run is over before its time: an oracle fired, or it was cancelled.
@@ -241,6 +237,9 @@ impl<'s> Observer<'s> {
         self.oracles.convergence(&self.world, engine.now(), &|host, look| engine.with_node(host, look))?;
         let mut settled = Ok(());
         engine.with_store(&mut |store| settled = self.oracles.settled(&self.world, engine.now(), store));
+        if let Some(model) = &self.calls.model {
+            model.calls_ended(&self.world, engine.now()).map_err(|violation| violation.fact)?;
+        }
         settled
     }
 
@@ -262,6 +261,7 @@ impl<'s> Observer<'s> {
         if let Err(violation) = closed {
             self.violated(*violation);
         }
+        self.judge(|model, world| model.calls_ended(world, engine.now()));
     }
 
     #[cold]
@@ -270,6 +270,9 @@ impl<'s> Observer<'s> {
         self.takeovers.booted(step.at, step.host);
         self.watermarks[step.host.0] = 0;
         self.world.booted(step.at, step.host, step.boot, step.node.boot_incarnation());
+        if let Some(model) = &mut self.calls.model {
+            model.booted(&self.world, step.at, step.host);
+        }
         for reuse in &self.world.reused()[self.reuses_told..] {
             self.reach.events.insert(INCARNATION_REUSED);
             let earlier = words::host_name(self.scenario, reuse.earlier);
@@ -351,10 +354,11 @@ impl Watch for Observer<'_> {
             }
         };
         let mut flow = Flow::Continue;
-        if !step.replies.is_empty() {
-            let replies = step.replies.iter();
-            self.replies.extend(replies.map(|(id, reply)| (step.host, *id, reply.clone())));
-            flow = Flow::Stop;
+        if let Some(model) = &mut self.calls.model {
+            model.stepped(step);
+        }
+        if !step.replies.is_empty() || self.calls.current.is_some() {
+            flow = self.take_core_replies(step);
         }
         let watermarks = step.node.sizes().watermarks;
         let before = std::mem::replace(&mut self.watermarks[step.host.0], watermarks);
@@ -369,6 +373,9 @@ impl Watch for Observer<'_> {
         let leaves = matches!(step.cause, Cause::Command(Command::Leave));
         let changed = leaves || changed.view || changed.document;
         self.expectations.step(step, changed);
+        if let Cause::Boot = step.cause {
+            self.expectations.booted(step.host, step.at);
+        }
         if changed {
             let came = self.agreement.changed(step.host, step.node, step.at);
             self.tell_agreement(step.at, came);
@@ -405,6 +412,10 @@ impl Watch for Observer<'_> {
             self.violated(*violation);
             return Flow::Stop;
         }
+        if let Some(model) = &mut self.calls.model {
+            let caller = transaction.host.or(self.calls.current.map(|(host, _)| host));
+            model.committed(&self.world, caller, transaction);
+        }
         self.inputs += 1;
         self.expectations.stored(transaction.at, transaction.store);
         if self.expectations.has_news() {
@@ -423,6 +434,9 @@ impl Watch for Observer<'_> {
         if let Some(witness) = self.witness() {
             witness.went_back(loss);
         }
+        if let Some(model) = &mut self.calls.model {
+            model.went_back(loss);
+        }
         self.oracles.had(loss.had);
         self.oracles.went_back(loss.has);
         self.expectations.stored(loss.at, loss.has);
@@ -431,8 +445,12 @@ impl Watch for Observer<'_> {
         }
     }
 
+    fn received(&mut self, at: Instant, host: HostIx, observation: Observation) -> Flow {
+        self.receive(at, host, observation)
+    }
+
     fn down(&mut self, at: Instant, host: HostIx, _boot: u32, graceful: bool) {
-        self.ended.push(host);
+        self.judge(|model, world| model.down(world, at, host, graceful));
         if let Some(witness) = self.witness() {
             witness.down(at, Gone { host, graceful });
         }

@@ -4,12 +4,14 @@ use firedrill::drill::{Token, Trace};
 use firedrill::scenario::{Args, ways};
 use firedrill_core::config::Secret;
 use firedrill_core::io::{Command, Reply};
-use firedrill_core::netting::names::Scope;
+use firedrill_core::netting::names::{Account, Scope};
 
+use super::call_step::euro;
+use super::clients::name;
 use super::cluster::Cluster;
 use super::standing::Effect;
-use crate::engine::{Fault, OwnFault, StoreFault, Way};
-use crate::scenario::model::{Action, FloodKind, HostIx, Scenario, StoreSpec};
+use crate::engine::{Database, ExtraFault, Fault, OwnFault, StoreFault, Way};
+use crate::scenario::model::{Action, FloodKind, HostIx, Scenario, StoreSpec, StoreState};
 
 /// What `rotate_secret` replaces the configured secret with.
 const NEXT_SECRET: &str = "the next secret for drills";
@@ -37,6 +39,26 @@ impl Cluster<'_, '_> {
             "resume_issuance" => self.operate(hosts, Order::Resume),
             "confirm_clock" => self.operate(hosts, Order::ConfirmClock),
             "accept_loss" => self.accept_loss(hosts),
+            "call" => self.call_step(args),
+            "fail_accept" => self.inject(hosts.iter().copied().map(ExtraFault::FailAccept)),
+            "backup_store" => self.inject([ExtraFault::Backup]),
+            "tamper_balance" => {
+                let account = name(Account::new(args.text("account").unwrap_or_default()));
+                self.standing.begin(token, Effect::Altered(account.clone()));
+                self.inject([ExtraFault::Balance { account, currency: euro(), is_altered: true }])
+            }
+            "wrong_store" if self.engine.runs_whole_nodes() => {
+                let database =
+                    if args.text("leads_to") == Some("empty") { Database::Empty } else { Database::Backup };
+                self.standing.begin(token, Effect::WrongStore(hosts.to_vec(), database));
+                self.inject(hosts.iter().map(|host| ExtraFault::Redirect(*host, database)))
+            }
+            "wrong_store" => {
+                // To the core, a store that its node refuses is away.
+                let away = StoreSpec { state: StoreState::Away, ..StoreSpec::GOOD };
+                let faults = self.standing.begin(token, Effect::Store(hosts.to_vec(), away));
+                return self.strike_all(&faults);
+            }
             "store" => {
                 let all = || (0..self.scenario.hosts.len()).map(HostIx).collect();
                 let on = if args.0.contains_key("on") { args.hosts("on").to_vec() } else { all() };
@@ -46,6 +68,27 @@ impl Cluster<'_, '_> {
             _ => return self.strike_all(&strikes(verb.name, args, self.scenario)),
         };
         vec![Trace::Acted(told)]
+    }
+
+    /// Applies faults, and returns whether any of them changed something.
+    pub(super) fn inject(&mut self, faults: impl IntoIterator<Item = ExtraFault>) -> bool {
+        let mut acted = false;
+
+        for fault in faults {
+            self.engine.flush(&mut self.observer);
+            if !self.engine.inject(&fault) {
+                continue;
+            }
+
+            acted = true;
+            self.applied += 1;
+            self.last_fault = self.engine.now();
+            self.log.injected(self.last_fault, &fault, self.scenario);
+            if let Some(model) = &mut self.observer.calls.model {
+                model.extra_fault(&self.observer.world, self.last_fault, &fault);
+            }
+        }
+        acted
     }
 
     pub(super) fn strike_all(&mut self, faults: &[Fault]) -> Vec<Trace> {

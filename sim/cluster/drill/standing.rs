@@ -5,8 +5,10 @@
 use std::collections::BTreeMap;
 
 use firedrill::drill::Token;
+use firedrill_core::netting::names::Account;
 
-use crate::engine::{Fault, OwnFault, StoreFault};
+use super::call_step::euro;
+use crate::engine::{Database, ExtraFault, Fault, OwnFault, StoreFault};
 use crate::scenario::model::{HostIx, StoreSpec};
 
 /// Something that lasts.
@@ -16,6 +18,10 @@ pub(super) enum Effect {
     Store(Vec<HostIx>, StoreSpec),
     /// Nodes that the operator stopped from sealing. This is not a fault: the code that ends it informs them.
     Hush(Vec<HostIx>),
+    /// The store URL of these hosts leads to this database.
+    WrongStore(Vec<HostIx>, Database),
+    /// The balance of this account has a wrong checksum.
+    Altered(Account),
 }
 
 /// All active effects, by the token under which they began.
@@ -39,6 +45,28 @@ impl Standing {
         self.0.remove(&token).map_or_else(Vec::new, |effect| self.to_store(&effect))
     }
 
+    /// The faults that undo an effect which the engine knows as an [`ExtraFault`]. Other effects on the same object stay.
+    pub(super) fn undo_extra(&self, token: Token) -> Vec<ExtraFault> {
+        let others = || self.0.iter().filter(|(other, _)| **other != token).map(|(_, effect)| effect);
+        let database_of = |host: HostIx| {
+            others().rev().find_map(|effect| {
+                let Effect::WrongStore(hosts, database) = effect else { return None };
+                hosts.contains(&host).then_some(*database)
+            })
+        };
+
+        match self.0.get(&token) {
+            Some(Effect::WrongStore(hosts, _)) => hosts
+                .iter()
+                .map(|&host| ExtraFault::Redirect(host, database_of(host).unwrap_or_default()))
+                .collect(),
+            Some(effect @ Effect::Altered(account)) if others().all(|other| other != effect) => {
+                vec![ExtraFault::Balance { account: account.clone(), currency: euro(), is_altered: false }]
+            }
+            Some(_) | None => Vec::new(),
+        }
+    }
+
     /// Forgets what operators said.
     pub(super) fn forget_hushes(&mut self) {
         self.0.retain(|_, effect| !matches!(effect, Effect::Hush(_)));
@@ -51,7 +79,7 @@ impl Standing {
         let now = |host| {
             let spec = |effect: &Effect| match effect {
                 Effect::Store(hosts, spec) => hosts.contains(&host).then_some(*spec),
-                Effect::Hush(_) => None,
+                Effect::Hush(_) | Effect::WrongStore(..) | Effect::Altered(_) => None,
             };
             self.0.values().filter_map(spec).next_back().unwrap_or(StoreSpec::GOOD)
         };

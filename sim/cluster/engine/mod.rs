@@ -5,8 +5,10 @@
 //! whose targets are resolved.
 //!
 //! - `event`: an event queue over the state machines; time jumps to the next event.
-//! - `turmoil`: the production driver on turmoil's network.
+//! - `turmoil`: the production node on turmoil's network.
 
+#[doc(hidden)]
+pub mod api;
 pub(crate) mod clocks;
 pub mod event;
 mod history;
@@ -23,7 +25,7 @@ use firedrill_core::issuance::writer::Written;
 use firedrill_core::metrics::Metrics;
 use firedrill_core::netting::error::NettingError;
 use firedrill_core::netting::machine::{self as netting, AskId, Call, CallId};
-use firedrill_core::netting::names::Scope;
+use firedrill_core::netting::names::{Account, Currency, Scope};
 use firedrill_core::netting::store::memory::LedgerState;
 use firedrill_core::netting::store::{Answer, Request};
 use firedrill_core::node::Node;
@@ -35,7 +37,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::sabotage::Sabotage;
 use crate::scenario::Folding;
-use crate::scenario::model::{FloodKind, HostIx, StoreSpec};
+use crate::scenario::model::{FloodKind, HostIx, Scenario, StoreSpec};
 
 /// The wall clock of a host without offset at true time zero: 2026-01-01T00:00:00Z, the same on every engine.
 pub const WALL_AT_START: WallTime = WallTime::from_unix_ms(1_767_225_600_000);
@@ -66,7 +68,7 @@ fn prepare(node: &mut Node, config: &Config, boot: u32, sabotage: Option<&Sabota
 pub enum EngineKind {
     /// The event queue.
     Event,
-    /// The production driver on turmoil.
+    /// The production node on turmoil.
     Turmoil,
 }
 
@@ -207,6 +209,12 @@ pub trait Watch {
     /// A crash of the netting's store took back transactions that it had answered.
     fn went_back(&mut self, _loss: &Loss<'_>) {}
 
+    /// A client has received something from the handle of a node.
+    #[doc(hidden)]
+    fn received(&mut self, _at: Instant, _host: HostIx, _observation: api::Observation) -> Flow {
+        Flow::Continue
+    }
+
     /// A host went down, by power loss or after its departure. `boot` is the one that ended.
     fn down(&mut self, at: Instant, host: HostIx, boot: u32, graceful: bool);
 }
@@ -268,6 +276,33 @@ pub enum StoreFault {
     Tamper(Scope),
 }
 
+/// Further faults of this cluster, for which the released [`OwnFault`] has no variants.
+#[doc(hidden)]
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ExtraFault {
+    /// The listener of this host fails to accept.
+    FailAccept(HostIx),
+    /// The checksum of a balance becomes wrong, or right again.
+    Balance { account: Account, currency: Currency, is_altered: bool },
+    /// The ledger is copied to [`Database::Backup`].
+    Backup,
+    /// The store URL of this host leads to this database from now on.
+    Redirect(HostIx, Database),
+}
+
+/// Where the store URL of a node can lead.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Database {
+    /// The ledger of the cluster.
+    #[default]
+    Original,
+    /// A restored dump of that ledger.
+    Backup,
+    /// Another ledger, which has no money.
+    Empty,
+}
+
 /// A cluster whose time is controlled from outside.
 pub trait Engine {
     /// True time of the run.
@@ -288,6 +323,36 @@ pub trait Engine {
     /// Makes a call to the netting of a running host; `None` if it does not run. A step reports the result.
     fn call(&mut self, _host: HostIx, _call: Call, _watch: &mut dyn Watch) -> Option<CallId> {
         None
+    }
+
+    /// Whether hosts run the whole production node, and not only its core. They then look up names and verify their store.
+    #[doc(hidden)]
+    fn runs_whole_nodes(&self) -> bool {
+        false
+    }
+
+    /// Tells the engine, before its first step, which scenario it runs.
+    #[doc(hidden)]
+    fn prepare(&mut self, _scenario: &Scenario) {}
+
+    /// Lets a client use the handle of a whole node that is up. [`Watch::received`] reports the results.
+    #[doc(hidden)]
+    fn submit(&mut self, _host: HostIx, _action: api::ClientAction) {}
+
+    /// Whether a transaction of this host would succeed now, on an engine without whole nodes.
+    #[doc(hidden)]
+    fn reaches_store(&mut self, _host: HostIx, _is_write: bool) -> bool {
+        true
+    }
+
+    /// Shows the watch whatever has happened and was not shown yet.
+    #[doc(hidden)]
+    fn flush(&mut self, _watch: &mut dyn Watch) {}
+
+    /// Applies a fault now, and returns whether the engine could.
+    #[doc(hidden)]
+    fn inject(&mut self, _fault: &ExtraFault) -> bool {
+        false
     }
 
     /// Carries out a request at the netting store at once, for a caller outside the cluster. `None` if there is no

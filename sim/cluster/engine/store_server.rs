@@ -11,11 +11,12 @@
 //!
 //! Absent: the callers, and queues of due work; each engine has its own.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use firedrill_core::netting::movement::Movement;
-use firedrill_core::netting::names::{Scope, SessionId};
+use firedrill_core::netting::names::{Account, Currency, Scope, SessionId};
 use firedrill_core::netting::store::memory::LedgerState;
 use firedrill_core::netting::store::{Answer, Phase, Request, Unavailable};
 use firedrill_core::time::WallTime;
@@ -61,6 +62,8 @@ pub(in crate::engine) struct Struck {
     pub(in crate::engine) felt: [Option<FaultId>; 2],
     /// What it had before it lost transactions that it had answered.
     pub(in crate::engine) lost: Option<LedgerState>,
+    /// How many of those transactions were writes.
+    pub(in crate::engine) lost_writes: usize,
 }
 
 /// Something that was done to the ledger.
@@ -69,6 +72,8 @@ pub(in crate::engine) enum Change {
     Handled(WallTime, Request),
     Failed(WallTime, Request),
     Tampered(SessionId, u64, Movement),
+    /// These balances, and no others, have a wrong checksum.
+    Altered(BTreeSet<(Account, Currency)>),
     /// A crash took it back to this state.
     Restored(Box<LedgerState>),
 }
@@ -80,6 +85,7 @@ impl Change {
             Self::Handled(wall, request) => _ = (store.handle)(ledger, wall, &request),
             Self::Failed(wall, request) => (store.fail)(ledger, wall, &request),
             Self::Tampered(session, seq, altered) => _ = ledger.tamper(&session, seq, altered),
+            Self::Altered(balances) => ledger.altered = balances,
             Self::Restored(durable) => *ledger = *durable,
         }
     }
@@ -96,6 +102,12 @@ struct Backup {
 }
 
 impl Backup {
+    fn unsynced_writes(&self) -> usize {
+        let durable = self.synced.map_or(self.changes.len(), |(durable, _)| durable);
+        let is_write = |change: &&Change| matches!(change, Change::Handled(_, request) if !request.is_read());
+        self.changes[durable..].iter().filter(is_write).count()
+    }
+
     /// What a crash leaves, and by which fault; `None` if it loses nothing.
     fn restore(self, store: Store) -> Option<(LedgerState, Option<FaultId>)> {
         let Self { mut ledger, changes, synced } = self;
@@ -182,10 +194,15 @@ impl StoreServer {
                 self.crashes.push(now);
                 self.crash = Some(fault);
                 self.back_at = now.after(Duration::from_millis(self.rng.between(BACK_MS.0, BACK_MS.1)));
-                if let Some((synced, by)) = self.backup.take().and_then(|backup| backup.restore(self.store)) {
+                let lost_writes = self.backup.as_ref().map_or(0, Backup::unsynced_writes);
+                if let Some((mut synced, by)) =
+                    self.backup.take().and_then(|backup| backup.restore(self.store))
+                {
+                    // A crash neither ends `tamper_balance` nor brings it back.
+                    synced.altered.clone_from(&self.ledger.altered);
                     self.note(|| Change::Restored(Box::new(synced.clone())));
                     let lost = std::mem::replace(Arc::make_mut(&mut self.ledger), synced);
-                    struck = Struck { felt: [Some(fault), by], lost: Some(lost) };
+                    struck = Struck { felt: [Some(fault), by], lost: Some(lost), lost_writes };
                 }
             }
             StoreFault::ClockStep(by_us) => {
@@ -196,6 +213,57 @@ impl StoreServer {
             StoreFault::Tamper(scope) => struck.felt = [self.tamper(scope).map(|_| fault), None],
         }
         struck
+    }
+
+    /// Spoils or repairs the checksum of a balance. Returns false if the account has none.
+    pub(in crate::engine) fn alter(
+        &mut self,
+        account: &Account,
+        currency: &Currency,
+        is_altered: bool,
+    ) -> bool {
+        let ledger = Arc::make_mut(&mut self.ledger);
+        let balance = (account.clone(), currency.clone());
+        if !is_altered {
+            ledger.altered.remove(&balance);
+        } else if ledger.statements.contains_key(&balance) {
+            ledger.altered.insert(balance);
+        } else {
+            return false;
+        }
+
+        let altered = ledger.altered.clone();
+        self.note(|| Change::Altered(altered.clone()));
+        true
+    }
+
+    /// The ledger for a query outside of the contract, which must not change it; none if that query fails.
+    pub(in crate::engine) fn query(
+        &mut self,
+        now: Instant,
+        host: HostIx,
+        is_write: bool,
+        mark: &mut dyn FnMut(FaultId),
+    ) -> Option<&mut LedgerState> {
+        let Way { spec, fault } = self.ways[host.0];
+        let fails = match spec.state {
+            StoreState::Works | StoreState::Unsynced => false,
+            StoreState::Away => true,
+            StoreState::Full => is_write,
+            StoreState::Ambiguous => self.rng.chance_ppm(spec.share_ppm),
+        };
+
+        if fails || now < self.back_at {
+            let cause = if fails { fault } else { self.crash };
+            cause.into_iter().for_each(mark);
+            return None;
+        }
+        Some(Arc::make_mut(&mut self.ledger))
+    }
+
+    /// How often the store has crashed.
+    pub(in crate::engine) const fn crashes(&self) -> usize {
+        self.crashes.len()
     }
 
     /// Carries out a request at once, for a caller outside the cluster.

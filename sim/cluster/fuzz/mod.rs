@@ -9,6 +9,7 @@
 //! Absent: clocks (the caller decides when a campaign has run long enough), files, text, and expectations: oracles
 //! judge what must hold in every drill.
 
+mod calls;
 #[doc(hidden)]
 pub mod campaign;
 pub(crate) mod chosen;

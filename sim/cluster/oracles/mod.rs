@@ -52,6 +52,7 @@ mod issuer_seals;
 mod late_round;
 mod leases_agree;
 mod left_by_own_word;
+pub(crate) mod model;
 mod money;
 mod nature;
 pub mod no_alarm;
@@ -217,11 +218,11 @@ pub struct UnknownOracle {
     pub name: String,
 }
 
-/// Every oracle's rule: those of nodes, then those of money.
+/// Every oracle's rule: those of nodes, those of money, and the reference model.
 pub const RULES: &[Rule] = &{
-    let mut rules = [NODE_RULES[0]; NODE_RULES.len() + money::RULES.len()];
-    let mut ix = 1;
-    while ix < rules.len() {
+    let mut rules = [model::RULE; NODE_RULES.len() + money::RULES.len() + 1];
+    let mut ix = 0;
+    while ix < rules.len() - 1 {
         rules[ix] = if ix < NODE_RULES.len() { NODE_RULES[ix] } else { money::RULES[ix - NODE_RULES.len()] };
         ix += 1;
     }

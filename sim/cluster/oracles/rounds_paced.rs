@@ -1,6 +1,7 @@
 //! Rounds keep their pace: at most three pushes per interval apart from nudges, and never in lockstep. A node that has
 //! somebody to push to also leaves out no round, and pushes an increment within the nudge floor.
 
+use firedrill_core::facts::Facts;
 use firedrill_core::io::{Command, Event};
 use firedrill_core::time::Instant;
 
@@ -22,7 +23,9 @@ const EQUAL_INTERVALS: u32 = 16;
 #[derive(Debug, Clone, Default)]
 struct Pace {
     pushes_sent: u64,
-    incremented_at: Option<Instant>,
+    nudged_at: Option<Instant>,
+    /// Its own facts at its last push. A whole node with netting changes them, which nudges it too.
+    facts: Option<Facts>,
     /// Pushes outside the nudge, the latest first.
     pushes: [Option<Instant>; PUSHES_MAX_ISSUANCE],
     interval_us: u64,
@@ -48,7 +51,7 @@ impl RoundsPaced {
 impl Oracle for RoundsPaced {
     const RULE: Rule = Rule {
         name: "rounds_paced",
-        invariant: "a node pushes at most three times a push interval unless an increment nudged it, its rounds are jittered, and it leaves out no round and no nudge",
+        invariant: "a node pushes at most three times a push interval unless an increment or a new fact nudged it, its rounds are jittered, and it leaves out no round and no nudge",
         why: "Every push carries the whole document to everybody. Without a limit a busy node floods its peers, and \
          without jitter nodes that started together send together for ever.",
         source: "docs/cluster/gossip.md, Bounds after a heal (steady state); Limits (push jitter)",
@@ -65,16 +68,24 @@ impl Oracle for RoundsPaced {
 
         let now = sight.look.now.instant;
         if let Cause::Command(Command::Increment { .. }) = sight.look.cause {
-            pace.incremented_at = Some(now);
+            pace.nudged_at = Some(now);
         }
         let sent = sight.look.node.metrics().pushes_sent;
         if sent == pace.pushes_sent {
             return Ok(());
         }
         pace.pushes_sent = sent;
+        if sight.host().facts.netting.is_some() {
+            let node = sight.look.node;
+            let facts = node.document().members.get(node.id()).map(|record| &record.facts);
+            if pace.facts.as_ref() != facts {
+                pace.facts = facts.cloned();
+                pace.nudged_at = Some(now);
+            }
+        }
         let push = sight.host().facts.timing.push;
         // A nudge follows its increment within the interval.
-        if pace.incremented_at.is_some_and(|at| now.since(at) <= push) {
+        if pace.nudged_at.is_some_and(|at| now.since(at) <= push) {
             pace.equal = 0;
             return Ok(());
         }

@@ -23,6 +23,7 @@ pub(super) fn fact(
 ) -> Option<Fact> {
     if let FactName::Lease | FactName::Belief(..) | FactName::SealedBy | FactName::Decision | FactName::Audit =
         fact.fact
+        && fact.name != catalog::READY
         && scope.lacks_issuance(fact.name, entry.key_span, problems)
     {
         return None;

@@ -52,13 +52,16 @@ const FAULTS: &[(&str, Option<&str>, Object)] = &[
     ("pause_issuance", None, Object::Issuer),
 ];
 
+/// Faults that only profiles draw. A campaign with `--faults` leaves them out.
+const UNSELECTABLE: &[&str] = &["fail_accept", "tamper_balance", "wrong_store"];
+
 pub(crate) fn all() -> Vec<FaultVerb> {
     FAULTS.iter().map(|&(name, kind, _)| FaultVerb { name, kind }).collect()
 }
 
 /// Whether a verb is a fault, as opposed to one that ends or repairs a fault.
 pub(crate) fn is_fault(verb: &str) -> bool {
-    FAULTS.iter().any(|(fault, ..)| *fault == verb)
+    FAULTS.iter().any(|(fault, ..)| *fault == verb) || UNSELECTABLE.contains(&verb)
 }
 
 /// The faults that can strike this cluster. With `has_targets`, only those that strike single hosts.

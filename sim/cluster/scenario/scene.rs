@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-use firedrill::file::{Entry, Problems, Table};
+use firedrill::file::{Entry, Problems, Table, Value};
 use firedrill::scenario::{Ids, Scene, Verb};
 
+use super::catalog::calls::{OperationRow, Part};
 use super::model::{EventPattern, Fact, HostIx, Span};
 use super::scope::Scope;
 use super::{catalog, facts};
@@ -60,7 +61,26 @@ impl Scene for Scope<'_> {
                 .add(entry.key_span, problem, "needs --wire full")
                 .help("remove --wire; such a scenario runs full by itself");
         }
+        if verb.name == "call"
+            && let Some(row) = operation(entry)
+        {
+            return match row.part {
+                Part::Gossip => false,
+                Part::Issuance => self.lacks_issuance(row.name, entry.key_span, problems),
+                Part::Netting => self.lacks_netting(row.name, entry.key_span, problems),
+            };
+        }
         catalog::is_of_issuance(verb) && self.lacks_issuance(verb.name, entry.key_span, problems)
             || catalog::is_of_netting(verb) && self.lacks_netting(verb.name, entry.key_span, problems)
     }
+}
+
+/// The operation that the value of `call` names, in its short or its long form.
+fn operation(entry: &Entry) -> Option<&'static OperationRow> {
+    if let Value::Table(table) = &entry.node.value {
+        return operation(table.entries.iter().find(|entry| entry.key == "op")?);
+    }
+
+    let Value::Text(name) = &entry.node.value else { return None };
+    OperationRow::named(name)
 }

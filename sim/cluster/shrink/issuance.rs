@@ -77,7 +77,9 @@ pub(super) fn keep(scenario: &mut Scenario, left: &[NodeId]) {
 /// Whether a fact is about issuance.
 pub(super) fn is_about(fact: &Fact) -> bool {
     match fact {
-        Fact::Lease { .. } | Fact::Claim(..) | Fact::Decision { .. } | Fact::Audit { .. } => true,
+        Fact::Lease { .. } | Fact::Claim(..) | Fact::Decision { .. } | Fact::Audit { .. } => {
+            !fact.is_readiness()
+        }
         Fact::Event(event) => event.event.is_of_issuance(),
         Fact::View { .. }
         | Fact::Counter { .. }

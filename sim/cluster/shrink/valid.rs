@@ -11,6 +11,7 @@ use firedrill::scenario::{Need, earliest};
 use firedrill_core::config::IssuanceConfig;
 
 use super::remap::keep_hosts;
+use crate::scenario::catalog::calls::OperationRow;
 use crate::scenario::catalog::{is_of_issuance, is_of_netting, needs_bytes};
 use crate::scenario::model::{
     Action, Bound, EventPattern, Expect, Fact, HOLDER, Host, HostIx, Moment, SUCCESSOR, Scenario, Start,
@@ -223,6 +224,7 @@ fn action_is_valid(action: &Action, hosts: &[Host]) -> bool {
         && action.args.targets().all(means_somebody)
         && (issues || !is_of_issuance(action.verb))
         && (nets || !is_of_netting(action.verb))
+        && OperationRow::of(action).is_none_or(|row| row.is_possible(hosts))
 }
 
 fn expect_is_valid(expect: &Expect, scenario: &Scenario) -> bool {
@@ -255,7 +257,7 @@ fn expect_is_valid(expect: &Expect, scenario: &Scenario) -> bool {
         Fact::Metric { value, .. } => *value != Bound::Truth,
         Fact::Lease { holder, epoch, .. } => issues(&scenario.hosts) && (holder.is_some() || epoch.is_some()),
         Fact::Audit { value, .. } => issues(&scenario.hosts) && *value != Bound::Truth,
-        Fact::Claim(..) | Fact::Decision { .. } => issues(&scenario.hosts),
+        Fact::Claim(..) | Fact::Decision { .. } => issues(&scenario.hosts) || expect.fact.is_readiness(),
         Fact::Balance { account, .. } => {
             transfers(scenario).any(|transfers| transfers.accounts().any(|known| known == account.as_str()))
         }

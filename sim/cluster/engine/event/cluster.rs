@@ -25,7 +25,9 @@ use firedrill_world::{
 use super::fast::FastNode;
 use super::full::FullNode;
 use crate::engine::store_server::StoreServer;
-use crate::engine::{Cause, Counts, Engine, Fault, Loss, OwnFault, Replied, Step, Transaction, Watch, Wire};
+use crate::engine::{
+    Cause, Counts, Engine, ExtraFault, Fault, Loss, OwnFault, Replied, Step, Transaction, Watch, Wire,
+};
 use crate::engine::{clocks, history};
 use crate::sabotage::{Sabotage, found, store_of};
 use crate::scenario::model::{FloodKind, Host};
@@ -100,6 +102,11 @@ pub(super) trait ClusterMachine:
     fn replace_secrets(&mut self, signs: &Secret, accepts: &[Secret]);
     /// Present connections dialled to this address carry nothing any more.
     fn half_open(&mut self, to: SocketAddr, fault: FaultId);
+    /// The listener fails once. Returns false if there is none.
+    fn fail_accept(&mut self) -> bool {
+        false
+    }
+
     /// What a stranger sends to repeat these frames.
     fn replay(frames: Vec<Self::Message>, stranger: impl FnOnce() -> Source) -> Script<Self>;
     /// What strangers send to forge frames of `sender`.
@@ -348,6 +355,26 @@ impl<M: ClusterMachine> Engine for EventEngine<M> {
             self.load_secrets(*host);
         }
         id
+    }
+
+    fn reaches_store(&mut self, host: HostIx, is_write: bool) -> bool {
+        let now = self.sim.now();
+        let Some(server) = self.sim.service_mut() else { return false };
+
+        let mut cause = None;
+        let succeeds = server.query(now, host, is_write, &mut |fault| cause = Some(fault)).is_some();
+        cause.into_iter().for_each(|fault| self.sim.mark(fault));
+        succeeds
+    }
+
+    fn inject(&mut self, fault: &ExtraFault) -> bool {
+        match fault {
+            ExtraFault::FailAccept(host) => self.sim.machine_mut(*host).is_some_and(M::fail_accept),
+            ExtraFault::Balance { account, currency, is_altered } => {
+                self.sim.service_mut().is_some_and(|server| server.alter(account, currency, *is_altered))
+            }
+            ExtraFault::Backup | ExtraFault::Redirect(..) => false,
+        }
     }
 
     fn configure(&mut self, host: HostIx, config: &Config) {

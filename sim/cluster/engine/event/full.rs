@@ -48,7 +48,7 @@ pub struct FullNode {
     backlog: Option<VecDeque<(Connection, Source)>>,
     /// No connection needs its kernel before; may be too early, is never too late.
     check_at: Option<Instant>,
-    /// What the kernel has to report to the endpoint; empty between calls.
+    /// What the kernel has to report to the endpoint. Only a failed accept waits here between calls.
     news: VecDeque<EndpointInput>,
     outbox: Outbox<EndpointOutput>,
     /// The client's request that the endpoint answers in this call.
@@ -513,6 +513,11 @@ impl ClusterMachine for FullNode {
 
     fn replace_secrets(&mut self, signs: &Secret, accepts: &[Secret]) {
         self.endpoint.replace_secrets(signs, accepts);
+    }
+
+    fn fail_accept(&mut self) -> bool {
+        self.news.push_back(EndpointInput::AcceptFailed);
+        true
     }
 
     fn half_open(&mut self, to: SocketAddr, fault: FaultId) {

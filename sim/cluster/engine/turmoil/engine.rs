@@ -23,14 +23,17 @@ use firedrill_world::{Duration, HostClock, Instant, Passage, Seed, Source, Traff
 use super::fabric::{Fabric, Place, ip_of, number};
 use super::record::Unseen;
 use super::{host, strangers};
+use crate::engine::api::ClientAction;
 use crate::engine::clocks;
 use crate::engine::event::cluster::Script;
 use crate::engine::event::full::FullNode;
 use crate::engine::event::strangers as scripts;
 use crate::engine::traffic::FrameKind;
-use crate::engine::{Engine, Fault, FaultId, Flow, HostState, Loss, OwnFault, Stats, Transaction, Watch};
+use crate::engine::{
+    Engine, ExtraFault, Fault, FaultId, Flow, HostState, Loss, OwnFault, Stats, Transaction, Watch,
+};
 use crate::sabotage::{Sabotage, store_of};
-use crate::scenario::model::{FloodKind, Host, HostIx, LinkSpec};
+use crate::scenario::model::{FloodKind, Host, HostIx, LinkSpec, Scenario};
 
 /// The longest run turmoil is asked for.
 const RUN_MAX: Duration = Duration::from_secs(u32::MAX as u64);
@@ -64,6 +67,8 @@ pub struct TurmoilEngine {
     registered: Vec<bool>,
     strangers_registered: bool,
     unseen: Unseen,
+    /// Whether an expectation needs readiness, which costs a check after each tick.
+    reports_readiness: bool,
 }
 
 impl std::fmt::Debug for TurmoilEngine {
@@ -88,7 +93,15 @@ impl TurmoilEngine {
         let fabric = Fabric::new(hosts, &net, &seed, tick, options);
         let registered = vec![false; hosts.len()];
         let unseen = Unseen::new(store_of(sabotage));
-        let mut engine = Self { sim, fabric, sabotage, registered, strangers_registered: false, unseen };
+        let mut engine = Self {
+            sim,
+            fabric,
+            sabotage,
+            registered,
+            strangers_registered: false,
+            unseen,
+            reports_readiness: false,
+        };
         for (index, _) in hosts.iter().enumerate().filter(|(_, host)| host.from_start) {
             engine.boot(HostIx(index));
         }
@@ -106,7 +119,9 @@ impl TurmoilEngine {
     }
 
     fn running(&self, host: HostIx) -> Option<ClusterHandle> {
-        self.fabric.lock().hosts.get(host.0).filter(|place| place.has_stepped)?.handle.clone()
+        let state = self.fabric.lock();
+        let place = state.hosts.get(host.0).filter(|place| place.has_stepped)?;
+        Some(place.handle.as_ref()?.cluster().clone())
     }
 
     fn has_packets(&self) -> bool {
@@ -123,6 +138,12 @@ impl TurmoilEngine {
             (state.idle.begin_leap(state.ticked_to, limit, state.tick), state.locked)
         };
         let (stepped, panicked) = panics::noted(|| self.sim.step());
+        if let Some(panic) = panicked {
+            resume_unwind(Box::new(format!(
+                "a task of a host panicked at {}:\n{}",
+                panic.place, panic.message
+            )));
+        }
         if let Err(error) = stepped {
             panic!("a host of the turmoil engine failed: {error}");
         }
@@ -133,17 +154,6 @@ impl TurmoilEngine {
             state.idle.leapt += leapt;
             state.ticked_to = Instant::ZERO.after(self.sim.elapsed() + state.idle.leapt);
             state.ask_late();
-            if let Some(payload) = state.panic.take() {
-                drop(state);
-                resume_unwind(payload);
-            }
-            if let Some(panic) = panicked {
-                drop(state);
-                resume_unwind(Box::new(format!(
-                    "a task of a host panicked at {}:\n{}",
-                    panic.place, panic.message
-                )));
-            }
             let finished = |(index, place): (usize, &mut Place)| {
                 std::mem::take(&mut place.finished).then_some(HostIx(index))
             };
@@ -151,6 +161,9 @@ impl TurmoilEngine {
         };
         for host in finished {
             self.power_off(host, false);
+        }
+        if was_busy && self.reports_readiness {
+            (0..self.registered.len()).for_each(|host| self.fabric.observe_readiness(HostIx(host)));
         }
         was_busy
     }
@@ -331,7 +344,7 @@ impl TurmoilEngine {
                         (signs.clone(), accepts.clone());
                     handle.clone()
                 };
-                running.inspect(|node| node.replace_secrets(signs, accepts));
+                running.inspect(|node| node.cluster().replace_secrets(signs, accepts));
                 return true;
             }
             Fault::Own(OwnFault::Store(what)) => {
@@ -340,6 +353,7 @@ impl TurmoilEngine {
                     let now = state.now();
                     let Some(server) = &mut state.server else { return false };
                     let struck = server.apply(now, what, fault);
+                    state.databases.roll_back(struck.lost_writes);
                     struck.felt.into_iter().flatten().for_each(|fault| state.faults.mark(fault));
                     struck.lost.map(|had| (now, had, Arc::clone(server.ledger())))
                 };
@@ -358,52 +372,6 @@ impl TurmoilEngine {
             | Fault::Corrupt(..) => return self.act_on_links(spec, fault),
         }
         false
-    }
-
-    /// Faults of links. True when it has an effect at once.
-    fn act_on_links(&mut self, spec: &Fault, fault: FaultId) -> bool {
-        let state = &mut *self.fabric.lock();
-        let mut any = false;
-        match spec {
-            Fault::Block(pairs) => pairs.iter().for_each(|(from, to)| state.net.block(from.0, to.0, fault)),
-            Fault::Unblock(pairs) => {
-                pairs.iter().for_each(|(from, to)| any |= state.net.unblock(from.0, to.0))
-            }
-            Fault::Hold(pairs) => pairs.iter().for_each(|(from, to)| state.net.hold(from.0, to.0, fault)),
-            Fault::Release(pairs) => pairs.iter().for_each(|(from, to)| any |= state.release(*from, *to)),
-            Fault::Sift { ways, kind, how, stands: true } => {
-                ways.iter().for_each(|(from, to)| state.net.sift(from.0, to.0, (*how, kind), fault));
-            }
-            Fault::Sift { ways, kind, how, stands: false } => {
-                ways.iter().for_each(|(from, to)| any |= state.unsift(*from, *to, (*how, kind)));
-            }
-            Fault::Link(pairs, rules) => {
-                pairs.iter().for_each(|(from, to)| state.net.set_rules(from.0, to.0, rules, fault));
-            }
-            Fault::Own(OwnFault::HalfOpen(pairs)) => {
-                pairs.iter().for_each(|(from, to)| state.half_open(*from, *to, fault))
-            }
-            Fault::Corrupt(pairs, rate_ppm) => {
-                pairs.iter().for_each(|(from, to)| state.net.corrupt(from.0, to.0, *rate_ppm, fault));
-            }
-            Fault::Kill(_)
-            | Fault::Stop(_)
-            | Fault::Start { .. }
-            | Fault::Pause(_)
-            | Fault::Resume(_)
-            | Fault::ClockStep { .. }
-            | Fault::ClockRate { .. }
-            | Fault::ClockFreeze { .. }
-            | Fault::Disk { .. }
-            | Fault::Replay { .. }
-            | Fault::Own(
-                OwnFault::Store(_)
-                | OwnFault::Forge { .. }
-                | OwnFault::Flood { .. }
-                | OwnFault::Secrets { .. },
-            ) => {}
-        }
-        any
     }
 
     /// Asks for a graceful departure; a paused host departs once it is resumed.
@@ -463,12 +431,17 @@ impl Engine for TurmoilEngine {
             return None;
         }
         self.show_all(watch);
-        let handle = self.fabric.lock().hosts[host.0].handle.clone()?;
+        let handle = self.running(host)?;
         self.fabric.lock().reply = None;
         match command {
             Command::Increment { counter, by } => {
-                // The answer is the one that the observer saw.
-                let _ = handle.counter(counter.as_str()).map(|counter| counter.add(by));
+                let total = handle.counter(counter.as_str()).ok()?.add(by).ok();
+                let reply = self.fabric.lock().reply.clone().and_then(Result::ok);
+                assert_eq!(
+                    total.map(|total| Reply::Incremented { total }),
+                    reply,
+                    "the handle returns the core's total"
+                );
             }
             // The departure begins with the first poll and ends in the host.
             Command::PauseIssuance { paused } => {
@@ -497,10 +470,34 @@ impl Engine for TurmoilEngine {
             return None;
         }
         self.show_all(watch);
-        let handle = self.fabric.lock().hosts[host.0].handle.clone()?;
+        let handle = self.running(host)?;
         let id = handle.begin_call(call);
         self.show_all(watch);
         Some(id)
+    }
+
+    fn runs_whole_nodes(&self) -> bool {
+        true
+    }
+
+    fn prepare(&mut self, scenario: &Scenario) {
+        self.reports_readiness = scenario.expects.iter().any(|expect| expect.fact.is_readiness());
+        if scenario.seeds_by_name {
+            self.fabric.lock().name_seeds();
+        }
+    }
+
+    fn submit(&mut self, host: HostIx, action: ClientAction) {
+        let clients = self.fabric.lock().hosts[host.0].clients.clone();
+        assert!(clients.is_some_and(|clients| clients.send(action).is_ok()), "a node that is up takes calls");
+    }
+
+    fn flush(&mut self, watch: &mut dyn Watch) {
+        self.show_all(watch);
+    }
+
+    fn inject(&mut self, fault: &ExtraFault) -> bool {
+        self.fabric.lock().inject(fault)
     }
 
     fn at_store(&mut self, request: &Request, watch: &mut dyn Watch) -> Option<Answer> {

@@ -3,7 +3,6 @@
 //! All of it is behind one lock that is held briefly, and never across an await or a call into turmoil's network. A
 //! simulation is one thread, so nobody ever waits for it.
 
-use std::any::Any;
 use std::collections::{BTreeMap, VecDeque};
 use std::future::poll_fn;
 use std::net::{IpAddr, Ipv4Addr};
@@ -14,21 +13,22 @@ use bytes::Bytes;
 use firedrill_core::config::Config;
 use firedrill_core::io::{Refusal, Reply};
 use firedrill_core::issuance::writer::Batch;
-use firedrill_core::netting::store::{Answer, Request, Unavailable};
-use firedrill_runtime::ClusterHandle;
+use firedrill_runtime::NodeHandle;
 use firedrill_world::{
     Capture, Directory, Disk, DiskHealth, Duration, Fate, FaultId, FaultLog, HostClock, HostIx, Instant,
-    LinkSpec, Network, Now, Seed, Service as _, Sieve, Stats, Traffic, WallTime,
+    LinkSpec, Network, Now, Rng, Seed, Sieve, Stats, Traffic, WallTime,
 };
-use tokio::sync::{Notify, Semaphore, oneshot};
+use tokio::sync::{Notify, Semaphore, mpsc, oneshot};
 
+use super::database::{Databases, Late};
 use super::engine::TurmoilOptions;
 use super::idle::Idle;
 use super::pipe::{Pipe, PipeId};
 use super::record::{Record, What};
 use super::strangers::Visit;
-use crate::engine::history;
-use crate::engine::store_server::{StoreServer, Ticket};
+use crate::engine::api::{ClientAction, Observation};
+use crate::engine::store_server::StoreServer;
+use crate::engine::{Database, history};
 use crate::sabotage::store_of;
 use crate::scenario::model::Host;
 
@@ -68,7 +68,16 @@ pub(super) struct Place {
     pub(super) port: Option<u16>,
     /// Whether this boot has handled an input. The watch knows nothing of it before.
     pub(super) has_stepped: bool,
-    pub(super) handle: Option<ClusterHandle>,
+    pub(super) handle: Option<NodeHandle>,
+    /// Passes actions to the service that embeds the node.
+    pub(super) clients: Option<mpsc::UnboundedSender<ClientAction>>,
+    /// The readiness that was last reported for this boot.
+    is_ready: Option<bool>,
+    pub(super) is_stopping: bool,
+    /// Where its store URL leads.
+    pub(super) database: Database,
+    /// Whether its next accept has to fail.
+    pub(super) fails_accept: bool,
     /// Asks the process for a graceful departure.
     pub(super) stop: Arc<Notify>,
     /// The process has departed and its kernel has nothing left to send.
@@ -104,6 +113,11 @@ pub(super) struct State {
     asked_at: Instant,
     /// Requests to it that nobody waits for any more, until they are carried out.
     pub(super) late: Vec<Late>,
+    pub(super) databases: Databases,
+    /// The name server: host names with their ports.
+    pub(super) names: BTreeMap<String, HostIx>,
+    /// Decides which reads, writes and accepts are irregular.
+    pub(super) sockets: Rng,
     pub(super) pipes: BTreeMap<PipeId, Pipe>,
     pub(super) next_pipe: u64,
     pub(super) visits: VecDeque<Visit>,
@@ -111,18 +125,8 @@ pub(super) struct State {
     pub(super) records: Vec<Record>,
     /// The answer to the last command.
     pub(super) reply: Option<Result<Reply, Refusal>>,
-    /// What a host panicked with.
-    pub(super) panic: Option<Box<dyn Any + Send>>,
     #[cfg(test)]
     pub(super) bomb: Option<HostIx>,
-}
-
-/// A request to the store that comes long after it was given up.
-pub(super) struct Late {
-    pub(super) at: Instant,
-    pub(super) host: HostIx,
-    pub(super) request: Request,
-    pub(super) ticket: Ticket,
 }
 
 /// What happens to a packet of a connection.
@@ -173,6 +177,11 @@ impl Fabric {
                 port: None,
                 has_stepped: false,
                 handle: None,
+                clients: None,
+                is_ready: None,
+                is_stopping: false,
+                database: Database::Original,
+                fails_accept: false,
                 stop: Arc::new(Notify::new()),
                 finished: false,
                 waiting: Vec::new(),
@@ -199,13 +208,15 @@ impl Fabric {
                 .then(|| StoreServer::new(hosts.len(), seed, store_of(sabotage)).with_journal()),
             asked_at: Instant::ZERO,
             late: Vec::new(),
+            databases: Databases::default(),
+            names: BTreeMap::new(),
+            sockets: seed.fork("sockets").rng(),
             pipes: BTreeMap::new(),
             next_pipe: 0,
             visits: VecDeque::new(),
             visits_wanted: Arc::new(Notify::new()),
             records: Vec::new(),
             reply: None,
-            panic: None,
             #[cfg(test)]
             bomb: None,
         })))
@@ -216,6 +227,22 @@ impl Fabric {
         let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         state.locked += 1;
         state
+    }
+
+    /// Records the readiness of a node with netting, if it has changed.
+    pub(super) fn observe_readiness(&self, host: HostIx) {
+        let handle = self.lock().hosts[host.0].handle.clone();
+        let Some(is_ready) = handle.filter(NodeHandle::has_netting).map(|node| node.is_ready()) else {
+            return;
+        };
+
+        let mut state = self.lock();
+        // As on the event engine, expectations do not hold a shutdown against a node.
+        if !state.hosts[host.0].is_stopping
+            && state.hosts[host.0].is_ready.replace(is_ready) != Some(is_ready)
+        {
+            state.observe(host, Observation::Ready(is_ready));
+        }
     }
 
     /// Runs a future of a host's process, except while the host is paused.
@@ -232,6 +259,15 @@ impl Fabric {
     pub(super) fn poll_running(&self, host: HostIx, context: &Context<'_>) -> Poll<()> {
         let state = &mut *self.lock();
         let place = &mut state.hosts[host.0];
+        if !place.up {
+            // The process has exited, and only its kernel is still sending.
+            return Poll::Pending;
+        }
+        if !place.has_stepped {
+            // As on the event engine, a pause takes hold after the boot. Otherwise no expectation could ask the node.
+            return Poll::Ready(());
+        }
+
         let Some(fault) = place.paused else { return Poll::Ready(()) };
         place.waiting.push(context.waker().clone());
         state.faults.mark(fault);
@@ -298,37 +334,10 @@ impl State {
         self.asked_at
     }
 
-    /// A request has reached the store: when what is heard, if anything is.
-    pub(super) fn ask_store(
-        &mut self,
-        host: HostIx,
-        request: &Request,
-        ticket: Ticket,
-    ) -> Option<(Instant, Result<Answer, Unavailable>)> {
-        let now = self.at_store();
-        let Self { server, faults, records, late, hosts, stats, .. } = self;
-        let server = server.as_mut()?;
-        let arrival = server.arrives(now, host, request, ticket, &mut |fault| faults.mark(fault));
-        stats.events += 1;
-        if let Some(answer) = arrival.done {
-            let (wall, changes) = (server.wall(now), server.take_changes());
-            let what = What::Transacted { wall, request: request.clone(), answer, changes };
-            records.push(Record { at: now, host, boot: hosts[host.0].boot, what });
-        }
-        if let Some((at, ticket)) = arrival.again {
-            late.push(Late { at, host, request: request.clone(), ticket });
-        }
-        arrival.heard
-    }
-
-    /// Carries out the requests whose late moment has come.
-    pub(super) fn ask_late(&mut self) {
-        let now = self.now();
-        let mut due: Vec<Late> = self.late.extract_if(.., |late| late.at <= now).collect();
-        due.sort_by_key(|late| late.at);
-        for Late { host, request, ticket, .. } in due {
-            self.ask_store(host, &request, ticket);
-        }
+    /// Records what a client has received.
+    pub(super) fn observe(&mut self, host: HostIx, observation: Observation) {
+        let what = What::Received(observation);
+        self.records.push(Record { at: self.now(), host, boot: self.hosts[host.0].boot, what });
     }
 
     /// A new process is about to start.
@@ -358,6 +367,9 @@ impl State {
         place.port = None;
         place.has_stepped = false;
         place.handle = None;
+        place.clients = None;
+        place.is_ready = None;
+        place.is_stopping = false;
     }
 
     /// Wakes the tasks that wait for a host.

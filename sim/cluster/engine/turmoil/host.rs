@@ -1,20 +1,23 @@
-//! What runs on a host: the production driver with injected clock, seed and observer.
+//! What runs on a host: the production node with injected clock, seed, stores and observer.
 
-use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::pin::pin;
 use std::sync::Arc;
-use std::task::Poll;
+use std::task::{Context, Poll};
 
 use firedrill_core::endpoint::Endpoint;
 use firedrill_core::io::{Alarm, EndpointInput, EndpointOutput, Event};
 use firedrill_core::issuance::machine::Recovered as Rows;
 use firedrill_core::issuance::writer::{Batch, Written};
 use firedrill_core::limits::FRAME_PREFIX_BYTES;
-use firedrill_core::netting::store::{Answer, Request, Unavailable};
 use firedrill_core::time::Now;
-use firedrill_runtime::{Clock, Departure, Driver, Ledger, Observer, Store, StoreError, StoreFuture};
-use firedrill_world::{Duration, HostIx, Service as _, WriteId};
+use firedrill_runtime::node::backend::Stores;
+use firedrill_runtime::task::{Scheduler, scheduled, spawn};
+use firedrill_runtime::{Clock, Departure, Node, Observer, StartError, Store, StoreError, StoreFuture};
+use firedrill_sim_node::ledger::SimLedger;
+use firedrill_world::{Duration, HostIx, WriteId};
+use tokio::sync::mpsc;
 
+use super::clients::Service;
+use super::database::HostConnection;
 use super::fabric::{Fabric, State};
 use super::net::HostNet;
 use super::record::{Handled, Record, What, Why};
@@ -32,38 +35,14 @@ pub(super) async fn run(
     sabotage: Option<&'static Sabotage>,
 ) -> turmoil::Result {
     fabric.follow_leaps();
-    let (mut config, seed, boot, stop) = {
-        let state = fabric.lock();
-        let place = &state.hosts[host.0];
-        (place.config.clone(), state.seed(host), place.boot, Arc::clone(&place.stop))
-    };
-    // A drill has its secrets in the scenario, on every engine: a file of the real machine must not decide a run.
-    config.cluster.secrets_file = None;
-    let disk = HostDisk { fabric: fabric.clone(), host, sabotage };
-    let driver = Driver {
-        net: HostNet { fabric: fabric.clone(), host },
-        clock: HostTime { fabric: fabric.clone(), host },
-        seed: clocks::seed(&seed),
-        observer: Recorder { fabric: fabric.clone(), host, boot, handled: 0 },
-        store: Some(Box::new(disk)),
-        ledger: Some(Arc::new(HostLedger { fabric: fabric.clone(), host })),
-    };
-    let bound = driver
-        .bind_with(&config, |config, seed, recovered, now| {
-            let mut endpoint = Endpoint::with_rules(config, seed, recovered, now, rules_of(sabotage));
-            crate::engine::prepare(endpoint.node_mut(), config, boot, sabotage);
-            endpoint.enable_cheap_snapshots();
-            endpoint
-        })
-        .await?;
-    fabric.lock().hosts[host.0].handle = Some(bound.handle());
-    let process = bound.run_until(async move { stop.notified().await });
-    let how = caught(&fabric, fabric.process(host, process)).await;
+
+    let process = Arc::new(Process { fabric: fabric.clone(), host });
+    let how = scheduled(process, run_process(&fabric, host, sabotage)).await?;
     if how == Departure::Cut {
-        // The core has panicked inside a command: the panic is on its way through the engine.
+        // The core has panicked: the panic is on its way through the engine.
         return std::future::pending().await;
     }
-    fabric.lock().departed(host, boot);
+    fabric.lock().departed(host);
     // At least once, for what the kernel's tasks take over last.
     loop {
         fabric.sleep(DRAIN_STEP).await;
@@ -75,25 +54,88 @@ pub(super) async fn run(
     std::future::pending().await
 }
 
-/// Keeps what a future panics with for the engine, and then waits for the end of the run.
-async fn caught<F: Future>(fabric: &Fabric, future: F) -> F::Output {
-    let mut future = pin!(future);
-    let mut over = false;
-    std::future::poll_fn(|context| {
-        if over {
-            return Poll::Pending;
-        }
-        catch_unwind(AssertUnwindSafe(|| future.as_mut().poll(context))).unwrap_or_else(|payload| {
-            over = true;
-            fabric.lock().panic = Some(payload);
-            Poll::Pending
-        })
+/// Starts a node, serves clients, and shuts the node down when the drill asks for it.
+async fn run_process(
+    fabric: &Fabric,
+    host: HostIx,
+    sabotage: Option<&'static Sabotage>,
+) -> Result<Departure, StartError> {
+    let node = start_node(fabric, host, sabotage).await?;
+
+    let (clients, actions) = mpsc::unbounded_channel();
+    spawn(Service { fabric: fabric.clone(), host, node: node.handle() }.serve(actions));
+
+    let stop = {
+        let place = &mut fabric.lock().hosts[host.0];
+        place.handle = Some(node.handle());
+        place.clients = Some(clients);
+        Arc::clone(&place.stop)
+    };
+    fabric.observe_readiness(host);
+
+    // Lets the driver take its first step, which has to be the boot even if a stop is already due.
+    tokio::task::yield_now().await;
+
+    tokio::select! {
+        biased;
+        how = node.cluster().ended() => return Ok(how),
+        () = stop.notified() => {}
+    }
+
+    fabric.lock().hosts[host.0].is_stopping = true;
+    node.begin_shutdown();
+    Ok(node.shutdown().await)
+}
+
+async fn start_node(
+    fabric: &Fabric,
+    host: HostIx,
+    sabotage: Option<&'static Sabotage>,
+) -> Result<Node, StartError> {
+    let seed = clocks::seed(&fabric.lock().seed(host));
+    let boot = fabric.lock().hosts[host.0].boot;
+    let mut config = fabric.lock().hosts[host.0].config.clone();
+    // A drill has its secrets in the scenario, on every engine: a file of the real machine must not decide a run.
+    config.cluster.secrets_file = None;
+
+    let disk = HostDisk { fabric: fabric.clone(), host, sabotage };
+    let mut stores = Stores { rows: Some(Box::new(disk)), ..Stores::default() };
+    if config.netting.is_some() {
+        stores.ledger = Some(Arc::new(SimLedger::new(HostConnection::open(fabric.clone(), host))));
+    }
+
+    let net = HostNet { fabric: fabric.clone(), host };
+    let clock = HostTime { fabric: fabric.clone(), host };
+    let observer = Recorder { fabric: fabric.clone(), host, boot, handled: 0 };
+
+    Node::start_with(&config, net, clock, seed, stores, observer, |config, seed, recovered, now| {
+        let mut endpoint = Endpoint::with_rules(config, seed, recovered, now, rules_of(sabotage));
+        crate::engine::prepare(endpoint.node_mut(), config, boot, sabotage);
+        endpoint.enable_cheap_snapshots();
+        endpoint
     })
     .await
 }
 
+/// The tasks of a node and of its clients.
+struct Process {
+    fabric: Fabric,
+    host: HostIx,
+}
+
+impl Scheduler for Process {
+    fn poll_running(&self, context: &Context<'_>) -> Poll<()> {
+        self.fabric.poll_running(self.host, context)
+    }
+
+    fn timer_set(&self, delay: Duration) {
+        self.fabric.announce(delay);
+    }
+}
+
 impl State {
-    fn departed(&mut self, host: HostIx, boot: u32) {
+    fn departed(&mut self, host: HostIx) {
+        let boot = self.hosts[host.0].boot;
         let at = self.now();
         self.ended(host);
         self.records.push(Record { at, host, boot, what: What::Departed });
@@ -159,36 +201,6 @@ impl Store for HostDisk {
                     },
                     None => changed.notified().await,
                 }
-            }
-        })
-    }
-}
-
-/// The store of the netting as one host reaches it: the same model as in the event engine, on turmoil's time.
-struct HostLedger {
-    fabric: Fabric,
-    host: HostIx,
-}
-
-impl Ledger for HostLedger {
-    fn handle(&self, request: Request) -> StoreFuture<'_, Result<Answer, Unavailable>> {
-        let Self { fabric, host } = self;
-        Box::pin(async move {
-            let departure = {
-                let state = &mut *fabric.lock();
-                let now = state.now();
-                state.server.as_mut().map(|server| (now, server.departs(now, *host)))
-            };
-            let Some((now, (at, ticket))) = departure else { return std::future::pending().await };
-            fabric.sleep(at.since(now)).await;
-            let heard = fabric.lock().ask_store(*host, &request, ticket);
-            let Some((at, answer)) = heard else { return std::future::pending().await };
-            let now = fabric.lock().now();
-            fabric.sleep(at.since(now)).await;
-            let State { server, faults, .. } = &mut *fabric.lock();
-            match server {
-                Some(server) => server.returns(ticket, at, answer, &mut |fault| faults.mark(fault)),
-                None => Err(Unavailable),
             }
         })
     }

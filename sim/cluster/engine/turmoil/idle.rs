@@ -7,9 +7,9 @@
 //! how often it has looked for one.
 //!
 //! Invariant: no timer is due within a leap, as it would fire late. tokio does not tell its next timer, so whatever sleeps on a host
-//! announces it first: the driver through its injected clock, everything else through [`Fabric::sleep`].
+//! announces it first: the node through its injected clock and scheduler, everything else through [`Fabric::sleep`].
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
 use firedrill_world::{Duration, Instant, micros};
@@ -23,10 +23,8 @@ const GRAIN: Duration = Duration::from_millis(1);
 /// When hosts have work next, and how much time they have leapt.
 #[derive(Default)]
 pub(super) struct Idle {
-    /// When timers fire. One that was cancelled stays, and only costs a tick.
-    timers: BTreeSet<Instant>,
-    /// A host has a timer that was not announced.
-    pub(super) is_unknown: bool,
+    /// How many timers fire at each instant. One that the node has cancelled stays, and only costs a tick.
+    timers: BTreeMap<Instant, u32>,
     /// By how much true time is ahead of turmoil's.
     pub(super) leapt: Duration,
     /// The length of the leap that is under way.
@@ -36,21 +34,29 @@ pub(super) struct Idle {
 }
 
 impl Idle {
-    /// A timer is set, to fire after `span`.
-    pub(super) fn announce(&mut self, now: Instant, span: Duration) {
+    /// A timer is set, to fire after `span`. Returns when that is.
+    pub(super) fn announce(&mut self, now: Instant, span: Duration) -> Instant {
         let grains = micros(span).div_ceil(micros(GRAIN));
-        self.timers.insert(now.after(Duration::from_micros(grains.saturating_mul(micros(GRAIN)))));
+        let at = now.after(Duration::from_micros(grains.saturating_mul(micros(GRAIN))));
+        *self.timers.entry(at).or_default() += 1;
+        at
+    }
+
+    fn cancel(&mut self, at: Instant) {
+        if let Some(count @ 2..) = self.timers.remove(&at) {
+            self.timers.insert(at, count - 1);
+        }
     }
 
     /// Makes the next tick a leap, up to the tick of the next timer or of `limit`. Returns by how much that is longer than a tick.
     pub(super) fn begin_leap(&mut self, now: Instant, limit: Instant, tick: Duration) -> Duration {
         // The driver sleeps at least a grain, also for a timer that is due.
-        while self.timers.first().is_some_and(|at| at.after(GRAIN) < now) {
+        while self.timers.keys().next().is_some_and(|at| at.after(GRAIN) < now) {
             self.timers.pop_first();
         }
-        let next = self.timers.first().map_or(limit, |timer| limit.min(*timer));
+        let next = self.timers.keys().next().map_or(limit, |timer| limit.min(*timer));
         let ticks = micros(next.since(now)) / micros(tick);
-        if ticks < 2 || self.is_unknown {
+        if ticks < 2 {
             return Duration::ZERO;
         }
         self.leap = Duration::from_micros(ticks * micros(tick));
@@ -73,13 +79,25 @@ impl Fabric {
         });
     }
 
-    /// Sleeps on a host. No leap passes over the end.
+    /// No leap passes over the end of this span, which is returned.
+    pub(super) fn announce(&self, span: Duration) -> Instant {
+        let mut state = self.lock();
+        let now = state.now();
+        state.idle.announce(now, span)
+    }
+
+    /// Sleeps on a host.
     pub(super) async fn sleep(&self, span: Duration) {
-        {
-            let mut state = self.lock();
-            let now = state.now();
-            state.idle.announce(now, span);
-        }
+        self.announce(span);
         tokio::time::sleep(span).await;
+    }
+
+    /// Runs a future on a host for at most `limit`.
+    pub(super) async fn timeout<F: Future>(&self, limit: Duration, future: F) -> Option<F::Output> {
+        let deadline = self.announce(limit);
+        let output = tokio::time::timeout(limit, future).await;
+
+        self.lock().idle.cancel(deadline);
+        output.ok()
     }
 }

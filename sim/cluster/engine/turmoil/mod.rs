@@ -1,7 +1,8 @@
-//! The turmoil engine: the production driver (`firedrill-runtime`) on turmoil's simulated network.
+//! The turmoil engine: the production `Node` of `firedrill-runtime` on turmoil's simulated network.
 //!
 //! Everything between a node and the wire is the code that ships: tasks, channels, framing, back-pressure, the order
-//! in which effects are carried out. The simulated parts are around it:
+//! in which effects are carried out. So are the typed API, health, name lookups, store verification and shutdown.
+//! The simulated parts are around it:
 //!
 //! - **Sockets and scheduling** are turmoil's: connections, segments, windows, resets, paused tokio time.
 //! - **Links** use the model of the event engine (`event::network`), which is asked once per whole frame on the way
@@ -26,7 +27,8 @@
 //! - Power loss also destroys what the host's kernel has not yet put on the wire: frames that are not due yet, and
 //!   held ones.
 //! - If the sender's kernel has given up a connection, the frames of it that a hold keeps are lost too.
-//! - A new monotonic rate applies to a sleeping host from its next wake-up.
+//! - A new monotonic rate applies to a sleeping host from its next wake-up. Timers outside of the core ignore it.
+//! - A node with netting verifies its store before it serves, and settles its sessions before it leaves.
 //! - A command reaches a host at the earliest in the tick after its start.
 //!
 //! Determinism: turmoil's seed and epoch are always set, and every `select!` is biased, so tokio's own randomness decides
@@ -34,13 +36,14 @@
 //!
 //! Panics: a panic in a host leaves [`super::Engine::run_until`] as a panic, with its own message; so does one in
 //! any task that the host spawned. A host that cannot start does the same.
-//!
-//! Absent: slow or full disks (the gossip has none).
 
+mod clients;
+mod database;
 mod engine;
 mod fabric;
 mod host;
 mod idle;
+mod link_faults;
 mod net;
 mod pipe;
 mod record;

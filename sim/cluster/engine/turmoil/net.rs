@@ -1,7 +1,10 @@
 //! The network as a host's driver sees it: turmoil's sockets, combined with the link model and the host's pause.
 //!
 //! A dial costs a round trip of the link. It is refused where nobody listens, and gets no answer where nobody runs or
-//! a cut swallows it. Each read segment is one whole frame, since one write is one segment and reads never merge.
+//! a cut swallows it.
+//!
+//! A connection is a byte stream. The seed decides which writes are short or find the buffer full, which reads return part of a
+//! frame or several frames, and which accepts fail.
 
 use std::cell::RefCell;
 use std::io;
@@ -16,12 +19,55 @@ use firedrill_world::{Duration, Hop, HostIx};
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, ReadBuf};
 use turmoil::net::{TcpListener, TcpStream};
 
-use super::fabric::{Fabric, host_of, ip_of, number};
+use super::fabric::{Fabric, State, host_of, ip_of, number};
 use super::pipe::Outbound;
 
 thread_local! {
     /// Where segments are read to, before they are copied at their true size.
     static SCRATCH: RefCell<Vec<u8>> = RefCell::new(vec![0; FRAME_PREFIX_BYTES + FRAME_BYTES_MAX]);
+}
+
+/// The share of socket calls that are irregular, in parts per million.
+const IRREGULAR_PPM: u32 = 60_000;
+
+impl State {
+    pub(super) fn is_irregular(&mut self) -> bool {
+        self.sockets.chance_ppm(IRREGULAR_PPM)
+    }
+
+    /// How many of these bytes one read or write transfers.
+    pub(super) fn portion(&mut self, available: usize) -> usize {
+        if available < 2 || !self.is_irregular() {
+            return available;
+        }
+
+        // A uniform draw would hardly ever split the length prefix.
+        let most = if self.sockets.chance_ppm(250_000) { FRAME_PREFIX_BYTES } else { available };
+        usize::try_from(self.sockets.between(1, most.min(available - 1) as u64)).unwrap_or(available)
+    }
+
+    fn accept_fails(&mut self, host: HostIx) -> bool {
+        std::mem::take(&mut self.hosts[host.0].fails_accept) || self.is_irregular()
+    }
+
+    /// Replaces each seed that is the address of a host by a name, which follows the host when it moves.
+    pub(super) fn name_seeds(&mut self) {
+        let Self { hosts, directory, names, .. } = self;
+
+        for place in hosts {
+            let config = &mut place.config.cluster;
+            for seed in std::mem::take(&mut config.seed_peers) {
+                let Hop::Host(host) = directory.resolve(seed) else {
+                    config.seed_peers.push(seed);
+                    continue;
+                };
+
+                let name = format!("host-{host}.test:{}", seed.port());
+                names.insert(name.clone(), HostIx(host as usize));
+                config.seed_names.push(name);
+            }
+        }
+    }
 }
 
 /// The network of one host.
@@ -43,7 +89,7 @@ impl Net for HostNet {
         state.wake(self.host);
         drop(state);
         let addr = SocketAddr::new(addr.ip(), port);
-        Ok(HostListener { fabric: self.fabric.clone(), host: self.host, inner, addr })
+        Ok(HostListener { fabric: self.fabric.clone(), host: self.host, inner, addr, backlog: None })
     }
 
     async fn dial(&self, addr: SocketAddr) -> io::Result<Stream> {
@@ -51,11 +97,17 @@ impl Net for HostNet {
         Ok(Stream::Outbound(stream))
     }
 
-    /// The drill looks names up, on every engine.
-    async fn look_up(&self, _name: &str) -> io::Result<Vec<SocketAddr>> {
-        // The driver asks again after a pause of its own.
-        self.fabric.lock().idle.is_unknown = true;
-        Err(io::ErrorKind::Unsupported.into())
+    async fn look_up(&self, name: &str) -> io::Result<Vec<SocketAddr>> {
+        let state = self.fabric.lock();
+        let host = state.names.get(name).ok_or(io::ErrorKind::NotFound)?;
+        let config = &state.hosts[host.0].config.cluster;
+
+        let ip = if config.bind_addr.ip().is_unspecified() {
+            config.advertised().ip()
+        } else {
+            config.bind_addr.ip()
+        };
+        Ok(vec![SocketAddr::new(ip, config.bind_addr.port())])
     }
 }
 
@@ -106,6 +158,8 @@ pub(super) struct HostListener {
     inner: TcpListener,
     /// The address in the scenario's terms.
     addr: SocketAddr,
+    /// The connection that a failed accept has left waiting.
+    backlog: Option<(TcpStream, SocketAddr)>,
 }
 
 impl Listener for HostListener {
@@ -116,7 +170,18 @@ impl Listener for HostListener {
     }
 
     async fn accept(&mut self) -> io::Result<Stream> {
-        let (stream, origin) = self.fabric.process(self.host, self.inner.accept()).await?;
+        let (stream, origin) = match self.backlog.take() {
+            Some(waiting) => waiting,
+            None => {
+                let accepted = self.fabric.process(self.host, self.inner.accept()).await?;
+                if self.fabric.lock().accept_fails(self.host) {
+                    self.backlog = Some(accepted);
+                    return Err(io::Error::other("too many open files"));
+                }
+                accepted
+            }
+        };
+
         let hosts = self.fabric.lock().hosts.len();
         let peer = host_of(origin.ip(), hosts);
         let fabric = self.fabric.clone();
@@ -125,7 +190,8 @@ impl Listener for HostListener {
             host: self.host,
             peer,
             stream: Some(stream),
-            frame: Bytes::new(),
+            unread: Bytes::new(),
+            error: None,
         }))
     }
 }
@@ -144,15 +210,44 @@ pub(super) struct Inbound {
     peer: Option<HostIx>,
     /// `None` only while it is dropped.
     stream: Option<TcpStream>,
-    /// What is left of the frame being read.
-    frame: Bytes,
+    /// Bytes that have arrived, and that the process has not read.
+    unread: Bytes,
+    /// An error that arrived behind those bytes.
+    error: Option<io::Error>,
 }
 
 impl Inbound {
     fn poll_read(&mut self, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         ready!(self.fabric.poll_running(self.host, context));
-        while self.frame.is_empty() {
-            let Some(segment) = ready!(self.poll_segment(context))? else { return Poll::Ready(Ok(())) };
+        if self.unread.is_empty() {
+            let Some(frame) = ready!(self.poll_frame(context))? else { return Poll::Ready(Ok(())) };
+            self.unread = frame;
+        }
+
+        // Frames seldom wait together, so half of the reads try to merge them.
+        let merges = self.fabric.lock().sockets.chance_ppm(500_000);
+        while merges && self.error.is_none() && self.unread.len() < buffer.remaining() {
+            match self.poll_frame(context) {
+                Poll::Ready(Ok(Some(frame))) => self.unread = [&self.unread[..], &frame[..]].concat().into(),
+                Poll::Ready(Err(error)) => self.error = Some(error),
+                Poll::Ready(Ok(None)) | Poll::Pending => break,
+            }
+        }
+
+        let taken = self.fabric.lock().portion(self.unread.len().min(buffer.remaining()));
+        buffer.put_slice(&self.unread[..taken]);
+        self.unread.advance(taken);
+        Poll::Ready(Ok(()))
+    }
+
+    /// The next frame that no cut swallows; `None` when the peer has closed.
+    fn poll_frame(&mut self, context: &mut Context<'_>) -> Poll<io::Result<Option<Bytes>>> {
+        if let Some(error) = self.error.take() {
+            return Poll::Ready(Err(error));
+        }
+
+        loop {
+            let Some(segment) = ready!(self.poll_segment(context))? else { return Poll::Ready(Ok(None)) };
             let mut state = self.fabric.lock();
             if self.peer.is_some_and(|peer| state.swallows(peer, self.host)) {
                 state.stats.frames_lost += 1;
@@ -162,13 +257,9 @@ impl Inbound {
                 }
             } else {
                 state.stats.frames_delivered += 1;
-                self.frame = segment;
+                return Poll::Ready(Ok(Some(segment)));
             }
         }
-        let taken = self.frame.len().min(buffer.remaining());
-        buffer.put_slice(&self.frame[..taken]);
-        self.frame.advance(taken);
-        Poll::Ready(Ok(()))
     }
 
     /// The next segment; `None` when the peer has closed.

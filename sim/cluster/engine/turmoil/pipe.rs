@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
 use bytes::Bytes;
-use firedrill_core::limits::{FRAME_PREFIX_BYTES, WRITE_TIMEOUT};
+use firedrill_core::limits::{FRAME_BYTES_MAX, FRAME_PREFIX_BYTES, WRITE_TIMEOUT};
 use firedrill_world::{Duration, Fate, FaultId, HostIx, Instant, Sieve};
 use tokio::io::{AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::sync::Notify;
@@ -47,6 +47,8 @@ pub(super) struct Pipe {
     /// Frames by the time at which they arrive, then in the order in which they were scheduled.
     due: BTreeMap<(Instant, u64), Bytes>,
     scheduled: u64,
+    /// Written bytes that are not a whole frame yet. The link model decides about whole frames.
+    partial: Vec<u8>,
     /// Frames that a hold keeps.
     held: usize,
     /// Frames in a row that nothing has acknowledged, because a fault keeps them or their acknowledgements.
@@ -66,6 +68,19 @@ pub(super) struct Pipe {
 }
 
 impl Pipe {
+    fn take_frame(&mut self) -> Option<Bytes> {
+        let body_bytes = u32::from_be_bytes(*self.partial.first_chunk()?) as usize;
+        // A stream that has lost its framing is passed on as it is, for the peer to reject.
+        let length =
+            if body_bytes > FRAME_BYTES_MAX { self.partial.len() } else { FRAME_PREFIX_BYTES + body_bytes };
+        if self.partial.len() < length {
+            return None;
+        }
+
+        let rest = self.partial.split_off(length);
+        Some(std::mem::replace(&mut self.partial, rest).into())
+    }
+
     fn schedule(&mut self, at: Instant, frame: Bytes) {
         self.due.insert((at, self.scheduled), frame);
         self.scheduled += 1;
@@ -115,6 +130,7 @@ impl State {
             phase: Phase::Open,
             due: BTreeMap::new(),
             scheduled: 0,
+            partial: Vec::new(),
             held: 0,
             unanswered: 0,
             unanswered_since: None,
@@ -128,9 +144,15 @@ impl State {
         (id, work)
     }
 
-    /// Takes a frame from the driver, if there is room.
-    fn poll_write(&mut self, id: PipeId, frame: &[u8], context: &Context<'_>) -> Poll<io::Result<usize>> {
-        let now = self.now();
+    /// Takes bytes from the driver, if there is room.
+    fn poll_write(&mut self, id: PipeId, bytes: &[u8], context: &Context<'_>) -> Poll<io::Result<usize>> {
+        if self.is_irregular() {
+            // The send buffer is full for an instant.
+            context.waker().wake_by_ref();
+            return Poll::Pending;
+        }
+
+        let taken = self.portion(bytes.len());
         let Some(pipe) = self.pipes.get_mut(&id).filter(|pipe| pipe.phase == Phase::Open) else {
             return Poll::Ready(Err(io::ErrorKind::BrokenPipe.into()));
         };
@@ -138,29 +160,39 @@ impl State {
             pipe.writer = Some(context.waker().clone());
             return Poll::Pending;
         }
+
+        pipe.partial.extend_from_slice(&bytes[..taken]);
+        while let Some(frame) = self.pipes.get_mut(&id).and_then(Pipe::take_frame) {
+            self.send(id, frame);
+        }
+        Poll::Ready(Ok(taken))
+    }
+
+    fn send(&mut self, id: PipeId, frame: Bytes) {
+        let now = self.now();
+        let Some(pipe) = self.pipes.get_mut(&id) else { return };
+
         let (from, to, unanswered, since) = (pipe.from, pipe.to, pipe.unanswered, pipe.unanswered_since);
         if let Some(fault) = pipe.black_hole {
             pipe.count_unanswered(now);
             self.faults.mark(fault);
             self.stats.frames_lost += 1;
             if let Some(traffic) = &mut self.traffic {
-                let what = (FrameKind::read(frame).name(), frame.len().saturating_sub(FRAME_PREFIX_BYTES));
+                let what = (FrameKind::read(&frame).name(), frame.len().saturating_sub(FRAME_PREFIX_BYTES));
                 traffic.sent(now, (number(from), number(to)), what, Fate::Lost);
             }
         } else {
-            let copy = Bytes::copy_from_slice(frame);
             if let Some(capture) = &mut self.capture {
-                capture.keep(now, from.0, to.0, &copy);
+                capture.keep(now, from.0, to.0, &frame);
             }
-            // Nothing is acknowledged while either way is cut.
-            let cut = self.swallows(from, to) | self.swallows(to, from);
-            self.launch(id, copy);
+            // Nothing is acknowledged while either way is cut, or by a host that is down.
+            let cut = self.swallows(from, to) | self.swallows(to, from) | !self.hosts[to.0].up;
+            self.launch(id, frame);
             if let Some(pipe) = self.pipes.get_mut(&id).filter(|_| cut) {
                 (pipe.unanswered, pipe.unanswered_since) = (unanswered, since);
                 pipe.count_unanswered(now);
             }
         }
-        Poll::Ready(Ok(frame.len()))
     }
 
     /// What the driver reads: nothing, until the connection ends.

@@ -17,6 +17,7 @@ use firedrill_core::node::Node;
 use firedrill_core::time::{Now, WallTime};
 use firedrill_world::{HostIx, Instant};
 
+use crate::engine::api::Observation;
 use crate::engine::clocks;
 use crate::engine::store_server::Change;
 use crate::engine::{Cause, Counts, Flow, Replied, Step, Transaction, Watch};
@@ -54,6 +55,8 @@ pub(super) struct Handled {
 #[derive(Debug)]
 pub(super) enum What {
     Handled(Box<Handled>),
+    /// A client has received something from the handle.
+    Received(Observation),
     /// The host departed by itself.
     Departed,
     /// The store of the netting did what it asked.
@@ -101,6 +104,11 @@ impl Unseen {
             match what {
                 What::Handled(handled) => {
                     if watch.observe(&handled.step(at, host, boot)) == Flow::Stop {
+                        return Flow::Stop;
+                    }
+                }
+                What::Received(observation) => {
+                    if watch.received(clocks::instant(at), host, observation) == Flow::Stop {
                         return Flow::Stop;
                     }
                 }

@@ -18,7 +18,7 @@ pub(super) fn healthy(profile: &dyn Profile, seed: u64, venue: Venue) -> Scenari
     let mut next_seed = seed;
     let mut cluster = loop {
         match stepless(&profile.draw(next_seed, venue)) {
-            Some(cluster) if is_uniform(&cluster) => break cluster,
+            Some(cluster) if is_uniform(&cluster) && pays_throughout(&cluster) => break cluster,
             _ => next_seed = draw.between(0, u32::MAX.into()),
         }
     };
@@ -57,4 +57,9 @@ pub(super) fn add_latecomer(cluster: &mut Scenario) {
 
     cluster.hosts.push(host);
     list_nodes(&mut cluster.hosts);
+}
+
+/// In some drills of a profile, clients pay only for a while, which would leave other faults nothing to hit.
+fn pays_throughout(cluster: &Scenario) -> bool {
+    cluster.workloads.iter().all(|workload| workload.until.is_none() || workload.counters().next().is_some())
 }

@@ -27,6 +27,7 @@ use firedrill_core::limits::WHOLE_MAX;
 use firedrill_core::time::micros;
 
 use self::faults::Kind;
+use super::calls::with_calls;
 use super::coverage::Goal;
 use super::draw::Draw;
 use super::planned::{self, NOWHERE, Planned};
@@ -69,7 +70,8 @@ impl Profile for Gossip {
         let drawn = Sketch::new(seed, venue, HOSTS_MAX_RARE);
         let is_kept = venue == Venue::Turmoil && drawn.starters() > WHOLE_MAX
             || Draw::new(seed, "price").between(1, drawn.price()) <= PRICE_FREE;
-        if is_kept { drawn } else { Sketch::new(seed, venue, HOSTS_CHEAP) }.scenario()
+        let sketch = if is_kept { drawn } else { Sketch::new(seed, venue, HOSTS_CHEAP) };
+        with_calls(sketch.scenario(), venue)
     }
 
     fn sometimes(&self) -> &'static [Goal] {

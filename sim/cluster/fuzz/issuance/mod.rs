@@ -23,6 +23,7 @@ use firedrill_core::issuance::decimal::Decimal;
 use firedrill_core::issuance::window::Z;
 
 use self::faults::Kind;
+use super::calls::with_calls;
 use super::coverage::{FENCING_GOALS, Goal, ISSUANCE_GOALS};
 use super::draw::Draw;
 use super::planned::{self, Planned, one};
@@ -51,7 +52,7 @@ impl Profile for Issuance {
     }
 
     fn draw(&self, seed: u64, venue: Venue) -> Scenario {
-        Sketch::new(seed, venue, Theme::Issuance).scenario(seed)
+        with_calls(Sketch::new(seed, venue, Theme::Issuance).scenario(seed), venue)
     }
 
     fn sometimes(&self) -> &'static [Goal] {
@@ -73,7 +74,7 @@ impl Profile for Fencing {
     }
 
     fn draw(&self, seed: u64, venue: Venue) -> Scenario {
-        Sketch::new(seed, venue, Theme::Fencing).scenario(seed)
+        with_calls(Sketch::new(seed, venue, Theme::Fencing).scenario(seed), venue)
     }
 
     fn sometimes(&self) -> &'static [Goal] {

@@ -132,6 +132,9 @@ impl Sketch {
                 let by_us = self.offset_us();
                 self.plan(at_ms, None, action("store_clock_step").with("by", Value::Offset(by_us)));
             }
+            Tamper if self.draw.one_in(3) => {
+                self.plan(at_ms, lasts, action("tamper_balance").with("account", "wallet:0"))
+            }
             Tamper => {
                 let scope = self.scope();
                 self.plan(at_ms, None, action("tamper_journal").with("scope", scope.as_str()));

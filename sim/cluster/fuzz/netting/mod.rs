@@ -7,6 +7,7 @@
 //! occasionally as [`stories`] that random faults hardly ever produce.
 
 mod faults;
+mod incidents;
 mod stories;
 
 use std::collections::BTreeMap;
@@ -17,6 +18,7 @@ use firedrill_core::netting::names::{Account, Currency};
 use firedrill_core::placement::Placement;
 
 use self::faults::Kind;
+use super::calls::with_calls;
 use super::coverage::{ALL_GOALS, Goal, NETTING_GOALS};
 use super::draw::Draw;
 use super::issuance;
@@ -45,8 +47,9 @@ impl Profile for Netting {
         "one writer a scope, and money: crashes, a store that is away, slow or ambiguous, lists that change"
     }
 
-    fn draw(&self, seed: u64, _: Venue) -> Scenario {
-        Sketch::new(seed, Theme::Netting).scenario(seed)
+    fn draw(&self, seed: u64, venue: Venue) -> Scenario {
+        incidents::draw(seed, venue)
+            .unwrap_or_else(|| with_calls(Sketch::new(seed, Theme::Netting).scenario(seed), venue))
     }
 
     fn sometimes(&self) -> &'static [Goal] {
@@ -67,8 +70,8 @@ impl Profile for All {
         "gossip, issuance and netting on one cluster at once, with faults across them"
     }
 
-    fn draw(&self, seed: u64, _: Venue) -> Scenario {
-        Sketch::new(seed, Theme::All).scenario(seed)
+    fn draw(&self, seed: u64, venue: Venue) -> Scenario {
+        with_calls(Sketch::new(seed, Theme::All).scenario(seed), venue)
     }
 
     fn sometimes(&self) -> &'static [Goal] {

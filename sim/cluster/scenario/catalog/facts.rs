@@ -191,6 +191,9 @@ pub fn figure_name(figure: AuditFigure) -> &'static str {
     known.find(|(known, _)| *known == figure).map_or("", |(_, word)| word)
 }
 
+/// The only belief that a node without issuance has too.
+pub(crate) const READY: &str = "ready";
+
 /// Every fact.
 pub const FACTS: &[Fact] = &[
     Fact {
@@ -253,7 +256,7 @@ pub const FACTS: &[Fact] = &[
                 node.issuance().is_none_or(|issuance| issuance.stands_by() && issuance.missing_rows() == 0);
             Some(Belief::Truth(node.has_caught_up() && issues))
         }),
-        name: "ready",
+        name: READY,
         kind: Kind::table(CLAIM),
         example: "ready = { on = \"c\", is = true }",
         doc: "Whether all running hosts (or those in `on`) are ready, as /health/ready reports it. A rolling \

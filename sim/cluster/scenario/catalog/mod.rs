@@ -3,6 +3,7 @@
 //! The reader takes its known words and required keys from here, and the JSON schema and `firedrill list` take their
 //! texts, so no word can exist without documentation.
 
+pub(crate) mod calls;
 mod events;
 mod facts;
 pub mod kinds;

@@ -4,9 +4,9 @@
 use std::sync::LazyLock;
 
 use firedrill::scenario::{Act, Action, Args, FROM, Need, Objection, TO, Target, VERBS, WHO};
-use firedrill_core::netting::names::Scope;
 use firedrill_world::Fault;
 
+use super::calls::{CALL, check_names};
 use super::{Kind, Verb, key, need};
 
 /// What is done to members and their connections.
@@ -59,6 +59,14 @@ const MEMBERSHIP: &[Verb] = &[
         example: "flood = { to = \"a\", connections = 200, send = \"garbage\" }",
         doc: "Floods a node with connections from outside the cluster.",
         need: Need::Running,
+        ..Verb::PLAIN
+    },
+    Verb {
+        name: "fail_accept",
+        keys: &[WHO],
+        example: "fail_accept = \"a\"",
+        doc: "Makes a node's listener fail once, as when the process is out of file descriptors.",
+        need: Need::Up,
         ..Verb::PLAIN
     },
     Verb {
@@ -139,7 +147,7 @@ const NETTING: &[Verb] = &[
         ],
         words: "store {state|slow}[, {share}][, up to {latency} each way] for {on|all}",
         example: "store = { state = \"ambiguous\", share = \"30%\", on = \"a\" }",
-        doc: "Makes the netting store slow, away (unreachable), full (writes fail), ambiguous (requests are \
+        doc: "Makes the netting store slow, away (unreachable), full or read_only (writes fail), ambiguous (requests are \
               lost, executed without a response, or executed long after the caller gave up) or unsynced (a \
               crash undoes everything acknowledged since this step, like a failover to a lagging replica).",
         ends: Some("restores the store"),
@@ -167,22 +175,61 @@ const NETTING: &[Verb] = &[
         keys: &[need("scope", Kind::TEXT, "The scope whose journal is altered.")],
         example: "tamper_journal = \"s0\"",
         doc: "Silently alters the last movement in the scope's unsettled session.",
-        check: scope_is_named,
+        check: check_names,
+        ..Verb::PLAIN
+    },
+    Verb {
+        name: "tamper_balance",
+        keys: &[need("account", Kind::TEXT, "The account whose balance in EUR is altered.")],
+        example: "tamper_balance = \"wallet:0\"",
+        doc: "Spoils the checksum of a balance, which freezes the account until a `reconcile`.",
+        ends: Some("restores the row"),
+        check: check_names,
+        ..Verb::PLAIN
+    },
+    Verb {
+        name: "backup_store",
+        keys: &[need(
+            "backup",
+            Kind::FLAG,
+            "Takes the backup. There is only one store, so it takes no target.",
+        )],
+        example: "backup_store = true",
+        doc: "Dumps the ledger and restores the dump into a second database, for `wrong_store`.",
+        ..Verb::PLAIN
+    },
+    Verb {
+        name: "wrong_store",
+        keys: &[
+            WHO,
+            need(
+                "leads_to",
+                Kind::choice(&["empty", "backup"]),
+                "Another ledger without money, or the last `backup_store` (a copy of this instant if there is none).",
+            ),
+        ],
+        words: "wrong_store {target}: {leads_to}",
+        example: "wrong_store = { target = \"b\", leads_to = \"empty\" }",
+        doc: "Makes the store URL of nodes lead to another database, at once and across restarts. The drill fails if a \
+              node serves calls from there. Only turmoil runs store verification; on the event engine, the store \
+              is away for these nodes.",
+        ends: Some("corrects the URL"),
         ..Verb::PLAIN
     },
 ];
 
 /// Verbs that act on bytes, which only the full wire has.
-const OF_BYTES: &[&str] = &["half_open", "corrupt_frames", "forge_frames", "flood", "rotate_secret"];
+const OF_BYTES: &[&str] =
+    &["half_open", "corrupt_frames", "forge_frames", "flood", "fail_accept", "rotate_secret"];
 
 /// What happens to requests to the store.
-const STORES: &[&str] = &["works", "away", "ambiguous", "full", "unsynced"];
+const STORES: &[&str] = &["works", "away", "ambiguous", "full", "read_only", "unsynced"];
 
 /// What a flood can send.
 const FLOODS: &[&str] = &["silent", "garbage", "oversize", "half_frame", "captured"];
 
 static ALL: LazyLock<Vec<&'static Verb>> =
-    LazyLock::new(|| [VERBS, MEMBERSHIP, ISSUANCE, NETTING].into_iter().flatten().collect());
+    LazyLock::new(|| [VERBS, MEMBERSHIP, ISSUANCE, NETTING, &[CALL]].into_iter().flatten().collect());
 
 /// Every verb: those that every system has, then this cluster's own.
 pub fn verbs() -> &'static [&'static Verb] {
@@ -235,15 +282,5 @@ fn share_of_what(args: &Args) -> Option<Objection> {
         problem: "`share` goes with state = \"ambiguous\"".to_owned(),
         label: "of what?",
         help: "the other states treat every request alike".to_owned(),
-    })
-}
-
-fn scope_is_named(args: &Args) -> Option<Objection> {
-    let why = Scope::new(args.text("scope")?).err()?;
-    Some(Objection {
-        key: Some("scope"),
-        problem: format!("the scope {why}"),
-        label: "here",
-        help: "write the name of a scope, such as \"s0\"".to_owned(),
     })
 }

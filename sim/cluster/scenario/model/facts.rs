@@ -96,6 +96,10 @@ pub enum Fact {
 }
 
 impl Fact {
+    pub(crate) fn is_readiness(&self) -> bool {
+        matches!(self, Self::Claim(row, _) if row.name == catalog::READY)
+    }
+
     /// Whether it is about something that happens, rather than about what nodes believe.
     pub const fn is_event(&self) -> bool {
         matches!(self, Self::Event(_))

@@ -44,7 +44,7 @@ impl StoreSpec {
         let state = match args.text("state") {
             Some("away") => StoreState::Away,
             Some("ambiguous") => StoreState::Ambiguous,
-            Some("full") => StoreState::Full,
+            Some("full" | "read_only") => StoreState::Full,
             Some("unsynced") => StoreState::Unsynced,
             _ => StoreState::Works,
         };

@@ -1,0 +1,336 @@
+//! The store of the netting as a whole node sees it: the model of the event engine, with what verification needs in addition.
+//!
+//! A database has an identity, and counts its transactions. A node's URL can also lead to a wrong database. No oracle sees the
+//! transactions there, so whatever a node confirms from a wrong database contradicts the reference model.
+
+use std::future::{pending, ready};
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use firedrill_core::netting::machine::ANSWER_PATIENCE;
+use firedrill_core::netting::store::memory::LedgerState;
+use firedrill_core::netting::store::{Answer, Request, Unavailable};
+use firedrill_core::time::WallTime;
+use firedrill_runtime::StoreError;
+use firedrill_runtime::node::backend::{CreditTerms, Instance, Lineage, Position, Query, StoreState, Writes};
+use firedrill_sim_node::ledger::Connection;
+use firedrill_world::{HostIx, Instant, Service as _};
+
+use super::fabric::{Fabric, State};
+use super::record::{Record, What};
+use crate::engine::store_server::{StoreServer, Ticket};
+use crate::engine::{Database, ExtraFault};
+
+/// A counter of transactions: a node, and one of its slots.
+type SlotName = (String, i64);
+
+/// The state of all databases, except for the original ledger itself.
+#[derive(Default)]
+pub(super) struct Databases {
+    writes: Writes,
+    /// The slots of the original's counted transactions, in commit order.
+    log: Vec<SlotName>,
+    backup: Option<WrongDatabase>,
+    empty: WrongDatabase,
+}
+
+#[derive(Default)]
+struct WrongDatabase {
+    ledger: LedgerState,
+    writes: Writes,
+}
+
+/// A request to the store that arrives long after it was given up.
+pub(super) struct Late {
+    pub(super) at: Instant,
+    host: HostIx,
+    request: Request,
+    ticket: Ticket,
+}
+
+impl Databases {
+    /// A crash has undone the latest writes of the original.
+    pub(super) fn roll_back(&mut self, writes: usize) {
+        let kept =
+            self.log.len().checked_sub(writes).expect("only nodes make unsynced writes, and count each");
+        for slot in self.log.split_off(kept) {
+            self.writes.slots.entry(slot).and_modify(|count| *count -= 1);
+        }
+    }
+
+    fn wrong(&mut self, database: Database) -> Option<&mut WrongDatabase> {
+        match database {
+            Database::Original => None,
+            Database::Backup => self.backup.as_mut(),
+            Database::Empty => Some(&mut self.empty),
+        }
+    }
+}
+
+fn increment(writes: &mut Writes, slot: SlotName) -> u64 {
+    let count = writes.slots.entry(slot).or_default();
+    *count += 1;
+    *count
+}
+
+const fn ledger_id(database: Database) -> i64 {
+    match database {
+        Database::Original | Database::Backup => 1,
+        Database::Empty => 2,
+    }
+}
+
+fn no_answer() -> StoreError {
+    StoreError("the database does not answer".to_owned())
+}
+
+/// What the caller of a request will receive.
+struct Reception {
+    at: Instant,
+    answer: Result<Answer, Unavailable>,
+    /// The value to which the transaction has raised its slot.
+    count: Option<u64>,
+}
+
+impl State {
+    fn server(&mut self) -> &mut StoreServer {
+        self.server.as_mut().expect("only a cluster with netting uses the store")
+    }
+
+    pub(super) fn inject(&mut self, fault: &ExtraFault) -> bool {
+        match fault {
+            ExtraFault::FailAccept(host) => self.hosts[host.0].fails_accept = true,
+            ExtraFault::Balance { account, currency, is_altered } => {
+                return self.server().alter(account, currency, *is_altered);
+            }
+            ExtraFault::Backup => self.back_up(),
+            ExtraFault::Redirect(host, database) => {
+                if *database == Database::Backup && self.databases.backup.is_none() {
+                    self.back_up();
+                }
+                self.hosts[host.0].database = *database;
+            }
+        }
+        true
+    }
+
+    fn back_up(&mut self) {
+        let ledger = LedgerState::clone(self.server().ledger());
+        self.databases.backup = Some(WrongDatabase { ledger, writes: self.databases.writes.clone() });
+    }
+
+    /// A server that has restarted is another instance, as in PostgreSQL.
+    fn instance(&mut self, database: Database) -> Instance {
+        match database {
+            Database::Backup => Instance(1),
+            Database::Empty => Instance(2),
+            Database::Original => Instance(3 + self.server().crashes() as u64),
+        }
+    }
+
+    /// A request has reached the original. Returns none if its caller gets no response.
+    fn arrive(
+        &mut self,
+        host: HostIx,
+        request: Request,
+        ticket: Ticket,
+        slot: Option<SlotName>,
+    ) -> Option<Reception> {
+        let now = self.at_store();
+        let Self { server, faults, records, late, hosts, stats, databases, .. } = self;
+        let server = server.as_mut()?;
+        let arrival = server.arrives(now, host, &request, ticket, &mut |fault| faults.mark(fault));
+        stats.events += 1;
+
+        let mut count = None;
+        if let Some(answer) = arrival.done {
+            databases.log.extend(slot.clone());
+            count = slot.map(|slot| increment(&mut databases.writes, slot));
+
+            let what =
+                What::Transacted { wall: server.wall(now), request, answer, changes: server.take_changes() };
+            records.push(Record { at: now, host, boot: hosts[host.0].boot, what });
+        } else if let Some((at, ticket)) = arrival.again {
+            late.push(Late { at, host, request, ticket });
+        }
+
+        arrival.heard.map(|(at, answer)| Reception { at, answer, count })
+    }
+
+    /// Carries out the late requests that are due.
+    pub(super) fn ask_late(&mut self) {
+        let now = self.now();
+        let mut due: Vec<Late> = self.late.extract_if(.., |late| late.at <= now).collect();
+        due.sort_by_key(|late| late.at);
+
+        for Late { host, request, ticket, .. } in due {
+            self.arrive(host, request, ticket, None);
+        }
+    }
+}
+
+/// The path from a host to the database that its URL led to when a transaction began.
+struct Route {
+    fabric: Fabric,
+    host: HostIx,
+    database: Database,
+}
+
+impl Route {
+    /// Waits as long as a message takes in one direction, if it leaves at `from`.
+    async fn travel(&self, from: Instant) -> Ticket {
+        let (at, ticket) = self.fabric.lock().server().departs(from, self.host);
+        self.sleep_until(at).await;
+        ticket
+    }
+
+    async fn sleep_until(&self, at: Instant) {
+        let now = self.fabric.lock().now();
+        self.fabric.sleep(at.since(now)).await;
+    }
+
+    /// Returns the answer, and the value to which the transaction has raised its slot.
+    async fn exchange(self, request: Request, slot: Option<SlotName>) -> Option<(Answer, Option<u64>)> {
+        let now = self.fabric.lock().now();
+        let ticket = self.travel(now).await;
+
+        let reception = {
+            let mut state = self.fabric.lock();
+            let now = state.now();
+            let wall = state.server().wall(now);
+            if let Some(WrongDatabase { ledger, writes }) = state.databases.wrong(self.database) {
+                return Some((ledger.handle(wall, &request), slot.map(|slot| increment(writes, slot))));
+            }
+            state.arrive(self.host, request, ticket, slot)
+        };
+        let Some(Reception { at, answer, count }) = reception else { return pending().await };
+        self.sleep_until(at).await;
+
+        let State { server, faults, .. } = &mut *self.fabric.lock();
+        let answer = server.as_ref()?.returns(ticket, at, answer, &mut |fault| faults.mark(fault));
+        Some((answer.ok()?, count))
+    }
+
+    fn query_at_once<T>(&self, is_write: bool, query: impl FnOnce(Tables<'_>) -> T) -> Result<T, StoreError> {
+        let state = &mut *self.fabric.lock();
+        let now = state.at_store();
+        let wall = state.server().wall(now);
+        let instance = state.instance(self.database);
+
+        if let Some(WrongDatabase { ledger, writes }) = state.databases.wrong(self.database) {
+            return Ok(query(Tables { ledger, writes, wall, instance }));
+        }
+
+        let State { server, faults, databases, .. } = state;
+        let ledger = server
+            .as_mut()
+            .and_then(|server| server.query(now, self.host, is_write, &mut |fault| faults.mark(fault)));
+        Ok(query(Tables { ledger: ledger.ok_or_else(no_answer)?, writes: &databases.writes, wall, instance }))
+    }
+
+    async fn query<T>(self, is_write: bool, query: impl FnOnce(Tables<'_>) -> T) -> Result<T, StoreError> {
+        let round_trip = async {
+            let sent_at = self.fabric.lock().now();
+            self.travel(sent_at).await;
+
+            let result = self.query_at_once(is_write, query);
+            let done_at = self.fabric.lock().at_store();
+            self.travel(done_at).await;
+            result
+        };
+
+        self.fabric.timeout(ANSWER_PATIENCE, round_trip).await.ok_or_else(no_answer)?
+    }
+}
+
+/// What a query outside of the store's contract can read.
+struct Tables<'a> {
+    ledger: &'a mut LedgerState,
+    writes: &'a Writes,
+    wall: WallTime,
+    instance: Instance,
+}
+
+/// The connection of one boot.
+pub(super) struct HostConnection {
+    fabric: Fabric,
+    host: HostIx,
+    ledger_id: i64,
+    is_starting: AtomicBool,
+}
+
+impl HostConnection {
+    pub(super) fn open(fabric: Fabric, host: HostIx) -> Self {
+        let ledger_id = ledger_id(fabric.lock().hosts[host.0].database);
+        Self { fabric, host, ledger_id, is_starting: AtomicBool::new(true) }
+    }
+
+    fn route(&self) -> Route {
+        let database = self.fabric.lock().hosts[self.host.0].database;
+        Route { fabric: self.fabric.clone(), host: self.host, database }
+    }
+}
+
+impl Connection for HostConnection {
+    fn ledger_id(&self) -> i64 {
+        self.ledger_id
+    }
+
+    fn instance(&self) -> Instance {
+        let database = self.route().database;
+        self.fabric.lock().instance(database)
+    }
+
+    fn execute<'a>(&'a self, request: Request, position: &'a Position) -> Query<'a, Answer> {
+        Box::pin(async move {
+            let slot = if request.is_read() { None } else { position.reserve() };
+            let name = slot.as_ref().map(|slot| (slot.node.to_string(), slot.number));
+
+            // This task is not part of the process: a request that has left goes on during a pause, and after a timeout.
+            let exchange = tokio::spawn(self.route().exchange(request, name));
+            let Some(Ok(Some((answer, count)))) = self.fabric.timeout(ANSWER_PATIENCE, exchange).await else {
+                return Err(no_answer());
+            };
+
+            if let Some((slot, count)) = slot.zip(count) {
+                slot.committed(count);
+            }
+            Ok(answer)
+        })
+    }
+
+    fn read<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&mut LedgerState, WallTime) -> T + Send + 'static,
+    ) -> Query<'_, T> {
+        Box::pin(self.route().query(false, |tables| read(tables.ledger, tables.wall)))
+    }
+
+    fn heartbeat(&self) -> Query<'_, ()> {
+        Box::pin(self.route().query(true, |_| ()))
+    }
+
+    fn examine<'a>(&'a self, position: &'a Position) -> Query<'a, Option<StoreState>> {
+        let route = self.route();
+        let database = route.database;
+        let known = position.known().clone();
+        let examine = move |tables: Tables<'_>| {
+            (ledger_id(database) == self.ledger_id).then(|| StoreState {
+                instance: tables.instance,
+                lineage: Lineage(1 + database as u64),
+                writes: known.compare(tables.writes.clone()),
+                has_money: !tables.ledger.balances.is_empty(),
+            })
+        };
+
+        // In a scenario, a start takes no time, whatever the store does.
+        if self.is_starting.swap(false, Ordering::Relaxed) {
+            return Box::pin(ready(route.query_at_once(false, examine)));
+        }
+        Box::pin(route.query(false, examine))
+    }
+
+    /// In a scenario, a start never fails.
+    fn keep_terms(&self, _: CreditTerms) -> Query<'_, ()> {
+        Box::pin(ready(Ok(())))
+    }
+}

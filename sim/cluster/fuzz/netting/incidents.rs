@@ -1,0 +1,167 @@
+//! Incidents that an operator deals with: a deploy, an outage, a wrong URL, an altered balance.
+//!
+//! Each takes a whole drill, without random faults. A node promises to detect a wrong store only while it hears its peers, and
+//! `reconcile` is meant for a cluster that is quiesced.
+//!
+//! Spec: docs/cluster/recovery.md, Limits.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use super::{Sketch, Theme};
+use crate::fuzz::Venue;
+use crate::fuzz::calls::{call, repeat};
+use crate::fuzz::draw::Draw;
+use crate::fuzz::planned::{one, store};
+use crate::scenario::catalog::{action, on};
+use crate::scenario::model::{Scenario, StoreSpec, Target, Value, owner};
+
+/// Long enough for health to have to report a fault.
+const OUTAGE_MS: u64 = 19_000;
+
+/// Plans an incident, and returns the milliseconds in which clients are active.
+type Incident = fn(&mut Sketch) -> Range<u64>;
+
+/// The drill of this seed, if it is an incident.
+pub(super) fn draw(seed: u64, venue: Venue) -> Option<Scenario> {
+    let mut draw = Draw::new(seed, "incident");
+    let (one_in, incidents): (u64, &[Incident]) = if venue == Venue::Turmoil {
+        (3, &[reconciled, deploy, deploy, outage, redirected, started_elsewhere, stray])
+    } else {
+        (12, &[reconciled, reconciled, reconciled, backlog])
+    };
+    if !draw.one_in(one_in) {
+        return None;
+    }
+
+    let mut sketch = Sketch::new(seed, Theme::Netting);
+    sketch.planned.clear();
+    sketch.hosts.retain(|host| host.from_start);
+    sketch.workloads[0].every = Duration::from_millis(200);
+
+    let active = draw.pick(incidents)(&mut sketch);
+    sketch.workloads[0].from = Duration::from_millis(active.start);
+    sketch.workloads[0].until = Some(Duration::from_millis(active.end));
+
+    let limit_ms = sketch.limit_ms;
+    let mut drill = sketch.scenario(seed);
+    repeat(&mut drill, call("any"), active.start, 170, active.end);
+    if venue == Venue::Turmoil {
+        repeat(&mut drill, call("status").with("on", Target::ALL), active.start, 2_900, limit_ms);
+    }
+    Some(drill)
+}
+
+/// A writer dies, perhaps while it settles. Once the clients are quiet, an operator reconciles the ledger.
+fn reconciled(sketch: &mut Sketch) -> Range<u64> {
+    let quiet_ms = sketch.epoch_ms + sketch.draw.between(300, 1_500);
+    let latency = sketch.draw.millis(1, 200);
+    let scope = sketch.scope();
+    sketch.plan(1, Some(quiet_ms), store(Target::ALL, StoreSpec { latency, ..StoreSpec::GOOD }));
+    sketch.plan(quiet_ms, None, on("kill", owner(&scope)));
+
+    // Without automatic sweeps, orphans keep reservations for `reconcile` to rebuild.
+    for netting in sketch.hosts.iter_mut().filter_map(|host| host.netting.as_mut()) {
+        netting.sweep.settle_older_than_ms = None;
+    }
+
+    // Clients repeat a pending payment for ten seconds.
+    let mut at_ms = quiet_ms + 12_000 + sketch.epoch_ms;
+    if sketch.draw.one_in(2) {
+        sketch.plan(at_ms, None, action("tamper_balance").with("account", "wallet:0"));
+        at_ms += OUTAGE_MS;
+    }
+
+    let recover = call("recover").with("scope", scope.as_str());
+    for step in [call("sweep"), call("reconcile"), call("balances"), recover, call("balances")] {
+        sketch.plan(at_ms, None, step);
+        at_ms += 500;
+    }
+    sketch.limit_ms = at_ms + OUTAGE_MS;
+    100..quiet_ms
+}
+
+/// One batch is larger than a session, and than the queue of a scope.
+fn backlog(sketch: &mut Sketch) -> Range<u64> {
+    let count = sketch.draw.between(4_090, 4_200);
+    sketch.plan(500, None, call("batch").with("count", Value::Count(count)));
+    sketch.limit_ms = 3_000;
+    100..sketch.limit_ms
+}
+
+/// Nodes are stopped and started, while calls are in flight to a slow store.
+fn deploy(sketch: &mut Sketch) -> Range<u64> {
+    let latency = sketch.draw.millis(5, 150);
+    sketch.plan(1, None, store(Target::ALL, StoreSpec { latency, ..StoreSpec::GOOD }));
+
+    for round in 0..2 {
+        let host = sketch.host();
+        let at_ms = round * 8_000 + sketch.draw.between(1_000, 2_500);
+        for op in ["transfer", "batch", "record"] {
+            let before_ms = sketch.draw.between(10, 40);
+            sketch.plan(at_ms - before_ms, None, call(op).with("on", one(host)));
+        }
+        sketch.plan(at_ms, None, on("stop", one(host)));
+        sketch.plan(at_ms + 10, None, call("status").with("on", one(host)));
+        sketch.plan(at_ms + 6_000, None, on("restart", one(host)));
+    }
+    sketch.limit_ms = 18_000;
+    100..12_000
+}
+
+/// The store takes no writes for a long time, and is then repaired.
+fn outage(sketch: &mut Sketch) -> Range<u64> {
+    let state = sketch.draw.pick(&["read_only", "away"]);
+    let nodes = sketch.some();
+    sketch.plan(2_000, Some(OUTAGE_MS), action("store").with("state", state).with("on", nodes));
+
+    sketch.limit_ms = 53_000;
+    100..sketch.draw.pick(&[1_500, 4_000])
+}
+
+/// Takes a backup that is outdated by the returned time.
+fn back_up(sketch: &mut Sketch) -> u64 {
+    let at_ms = sketch.draw.between(1_000, 2_000);
+    sketch.plan(at_ms, None, action("backup_store").with("backup", Value::Truth(true)));
+    sketch.plan(at_ms + 100, None, call("transfer"));
+    at_ms + sketch.draw.between(2_000, 3_000)
+}
+
+/// The database is replaced or restored under running nodes, and later put back.
+fn redirected(sketch: &mut Sketch) -> Range<u64> {
+    let at_ms = back_up(sketch);
+    let leads_to = sketch.draw.pick(&["empty", "backup"]);
+    let nodes = if sketch.draw.one_in(2) { Target::ALL } else { sketch.some() };
+    sketch.plan(at_ms, Some(OUTAGE_MS), on("wrong_store", nodes).with("leads_to", leads_to));
+
+    sketch.limit_ms = at_ms + OUTAGE_MS + 34_000;
+    100..at_ms + 4_000
+}
+
+/// A node restarts with the wrong URL, and later with the right one.
+fn started_elsewhere(sketch: &mut Sketch) -> Range<u64> {
+    let at_ms = back_up(sketch);
+    let leads_to = sketch.draw.pick(&["empty", "backup"]);
+    let host = sketch.host();
+    let ending = sketch.draw.pick(&["kill", "stop"]);
+
+    sketch.plan(at_ms - 500, None, on(ending, one(host)));
+    sketch.plan(at_ms, Some(OUTAGE_MS), on("wrong_store", one(host)).with("leads_to", leads_to));
+    sketch.plan(at_ms, None, on("restart", one(host)));
+    sketch.plan(at_ms + OUTAGE_MS + 10, None, on("restart", one(host)));
+
+    sketch.limit_ms = at_ms + OUTAGE_MS + 2_000;
+    100..at_ms + 7_000
+}
+
+/// A node starts alone on an empty database, and then meets the cluster. Only that node may stop serving.
+fn stray(sketch: &mut Sketch) -> Range<u64> {
+    let host = sketch.host();
+    sketch.plan(2_000, Some(7_000), on("isolate", one(host)));
+    sketch.plan(2_000, Some(28_000), on("wrong_store", one(host)).with("leads_to", "empty"));
+    sketch.plan(2_000, None, on("restart", one(host)));
+    sketch.plan(30_010, None, on("restart", one(host)));
+
+    sketch.limit_ms = 32_000;
+    24_000..28_000
+}

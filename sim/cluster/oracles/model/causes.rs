@@ -1,0 +1,185 @@
+//! The faults that entitle a node to fail a call, or oblige it to report a problem.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use firedrill_core::netting::names::{Account, Key, SessionId};
+use firedrill_core::time::Instant;
+
+use crate::engine::{Database, WALL_AT_START};
+use crate::oracles::World;
+use crate::scenario::model::{HostIx, StoreSpec, StoreState};
+
+/// How long after a fault a call may still fail: it can queue behind a request that takes 10 s to time out.
+const AFTERMATH: Duration = Duration::from_secs(12);
+/// With less latency than this in each direction, no timeout expires.
+const HARMLESS_LATENCY: Duration = Duration::from_secs(1);
+/// How long a call waits for a node that is verifying its store.
+const VERIFICATION_WAIT: Duration = Duration::from_secs(7);
+
+/// When a condition was last true.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Period {
+    since: Option<Instant>,
+    ended: Option<Instant>,
+}
+
+impl Period {
+    pub(super) fn set(&mut self, at: Instant, holds: bool) {
+        if holds {
+            self.since.get_or_insert(at);
+        } else if self.since.take().is_some() {
+            self.ended = Some(at);
+        }
+    }
+
+    /// Whether the condition was true at `from`, at most `margin` earlier, or at any time since.
+    pub(super) fn overlaps(self, from: Instant, margin: Duration) -> bool {
+        self.since.is_some() || self.ended.is_some_and(|ended| ended.after(margin) >= from)
+    }
+
+    /// For how long the condition has been true.
+    pub(super) fn age(self, now: Instant) -> Duration {
+        self.since.map_or(Duration::ZERO, |since| now.since(since))
+    }
+}
+
+/// The faults of one host.
+#[derive(Debug, Clone, Default)]
+pub(super) struct HostCauses {
+    /// Some of its requests may fail.
+    impaired: Period,
+    /// None of its writes can succeed.
+    pub(super) unwritable: Period,
+    pub(super) slow: Period,
+    pub(super) paused: Period,
+    pub(super) wrong_store: Period,
+    database: Database,
+    /// A node that has opened another ledger keeps refusing the right one until it restarts.
+    booted_on_empty: bool,
+    pub(super) booted_at: Option<Instant>,
+    pub(super) stopped_at: Option<Instant>,
+}
+
+impl HostCauses {
+    pub(super) fn set_store(&mut self, at: Instant, spec: StoreSpec) {
+        let is_unwritable = matches!(spec.state, StoreState::Away | StoreState::Full);
+        self.unwritable.set(at, is_unwritable);
+        self.slow.set(at, !spec.latency.is_zero());
+        self.impaired
+            .set(at, is_unwritable || spec.state == StoreState::Ambiguous || spec.latency > HARMLESS_LATENCY);
+    }
+
+    /// Whether no request of this host has ever been delayed.
+    pub(super) fn is_prompt(&self) -> bool {
+        ![self.impaired, self.slow].iter().any(|period| period.overlaps(Instant::ZERO, Duration::ZERO))
+    }
+
+    pub(super) fn boot(&mut self, at: Instant) {
+        self.booted_at = Some(at);
+        self.booted_on_empty = self.database == Database::Empty;
+        self.wrong_store.set(at, self.database != Database::Original);
+    }
+
+    pub(super) fn go_down(&mut self, at: Instant) {
+        self.paused.set(at, false);
+        self.stopped_at = None;
+    }
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Causes {
+    pub(super) hosts: Vec<HostCauses>,
+    pub(super) crashed_at: Option<Instant>,
+    pub(super) rolled_back_at: Option<Instant>,
+    /// Some node uses another database that can hold money, so all nodes may have to stop.
+    disputed: Period,
+    /// Sessions whose journal may have been altered, and the keys of the movements in question.
+    pub(super) tampered: BTreeMap<SessionId, Vec<Key>>,
+    pub(super) ever_frozen: BTreeSet<Account>,
+    pub(super) frozen: Period,
+    /// Every offset that the store's clock has had, in microseconds.
+    clock_offsets_us: Vec<i64>,
+}
+
+impl Causes {
+    pub(super) fn new(hosts: usize) -> Self {
+        Self { hosts: vec![HostCauses::default(); hosts], clock_offsets_us: vec![0], ..Self::default() }
+    }
+
+    pub(super) fn redirect(&mut self, world: &World, at: Instant, host: HostIx, database: Database) {
+        let causes = &mut self.hosts[host.0];
+        causes.database = database;
+        causes.wrong_store.set(at, database != Database::Original || causes.booted_on_empty);
+
+        let is_used = |database| self.hosts.iter().any(|host| host.database == database);
+        let is_disputed = is_used(Database::Backup) || (is_used(Database::Empty) && credits(world));
+        self.disputed.set(at, is_disputed);
+    }
+
+    /// Whether a fault explains that a node could not use its store at `from`, at most `margin` earlier, or at any time since.
+    pub(super) fn explain_failure(
+        &self,
+        world: &World,
+        host: HostIx,
+        from: Instant,
+        margin: Duration,
+    ) -> bool {
+        let own = &self.hosts[host.0];
+        let margin = margin + world.host(host).true_time(AFTERMATH);
+        if [own.impaired, own.paused, own.wrong_store].iter().any(|period| period.overlaps(from, margin)) {
+            return true;
+        }
+
+        // A silent peer's claim to another instance counts until the peer leaves the view.
+        let timing = world.host(host).facts.timing;
+        let with_suspicion = margin + world.host(host).true_time(timing.suspicion);
+        if self.disputed.overlaps(from, with_suspicion)
+            || self.crashed_at.is_some_and(|at| at.after(with_suspicion) >= from)
+        {
+            return true;
+        }
+
+        let verification = verification_time(world, host);
+        let wait = world.host(host).true_time_min(VERIFICATION_WAIT);
+        verification > wait && own.booted_at.is_some_and(|at| at.after(verification) >= from)
+    }
+
+    /// Whether any node has ever had the wrong store.
+    pub(super) fn has_redirected(&self) -> bool {
+        self.hosts.iter().any(|host| host.wrong_store.overlaps(Instant::ZERO, Duration::ZERO))
+    }
+
+    pub(super) fn step_store_clock(&mut self, by_us: i64) {
+        let offset_us = self.clock_offsets_us.last().copied().unwrap_or_default();
+        self.clock_offsets_us.push(offset_us.saturating_add(by_us));
+    }
+
+    /// Whether the store's clock can have shown this time between two instants.
+    pub(super) fn store_clock_showed(&self, unix_ms: i64, from: Instant, until: Instant) -> bool {
+        self.clock_offsets_us.iter().any(|offset_us| {
+            let shown = |at: Instant| {
+                WALL_AT_START.offset_micros(offset_us.saturating_add_unsigned(at.as_micros())).unix_ms()
+            };
+            (shown(from)..=shown(until)).contains(&unix_ms)
+        })
+    }
+
+    pub(super) fn is_tampered(&self, key: &Key) -> bool {
+        self.tampered.values().any(|keys| keys.contains(key))
+    }
+}
+
+/// How long a node that has started waits at most for silent peers, before it uses its store.
+pub(super) fn verification_time(world: &World, host: HostIx) -> Duration {
+    world.host(host).facts.timing.suspicion.max(Duration::from_secs(5)) + Duration::from_millis(500)
+}
+
+/// Whether any node credits the issued supply to an account.
+pub(super) fn credits(world: &World) -> bool {
+    world
+        .hosts()
+        .iter()
+        .filter_map(|host| host.facts.netting.as_ref())
+        .any(|netting| netting.credit.is_some())
+}

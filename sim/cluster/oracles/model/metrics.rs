@@ -1,0 +1,114 @@
+//! Compares the metrics of a node with what the node has reported and answered.
+
+use std::collections::BTreeMap;
+
+use firedrill_core::io::Event;
+use firedrill_core::issuance::event::IssuanceEvent;
+use firedrill_core::netting::machine::NettingEvent;
+
+use crate::drill::call_words;
+use crate::engine::api::{Operation, Response, Status};
+
+/// What the metrics of one boot have to show. Names lack the prefix `firedrill_`, and stand for the sum over all labels.
+#[derive(Debug, Default)]
+pub(super) struct Tally {
+    exact: BTreeMap<&'static str, u64>,
+    /// Successful calls by operation. The node also counts calls whose clients have not received a response.
+    calls: BTreeMap<&'static str, u64>,
+}
+
+#[expect(clippy::wildcard_enum_match_arm, reason = "most events have no counter")]
+impl Tally {
+    fn add(&mut self, name: &'static str, count: u64) {
+        *self.exact.entry(name).or_default() += count;
+    }
+
+    pub(super) fn event(&mut self, event: &Event) {
+        match event {
+            Event::Rejected { .. } => self.add("cluster_frames_rejected_total", 1),
+            Event::Refuted { .. } => self.add("cluster_refutations_total", 1),
+            Event::Issuance(IssuanceEvent::Sealed { duplicate, .. }) => {
+                self.add("issuance_seals_total", 1);
+                self.add("issuance_duplicates_total", (*duplicate).into());
+            }
+            Event::Issuance(IssuanceEvent::SealRefused { .. }) => self.add("issuance_seals_refused_total", 1),
+            Event::Issuance(IssuanceEvent::Replicated { rows, .. }) => {
+                self.add("issuance_rows_replicated_total", *rows)
+            }
+            Event::Issuance(IssuanceEvent::Decided { .. }) => self.add("issuance_elections_total", 1),
+            Event::Issuance(IssuanceEvent::Promoted { .. }) => self.add("issuance_promotions_total", 1),
+            Event::Issuance(IssuanceEvent::Demoted { .. }) => self.add("issuance_demotions_total", 1),
+            Event::Netting(NettingEvent::Opened { .. }) => self.add("netting_sessions_opened_total", 1),
+            Event::Netting(NettingEvent::NotSettled { .. }) => self.add("netting_settles_failed_total", 1),
+            Event::Netting(NettingEvent::Swept(report)) => {
+                self.add("netting_sweeps_total", 1);
+                self.add("netting_orphans_settled_total", report.settled);
+                self.add("netting_orphans_failed_total", report.failed.len() as u64);
+                self.exact.insert("netting_orphans", report.orphans.len() as u64);
+            }
+            _ => {}
+        }
+    }
+
+    pub(super) fn responded(&mut self, operation: &Operation, response: &Response) {
+        let label = match call_words::name(operation) {
+            "owner" | "confirm_store_clock" => return,
+            "orphans" => "list_orphans",
+            "find_movement" => "result",
+            "journal" => "movements",
+            "settlements" => "settled",
+            name => name,
+        };
+        *self.calls.entry(label).or_default() += u64::from(response.is_ok());
+    }
+
+    /// The error has a wrong reading, and what contradicts it.
+    pub(super) fn check(&self, status: &Status) -> Result<(), (String, String)> {
+        // Most series are 0, and add nothing to a sum.
+        let lines = status.metrics.lines().filter(|line| !line.ends_with(" 0"));
+        let series: Vec<(&str, &str)> =
+            lines.filter_map(|line| line.strip_prefix("firedrill_")?.rsplit_once(' ')).collect();
+        let read = |name: &str| -> u64 {
+            let is_meant = |full: &str| {
+                full.strip_prefix(name).is_some_and(|labels| labels.is_empty() || labels.starts_with('{'))
+            };
+            series
+                .iter()
+                .filter(|(full, _)| is_meant(full))
+                .filter_map(|(_, value)| value.parse::<u64>().ok())
+                .sum()
+        };
+        let wrong = |name: &str, right: String| {
+            Err((format!("exports firedrill_{name} = {}", read(name)), format!("it has to be {right}")))
+        };
+
+        let mut exact = self.exact.clone();
+        exact.insert("cluster_members", status.members.len() as u64);
+        exact.insert(
+            "netting_can_commit",
+            status.health["components"]["netting"]["details"]["can_commit"].as_bool().map_or(0, u64::from),
+        );
+        if let Some(lease) = &status.lease {
+            exact.insert("issuance_issuer", lease.role.is_issuer().into());
+            exact.insert("issuance_tip_window", lease.tip.map_or(0, |tip| tip.0));
+            exact.insert("issuance_epoch", lease.lease.as_ref().map_or(0, |lease| lease.epoch.0));
+        }
+        if let Some((name, right)) = exact.into_iter().find(|(name, right)| read(name) != *right) {
+            return wrong(name, right.to_string());
+        }
+
+        for (operation, &least) in &self.calls {
+            let mut names =
+                vec![format!("netting_calls_total{{operation=\"{operation}\",outcome=\"accepted\"}}")];
+            if ["transfer", "balances", "result", "statement", "settled"].contains(operation) {
+                names.push(format!(
+                    "netting_store_requests_total{{request=\"{operation}\",outcome=\"answered\"}}"
+                ));
+            }
+            if let Some(name) = names.iter().find(|name| read(name) < least) {
+                return wrong(name, format!("at least {least}"));
+            }
+        }
+        Ok(())
+    }
+}

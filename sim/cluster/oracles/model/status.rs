@@ -1,0 +1,259 @@
+//! Judges what a whole node reports about itself: members, subscriptions, the lease, readiness and health.
+//!
+//! Other oracles judge the core's view and lease, so the handle only has to agree with the core. Health is judged by the faults.
+//!
+//! Spec: docs/cluster/recovery.md, Readiness of netting.
+
+use std::collections::BTreeMap;
+use std::fmt::Debug;
+use std::time::Duration;
+
+use firedrill_core::id::NodeId;
+use firedrill_core::io::Event;
+use firedrill_core::issuance::event::IssuanceEvent;
+use firedrill_core::issuance::seal::Role;
+use firedrill_core::issuance::window::Epoch;
+use firedrill_core::netting::store::Request;
+use firedrill_core::node::{MemberStatus, MemberView, Node};
+use firedrill_core::time::Instant;
+use firedrill_runtime::MemberEvent;
+use serde_json::json;
+
+use super::causes::{credits, verification_time};
+use super::{Judgement, Model, broken};
+use crate::engine::Step;
+use crate::engine::api::{Observation, Status};
+use crate::oracles::World;
+use crate::scenario::model::HostIx;
+
+/// How soon health has to follow a change of the store.
+const HEALTH_DELAY: Duration = Duration::from_secs(15);
+
+/// The error has what the node reports, and what contradicts it.
+type Check = Result<(), (String, String)>;
+
+fn same<T: PartialEq + Debug>(what: &str, reported: T, right: T) -> Check {
+    if reported == right {
+        return Ok(());
+    }
+    Err((format!("reports {what} as {reported:?}"), format!("the model expects {right:?}")))
+}
+
+fn statuses(members: &[MemberView]) -> BTreeMap<&NodeId, MemberStatus> {
+    members.iter().map(|member| (&member.id, member.status)).collect()
+}
+
+impl Model {
+    /// A node has handled an input.
+    pub(crate) fn stepped(&mut self, step: &Step<'_>) {
+        let boot = &mut self.boots[step.host.0];
+        for (_, request) in step.asks {
+            if let Request::Open { session, .. } = request {
+                boot.opened.insert(session.clone());
+            }
+        }
+
+        if !self.has_whole_nodes {
+            return;
+        }
+        for event in step.events {
+            boot.tally.event(event);
+            if let Event::Issuance(IssuanceEvent::Sealed { duplicate: false, .. }) = event {
+                boot.sealed_at.push(step.at);
+            }
+        }
+    }
+
+    /// A client has received something from the handle of a node.
+    pub(crate) fn observe(
+        &mut self,
+        world: &World,
+        at: Instant,
+        host: HostIx,
+        observation: &Observation,
+    ) -> Judgement {
+        let check = match observation {
+            Observation::Response(number, response) => return self.respond(world, at, *number, response),
+            Observation::Ready(_) => Ok(()),
+            Observation::Status(status) => self.check_status(world, at, host, status),
+            Observation::Subscription { before, events, after } => check_subscription(before, events, after),
+            Observation::JobPolled { epoch, core } => {
+                self.boots[host.0].job_polled_at = Some(at);
+                self.check_job(at, host, *epoch, core)
+            }
+            Observation::JobWithdrawn { after } => self.check_job_ran(at, host, *after),
+        };
+
+        check.map_err(|(fact, contradiction)| broken(world, host, at, &fact, contradiction))
+    }
+
+    fn check_status(&self, world: &World, at: Instant, host: HostIx, status: &Status) -> Check {
+        check_against_core(status)?;
+        self.boots[host.0].tally.check(status)?;
+
+        let causes = &self.causes.hosts[host.0];
+        if causes.stopped_at.is_some() {
+            if !self.has_seen_stop(at, host) {
+                return Ok(());
+            }
+            same("its readiness during a shutdown", status.is_ready, false)?;
+            return same("its ability to commit during a shutdown", status.commit_problem.is_none(), false);
+        }
+
+        let has_netting = world.host(host).facts.netting.is_some();
+        let uptime = causes.booted_at.map_or(Duration::ZERO, |booted_at| at.since(booted_at));
+        let is_sound = uptime > verification_time(world, host)
+            && !self.causes.explain_failure(world, host, at, HEALTH_DELAY);
+
+        let core = &status.core;
+        let has_caught_up = core.has_caught_up()
+            && core.issuance().is_none_or(|issuance| issuance.stands_by() && issuance.missing_rows() == 0);
+        if !has_netting || !has_caught_up || is_sound {
+            same("its readiness", status.is_ready, has_caught_up)?;
+        }
+        if !has_netting {
+            return same("its ability to commit without netting", status.commit_problem.is_none(), false);
+        }
+
+        let netting = &status.health["components"]["netting"]["details"];
+        let store = &status.health["components"]["store"]["details"];
+        same("`can_commit` in its health", &netting["can_commit"], &json!(status.commit_problem.is_none()))?;
+        same("`unable` in its health", &netting["unable"], &json!(status.netting_problem))?;
+        if self.causes.rolled_back_at.is_none() && !self.causes.has_redirected() {
+            same("lost transactions", &store["lost_transactions"], &json!(0))?;
+        }
+
+        let had_time = uptime > HEALTH_DELAY && !causes.paused.overlaps(at, HEALTH_DELAY);
+        if had_time && causes.unwritable.age(at) > HEALTH_DELAY && !causes.slow.overlaps(at, HEALTH_DELAY * 2)
+        {
+            same(
+                "its ability to commit on a store that takes no writes",
+                status.commit_problem.is_none(),
+                false,
+            )?;
+        }
+        if had_time && causes.wrong_store.age(at) > HEALTH_DELAY {
+            same("its ability to commit on the wrong store", status.commit_problem.is_none(), false)?;
+            if causes.is_prompt() && self.causes.crashed_at.is_none() {
+                same("a fault of the wrong store in its health", store["faults"] != json!([]), true)?;
+            }
+        }
+        if !is_sound {
+            return Ok(());
+        }
+
+        same("the problem of a healthy store", status.commit_problem, None)?;
+        same("`store_up` in its health", &netting["store_up"], &json!(true))?;
+        same("`ledger_missing` in its health", &netting["ledger_missing"], &json!(false))?;
+
+        // Whether credits go on depends on the issuance, which any fault can hold up.
+        let credits_may_stop = credits(world) && world.first_fault().is_some();
+        if !self.causes.frozen.overlaps(at, HEALTH_DELAY) && !credits_may_stop {
+            same("the problem of its netting", status.netting_problem, None)?;
+        }
+        if had_time
+            && causes.is_prompt()
+            && self.causes.frozen.age(at) > HEALTH_DELAY
+            && self.causes.ever_frozen.len() == 1
+        {
+            same("its frozen accounts", &netting["frozen_accounts"], &json!(1))?;
+            same("a problem with a frozen account", status.netting_problem.is_some(), true)?;
+        }
+        Ok(())
+    }
+
+    /// At the instant of a stop, and at the end of a pause, a client can run before the shutdown begins.
+    fn has_seen_stop(&self, at: Instant, host: HostIx) -> bool {
+        let causes = &self.causes.hosts[host.0];
+        causes.stopped_at.is_some_and(|stopped_at| stopped_at < at)
+            && !causes.paused.overlaps(at, Duration::ZERO)
+    }
+
+    fn check_job(&self, at: Instant, host: HostIx, epoch: Epoch, core: &Node) -> Check {
+        let holds = core.issuance().is_some_and(|issuance| {
+            let Role::Issuer(own) = issuance.role_at_last() else { return false };
+            let sealed = issuance.spine().fold().lease.as_ref().map(|lease| lease.epoch);
+            let is_supported = issuance.could_seal_until().is_some();
+            own.map_or(epoch == Epoch(0), |own| own == epoch && sealed == Some(epoch))
+                && issuance.is_caught_up()
+                && is_supported
+        });
+
+        if holds && !self.has_seen_stop(at, host) {
+            return Ok(());
+        }
+        Err((
+            format!("runs a job under the lease of epoch {epoch}"),
+            "it does not hold that lease, or is stopping".to_owned(),
+        ))
+    }
+
+    fn check_job_ran(&self, at: Instant, host: HostIx, offered_for: Duration) -> Check {
+        let boot = &self.boots[host.0];
+        let causes = &self.causes.hosts[host.0];
+        let is_recent = |then: &Instant| then.after(offered_for) >= at;
+
+        // The first and the last row may have become durable while the node did not hold the lease.
+        let rows = boot.sealed_at.iter().rev().take_while(|then| is_recent(then)).count();
+        let is_excused = rows < 4 || causes.stopped_at.is_some() || causes.paused.overlaps(at, offered_for);
+        if is_excused || boot.job_polled_at.as_ref().is_some_and(is_recent) {
+            return Ok(());
+        }
+        Err((
+            "never ran a job that waited for the lease".to_owned(),
+            format!("it sealed {rows} rows meanwhile"),
+        ))
+    }
+}
+
+fn check_against_core(status: &Status) -> Check {
+    let core = &status.core;
+    let components = &status.health["components"];
+
+    let view = core.peers_in_view().chain([(core.id(), MemberStatus::Alive)]).collect();
+    same("its members", statuses(&status.members), view)?;
+    same(
+        "the members in its health",
+        &components["cluster:membership"]["details"]["members"],
+        &json!(status.members),
+    )?;
+    for (name, total) in &status.counters {
+        same(&format!("the counter {name}"), *total, core.counter(name))?;
+    }
+
+    let has_store = core.issuance().is_some() || !components["netting"].is_null();
+    same("a store in its health", !components["store"].is_null(), has_store)?;
+
+    let lease = status.lease.as_ref().map(|lease| (lease.role, &lease.lease, lease.tip));
+    let Some(issuance) = core.issuance() else { return same("its lease", lease, None) };
+    let fold = issuance.spine().fold();
+    same("its lease", lease, Some((issuance.role_at_last(), &fold.lease, fold.tip)))?;
+
+    let role = if issuance.role_at_last().is_issuer() { "issuer" } else { "replica" };
+    same("the role in its health", &components["cluster:issuance"]["details"]["role"], &json!(role))?;
+
+    let Some(report) = &status.audit else { return Ok(()) };
+    same("the last audited window", report.up_to, issuance.spine().durable_tip())?;
+    same(
+        "the existence of audited rows",
+        report.audit.rows + report.audit.superseded > 0,
+        report.up_to.is_some(),
+    )
+}
+
+/// A subscriber that applies the events to the members that it began with has to end with the current members.
+fn check_subscription(before: &[MemberView], events: &[MemberEvent], after: &[MemberView]) -> Check {
+    let mut members = statuses(before);
+
+    for event in events {
+        match event {
+            MemberEvent::Up { id, .. } | MemberEvent::Recovered { id } => {
+                members.insert(id, MemberStatus::Alive)
+            }
+            MemberEvent::Suspect { id } => members.insert(id, MemberStatus::Suspect),
+            MemberEvent::Down { id } | MemberEvent::Left { id } => members.remove(id),
+            MemberEvent::Missed { .. } | _ => return Ok(()),
+        };
+    }
+    same("its members to a subscriber", members, statuses(after))
+}
