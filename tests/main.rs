@@ -9,6 +9,7 @@ mod ci;
 mod cli;
 mod common;
 mod debuggers;
+mod engines;
 mod errors;
 mod explain;
 mod fuzz;

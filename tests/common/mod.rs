@@ -17,7 +17,7 @@ pub(crate) enum Way {
     Full,
     /// Event engine, messages as values.
     Fast,
-    /// The production driver.
+    /// The production node.
     Turmoil,
 }
 
@@ -48,7 +48,7 @@ impl Way {
     }
 }
 
-/// Every shipped scenario, sorted, except for those that take minutes: the nightly campaign plays them.
+/// Every shipped scenario, sorted, except for those that take minutes (`long`) and those that need turmoil (`node`).
 pub(crate) fn scenarios() -> Vec<PathBuf> {
     let mut found = Vec::new();
     let mut folders = vec![Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios")];
@@ -56,7 +56,7 @@ pub(crate) fn scenarios() -> Vec<PathBuf> {
         for entry in std::fs::read_dir(folder).expect("scenarios/ can be read") {
             let path = entry.expect("an entry can be read").path();
             let name = path.file_name().expect("an entry has a name").to_string_lossy().into_owned();
-            if name.starts_with('_') || name == "long" {
+            if name.starts_with('_') || name == "long" || name == "node" {
                 continue;
             }
             if path.is_dir() {

@@ -5,6 +5,7 @@
 //! that an entry names fires in a whole drill with every other oracle turned off. If no oracle misses a guard, the
 //! entry says why.
 
+mod callers;
 mod fencing;
 mod folds;
 mod frames;
@@ -114,8 +115,15 @@ fn nobody() -> NodeId {
     NodeId::new("nobody").expect("a sound name")
 }
 
-const TABLES: [&[Sabotage]; 6] =
-    [gossip::TABLE, folds::TABLE, links::TABLE, issuance::TABLE, fencing::TABLE, netting::TABLE];
+const TABLES: [&[Sabotage]; 7] = [
+    gossip::TABLE,
+    folds::TABLE,
+    links::TABLE,
+    issuance::TABLE,
+    fencing::TABLE,
+    netting::TABLE,
+    callers::TABLE,
+];
 
 /// Every sabotage.
 pub static SABOTAGE: &[Sabotage] = &{

@@ -67,8 +67,6 @@ pub struct TurmoilEngine {
     registered: Vec<bool>,
     strangers_registered: bool,
     unseen: Unseen,
-    /// Whether an expectation needs readiness, which costs a check after each tick.
-    reports_readiness: bool,
 }
 
 impl std::fmt::Debug for TurmoilEngine {
@@ -93,15 +91,7 @@ impl TurmoilEngine {
         let fabric = Fabric::new(hosts, &net, &seed, tick, options);
         let registered = vec![false; hosts.len()];
         let unseen = Unseen::new(store_of(sabotage));
-        let mut engine = Self {
-            sim,
-            fabric,
-            sabotage,
-            registered,
-            strangers_registered: false,
-            unseen,
-            reports_readiness: false,
-        };
+        let mut engine = Self { sim, fabric, sabotage, registered, strangers_registered: false, unseen };
         for (index, _) in hosts.iter().enumerate().filter(|(_, host)| host.from_start) {
             engine.boot(HostIx(index));
         }
@@ -162,7 +152,7 @@ impl TurmoilEngine {
         for host in finished {
             self.power_off(host, false);
         }
-        if was_busy && self.reports_readiness {
+        if was_busy && self.fabric.lock().reports_readiness {
             (0..self.registered.len()).for_each(|host| self.fabric.observe_readiness(HostIx(host)));
         }
         was_busy
@@ -481,7 +471,8 @@ impl Engine for TurmoilEngine {
     }
 
     fn prepare(&mut self, scenario: &Scenario) {
-        self.reports_readiness = scenario.expects.iter().any(|expect| expect.fact.is_readiness());
+        self.fabric.lock().reports_readiness =
+            scenario.expects.iter().any(|expect| expect.fact.is_readiness());
         if scenario.seeds_by_name {
             self.fabric.lock().name_seeds();
         }

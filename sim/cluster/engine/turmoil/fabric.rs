@@ -118,6 +118,8 @@ pub(super) struct State {
     pub(super) names: BTreeMap<String, HostIx>,
     /// Decides which reads, writes and accepts are irregular.
     pub(super) sockets: Rng,
+    /// Whether an expectation needs readiness, which costs a check after each tick.
+    pub(super) reports_readiness: bool,
     pub(super) pipes: BTreeMap<PipeId, Pipe>,
     pub(super) next_pipe: u64,
     pub(super) visits: VecDeque<Visit>,
@@ -210,6 +212,7 @@ impl Fabric {
             late: Vec::new(),
             databases: Databases::default(),
             names: BTreeMap::new(),
+            reports_readiness: false,
             sockets: seed.fork("sockets").rng(),
             pipes: BTreeMap::new(),
             next_pipe: 0,

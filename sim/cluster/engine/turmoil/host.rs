@@ -71,7 +71,9 @@ async fn run_process(
         place.clients = Some(clients);
         Arc::clone(&place.stop)
     };
-    fabric.observe_readiness(host);
+    if fabric.lock().reports_readiness {
+        fabric.observe_readiness(host);
+    }
 
     // Lets the driver take its first step, which has to be the boot even if a stop is already due.
     tokio::task::yield_now().await;

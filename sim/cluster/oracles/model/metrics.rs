@@ -35,7 +35,6 @@ impl Tally {
             Event::Issuance(IssuanceEvent::Replicated { rows, .. }) => {
                 self.add("issuance_rows_replicated_total", *rows)
             }
-            Event::Issuance(IssuanceEvent::Decided { .. }) => self.add("issuance_elections_total", 1),
             Event::Issuance(IssuanceEvent::Promoted { .. }) => self.add("issuance_promotions_total", 1),
             Event::Issuance(IssuanceEvent::Demoted { .. }) => self.add("issuance_demotions_total", 1),
             Event::Netting(NettingEvent::Opened { .. }) => self.add("netting_sessions_opened_total", 1),

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::time::Duration;
 
+use firedrill_core::config::Fencing;
 use firedrill_core::id::NodeId;
 use firedrill_core::io::Event;
 use firedrill_core::issuance::event::IssuanceEvent;
@@ -173,10 +174,12 @@ impl Model {
         let holds = core.issuance().is_some_and(|issuance| {
             let Role::Issuer(own) = issuance.role_at_last() else { return false };
             let sealed = issuance.spine().fold().lease.as_ref().map(|lease| lease.epoch);
-            let is_supported = issuance.could_seal_until().is_some();
+            let needs_majority = issuance.config().fencing == Fencing::Majority;
+            let may_seal =
+                !issuance.is_paused() && (!needs_majority || issuance.could_seal_until().is_some());
             own.map_or(epoch == Epoch(0), |own| own == epoch && sealed == Some(epoch))
                 && issuance.is_caught_up()
-                && is_supported
+                && may_seal
         });
 
         if holds && !self.has_seen_stop(at, host) {
