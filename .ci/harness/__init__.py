@@ -1,0 +1,1 @@
+"""The parts of coverage.py and mutants.py, which measure how well drills test our cluster."""
