@@ -2,19 +2,23 @@
 //!
 //! Once every fault has ended and no client is left, the nodes have to agree within the bound that the spec sets for
 //! what was done to them, and to keep agreeing for one push interval. Agreement is checked every quarter of a push
-//! interval, and only if a node changed since (the oracle remembers what it saw).
+//! interval, and only if a node changed since (the oracle remembers what it saw). With fencing, the bound grows
+//! with every collision of claims during this phase.
 
 use std::time::Duration;
 
 use firedrill::drill::Run;
+use firedrill_core::issuance::fence::Verdict;
+use firedrill_core::issuance::window::Epoch;
 use firedrill_core::time::Instant;
 
 use super::cluster::Cluster;
 use super::{Drill, words};
 use crate::engine::clocks;
 use crate::oracles::RULES;
-use crate::oracles::bounds::{Bound, FaultHistory, liveness_bound};
+use crate::oracles::bounds::{Bound, FailedClaims, FaultHistory, liveness_bound};
 use crate::outcome::EntryKind;
+use crate::scenario::model::HostIx;
 
 /// How many suspicion timeouts nodes that never agree are watched for after the drill.
 const PARTED_FOR: u32 = 10;
@@ -36,7 +40,10 @@ pub(super) fn settle(conductor: &mut Drill<'_, '_>, settled: &mut Settled) -> Ru
     let began = cluster.engine.now();
     let push = cluster.push_longest();
     let mut history = cluster.observer.world.history(began);
-    let mut bound = allow(cluster, began, &history, settled);
+    let mut claims = FailedClaims::new(&history);
+    let mut refused = if claims.are_possible() { cluster.claims_refused() } else { 0 };
+    let mut bound = allow(cluster, began, &history, &claims, settled);
+
     let patience = cluster.suspicion_longest().saturating_mul(PARTED_FOR);
     let slice = (push / 4).max(Duration::from_millis(1));
     // Views then fall apart between two looks, and some rounds come in time by luck.
@@ -61,13 +68,17 @@ pub(super) fn settle(conductor: &mut Drill<'_, '_>, settled: &mut Settled) -> Ru
             parted_since = if in_vain { parted_since.or(Some(now)) } else { None };
             // Nobody has to find the others, or can: nothing is gained by watching them until the deadline.
             let enough = parted_since.is_some_and(|since| now >= since.after(patience));
-            // Refutations may lead two boots to one incarnation after the drill, too.
-            if now >= began.after(settled.bound)
-                && cluster.observer.world.history(began).same_millisecond
-                && !history.same_millisecond
-            {
-                history.same_millisecond = true;
-                bound = allow(cluster, began, &history, settled);
+
+            if claims.are_possible() {
+                let before = std::mem::replace(&mut refused, cluster.claims_refused());
+                if refused > before {
+                    claims.collided(now);
+                }
+            }
+            if now >= began.after(settled.bound) {
+                // Refutations may lead two boots to one incarnation after the drill, too.
+                history.same_millisecond |= cluster.observer.world.history(began).same_millisecond;
+                bound = allow(cluster, began, &history, &claims, settled);
             }
             if now >= began.after(settled.bound) || enough {
                 cluster.did_not_settle(settled.bound, &bound, &why);
@@ -96,9 +107,12 @@ fn allow(
     cluster: &mut Cluster<'_, '_>,
     began: Instant,
     history: &FaultHistory,
+    claims: &FailedClaims,
     settled: &mut Settled,
 ) -> Bound {
-    let bound = liveness_bound(history, settled.connections);
+    let mut bound = liveness_bound(history, settled.connections);
+    claims.add_to(&mut bound, cluster.scenario.net.loss_ppm);
+
     settled.bound = bound.within.saturating_add(cluster.scenario.settle_within.unwrap_or_default());
     if let Some(witness) = cluster.observer.witness() {
         witness.settling(began, settled.bound, &bound);
@@ -107,6 +121,21 @@ fn allow(
 }
 
 impl Cluster<'_, '_> {
+    /// How many claims the running electors have refused because they had promised their vote, or that epoch, already.
+    fn claims_refused(&self) -> u64 {
+        let outdated = Verdict::Outdated { highest: Epoch(0) };
+        let mut refused = 0;
+        for host in (0..self.scenario.hosts.len()).map(HostIx) {
+            self.engine.with_node(host, &mut |node| {
+                if let Some(issuance) = node.issuance() {
+                    let votes = issuance.metrics().votes;
+                    refused += votes[Verdict::Bound.index()] + votes[outdated.index()];
+                }
+            });
+        }
+        refused
+    }
+
     /// Whether the scenario turns off every rule that asks for agreement.
     fn demands_no_agreement(&self) -> bool {
         // Without an issuance nobody has to agree on one.

@@ -12,10 +12,12 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use firedrill_core::issuance::fence::CLAIM_PAUSE_PERCENT;
 use firedrill_core::limits::{
     DEPARTURE, DIAL_BACKOFF_MAX, DIAL_JITTER_PERCENT, DIAL_TIMEOUT, FRAME_BYTES_MAX, LOOKUP_PAUSE,
     PAGE_BYTES_MAX, PUSH_JITTER_PERCENT, WRITE_TIMEOUT,
 };
+use firedrill_core::time::Instant;
 
 use super::span;
 use crate::scenario::model::Host;
@@ -126,6 +128,9 @@ impl IssuanceSpans {
 /// Attempts of a claimant without a majority until it has one, each after a random wait of one to two fences: two that
 /// collide draw again. If each needs the other's vote, they collide about seven times in ten; this many times in a row, once in 10⁹ runs.
 const CLAIMS: u32 = 58;
+/// The longest that a claimant without a majority waits before it asks again, in fences.
+const CLAIM_PAUSE_FENCES: u32 = 2;
+const _: () = assert!(CLAIM_PAUSE_PERCENT.1 == 200, "the bounds count pauses of two fences");
 /// A node waits this many silences for another node to tell it the time before it relies on its own clock.
 pub(super) const SILENCES_WITHOUT_TIME: u32 = 5;
 /// What disks, frames and the window of a row add to an election.
@@ -138,6 +143,16 @@ pub struct Bound {
     pub within: Duration,
     /// The clause of the spec and its numbers, for people.
     pub because: String,
+}
+
+impl Bound {
+    /// Adds time for a named reason.
+    fn extend(&mut self, what: &str, more: Duration) {
+        if !more.is_zero() {
+            self.within = self.within.saturating_add(more);
+            self.because.push_str(&format!("; + {what} {}", span(more)));
+        }
+    }
 }
 
 /// Chance, as a power of ten, that a run of lost frames is longer than the bound allows for.
@@ -182,7 +197,7 @@ pub fn liveness_bound(history: &FaultHistory, connections: bool) -> Bound {
         add("an election (silence or grace, check, pull, probe)", election_within(spans));
         add("rows that were sealed a silence ahead of the present", spans.silence);
         add("a check and two pulls until spines are one", spines_within(spans));
-        add("a fence of electors that start, and claims that collide", fence_within(spans));
+        add("a fence of electors that start, and the pause of a claimant", fence_within(spans));
         if history.clocks_doubted {
             add("a clock that nobody confirms", spans.silence.saturating_mul(SILENCES_WITHOUT_TIME));
         }
@@ -222,8 +237,54 @@ fn spines_within(spans: &IssuanceSpans) -> Duration {
     spans.check.saturating_add(spans.pull.saturating_mul(3))
 }
 
+/// An elector that has just started refuses claims for one fence, and the last claimant that it refuses pauses.
 fn fence_within(spans: &IssuanceSpans) -> Duration {
-    spans.fence.saturating_mul(1 + 2 * CLAIMS)
+    spans.fence.saturating_mul(1 + CLAIM_PAUSE_FENCES)
+}
+
+/// The time that failed claims add to the recovery of a fenced cluster, beyond [`liveness_bound`].
+#[derive(Debug)]
+pub(crate) struct FailedClaims {
+    /// The longest pause after a claim; zero without fencing.
+    pause: Duration,
+    /// When the pause after the latest collision ends.
+    paused_until: Instant,
+    /// The time that such pauses cover. Overlaps count once, as several electors report the same collision.
+    paused_for: Duration,
+}
+
+impl FailedClaims {
+    pub(crate) fn new(history: &FaultHistory) -> Self {
+        let fence = history.issuance.map(|spans| spans.fence).unwrap_or_default();
+        Self {
+            pause: fence.saturating_mul(CLAIM_PAUSE_FENCES),
+            paused_until: Instant::ZERO,
+            paused_for: Duration::ZERO,
+        }
+    }
+
+    pub(crate) const fn are_possible(&self) -> bool {
+        !self.pause.is_zero()
+    }
+
+    /// An elector refused a claim because of another one.
+    pub(crate) fn collided(&mut self, at: Instant) {
+        let until = at.after(self.pause);
+        self.paused_for = self.paused_for.saturating_add(until.since(at.max(self.paused_until)));
+        self.paused_until = until;
+    }
+
+    /// Extends a bound. `loss_ppm` is what the network still loses once every fault has ended.
+    pub(crate) fn add_to(&self, bound: &mut Bound, loss_ppm: u32) {
+        // Claimants that collide for ever still have to fail the drill.
+        let most = self.pause.saturating_mul(CLAIMS);
+        let collided = self.paused_for.min(most);
+        bound.extend("claims that collided", collided);
+
+        // Both the claim and its answer have to arrive.
+        let lost = self.pause.saturating_mul(retries(loss_ppm.saturating_mul(2).min(1_000_000)));
+        bound.extend("claims that are lost", lost.min(most.saturating_sub(collided)));
+    }
 }
 
 /// How long news takes at the most to reach everybody while nothing is done to the cluster, on any wire.
@@ -511,7 +572,7 @@ mod tests {
         assert_eq!(bound.within - plain, secs(46 + 12 + 15 + 2 + 5) + secs(46) + secs(12 + 3 * 15));
         assert!(bound.because.contains("+ an election"), "{}", bound.because);
         let fenced = with(IssuanceSpans { fence: secs(35), grace: secs(60), ..spans });
-        assert_eq!(fenced.within - bound.within, secs(60 - 46) + secs(35 * 117));
+        assert_eq!(fenced.within - bound.within, secs(60 - 46) + secs(35 * 3));
     }
 
     #[test]
@@ -524,5 +585,25 @@ mod tests {
         let chain = [vec![1], vec![0, 2], vec![1, 3], vec![2]];
         assert_eq!((0..4).map(|from| eccentricity(&chain, from)).max(), Some(3));
         assert_eq!(eccentricity(&[vec![1], vec![0], vec![]], 0), 1);
+    }
+
+    #[test]
+    fn only_collisions_that_happened_extend_the_bound_and_not_for_ever() {
+        let spans = IssuanceSpans { fence: secs(10), ..IssuanceSpans::default() };
+        let added = |collisions_s: &[u64]| {
+            let mut claims = FailedClaims::new(&FaultHistory { issuance: Some(spans), ..quiet() });
+            for at in collisions_s {
+                claims.collided(Instant::ZERO.after(secs(*at)));
+            }
+
+            let mut bound = Bound { within: Duration::ZERO, because: String::new() };
+            claims.add_to(&mut bound, 0);
+            bound.within
+        };
+
+        assert_eq!(added(&[]), secs(0));
+        assert_eq!(added(&[5, 5, 6]), secs(21));
+        assert_eq!(added(&[5, 100]), secs(40));
+        assert_eq!(added(&Vec::from_iter(0..5_000)), secs(20) * CLAIMS);
     }
 }
