@@ -29,7 +29,7 @@ impl CounterBounded {
 impl Oracle for CounterBounded {
     const RULE: Rule = Rule {
         name: "counter_bounded",
-        invariant: "no cell holds more than its boot wrote into it, and no counter more than all boots incremented it by",
+        invariant: "no cell holds more than its boot wrote into it, and no counter more than all boots incremented it by; a counter reads as the saturating sum of its cells",
         why: "A counter is a lower bound of what was counted. Each cell has one writer, so a cell that holds more \
          than its writer added counts things that never happened.",
         source: "docs/cluster/gossip.md, Counters (a lower bound of the truth, as cells and sum saturate); Folded boots",
@@ -81,6 +81,11 @@ impl Oracle for CounterBounded {
                     format!("all increments of {name} by all boots together are {allowed}"),
                 ));
             }
+            if let Some(shown) = node.counter_shown(name)
+                && shown != total
+            {
+                return Err(wrong_total(sight, name, shown, total));
+            }
         }
         // The harness has not counted the increment of this step yet, and may never.
         if !matches!(sight.look.cause, Cause::Command(Command::Increment { .. })) {
@@ -103,6 +108,15 @@ fn pending<S: Subject>(sight: &Sight<'_, S>, name: &CounterName) -> u64 {
         | Cause::Answered(_)
         | Cause::Wire => 0,
     }
+}
+
+#[cold]
+fn wrong_total<S: Subject>(sight: &Sight<'_, S>, name: &CounterName, shown: u64, total: u64) -> Box<Broken> {
+    Broken::new(
+        vec![sight.name()],
+        format!("{} shows counter {name} at {shown}", sight.name()),
+        format!("the saturating sum of the cells that it holds is {total}"),
+    )
 }
 
 fn cell_above<S: Subject>(
@@ -175,5 +189,22 @@ mod tests {
         bench.nodes[0].document.folds = Some([fold].into());
         bench.nodes[0].document_version += 1;
         assert_eq!(bench.wake(0, 7).unwrap_err().oracle, "counter_bounded");
+    }
+
+    #[test]
+    fn a_total_beyond_the_maximum_has_to_read_as_the_maximum() {
+        let read_as = |shown| {
+            let mut bench = Bench::new(&["a", "b"]);
+            bench.increment(0, 5, "c", u64::MAX - 1).unwrap();
+            bench.increment(1, 6, "c", 3).unwrap();
+
+            bench.set_cell(0, "c", "b", 3);
+            bench.nodes[0].counter_shown = Some(shown);
+            bench.wake(0, 7).map_err(|broken| broken.oracle)
+        };
+
+        assert_eq!(read_as(u64::MAX), Ok(()));
+        assert_eq!(read_as(u64::MAX - 1), Err("counter_bounded"));
+        assert_eq!(read_as(1), Err("counter_bounded"));
     }
 }

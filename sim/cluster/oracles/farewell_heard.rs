@@ -4,11 +4,16 @@
 //! A departing node uses its last numbers in the step that says goodbye: those of its last two frames are its last words, and
 //! an issuer hands over before. Exceptions: ids that several hosts have, and members that the receiver has reaped at
 //! that incarnation or above: their frames are refused.
+//!
+//! The final push has to be sent, and a node that accepts it holds every increment of the departed boot. Documents that have outgrown
+//! a frame are exempt from both.
 
-use firedrill_core::id::{Incarnation, Seq};
+use firedrill_core::id::{Cell, Incarnation, Seq};
 use firedrill_core::io::{Command, Event};
+use firedrill_core::limits::{COUNTERS_MAX, FRAME_BYTES_MAX};
 use firedrill_core::wire::message::RecordStatus;
 
+use super::folds::holds;
 use super::sight::{Accepted, Sight, Subject};
 use super::tracker::Held;
 use super::world::{PeerIx, World};
@@ -24,6 +29,8 @@ struct Goodbye {
     who: PeerIx,
     incarnation: Incarnation,
     first: Seq,
+    /// The cell whose increments the frame `first` has to carry.
+    final_cell: Option<Incarnation>,
 }
 
 /// Knows every goodbye, and which node has reaped which.
@@ -46,7 +53,7 @@ impl FarewellHeard {
 impl Oracle for FarewellHeard {
     const RULE: Rule = Rule {
         name: "farewell_heard",
-        invariant: "a node that accepts the last words of a member records it as departed and removes it from its view",
+        invariant: "a node that accepts the last words of a member records it as departed and removes it from its view; they include a final push with all that the member counted",
         why: "A member says goodbye so that it gets no more work at once. If a farewell is heard but ignored, \
          callers talk to nobody until the silence has been long enough.",
         source: "docs/cluster/gossip.md, Departure; View; Leave without a record",
@@ -67,6 +74,16 @@ impl Oracle for FarewellHeard {
         if let Cause::Command(Command::Leave) = sight.look.cause
             && node.has_departed()
         {
+            let fits_frame = node.metrics().document_bytes <= FRAME_BYTES_MAX as u64;
+            // A node that has nobody to tell sends nothing at all.
+            if fits_frame && node.next_seq().0.saturating_sub(before.0) == 1 {
+                return Err(Broken::new(
+                    vec![sight.name()],
+                    format!("{} stopped cleanly, and sent only one message", sight.name()),
+                    String::from("it has to send its final document, and then a leave"),
+                ));
+            }
+
             let who = sight.host().peer;
             // An earlier boot that began with the same incarnation numbered its frames alike.
             let incarnation = node.incarnation();
@@ -74,7 +91,8 @@ impl Oracle for FarewellHeard {
             if sight.world.hosts_of(who).len() == 1 && boots <= 1 {
                 // An issuer sends its last rows before.
                 let first = before.max(Seq(node.next_seq().0.saturating_sub(LAST_WORDS)));
-                self.goodbyes.push(Goodbye { who, incarnation: node.incarnation(), first });
+                let final_cell = fits_frame.then(|| node.cell_incarnation());
+                self.goodbyes.push(Goodbye { who, incarnation, first, final_cell });
             }
         }
         // Those of this step first: a node that was held hears last words and reaps their record in one step.
@@ -110,9 +128,10 @@ impl FarewellHeard {
         seq: Seq,
     ) -> Result<(), Box<Broken>> {
         let is_last_word =
-            |bye: &Goodbye| bye.who == peer && bye.incarnation == incarnation && seq >= bye.first;
+            |bye: &&Goodbye| bye.who == peer && bye.incarnation == incarnation && seq >= bye.first;
+        let Some(goodbye) = self.goodbyes.iter().find(is_last_word) else { return Ok(()) };
         let refused = self.reaped[sight.look.host.0][peer.0].is_some_and(|reaped| incarnation <= reaped);
-        if refused || !self.goodbyes.iter().any(is_last_word) {
+        if refused {
             return Ok(());
         }
         let id = sight.world.id(peer);
@@ -131,8 +150,37 @@ impl FarewellHeard {
         if sight.told().view.contains(&peer) && !outlived {
             return Err(Broken::new(nodes, heard, format!("it still has {id} in its view")));
         }
+
+        if seq == goodbye.first
+            && let Some(incarnation) = goodbye.final_cell
+            && let Some(missing) = missing_increments(sight, &Cell { node: id.clone(), incarnation })
+        {
+            return Err(Broken::new(nodes, heard, missing));
+        }
         Ok(())
     }
+}
+
+/// Describes the first counter of which the node holds less in this cell than clients wrote into it.
+fn missing_increments<S: Subject>(sight: &Sight<'_, S>, cell: &Cell) -> Option<String> {
+    let document = sight.look.node.document();
+    if holds(document.folds(), cell) || sight.world.counters().len() > COUNTERS_MAX {
+        return None;
+    }
+
+    sight.world.counters().iter().find_map(|(name, truth)| {
+        let written = truth.cells.get(cell)?;
+        let (host, boot) = written.writer;
+        // After a clock went back, an earlier boot may have written into the same cell.
+        if written.shared || sight.world.host(host).boots.last()?.boot != boot {
+            return None;
+        }
+
+        let held = document.counters.get(name).and_then(|cells| cells.get(cell)).copied().unwrap_or(0);
+        (held < written.value).then(|| {
+            format!("it holds {held} of the {} that {} added to counter {name}", written.value, cell.node)
+        })
+    })
 }
 
 #[cfg(test)]
@@ -196,5 +244,31 @@ mod tests {
         let reaped = Event::MemberReaped { id: node_id("b"), incarnation: Incarnation(1001) };
         bench.events(0, 16, &[reaped]).unwrap();
         bench.hear_only(0, 20, 1, 6).unwrap();
+    }
+
+    #[test]
+    fn a_leave_without_the_final_push_fires() {
+        let mut bench = Bench::new(&["a", "b"]);
+        bench.nodes[1].next_seq = Seq(1);
+        bench.nodes[1].departed = true;
+        assert_eq!(bench.command(1, 12, &Command::Leave, &[]).unwrap_err().oracle, "farewell_heard");
+    }
+
+    #[test]
+    fn the_final_push_has_to_carry_the_last_increment() {
+        let after_frame = |seq, held| {
+            let mut bench = Bench::new(&["a", "b"]);
+            bench.increment(1, 5, "c", 3).unwrap();
+            let mut bench = parted_on(bench);
+
+            bench.nodes[0].set_record("b", 1001, RecordStatus::Left);
+            bench.nodes[0].hide("b");
+            bench.set_cell(0, "c", "b", held);
+            bench.hear_only(0, 20, 1, seq).map_err(|broken| broken.oracle)
+        };
+
+        assert_eq!(after_frame(5, 3), Ok(()));
+        assert_eq!(after_frame(5, 2), Err("farewell_heard"));
+        assert_eq!(after_frame(6, 2), Ok(()), "the push may have been lost");
     }
 }

@@ -1,7 +1,10 @@
 //! What a node accepts was really sent: by that node, in that incarnation, with that number, in this cluster.
 //!
 //! Nodes report how far they have numbered their frames; accepted numbers have to be below that. A frame that was
-//! altered on the way, made by a stranger, or sent by the node itself does not qualify.
+//! altered on the way, made by a stranger, or sent by the node itself does not qualify. Neither does one that was signed
+//! with a secret that the receiver has removed, or has not installed yet.
+
+use std::ops::Range;
 
 use firedrill_core::id::{ClusterName, Incarnation, NodeId, Seq};
 use firedrill_core::io::Event;
@@ -9,14 +12,34 @@ use firedrill_core::io::Event;
 use super::sight::{Accepted, Sight, Subject};
 use super::world::{PeerIx, World};
 use super::{Broken, Oracle, Rule, When};
+use crate::engine::Cause;
+use crate::scenario::model::HostIx;
+
+/// Consecutive frames of one incarnation that were signed with the same secret.
+#[derive(Debug, Clone)]
+struct Frames {
+    incarnation: Incarnation,
+    first: Seq,
+    /// The number after the last of them.
+    next: Seq,
+    /// The versions of the sender's secrets that may have signed them.
+    secrets: Range<usize>,
+}
+
+impl Frames {
+    #[inline(always)]
+    fn contains(&self, (incarnation, seq): (Incarnation, Seq)) -> bool {
+        self.incarnation == incarnation && self.first.0 <= seq.0 && seq.0 < self.next.0
+    }
+}
 
 /// How far one host has numbered its frames, over all its boots.
 #[derive(Debug, Clone, Default)]
 struct Sent {
     /// The place of its cluster in [`FramesAuthentic::clusters`].
     cluster: usize,
-    /// Each incarnation it ran at, with the number that the next frame takes; the present one last.
-    minted: Vec<(Incarnation, Seq)>,
+    /// All its frames, oldest first.
+    minted: Vec<Frames>,
 }
 
 /// Holds every accepted frame against what its sender sent.
@@ -35,7 +58,7 @@ impl FramesAuthentic {
 impl Oracle for FramesAuthentic {
     const RULE: Rule = Rule {
         name: "frames_authentic",
-        invariant: "every frame that a node accepts was sent by that sender, another node of its cluster, in that incarnation and with that number",
+        invariant: "every frame that a node accepts was sent by that sender, another node of its cluster, in that incarnation, with that number, and signed with a secret that the receiver has at that moment",
         why: "Anyone who can forge a member's frames can make it leave, move it to another address or count in its \
          name. So a frame counts only if its sender is who it claims to be, is in this cluster, and not a byte was \
          changed.",
@@ -71,15 +94,26 @@ impl Oracle for FramesAuthentic {
 impl Sent {
     fn note<S: Subject>(&mut self, sight: &Sight<'_, S>) {
         let node = sight.look.node;
-        let now = (node.incarnation(), node.next_seq());
-        match self.minted.last_mut() {
-            Some(last) if last.0 == now.0 && !sight.changed.boot => last.1 = now.1,
-            Some(_) | None => self.minted.push(now),
+        let incarnation = node.incarnation();
+        let next = node.next_seq();
+        let secrets = sight.world.secrets().versions(sight.look.host, sight.look.at);
+
+        let mut first = Seq(0);
+        if let Some(last) = self.minted.last_mut()
+            && last.incarnation == incarnation
+            && !sight.changed.boot
+        {
+            if last.secrets == secrets {
+                last.next = next;
+                return;
+            }
+            first = last.next;
         }
+        self.minted.push(Frames { incarnation, first, next, secrets });
     }
 
-    fn covers(&self, (incarnation, seq): (Incarnation, Seq)) -> bool {
-        self.minted.iter().rev().any(|(minted, next)| *minted == incarnation && seq < *next)
+    fn covers(&self, frame: (Incarnation, Seq)) -> bool {
+        self.minted.iter().rev().any(|frames| frames.contains(frame))
     }
 }
 
@@ -97,9 +131,41 @@ impl FramesAuthentic {
         let mut sent = bearers.iter().map(|host| &self.hosts[host.0]).filter(|sent| sent.covers(frame));
         let source = sent.next();
         if sender != sight.look.node.id() && source.is_some_and(|source| source.cluster == *ours) {
-            return Ok(());
+            return if sight.world.secrets().vary() {
+                self.check_secret(sight, sender, bearers, frame)
+            } else {
+                Ok(())
+            };
         }
         Err(broken(sight, sender, frame, source.is_some()))
+    }
+
+    #[inline(never)]
+    fn check_secret<S: Subject>(
+        &self,
+        sight: &Sight<'_, S>,
+        sender: &NodeId,
+        bearers: &[HostIx],
+        frame: (Incarnation, Seq),
+    ) -> Result<(), Box<Broken>> {
+        // The fast wire carries values, which are not signed.
+        if let Cause::Frame(_) = sight.look.cause {
+            return Ok(());
+        }
+
+        // Several boots, or hosts with one id, may have used the same incarnation and number.
+        let secrets = sight.world.secrets();
+        for &host in bearers {
+            let mut sources = self.hosts[host.0].minted.iter().rev().filter(|frames| frames.contains(frame));
+            if sources.any(|frames| {
+                secrets.may_accept(sight.look.host, sight.look.at, host, frames.secrets.clone())
+            }) {
+                return Ok(());
+            }
+        }
+
+        let why = format!("{sender} signed it with a secret that {} has removed, or never had", sight.name());
+        Err(wrongly_accepted(sight, sender, frame, why))
     }
 }
 
@@ -117,6 +183,15 @@ fn broken<S: Subject>(
     } else {
         format!("{sender} sent no such frame")
     };
+    wrongly_accepted(sight, sender, frame, why)
+}
+
+fn wrongly_accepted<S: Subject>(
+    sight: &Sight<'_, S>,
+    sender: &NodeId,
+    frame: (Incarnation, Seq),
+    why: String,
+) -> Box<Broken> {
     let (incarnation, Seq(seq)) = frame;
     Broken::new(
         vec![sight.name(), sender.to_string()],
@@ -127,8 +202,11 @@ fn broken<S: Subject>(
 
 #[cfg(test)]
 mod tests {
-    use super::super::testing::Bench;
+    use firedrill_core::config::Secret;
+
+    use super::super::testing::{Bench, ms};
     use super::*;
+    use crate::engine::{Fault, OwnFault};
 
     /// b has sent frames 0 to 4.
     fn bench() -> Bench {
@@ -179,5 +257,31 @@ mod tests {
         let sender = NodeId::new("nobody").unwrap();
         let forged = Event::Accepted { sender, incarnation: Incarnation(1), seq: Seq(0) };
         assert_eq!(bench().events(0, 20, &[forged]).unwrap_err().oracle, "frames_authentic");
+    }
+
+    #[test]
+    fn a_frame_needs_a_secret_that_its_receiver_still_has() {
+        let give = |bench: &mut Bench, at, host, signs: &str, accepts: &[&str]| {
+            let accepts = accepts.iter().map(|secret| Secret::new(*secret)).collect();
+            let fault = OwnFault::Secrets { host: HostIx(host), signs: Secret::new(signs), accepts };
+            bench.world.fault_applied(ms(at), &Fault::Own(fault));
+        };
+        // b signs frames 0 to 4 with the old secret, and frame 5 with the new one.
+        let hears = |seq, signs: &str, accepts: &[&str]| {
+            let mut bench = bench();
+            give(&mut bench, 0, 1, "old", &[]);
+            give(&mut bench, 11, 1, "new", &[]);
+            bench.nodes[1].next_seq = Seq(6);
+            bench.wake(1, 12).unwrap();
+
+            give(&mut bench, 13, 0, "old", &["new"]);
+            give(&mut bench, 14, 0, signs, accepts);
+            bench.hear(0, 20, 1, seq).map_err(|broken| broken.oracle)
+        };
+
+        assert_eq!(hears(4, "new", &["old"]), Ok(()));
+        assert_eq!(hears(5, "new", &[]), Ok(()));
+        assert_eq!(hears(4, "new", &[]), Err("frames_authentic"));
+        assert_eq!(hears(5, "old", &[]), Err("frames_authentic"));
     }
 }

@@ -7,7 +7,7 @@
 use std::net::SocketAddr;
 
 use firedrill_core::endpoint::{Endpoint, LinkSizes, LinkStates};
-use firedrill_core::id::{ClusterName, Incarnation, NodeId, Seq};
+use firedrill_core::id::{ClusterName, CounterName, Incarnation, NodeId, Seq};
 use firedrill_core::io::{Alarm, Event};
 use firedrill_core::issuance::event::IssuanceEvent;
 use firedrill_core::issuance::machine::Issuance;
@@ -53,6 +53,11 @@ pub trait Subject {
     fn payloads_read(&self) -> u64;
     /// Its issuance, if it has one.
     fn issuance(&self) -> Option<&Issuance>;
+    /// The value of a counter as callers read it, if the subject has callers.
+    #[doc(hidden)]
+    fn counter_shown(&self, _name: &CounterName) -> Option<u64> {
+        None
+    }
 }
 
 impl Subject for Node {
@@ -97,6 +102,9 @@ impl Subject for Node {
     }
     fn issuance(&self) -> Option<&Issuance> {
         self.issuance()
+    }
+    fn counter_shown(&self, name: &CounterName) -> Option<u64> {
+        Some(self.counter(name))
     }
 }
 

@@ -3,30 +3,57 @@
 //!
 //! Silence runs from the last frame heard and the last late round; the silence that buries also runs from the adoption
 //! of the record's incarnation. A farewell is another way out of a view, with its own event.
+//!
+//! Suspicion also ends with the silence: a view never shows a member as suspect that its node heard within the last 2 P.
 
 use std::time::Duration;
 
 use firedrill_core::io::Event;
+use firedrill_core::node::MemberStatus;
 use firedrill_core::time::Instant;
 
-use super::sight::{Sight, Subject};
+use super::sight::{Accepted, Sight, Subject};
 use super::world::{PeerIx, World};
 use super::{Broken, Oracle, Rule, When, span};
 
-/// Holds no state of its own: the ledger knows when each node heard whom.
+/// Compares each view with the tracker, which knows when each node heard whom.
 #[derive(Debug)]
-pub(super) struct SilenceAlone;
+pub(super) struct SilenceAlone {
+    /// By host, the members that its view shows as suspect.
+    suspects: Vec<Vec<PeerIx>>,
+}
 
 impl SilenceAlone {
-    pub(super) const fn new(_world: &World) -> Self {
-        Self
+    pub(super) fn new(world: &World) -> Self {
+        Self { suspects: vec![Vec::new(); world.hosts().len()] }
+    }
+
+    fn read_suspects<S: Subject>(&mut self, sight: &Sight<'_, S>) {
+        let shown = sight.look.node.peers_in_view().filter(|(_, status)| *status == MemberStatus::Suspect);
+        let suspects = &mut self.suspects[sight.look.host.0];
+        suspects.clear();
+        suspects.extend(shown.filter_map(|(id, _)| sight.world.peer(id)));
+    }
+
+    #[inline(never)]
+    fn check_suspects<S: Subject>(&self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
+        let limit = sight.host().facts.timing.near.suspect;
+        for &peer in &self.suspects[sight.look.host.0] {
+            // A late round restarts the silence but clears no suspicion, so only frames count here.
+            let Some(heard) = sight.told().pairs[peer.0].heard else { continue };
+            let silence = sight.look.now.instant.since(heard.own);
+            if silence <= limit {
+                return Err(broken(sight, peer, "still suspects", silence, limit));
+            }
+        }
+        Ok(())
     }
 }
 
 impl Oracle for SilenceAlone {
     const RULE: Rule = Rule {
         name: "silence_alone",
-        invariant: "a member becomes suspect, leaves a view without a goodbye, and is recorded as left only after a silence of more than 2 P, S and 10 S",
+        invariant: "a member becomes suspect, leaves a view without a goodbye, and is recorded as left only after a silence of more than 2 P, S and 10 S; a suspect that is heard is alive again",
         why: "Connections break for many reasons, and an old silence no longer counts once a member is back. If \
          anything but a complete new silence counted, members that are up would be evicted again and again.",
         source: "docs/cluster/gossip.md, Liveness; What counts as heard",
@@ -55,7 +82,20 @@ impl Oracle for SilenceAlone {
                 return Err(broken(sight, peer, became, silence, limit));
             }
         }
-        Ok(())
+
+        if sight.changed.view {
+            self.read_suspects(sight);
+        }
+        self.check_suspects(sight)
+    }
+
+    #[inline(always)]
+    fn accepted<S: Subject>(&mut self, sight: &Sight<'_, S>, frame: Accepted) -> Result<(), Box<Broken>> {
+        let suspects = &self.suspects[sight.look.host.0];
+        if suspects.is_empty() || !suspects.contains(&frame.peer) {
+            return Ok(());
+        }
+        self.check_suspects(sight)
     }
 }
 
@@ -124,5 +164,25 @@ mod tests {
         bench.events(0, 2511, &[Event::MemberDown { id: node_id("b") }]).unwrap();
         let buried = Event::MemberConverted { id: node_id("b"), incarnation: Incarnation(1005) };
         assert_eq!(bench.events(0, 26_999, &[buried]).unwrap_err().oracle, "silence_alone");
+    }
+
+    #[test]
+    fn a_suspect_that_is_heard_has_to_be_alive_again() {
+        use super::MemberStatus::{Alive, Suspect};
+
+        let heard_as = |status| {
+            let mut bench = Bench::new(&["a", "b"]);
+            bench.hear(0, 10, 1, 0).unwrap();
+            bench.nodes[0].view.insert(node_id("b"), Suspect);
+            bench.nodes[0].view_version += 1;
+            bench.wake(0, 1_011).unwrap();
+
+            bench.nodes[0].view.insert(node_id("b"), status);
+            bench.nodes[0].view_version += u64::from(status == Alive);
+            bench.hear_only(0, 1_100, 1, 1).map_err(|broken| broken.oracle)
+        };
+
+        assert_eq!(heard_as(Alive), Ok(()));
+        assert_eq!(heard_as(Suspect), Err("silence_alone"));
     }
 }

@@ -156,6 +156,8 @@ pub(super) struct Puppet {
     pub(super) issuance: Option<Issuance>,
     /// What an increment adds beyond what it was asked for.
     pub(super) extra: u64,
+    /// The value that callers read of every counter.
+    pub(super) counter_shown: Option<u64>,
 }
 
 impl Puppet {
@@ -176,6 +178,7 @@ impl Puppet {
             departed: false,
             issuance: None,
             extra: 0,
+            counter_shown: None,
         }
     }
 
@@ -254,6 +257,9 @@ impl Subject for Puppet {
     }
     fn issuance(&self) -> Option<&Issuance> {
         self.issuance.as_ref()
+    }
+    fn counter_shown(&self, _name: &CounterName) -> Option<u64> {
+        self.counter_shown
     }
 }
 

@@ -11,6 +11,7 @@
 mod counters;
 mod faults;
 mod netting;
+mod secrets;
 mod settings;
 #[cfg(test)]
 mod tests;
@@ -27,6 +28,7 @@ use firedrill_core::time::Instant;
 pub use self::counters::{CellTruth, CounterTruth};
 pub use super::host::{Boot, Host, HostFacts, RATE_RIGHT_PPM};
 
+use self::secrets::Secrets;
 use super::bounds::{FaultHistory, IssuanceSpans, gossip_within, news_within, round_longest, seed_diameter};
 use super::host::at_rate;
 use super::nature::{delay_max, is_calm, twins_differ};
@@ -72,6 +74,7 @@ pub struct World {
     seeds_by_name: bool,
     /// By host; empty where no scenario describes the hosts.
     folding: Vec<Folding>,
+    secrets: Secrets,
     reused: Vec<Reuse>,
     reuse_allowed: bool,
     net: LinkSpec,
@@ -120,7 +123,20 @@ impl World {
         for (host, described) in world.hosts.iter_mut().zip(&scenario.hosts) {
             host.clock_wrong = described.wall_offset_us.unsigned_abs() > CLOCK_OFF_MAX_US;
         }
+        for (ix, host) in scenario.hosts.iter().enumerate() {
+            world.secrets.replace(
+                Instant::ZERO,
+                HostIx(ix),
+                &host.config.secret,
+                &host.config.accepted_secrets,
+            );
+        }
         world
+    }
+
+    /// The secrets that hosts were given so far.
+    pub(super) const fn secrets(&self) -> &Secrets {
+        &self.secrets
     }
 
     /// Whether the scenario makes a host fold even if its document has room.
@@ -148,6 +164,7 @@ impl World {
         };
         let mut world = Self {
             calm_config: is_calm(&hosts, &net) && ids.len() == hosts.len(),
+            secrets: Secrets::new(hosts.len()),
             ids,
             hosts,
             hosts_of,

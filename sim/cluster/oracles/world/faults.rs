@@ -102,8 +102,12 @@ impl World {
                 self.frame_delay(delay_max(spec));
                 self.history.loss_ppm = self.history.loss_ppm.max(spec.loss_ppm);
             }
-            // A connection whose frames are refused carries nothing, either.
-            Fault::Own(OwnFault::HalfOpen(_) | OwnFault::Secrets { .. }) => self.history.half_open = true,
+            Fault::Own(OwnFault::HalfOpen(_)) => self.history.half_open = true,
+            Fault::Own(OwnFault::Secrets { host, signs, accepts }) => {
+                self.secrets.replace(at, *host, signs, accepts);
+                // A connection whose frames are refused carries nothing, either.
+                self.history.half_open = true;
+            }
             Fault::ClockRate { host, rate_ppm } => {
                 let host = &mut self.hosts[host.0];
                 host.slowest_rate_ppm = host.slowest_rate_ppm.min(*rate_ppm);
