@@ -14,6 +14,7 @@
 //! that expects pushes more often than another one sends them, two hosts at one address.
 
 mod deploys;
+mod edge_cases;
 mod faults;
 mod stories;
 mod wire_stories;
@@ -70,7 +71,9 @@ impl Profile for Gossip {
         let drawn = Sketch::new(seed, venue, HOSTS_MAX_RARE);
         let is_kept = venue == Venue::Turmoil && drawn.starters() > WHOLE_MAX
             || Draw::new(seed, "price").between(1, drawn.price()) <= PRICE_FREE;
-        let sketch = if is_kept { drawn } else { Sketch::new(seed, venue, HOSTS_CHEAP) };
+
+        let mut sketch = if is_kept { drawn } else { Sketch::new(seed, venue, HOSTS_CHEAP) };
+        edge_cases::add(&mut sketch);
         with_calls(sketch.scenario(), venue)
     }
 
@@ -93,6 +96,8 @@ struct Sketch {
     oracles_off: BTreeMap<String, String>,
     /// New addresses given so far.
     moves: u8,
+    /// Whether a story depends on the state of connections, which refused frames would disturb.
+    has_wire_story: bool,
     kinds: Vec<Kind>,
     planned: Vec<Planned>,
 }
@@ -129,6 +134,7 @@ impl Sketch {
             workloads: Vec::new(),
             oracles_off: BTreeMap::new(),
             moves: 0,
+            has_wire_story: false,
             kinds: Vec::new(),
             planned: Vec::new(),
             draw,

@@ -28,6 +28,7 @@ const FLOODS: [FloodKind; 4] =
 
 /// Plans one of them.
 pub(super) fn tell(sketch: &mut Sketch) {
+    sketch.has_wire_story = true;
     let story = sketch.draw.index(STORIES.len());
     STORIES[story](sketch);
 }
