@@ -27,7 +27,7 @@ pub(super) fn healthy(profile: &dyn Profile, seed: u64, venue: Venue) -> Scenari
     cluster.hosts.iter_mut().for_each(|host| host.wall_offset_us = 0);
 
     let pace = Pace::of(&cluster);
-    let shortest_ms = 2 * pace.ready_ms + 4 * pace.longest_timeout_ms();
+    let shortest_ms = 2 * pace.ready_ms + (4 * pace.longest_timeout_ms()).max(pace.failover_ms * 3 / 2);
     cluster.time_limit = Duration::from_millis(millis(cluster.time_limit).max(shortest_ms));
     cluster
 }

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use firedrill_core::config::{Fencing, IssuanceConfig};
+
 use crate::fuzz::draw::Draw;
 use crate::fuzz::planned::{Planned, one};
 use crate::scenario::catalog::{action, between, on};
@@ -13,6 +15,8 @@ pub(super) struct Pace {
     pub(super) push_ms: u64,
     /// When the nodes know each other, and one of them issues.
     pub(super) ready_ms: u64,
+    /// How long it takes to replace a holder that is cut off; zero without an issuance.
+    pub(super) failover_ms: u64,
     /// The timeouts that a fault may or may not outlast.
     timeouts_ms: Vec<u64>,
 }
@@ -20,7 +24,7 @@ pub(super) struct Pace {
 impl Pace {
     pub(super) fn of(cluster: &Scenario) -> Self {
         let push_ms = cluster.hosts.iter().map(|host| host.config.push_interval_ms).max().unwrap_or(1);
-        let mut pace = Self { push_ms, ready_ms: 5 * push_ms, timeouts_ms: Vec::new() };
+        let mut pace = Self { push_ms, ready_ms: 5 * push_ms, failover_ms: 0, timeouts_ms: Vec::new() };
 
         for host in &cluster.hosts {
             pace.timeouts_ms.push(host.config.suspicion_timeout_ms);
@@ -29,6 +33,7 @@ impl Pace {
                 pace.timeouts_ms.push(millis(issuance.silence_z.duration()));
                 let first_rows = issuance.boot_grace_z.duration() + issuance.pull_z.duration();
                 pace.ready_ms = pace.ready_ms.max(millis(first_rows));
+                pace.failover_ms = pace.failover_ms.max(failover_ms(issuance));
             }
         }
         pace
@@ -37,6 +42,16 @@ impl Pace {
     pub(super) fn longest_timeout_ms(&self) -> u64 {
         self.timeouts_ms.iter().copied().max().unwrap_or_default()
     }
+}
+
+/// An election after a silence, and with fencing one claim that is refused.
+fn failover_ms(issuance: &IssuanceConfig) -> u64 {
+    let mut failover =
+        issuance.silence_z.duration() + issuance.check_z.duration() + 2 * issuance.pull_z.duration();
+    if issuance.fencing == Fencing::Majority {
+        failover += 2 * issuance.fence_z.duration();
+    }
+    millis(failover) + issuance.probe_timeout_ms
 }
 
 pub(super) fn millis(duration: Duration) -> u64 {
@@ -66,10 +81,13 @@ impl Planner<'_> {
         // The first fault meets a healthy cluster and outlasts its heartbeats, so that it has an effect.
         let earliest_ms = self.pace.ready_ms.min(end_ms / 4);
         let first_ms = self.draw.between(earliest_ms, 2 * earliest_ms);
-        let lasts_ms = self.duration_ms().max(3 * push_ms);
+
+        // In half of the drills of an issuance, it is the only fault until a failover has had its time.
+        let alone_ms = if self.issues() && self.draw.one_in(2) { self.pace.failover_ms } else { 0 };
+        let lasts_ms = alone_ms + self.duration_ms().max(3 * push_ms);
         self.fault(first_ms, lasts_ms);
 
-        let mut at_ms = first_ms;
+        let mut at_ms = first_ms + alone_ms.min((end_ms - first_ms) / 4 * 3);
         for _ in 1..faults {
             let gap_ms = if self.draw.one_in(3) { self.draw.between(1, push_ms) } else { self.duration_ms() };
             at_ms += gap_ms.min((end_ms - at_ms) / 2);
@@ -90,6 +108,7 @@ impl Planner<'_> {
             "kill" | "stop" => self.outage(verb, at_ms, lasts_ms.min(left_ms - left_ms / 4)),
             // A host is added once, and a drill has only one new secret.
             "add_node" | "rotate_secret" if self.planned.iter().any(|planned| planned.action.is(verb)) => {}
+            "rotate_secret" if self.draw.one_in(2) => self.hasty_rotation(at_ms, lasts_ms.min(left_ms / 4)),
             "rotate_secret" => {
                 for (number, stage) in (0..).zip(["install", "use", "remove"]) {
                     self.push(
@@ -103,6 +122,16 @@ impl Planner<'_> {
                 let action = self.action(verb);
                 self.push(at_ms, action.verb.ends.map(|_| lasts_ms), action);
             }
+        }
+    }
+
+    /// Some hosts remove the old secret while the others still sign with it.
+    fn hasty_rotation(&mut self, at_ms: u64, stage_ms: u64) {
+        let hasty = self.named_hosts();
+        let stages =
+            [("install", Target::ALL), ("use", hasty.clone()), ("remove", hasty), ("remove", Target::ALL)];
+        for (number, (stage, target)) in (0..).zip(stages) {
+            self.push(at_ms + number * stage_ms, None, on("rotate_secret", target).with("stage", stage));
         }
     }
 

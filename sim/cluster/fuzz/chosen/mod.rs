@@ -93,7 +93,9 @@ impl Choice {
         }
 
         // The stories of a profile reach states that random faults rarely do, so those that fit are kept.
-        let own = profile.draw(seed, venue);
+        let mut own = profile.draw(seed, venue);
+        // This fault is added to any story, and cannot be chosen.
+        own.steps.retain(|step| !step.action.is("fail_accept"));
         if self.fits(&own) {
             return (own, venue);
         }

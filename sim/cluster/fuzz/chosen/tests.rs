@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::*;
-use crate::fuzz::{Gossip, PROFILES};
+use crate::fuzz::{Fencing, Gossip, Issuance, PROFILES};
 use crate::scenario::LoadOptions;
 
 #[test]
@@ -50,6 +50,49 @@ fn drills_keep_to_targets_and_intensity_and_variations_that_do_not_are_refused()
         assert!(pauses.iter().all(|step| step.action.args.hosts("target") == [HostIx(1)]));
         for other in [choice(&["kill"], 1, 4), choice(&["pause"], 0, 4), choice(&["pause"], 1, 1)] {
             assert!(!other.allows(&pauses), "seed {seed}: {other:?}");
+        }
+    }
+}
+
+/// The number of electors, and of those on the issuer's side, if a drill begins with a split that is undisturbed for a failover.
+fn long_split(drill: &Scenario) -> Option<(usize, usize)> {
+    let config = drill.hosts[0].issuance.as_ref()?;
+    let hosts = drill.hosts.len();
+    let mut faults = drill.steps.iter().filter(|step| is_fault(step.action.verb.name));
+    let split = faults.next()?;
+    if !split.action.is("partition") || !config.failover || ![0, hosts].contains(&config.eligible.len()) {
+        return None;
+    }
+
+    let start_ms = |step: &Step| if let Start::At(at) = step.start { millis(at) } else { 0 };
+    let next_ms = faults.next().map_or(millis(drill.time_limit), start_ms);
+    let alone_ms = millis(split.lasts?).min(next_ms - start_ms(split));
+    if start_ms(split) <= millis(config.boot_grace_z.duration()) || alone_ms <= Pace::of(drill).failover_ms {
+        return None;
+    }
+
+    let groups: Vec<_> = split.action.args.targets().map(Target::hosts).collect();
+    let [side] = groups[..] else { return None };
+    let has_issuer = side.iter().any(|host| drill.hosts[host.0].id == config.issuer);
+    Some((hosts, if has_issuer { side.len() } else { hosts - side.len() }))
+}
+
+#[test]
+fn seventy_seeds_have_every_split_with_the_holder_on_either_side_for_longer_than_a_failover() {
+    let partitions = Choice { verbs: vec!["partition"], targets: None, intensity: None };
+
+    for (profile, fewest) in [(&Issuance as &dyn Profile, 2), (&Fencing, 3)] {
+        let wanted: BTreeSet<_> =
+            (fewest..=5).flat_map(|hosts| (1..hosts).map(move |side| (hosts, side))).collect();
+
+        for (seeds, venue) in [(0..70, Venue::Fast), (1_234..1_304, Venue::Turmoil)] {
+            let usual: Vec<_> = seeds.clone().map(|seed| profile.draw(seed, venue)).collect();
+            let chosen: Vec<_> = seeds.map(|seed| partitions.of_profile(profile, seed, venue).0).collect();
+
+            for drills in [usual, chosen] {
+                let drawn: BTreeSet<_> = drills.iter().filter_map(long_split).collect();
+                assert!(drawn.is_superset(&wanted), "{}, {venue:?}: {drawn:?}", profile.name());
+            }
         }
     }
 }

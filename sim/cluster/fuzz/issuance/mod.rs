@@ -4,7 +4,8 @@
 //!
 //! A seed draws the intervals of an issuance, short ones, in every relation that the configuration allows; a cluster;
 //! then faults of processes, network, clocks and disks, most of them aimed at the issuer, singly and in bursts, and
-//! occasionally as [`stories`], [`mishaps`] and [`deploys`] that random faults hardly ever produce.
+//! occasionally as [`stories`], [`mishaps`] and [`deploys`] that random faults hardly ever produce. Some seeds are
+//! reserved for plain [`splits`].
 //!
 //! Times are in ticks (Z) of about 0.777 s, because the relation of a fault to silence, check and pull matters.
 
@@ -13,6 +14,7 @@ mod deploys;
 mod faults;
 mod mishaps;
 mod settings;
+mod splits;
 mod stories;
 
 use std::collections::BTreeSet;
@@ -23,6 +25,7 @@ use firedrill_core::issuance::decimal::Decimal;
 use firedrill_core::issuance::window::Z;
 
 use self::faults::Kind;
+use self::splits::Split;
 use super::calls::with_calls;
 use super::coverage::{FENCING_GOALS, Goal, ISSUANCE_GOALS};
 use super::draw::Draw;
@@ -125,7 +128,8 @@ impl Sketch {
         let rare = draw.one_in(20);
         let hosts =
             if rare { draw.between(HOSTS_MAX + 1, HOSTS_MAX_RARE) } else { draw.between(fewest, HOSTS_MAX) };
-        let hosts = usize::try_from(hosts).unwrap_or(2);
+        let split = Split::of_seed(seed, fewest);
+        let hosts = usize::try_from(split.map_or(hosts, |split| split.hosts)).unwrap_or(2);
         let names: Vec<String> = (0..hosts).map(|ix| made_up(ix, hosts)).collect();
         let issuer = HostIx(draw.index(names.len()));
         let config = config(&mut draw, &names, issuer, theme);
@@ -155,6 +159,11 @@ impl Sketch {
             planned,
             is_complete: false,
         };
+        if let Some(split) = split {
+            split.plan(&mut sketch);
+            return sketch;
+        }
+
         sketch.kinds = Kind::swarm(&mut sketch.draw);
         if theme == Theme::Fencing {
             sketch.fencing();
@@ -399,6 +408,11 @@ mod tests {
 
     use super::*;
 
+    /// The seeds that are not reserved for splits.
+    fn random_seeds() -> impl Iterator<Item = u64> {
+        (0..).filter(|seed| Split::of_seed(*seed, 2).is_none())
+    }
+
     #[test]
     fn intervals_keep_the_rules_of_the_configuration() {
         let (mut fenced, mut long) = (0, 0);
@@ -422,7 +436,7 @@ mod tests {
     #[test]
     fn drills_of_the_fence_keep_its_claim_and_half_of_them_cut_one_way_and_pause() {
         let (mut both, mut fences_differ) = (0, 0);
-        for seed in 0..1_000 {
+        for seed in random_seeds().take(1_000) {
             let scenario = Fencing.draw(seed, Venue::Fast);
             let fences =
                 scenario.hosts.iter().filter_map(|host| host.issuance.as_ref()).map(|config| config.fence_z);
@@ -444,7 +458,7 @@ mod tests {
     #[test]
     fn both_profiles_draw_quick_deploys_and_replace_secrets_where_frames_are_signed() {
         for profile in [&Issuance as &dyn Profile, &Fencing] {
-            let drills = |venue| (0..300).map(move |seed| profile.draw(seed, venue));
+            let drills = |venue| random_seeds().take(300).map(move |seed| profile.draw(seed, venue));
             let count =
                 |drill: &Scenario, verb| drill.steps.iter().filter(|step| step.action.is(verb)).count();
             let deploys = drills(Venue::Fast).filter(|drill| count(drill, "stop") >= drill.hosts.len());
