@@ -225,12 +225,12 @@ fn every_command_and_format_works_on_every_back_end() {
             let report = drills.call(&format!("{fuzz} --shard {shard}/2 --format json"), 1);
             fs::write(drills.folder.join(format!("{shard}.json")), report).unwrap();
         }
-        let merged = drills.json("merge @1.json @2.json --report @merge.html", 1, &keys);
+        let merged = drills.json("merge @1.json @2.json --kept @merged --report @merge.html", 1, &keys);
         for key in ["totals", "coverage", "basis"] {
             assert_eq!(merged[key], whole[key], "{name}: {key}");
         }
         assert_eq!(merged["failures"][0]["seeds"], whole["failures"][0]["seeds"], "{name}");
-        drills.for_ci("merge @1.json @2.json", 1);
+        drills.for_ci("merge @1.json @2.json --kept @merged", 1);
         drills.says("merge @1.json", 1, "shard 1/2");
         drills.says("replay @1.json --format json", 2, "is the report of a campaign");
         for page in ["run", "report", "why", "fuzz", "merge"] {
@@ -377,7 +377,7 @@ fn a_campaign_ends_by_its_gravest_news_in_whatever_order_its_shards_come() {
         fs::write(drills.folder.join(format!("{shard}.json")), report.to_string()).unwrap();
     }
     for format in ["json", "junit", "sarif", "github"] {
-        let merged = |order| drills.call(&format!("merge {order} --format {format}"), 1);
+        let merged = |order| drills.call(&format!("merge {order} --kept @merged --format {format}"), 1);
         assert_eq!(merged("@1.json @2.json"), merged("@2.json @1.json"), "{format}");
     }
     let file = drills.folder.join("fails.toml");

@@ -198,7 +198,7 @@ fn partitions_on_turmoil_expose_a_sabotage_and_the_finding_is_the_same_run() {
 
     fs::write(drills.folder.join("report.json"), report.to_string()).unwrap();
     drills.says(
-        "merge @report.json --format junit",
+        "merge @report.json --kept @kept --format junit",
         1,
         "--faults=partition --engine turmoil --sabotage silent_converted --seeds",
     );

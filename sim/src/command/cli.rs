@@ -244,8 +244,7 @@ pub(crate) struct MergeArgs {
     /// Also write an HTML report
     #[arg(long, value_name = "FILE")]
     pub(crate) report: Option<PathBuf>,
-    /// Folder with the scenarios that the campaign kept, so that annotations can point to them [default: findings; for the
-    /// built-in cluster, scenarios/regressions]
+    /// Folder to write the scenarios of findings to, for annotations [default: findings]
     #[arg(long, value_name = "FOLDER")]
     pub(crate) kept: Option<PathBuf>,
 }

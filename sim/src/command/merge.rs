@@ -20,12 +20,19 @@ use super::called::name;
 use super::cases::{Demand, Judged};
 use super::cli::MergeArgs;
 use super::context::Context;
+use super::folder::Folder;
 use super::{files, text};
 use crate::backend::Halt;
-use crate::campaign::{self, FORMAT, MergeError, Report};
+use crate::campaign::{self, FORMAT, Found, MergeError, Report};
 use crate::exit::Exit;
 use crate::file::refusal;
+use crate::results::Format;
 use crate::terminal::style::{BAD, paint};
+
+/// Where `fuzz` writes findings.
+const FINDINGS: &str = "findings";
+/// Where `keep` puts the findings of the built-in cluster.
+const REGRESSIONS: &str = "scenarios/regressions";
 
 /// Reads, merges, reports.
 pub(super) fn merge(context: &mut Context<'_>, args: &MergeArgs) -> Result<Exit, Halt> {
@@ -36,9 +43,19 @@ pub(super) fn merge(context: &mut Context<'_>, args: &MergeArgs) -> Result<Exit,
         format!("{file} is a report of the back end `{backend}`, which this command lacks: merge it with the command that wrote it")
     })?;
     report.judge(&backend.terms(&report));
-    // The files of failures are where the shards ran, not here.
-    let usual = if report.backend == "cluster" { "scenarios/regressions" } else { "findings" };
-    let folder = args.kept.as_deref().unwrap_or(Path::new(usual)).to_string_lossy();
+
+    let is_kept = args.kept.is_none() && are_regressions(&mut report);
+    let folder = args.kept.as_deref().unwrap_or(Path::new(if is_kept { REGRESSIONS } else { FINDINGS }));
+    let names_files = !matches!(args.format, Format::Text | Format::Json) || args.report.is_some();
+    if !is_kept
+        && (names_files || args.kept.is_some())
+        && let Err(error) = write_findings(&mut report, folder)
+    {
+        // The verdict matters more than the files.
+        writeln!(context.err, "warning: the findings were not saved: {}", refusal::writing(folder, &error))?;
+    }
+
+    let folder = folder.to_string_lossy();
     let judged = Judged::new(backend, &report, Demand::EveryShard, &folder, None);
     text::campaign::tell(&judged, args.format, context.out, context.err)?;
     args.report
@@ -48,6 +65,31 @@ pub(super) fn merge(context: &mut Context<'_>, args: &MergeArgs) -> Result<Exit,
         writeln!(context.err, "{}: {missing}", paint(BAD, "incomplete"))?;
     }
     Ok(judged.exit())
+}
+
+/// Every shrunk drill of a report. A failure has one for each of its causes, and repeats the first.
+fn findings(report: &mut Report) -> impl Iterator<Item = &mut Found> {
+    let all = report.failures.iter_mut().flat_map(|failed| {
+        failed.found.iter_mut().chain(failed.causes.iter_mut().map(|cause| &mut cause.found))
+    });
+    all.filter(|found| !found.scenario.is_empty())
+}
+
+/// Whether every finding has already been kept as a regression test.
+fn are_regressions(report: &mut Report) -> bool {
+    let folder = Folder::new(Path::new(REGRESSIONS));
+    report.backend == "cluster" && findings(report).all(|found| folder.file(&found.name, "toml").exists())
+}
+
+/// Writes the scenario of each finding, since its shard ran elsewhere. A finding is renamed if another file has its name.
+fn write_findings(report: &mut Report, path: &Path) -> io::Result<()> {
+    let mut folder = Folder::new(path);
+    for found in findings(report) {
+        // A report must not choose a path outside the folder.
+        let wanted = found.name.replace(['/', '\\', ':'], "-");
+        found.name = folder.add(&wanted, &found.scenario);
+    }
+    folder.error.map_or(Ok(()), Err)
 }
 
 /// A report, and where it was read from.
