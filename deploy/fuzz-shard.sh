@@ -4,7 +4,9 @@
 #   JOB_COMPLETION_INDEX  which shard, from 0; Kubernetes sets it
 #   FIREDRILL_SHARDS      of how many
 #   FIREDRILL_FILE        the scenario that drills are like, of any back end
-#   FIREDRILL_PROFILE     without a file: the cluster's    [gossip]
+#   FIREDRILL_PROFILE     without a file: the cluster's    [all with FIREDRILL_FAULTS, else gossip]
+#   FIREDRILL_ENGINE      event, turmoil or mix            [the file's, else mix]
+#   FIREDRILL_FAULTS      only these, as partition,kill    [the usual ones]
 #   FIREDRILL_SEEDS       all seeds of the campaign        [0..1000000]
 #   FIREDRILL_BUDGET      how long the shard may play      [20min]
 #   FIREDRILL_RESULTS     folder to leave everything in    [/results]
@@ -22,12 +24,17 @@ mkdir -p "$folder/found" || exit 70
 
 if [ -n "${FIREDRILL_FILE:-}" ]; then
   drills=$FIREDRILL_FILE
+elif [ -n "${FIREDRILL_FAULTS:-}" ]; then
+  drills=--profile=${FIREDRILL_PROFILE:-all}
 else
   drills=--profile=${FIREDRILL_PROFILE:-gossip}
 fi
 
+# Only the built-in cluster has engines, so a flag is passed only if its variable is set.
+set -- "$drills" ${FIREDRILL_ENGINE:+"--engine=$FIREDRILL_ENGINE"} ${FIREDRILL_FAULTS:+"--faults=$FIREDRILL_FAULTS"}
+
 # A report that was cut off must not pass for one: it gets its name when it is whole.
-firedrill fuzz "$drills" --shard auto --seeds "${FIREDRILL_SEEDS:-0..1000000}" \
+firedrill fuzz "$@" --shard auto --seeds "${FIREDRILL_SEEDS:-0..1000000}" \
   --budget "${FIREDRILL_BUDGET:-20min}" --keep "$folder/found" --format json \
   > "$folder/report.part" 2> "$folder/log.txt"
 status=$?

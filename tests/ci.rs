@@ -4,6 +4,7 @@
 //! runs for every index, without a cluster.
 
 mod init;
+mod shards;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -130,7 +131,7 @@ fn words(line: &str) -> Vec<String> {
         "$SHARD" => "2/8".to_owned(),
         "$BUDGET" | "${FIREDRILL_BUDGET:-20min}" => "20min".to_owned(),
         "$folder/found" => "found".to_owned(),
-        "$drills" => "--profile=gossip".to_owned(),
+        "$@" => "--profile=gossip".to_owned(),
         "$PROFILE" => "gossip".to_owned(),
         "$ENGINE" => "mix".to_owned(),
         other => {

@@ -222,7 +222,7 @@ fn the_workflow_of_the_cluster_fuzzes_partitions_on_turmoil() {
     repository.job("schedule", &[]);
 
     let too_strict = "time_limit = '10s'\nnodes.count = 3\n[[expect]]\nnever = { event.suspect = 'any' }\nin_fuzz = 'every'\n";
-    repository.write("scenarios/first-drill.toml", too_strict);
+    repository.write("scenarios/failover.toml", too_strict);
     let finding = repository.finds_and_keeps("firedrill");
     assert!(finding.contains("turmoil"), "{finding}");
 }

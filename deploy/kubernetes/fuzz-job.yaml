@@ -66,7 +66,12 @@ spec:
               value: "8"
             # One profile a Job. For your own system, build an image from this one, and name a scenario in FIREDRILL_FILE.
             - name: FIREDRILL_PROFILE
-              value: gossip
+              value: all
+            # Partitions against the production network code. Remove these two for every fault, or for your own system.
+            - name: FIREDRILL_FAULTS
+              value: partition
+            - name: FIREDRILL_ENGINE
+              value: turmoil
             - name: FIREDRILL_SEEDS
               value: 0..1000000
             - name: FIREDRILL_BUDGET

@@ -10,10 +10,13 @@ fn what_init_writes_runs_at_once() {
     let run = |arguments: &[&str]| output(firedrill(arguments).current_dir(&folder));
     let wrote = run(&["init"]);
     ended(&wrote, 0);
-    assert_eq!(out(&wrote).matches("wrote").count(), 3, "{}", out(&wrote));
+    assert_eq!(out(&wrote).matches("wrote").count(), 4, "{}", out(&wrote));
 
     let workflow = yaml(&folder.join(".github/workflows/drills.yml").to_string_lossy());
     assert_eq!(workflow["permissions"], serde_json::json!({ "contents": "read" }));
+    assert!(
+        workflow.to_string().contains("fuzz scenarios/failover.toml --engine turmoil --faults partition")
+    );
     // `workflows` runs its steps.
     ended(&run(&["run", "scenarios"]), 0);
 

@@ -29,7 +29,8 @@ const RUN: &str = "\
 const FUZZ: &str = "\
   firedrill fuzz                                      2,000 seeds on all cores: a few seconds
   firedrill fuzz --seeds 4711 --engine event          one seed again
-  firedrill fuzz --faults partition --engine turmoil  only partitions, against the production network code
+  firedrill fuzz --profile all --faults partition     only partitions, with failover and netting
+  firedrill fuzz --engine turmoil                     against the production network code
   firedrill fuzz --sabotage refutation                until a drill notices that the guard is off
   firedrill fuzz --sabotage all                       the same for every guard, as a table
 

@@ -135,6 +135,11 @@ impl Backend for Cluster {
                     "a drill with comments: one of three nodes is paused",
                     drill,
                 ),
+                Template::new(
+                    "scenarios/failover.toml",
+                    "a partition with failover and payments, which CI fuzzes",
+                    include_str!("init/failover.toml"),
+                ),
                 Template::new("firedrill.toml", "the configuration of a real node, for firedrilld", node),
             ],
             next: &[

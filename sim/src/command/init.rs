@@ -171,7 +171,10 @@ fn choose<'a>(context: &Context<'_>, args: &'a InitArgs) -> (Starter, Subject<'a
     } else if let Some(command) = &args.program {
         with_first_drill(of_a_program(command), Subject::Programs)
     } else if let Some(starter) = context.default_backend().starter().filter(|_| !args.system) {
-        with_first_drill(starter, Subject::Cluster)
+        // The last drill is the one that exercises most of the system.
+        let last = starter.templates.iter().rfind(|template| template.path.starts_with("scenarios/"));
+        let drill = last.unwrap_or(&starter.templates[0]).path;
+        (starter, Subject::Cluster(drill))
     } else {
         (of_a_system(), Subject::StateMachine)
     }
