@@ -15,6 +15,9 @@ use super::{Broken, Oracle, Rule, When};
 use crate::engine::Cause;
 use crate::scenario::model::HostIx;
 
+/// The most messages that one input makes a node send to one peer: one of each kind.
+const MESSAGES_PER_PEER: u64 = 8;
+
 /// Consecutive frames of one incarnation that were signed with the same secret.
 #[derive(Debug, Clone)]
 struct Frames {
@@ -109,7 +112,23 @@ impl Sent {
             }
             first = last.next;
         }
+        self.note_before_refutation(sight, &secrets);
         self.minted.push(Frames { incarnation, first, next, secrets });
+    }
+
+    /// One read may hold several frames, so a node may answer some at its old incarnation and then refute it, all in one step.
+    /// The last number of that incarnation is then never visible, and only an upper bound is known.
+    fn note_before_refutation<S: Subject>(&mut self, sight: &Sight<'_, S>, secrets: &Range<usize>) {
+        let events = sight.look.events;
+        let Some(refuted) = events.iter().position(|event| matches!(event, Event::Refuted { .. })) else {
+            return;
+        };
+        let Some(&Frames { incarnation, next: first, .. }) = self.minted.last() else { return };
+
+        // Each frame has at least one event, and the last frame caused the refutation.
+        let earlier_frames = refuted.saturating_sub(1) as u64;
+        let next = Seq(first.0 + earlier_frames * MESSAGES_PER_PEER * sight.world.hosts().len() as u64);
+        self.minted.push(Frames { incarnation, first, next, secrets: secrets.clone() });
     }
 
     fn covers(&self, frame: (Incarnation, Seq)) -> bool {
