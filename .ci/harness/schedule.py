@@ -9,7 +9,7 @@ from pathlib import PurePath
 from .listing import PLANTED, Mutant
 from .scratch import Files
 
-SHIPPED = re.compile(r"scenarios/(gossip|issuance|netting|regressions)/[^_][^/]*\.toml")
+SHIPPED = re.compile(r"scenarios/(gossip|issuance|netting|node|regressions)/[^_][^/]*\.toml")
 # Seeds in a slice, for about a second of CPU time.
 SLICE_SEEDS = {
     "event": {"gossip": 60, "issuance": 15, "fencing": 10, "netting": 15, "all": 8},
@@ -81,4 +81,5 @@ def shipped_drills(flags: list[str], profile: str, mutant: Mutant, files: Files)
         return subject != wanted, word not in text, path
 
     for path in sorted(filter(SHIPPED.fullmatch, files), key=distance):
-        yield ["run", *flags, path]
+        if "turmoil" in flags or not path.startswith("scenarios/node/"):
+            yield ["run", *flags, path]

@@ -1,4 +1,4 @@
-//! Adds clients of the typed API and failing listeners to the drill of any profile.
+//! Adds to the drill of any profile what surrounds a node: clients of its API, an operator, host names and a failing listener.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ pub(super) fn call(op: &str) -> Action {
     action("call").with("op", op)
 }
 
-/// Adds them. They have a random generator of their own, so the faults of a seed do not depend on them.
+/// These additions have a random generator of their own, so the faults of a seed do not depend on them.
 pub(super) fn with_calls(mut drill: Scenario, venue: Venue) -> Scenario {
     let mut draw = Draw::new(drill.seed, "calls");
     let limit_ms = u64::try_from(drill.time_limit.as_millis()).unwrap_or(u64::MAX);
@@ -33,19 +33,39 @@ pub(super) fn with_calls(mut drill: Scenario, venue: Venue) -> Scenario {
         );
     }
 
+    let mut actions = Vec::new();
     // On turmoil, accepts fail without a step.
     if venue == Venue::Full && draw.one_in(4) {
-        let failure = Planned {
-            at_ms: draw.between(1, limit_ms / 2),
-            lasts_ms: None,
-            action: on("fail_accept", Target::ALL),
-        };
-        for step in planned::steps(limit_ms, vec![failure]) {
-            insert(&mut drill, step);
-            drill.needs_full = true;
+        actions.push(on("fail_accept", Target::ALL));
+        drill.needs_full = true;
+    }
+    if drill.hosts.iter().all(|host| host.issuance.is_some()) {
+        if has_right_clocks(&drill) && draw.one_in(4) {
+            actions.push(on("confirm_clock", Target::ANY));
+        }
+        if draw.one_in(4) {
+            actions.push(on("accept_loss", Target::ALL));
         }
     }
+
+    let planned = actions.into_iter().map(|action| Planned {
+        at_ms: draw.between(1, limit_ms * 9 / 10),
+        lasts_ms: None,
+        action,
+    });
+    for step in planned::steps(limit_ms, planned.collect()) {
+        insert(&mut drill, step);
+    }
+
+    drill.seeds_by_name |= draw.one_in(if venue == Venue::Turmoil { 3 } else { 8 });
     drill
+}
+
+/// An operator confirms only a clock that is right.
+fn has_right_clocks(drill: &Scenario) -> bool {
+    let moves_clock =
+        |step: &Step| step.action.verb.name.starts_with("clock_") || step.action.args.0.contains_key("wall");
+    drill.hosts.iter().all(|host| host.wall_offset_us == 0) && !drill.steps.iter().any(moves_clock)
 }
 
 /// Adds a step that repeats until shortly before `end_ms`.

@@ -83,11 +83,13 @@ impl Oracle for RecordsMonotone {
 
 /// A return was answered at the noted incarnation: a note never blocks a higher one.
 fn answered<S: Subject>(sight: &Sight<'_, S>, peer: PeerIx, noted: Incarnation) -> Result<(), Box<Broken>> {
-    let above = |(event, subject): (&Event, Option<PeerIx>)| {
+    let sent_at = |(event, subject): (&Event, Option<PeerIx>)| {
         let Event::Accepted { incarnation, .. } = event else { return None };
-        (subject == Some(peer) && *incarnation > noted).then_some(*incarnation)
+        (subject == Some(peer)).then_some(*incarnation)
     };
-    let Some(incarnation) = sight.news_by_peer().find_map(above) else { return Ok(()) };
+    // One read can bring several frames, of which the answer concerns the earliest.
+    let lowest = sight.news_by_peer().filter_map(sent_at).min();
+    let Some(incarnation) = lowest.filter(|lowest| *lowest > noted) else { return Ok(()) };
     let id = sight.world.id(peer);
     Err(Broken::new(
         vec![sight.name(), id.to_string()],

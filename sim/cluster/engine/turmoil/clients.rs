@@ -10,6 +10,8 @@ use firedrill_runtime::node::{
 };
 use firedrill_runtime::task::{sleep, spawn, timeout};
 use firedrill_world::{Duration, HostIx};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::task::unconstrained;
 use tokio::time::Instant;
@@ -131,7 +133,7 @@ async fn call(node: &NodeHandle, operation: Operation) -> Response {
     Ok(match operation {
         Operation::Core(call) => Reply::Core(call_core(node, call).await?),
         Operation::Transfer(movement) => {
-            Reply::Transferred { is_repeat: node.transfer(movement).await?.is_repeat }
+            Reply::Transferred { is_repeat: node.transfer(through_json(&movement)).await?.is_repeat }
         }
         Operation::FindTransfer(key) => {
             Reply::Transfer(node.find_transfer(&key).await?.map(|found| (found.legs, found.is_posted)))
@@ -140,7 +142,7 @@ async fn call(node: &NodeHandle, operation: Operation) -> Response {
             let Statement { lines, next, .. } = node.statement(query).await?;
             Reply::Statement { lines, next }
         }
-        Operation::Journal(session) => Reply::Journal(node.journal(&session).await?),
+        Operation::Journal(session) => Reply::Journal(through_json(&node.journal(&session).await?)),
         Operation::Settlements(cursor) => {
             let Settlements { sessions, skipped, next, .. } = node.settlements(cursor, FEED_WAIT).await?;
             Reply::Settlements { sessions, skipped, next }
@@ -174,10 +176,15 @@ async fn call_core(node: &NodeHandle, call: Call) -> Result<netting::Reply, Call
             netting::Reply::Result(node.find_movement(&scope, &key).await?.map(verdict))
         }
         Call::SetNodes(placement) => {
-            node.set_netting_nodes(placement).await?;
+            node.set_netting_nodes(through_json(&placement)).await?;
             netting::Reply::NodesSet
         }
     })
+}
+
+/// A value as it arrives at the other end of a service's own API.
+fn through_json<T: Serialize + DeserializeOwned>(value: &T) -> T {
+    crate::convert(value)
 }
 
 fn recorded(Recorded { session, seq, outcome, .. }: Recorded) -> netting::Reply {

@@ -8,6 +8,7 @@
 //!
 //! Spec: docs/cluster/drills.md, The reference model.
 
+mod audit;
 mod books;
 mod causes;
 mod metrics;
@@ -27,6 +28,7 @@ use firedrill_core::netting::store::{Report, Request, Unsettled, Verdict};
 use firedrill_core::time::Instant;
 use firedrill_runtime::node::{Cursor, SETTLE_LIMIT};
 
+use self::audit::Audits;
 use self::books::Books;
 use self::causes::Causes;
 use self::metrics::Tally;
@@ -91,6 +93,7 @@ struct Boot {
 pub(crate) struct Model {
     books: Books,
     causes: Causes,
+    audits: Audits,
     boots: Vec<Boot>,
     has_whole_nodes: bool,
     calls: BTreeMap<CallNumber, InFlight>,

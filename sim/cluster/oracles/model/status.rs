@@ -31,9 +31,9 @@ use crate::scenario::model::HostIx;
 const HEALTH_DELAY: Duration = Duration::from_secs(15);
 
 /// The error has what the node reports, and what contradicts it.
-type Check = Result<(), (String, String)>;
+pub(super) type Check = Result<(), (String, String)>;
 
-fn same<T: PartialEq + Debug>(what: &str, reported: T, right: T) -> Check {
+pub(super) fn same<T: PartialEq + Debug>(what: &str, reported: T, right: T) -> Check {
     if reported == right {
         return Ok(());
     }
@@ -88,10 +88,17 @@ impl Model {
         check.map_err(|(fact, contradiction)| broken(world, host, at, &fact, contradiction))
     }
 
-    fn check_status(&self, world: &World, at: Instant, host: HostIx, status: &Status) -> Check {
+    fn check_status(&mut self, world: &World, at: Instant, host: HostIx, status: &Status) -> Check {
         check_against_core(status)?;
+        if let Some((issuance, report)) = status.core.issuance().zip(status.audit.as_ref()) {
+            self.audits.check(issuance, report)?;
+        }
         self.boots[host.0].tally.check(status)?;
 
+        self.check_health(world, at, host, status)
+    }
+
+    fn check_health(&self, world: &World, at: Instant, host: HostIx, status: &Status) -> Check {
         let causes = &self.causes.hosts[host.0];
         if causes.stopped_at.is_some() {
             if !self.has_seen_stop(at, host) {
@@ -233,15 +240,7 @@ fn check_against_core(status: &Status) -> Check {
     same("its lease", lease, Some((issuance.role_at_last(), &fold.lease, fold.tip)))?;
 
     let role = if issuance.role_at_last().is_issuer() { "issuer" } else { "replica" };
-    same("the role in its health", &components["cluster:issuance"]["details"]["role"], &json!(role))?;
-
-    let Some(report) = &status.audit else { return Ok(()) };
-    same("the last audited window", report.up_to, issuance.spine().durable_tip())?;
-    same(
-        "the existence of audited rows",
-        report.audit.rows + report.audit.superseded > 0,
-        report.up_to.is_some(),
-    )
+    same("the role in its health", &components["cluster:issuance"]["details"]["role"], &json!(role))
 }
 
 /// A subscriber that applies the events to the members that it began with has to end with the current members.

@@ -1,0 +1,78 @@
+//! Judges what a node reports about its issuance rows, against a plain list of those rows.
+//!
+//! Spec: docs/cluster/issuance.md, Rows.
+
+use std::sync::Arc;
+
+use firedrill_core::issuance::machine::Issuance;
+use firedrill_core::issuance::row::Row;
+use firedrill_core::issuance::window::Window;
+use firedrill_runtime::node::AuditReport;
+
+use super::status::{Check, same};
+
+/// How many of the latest windows are looked up.
+const WINDOWS: u64 = 32;
+
+/// What rows issue, as far as a digest has to tell them apart: the first and last window and the epoch of each.
+type Issued = Vec<(u64, u64, Option<u64>)>;
+
+/// The last audit that any node has returned.
+#[derive(Debug, Default)]
+pub(super) struct Audits {
+    last: Option<(Issued, Option<[u8; 32]>)>,
+}
+
+impl Audits {
+    pub(super) fn check(&mut self, issuance: &Issuance, report: &AuditReport) -> Check {
+        let spine = issuance.spine();
+        same("the last audited window", report.up_to, spine.durable_tip())?;
+
+        let audited = spine.durable().filter(|entry| Some(entry.row.window) <= report.up_to);
+        let (superseded, counted): (Vec<_>, Vec<_>) = audited.partition(|entry| entry.superseded);
+        let mut rows: Vec<Arc<Row>> = counted.into_iter().map(|entry| entry.row).collect();
+        rows.sort_by_key(|row| row.window);
+        same("its audited rows", report.audit.rows, rows.len() as u64)?;
+        same("its superseded rows", report.audit.superseded, superseded.len() as u64)?;
+        same("its issued windows", report.audit.elapsed_sum, rows.iter().map(|row| row.elapsed).sum())?;
+
+        let view = issuance.view();
+        same("its durable rows", view.rows, view.cursors.values().map(|seq| seq.0).sum())?;
+        same("its missing rows", view.missing, issuance.missing_of().values().sum())?;
+
+        // Rows from the future could cover the latest windows too.
+        let tip = report.up_to.map_or(0, |tip| tip.0);
+        if spine.ahead_rows() == 0 {
+            for window in tip.saturating_sub(WINDOWS)..=tip + 1 {
+                same(
+                    &format!("the state of window {window}"),
+                    spine.coverage(Window(window)).name(),
+                    state(&rows, window),
+                )?;
+            }
+        }
+
+        let issued: Issued = rows
+            .iter()
+            .map(|row| (row.from_window.0, row.window.0, row.epoch().map(|epoch| epoch.0)))
+            .collect();
+        match self.last.replace((issued.clone(), report.digest)) {
+            Some((other, digest)) if other != issued => {
+                same("a digest that differs for other rows", digest != report.digest, true)
+            }
+            Some(_) | None => Ok(()),
+        }
+    }
+}
+
+/// What became of a window, according to rows in ascending order.
+fn state(rows: &[Arc<Row>], window: u64) -> &'static str {
+    let (earlier, later) = rows.split_at(rows.partition_point(|row| row.window.0 < window));
+
+    match later.first() {
+        _ if later.iter().any(|row| row.covers().contains(&window)) => "issued",
+        Some(next) if next.forfeited().contains(&window) => "forfeited",
+        Some(_) if earlier.is_empty() => "before_first_row",
+        Some(_) | None => "pending",
+    }
+}
