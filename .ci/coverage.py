@@ -5,6 +5,7 @@ counted.
 """
 
 import argparse
+import math
 import os
 import shutil
 import subprocess
@@ -15,7 +16,8 @@ from pathlib import Path
 from harness import scope, scratch, syntax, tools
 
 PERCENT_MIN = 90
-PROFILES = ["gossip", "issuance", "fencing", "netting", "all"]
+# The multiple of the seeds that each profile gets. Gossip drills are the cheapest, and have the rarest stories.
+PROFILES = {"gossip": 5, "issuance": 1, "fencing": 0.5, "netting": 1, "all": 0.5}
 FOLDER = scratch.FOLDER / "coverage"
 COUNTERS = FOLDER / "counters"
 SETTINGS = [
@@ -107,10 +109,13 @@ def main() -> None:
     firedrill = scratch.build(FOLDER, files, SETTINGS)
 
     shutil.rmtree(COUNTERS, ignore_errors=True)
-    # Each engine gets its own seeds, so that no drill is played twice.
-    end = arguments.seeds + arguments.turmoil_seeds
-    engines = {"event": f"0..{arguments.seeds}", "turmoil": f"{arguments.seeds}..{end}"}
-    passed = [play(firedrill, engine, profile, seeds) for engine, seeds in engines.items() for profile in PROFILES]
+    passed = []
+    for profile, multiple in PROFILES.items():
+        # Each engine gets its own seeds, so that no drill is played twice.
+        middle = math.ceil(multiple * arguments.seeds)
+        end = middle + math.ceil(multiple * arguments.turmoil_seeds)
+        passed.append(play(firedrill, "event", profile, f"0..{middle}"))
+        passed.append(play(firedrill, "turmoil", profile, f"{middle}..{end}"))
 
     exported = export(llvm, firedrill)
     coverage: Coverage = {}

@@ -163,7 +163,7 @@ impl<'e, 's> Cluster<'e, 's> {
     }
 
     /// A node finds its seeds by their names, wherever they are now.
-    fn look_up_seeds(&mut self, host: HostIx, agenda: &mut Agenda<Due>) {
+    pub(super) fn look_up_seeds(&mut self, host: HostIx, agenda: &mut Agenda<Due>) {
         let now = self.engine.now();
         // An earlier boot of the host may have a lookup on the agenda, too.
         let is_due = self.lookups.get(&host).is_none_or(|next| *next <= now);

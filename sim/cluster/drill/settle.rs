@@ -19,6 +19,7 @@ use crate::oracles::RULES;
 use crate::oracles::bounds::{Bound, FailedClaims, FaultHistory, liveness_bound};
 use crate::outcome::EntryKind;
 use crate::scenario::model::HostIx;
+use crate::scenario::model::HostIx;
 
 /// How many suspicion timeouts nodes that never agree are watched for after the drill.
 const PARTED_FOR: u32 = 10;
@@ -84,6 +85,11 @@ pub(super) fn settle(conductor: &mut Drill<'_, '_>, settled: &mut Settled) -> Ru
                 cluster.did_not_settle(settled.bound, &bound, &why);
                 break;
             }
+        }
+
+        // The end of the drill has cleared the agenda, but nodes go on looking up their seeds.
+        for host in (0..cluster.scenario.hosts.len()).map(HostIx) {
+            cluster.look_up_seeds(host, &mut conductor.agenda);
         }
         conductor.run_to(clocks::world_instant(now.after(slice)))?;
     }
