@@ -22,7 +22,7 @@ use super::super::movement::{Leg, Link, Movement};
 use super::super::names::{Account, Currency, Key, Scope, SessionId};
 use super::{
     ACCOUNTS_MAX, Accounts, Answer, Balance, Balances, Basis, Entry, Journal, Phase, Reason, Report, Request,
-    SETTLED_MAX, SettledSession, Unsettled, Verdict,
+    SETTLED_MAX, SettledSession, Unsettled, Verdict, first_broken,
 };
 use crate::id::NodeId;
 use crate::time::WallTime;
@@ -401,6 +401,15 @@ impl LedgerState {
                 *position = position.then(*minor);
             }
         }
+
+        // An altered journal must not free money that was promised, so its session keeps what it has reserved.
+        for (id, session) in self.sessions.iter().filter(|(id, _)| is_unsettled(id)) {
+            if first_broken(self.entries_of(id), session.taken, session.head).is_some() {
+                positions.remove(id);
+                positions.extend(self.positions.get(id).map(|kept| (id.clone(), kept.clone())));
+            }
+        }
+
         let mut exact = BTreeMap::<(&Account, &Currency), i64>::new();
         for ((account, currency), position) in positions.values().flatten() {
             let sum = exact.entry((account, currency)).or_default();
