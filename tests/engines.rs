@@ -145,7 +145,8 @@ fn a_payment_on_a_copy_that_no_node_can_detect_fails_the_drill() {
 fn a_required_result_fails_if_it_differs_or_never_comes() {
     let cases = [
         "{ at = '1s', call = { op = 'transfer', returns = 'ok' } }",
-        "{ at = '1s', kill = 'a' }, { at = '1s', call = { op = 'balances', on = 'a', returns = 'ok' } }",
+        "{ at = '1s', call = { op = 'find_transfer', key = 'unknown', returns = 'ok' } }",
+        "{ at = '1s', kill = 'a' }, { at = '1s', call = { op = 'balances', on = ['a', 'b'], returns = 'ok' } }",
         "{ at = '1s', call = { op = 'balances', on = 'a', returns = 'ok' } }, { at = '1s', kill = 'a' }",
     ];
 
@@ -156,6 +157,29 @@ fn a_required_result_fails_if_it_differs_or_never_comes() {
             assert_eq!(contradiction.as_deref(), Some("the step requires ok"), "{steps} on {way:?}");
         }
     }
+}
+
+#[test]
+fn an_expectation_that_always_held_names_a_host_that_was_down() {
+    let text = "time_limit = '5s'
+                nodes.count = 2
+                step = [{ at = '2s', kill = 'b' }]
+                expect = [{ from = '3s', always = { ready = { on = ['a', 'b'], is = true } } }]";
+
+    assert_eq!(run(Way::Fast, text).expectations[0].seen.as_deref(), Some("b could not be asked"));
+}
+
+#[test]
+fn nodes_may_stop_for_another_empty_store_while_their_own_has_no_money() {
+    let text = "time_limit = '8s'
+                nodes.count = 2
+                config.netting = {}
+                step = [
+                  { at = '0s', wrong_store = { target = 'b', leads_to = 'empty' } },
+                  { at = '7s', call = { op = 'balances', on = 'a', returns = 'STORE.UNAVAILABLE' } },
+                ]";
+
+    assert_eq!(common::failure(&run(Way::Turmoil, text)), None);
 }
 
 #[test]

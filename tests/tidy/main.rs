@@ -268,7 +268,14 @@ fn packages_depend_only_downwards() {
         ("sim/turmoil", &["firedrill", "firedrill-world"]),
         (
             "sim/cluster",
-            &["firedrill", "firedrill-core", "firedrill-runtime", "firedrill-turmoil", "firedrill-world"],
+            &[
+                "firedrill",
+                "firedrill-core",
+                "firedrill-runtime",
+                "firedrill-sim-node",
+                "firedrill-turmoil",
+                "firedrill-world",
+            ],
         ),
         ("sim/node", &["firedrill-core", "firedrill-runtime", "firedrill-turmoil"]),
         ("compat/sim", &["firedrill-core", "firedrill-drills", "firedrill-world"]),
@@ -288,7 +295,7 @@ fn packages_depend_only_downwards() {
     }
     report(
         &offences,
-        "Arrows between packages: command → drills → sim → sim/world, command → sim, sim/host → sim and sim/image, drills → sim/turmoil → sim, drills → runtime → core, daemon → runtime, sim/node → runtime and sim/turmoil, no others.",
+        "Arrows between packages: command → drills → sim → sim/world, command → sim, sim/host → sim and sim/image, drills → sim/turmoil → sim, drills → runtime → core, daemon → runtime, drills → sim/node → runtime and sim/turmoil, no others.",
     );
 }
 
@@ -348,6 +355,21 @@ fn nothing_iterates_in_an_order_that_differs_from_run_to_run() {
         }
     }
     report(&offences, "Use BTreeMap or BTreeSet: the same seed has to give the same run.");
+}
+
+#[test]
+fn a_node_uses_only_tasks_and_timers_that_a_simulation_controls() {
+    let mut offences = Vec::new();
+    for file in files(&["rs"]).iter().filter(|file| file.path.starts_with("src/runtime/node/")) {
+        for (number, line) in file.code() {
+            let names_tokio = |item: &&str| line.contains("tokio::") && line.contains(item);
+            let is_direct = ["sleep", "timeout", "interval", "spawn(", "watch"].iter().any(names_tokio);
+            if is_direct || (line.contains(".spawn(") && !line.contains("inherit(")) {
+                offences.push(format!("{}:{number}: {}", file.path, line.trim()));
+            }
+        }
+    }
+    report(&offences, "Use src/runtime/task.rs and src/runtime/watched.rs, which say why.");
 }
 
 #[test]

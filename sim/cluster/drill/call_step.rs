@@ -78,8 +78,11 @@ impl Cluster<'_, '_> {
             return self.money.owner(scope).into_iter().collect();
         }
 
-        let up: Vec<HostIx> =
-            (0..self.scenario.hosts.len()).map(HostIx).filter(|host| self.takes_calls(*host)).collect();
+        let hosts = &self.scenario.hosts;
+        let up: Vec<HostIx> = (0..hosts.len())
+            .map(HostIx)
+            .filter(|host| row.is_possible(&hosts[host.0..=host.0]) && self.takes_calls(*host))
+            .collect();
         if up.is_empty() { up } else { vec![pick(&mut self.caller.rng, &up)] }
     }
 
@@ -203,7 +206,7 @@ impl Caller {
 
     fn new_key(&mut self) -> Key {
         self.keys_made += 1;
-        name(Key::new(&format!("call-{}", self.keys_made)))
+        name(Key::new(&format!("generated-{}", self.keys_made)))
     }
 
     fn known_key(&mut self, args: &Args, known: Vec<Key>) -> Key {

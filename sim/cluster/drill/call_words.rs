@@ -3,7 +3,6 @@
 use firedrill_core::netting::machine::{self as netting, Call};
 use firedrill_core::netting::movement::Movement;
 use firedrill_core::netting::store::{Entry, Line, Mode, Outcome, Report, Unsettled, Verdict};
-use firedrill_runtime::node::CallError;
 
 use crate::engine::api::{Operation, Reply, Response, Status};
 
@@ -48,9 +47,13 @@ pub(crate) fn operation(operation: &Operation) -> String {
     format!("{}({arguments})", name(operation))
 }
 
-/// `ok`, or the code of the error.
+/// `ok`, `not_found`, or the code of the error.
 pub(crate) fn code(response: &Response) -> &'static str {
-    response.as_ref().map_or_else(CallError::code, |_| "ok")
+    match response {
+        Ok(Reply::Transfer(None) | Reply::Core(netting::Reply::Result(None))) => "not_found",
+        Ok(_) => "ok",
+        Err(error) => error.code(),
+    }
 }
 
 /// A response in one line. Of a long one, it shows the first item that differs from `other`.

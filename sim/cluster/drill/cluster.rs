@@ -267,6 +267,11 @@ impl Levers for Cluster<'_, '_> {
     }
 
     fn settle(&self, action: &Action, rng: &mut Rng) -> Action {
+        // Settling would drop the named hosts that are down, whose answers the step requires.
+        if action.args.text("returns").is_some() && !action.args.hosts("on").is_empty() {
+            return action.clone();
+        }
+
         let state = |(position, &booted): (usize, &bool)| (self.engine.state(HostIx(position)), booted);
         let line =
             if names_the_line(action) { Line::of(self.scenario, &*self.engine) } else { Line::default() };

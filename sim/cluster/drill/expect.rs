@@ -168,7 +168,11 @@ impl<'s> Expectations<'s> {
 
     /// An expectation counts no more.
     pub(super) fn close(&mut self, ix: usize, at: Instant) {
+        let was_open = self.verdicts.all.is_open(ix);
         self.verdicts.all.close(ix, clocks::world_instant(at));
+        if was_open {
+            self.verdicts.note_unasked(ix);
+        }
         self.verdicts.open.close(ix);
     }
 
@@ -285,7 +289,9 @@ impl<'s> Expectations<'s> {
     /// The time limit: what had to hold all the time has stood its test.
     pub(super) fn end_drill(&mut self, at: Instant, engine: &dyn Engine) {
         let Self { scenario, truth, verdicts, .. } = self;
+        let open: Vec<usize> = verdicts.all.open_ones().map(|(ix, _)| ix).collect();
         verdicts.all.end_drill(clocks::world_instant(at), &Everybody { scenario, truth, engine });
+        open.into_iter().for_each(|ix| verdicts.note_unasked(ix));
         verdicts.close_decided();
     }
 
@@ -358,10 +364,15 @@ impl Verdicts<'_> {
         }
 
         self.all.weigh(ix, clocks::world_instant(at), holds, testify);
-        self.all.note_unasked(ix, || unasked(self.scenario, &expect.fact, says));
+        self.note_unasked(ix);
         if !self.all.is_open(ix) {
             self.open.close(ix);
         }
+    }
+
+    /// If an expectation has just been met, notes the hosts that it names and that could not be asked.
+    fn note_unasked(&mut self, ix: usize) {
+        self.all.note_unasked(ix, || unasked(self.scenario, &self.scenario.expects[ix].fact, &self.says[ix]));
     }
 
     fn close_decided(&mut self) {

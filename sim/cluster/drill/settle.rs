@@ -19,7 +19,6 @@ use crate::oracles::RULES;
 use crate::oracles::bounds::{Bound, FailedClaims, FaultHistory, liveness_bound};
 use crate::outcome::EntryKind;
 use crate::scenario::model::HostIx;
-use crate::scenario::model::HostIx;
 
 /// How many suspicion timeouts nodes that never agree are watched for after the drill.
 const PARTED_FOR: u32 = 10;

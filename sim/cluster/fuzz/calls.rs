@@ -13,10 +13,27 @@ pub(super) fn call(op: &str) -> Action {
     action("call").with("op", op)
 }
 
-/// These additions have a random generator of their own, so the faults of a seed do not depend on them.
+/// Adds the calls of a file that have a fixed time. Under other faults, they can have other results.
+pub(super) fn keep_calls(drill: &mut Scenario, file: &Scenario) {
+    for step in file.steps.iter().filter(|step| step.action.is("call") && matches!(step.start, Start::At(_)))
+    {
+        let mut step = Step { id: None, ..step.clone() };
+        step.action.args.0.remove("returns");
+        // Nothing starts a latecomer before the call any more.
+        if step.action.args.named().all(|host| file.hosts[host.0].from_start) {
+            insert(drill, step);
+        }
+    }
+}
+
+fn limit_ms(drill: &Scenario) -> u64 {
+    u64::try_from(drill.time_limit.as_millis()).unwrap_or(u64::MAX)
+}
+
+/// Adds random calls. They have a random generator of their own, so the faults of a seed do not depend on them.
 pub(super) fn with_calls(mut drill: Scenario, venue: Venue) -> Scenario {
     let mut draw = Draw::new(drill.seed, "calls");
-    let limit_ms = u64::try_from(drill.time_limit.as_millis()).unwrap_or(u64::MAX);
+    let limit_ms = limit_ms(&drill);
 
     // Calls such as `settle` shorten sessions, so some drills do without.
     let has_netting = drill.hosts.iter().any(|host| host.netting.is_some());
@@ -32,6 +49,15 @@ pub(super) fn with_calls(mut drill: Scenario, venue: Venue) -> Scenario {
             limit_ms,
         );
     }
+
+    drill
+}
+
+/// Adds random calls, and in some drills commands of an operator, host names or a failing listener.
+pub(super) fn with_surroundings(drill: Scenario, venue: Venue) -> Scenario {
+    let mut drill = with_calls(drill, venue);
+    let mut draw = Draw::new(drill.seed, "surroundings");
+    let limit_ms = limit_ms(&drill);
 
     let mut actions = Vec::new();
     // On turmoil, accepts fail without a step.
@@ -80,11 +106,14 @@ pub(super) fn repeat(drill: &mut Scenario, action: Action, at_ms: u64, every_ms:
 
 fn insert(drill: &mut Scenario, step: Step) {
     let time = |step: &Step| if let Start::At(at) = step.start { Some(at) } else { None };
-    debug_assert!(
-        !drill.steps.iter().any(|step| matches!(step.start, Start::AfterStep(..))),
-        "indices may shift"
-    );
-
     let index = drill.steps.iter().position(|other| time(other) > time(&step)).unwrap_or(drill.steps.len());
+
+    for other in &mut drill.steps {
+        if let Start::AfterStep(earlier, _) = &mut other.start
+            && earlier.0 >= index
+        {
+            earlier.0 += 1;
+        }
+    }
     drill.steps.insert(index, step);
 }

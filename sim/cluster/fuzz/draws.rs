@@ -10,6 +10,7 @@ use firedrill::steer::{Drills, Outline, Reached};
 use firedrill::stop::Stop;
 use firedrill::verdict::Waivers;
 
+use super::calls::keep_calls;
 use super::campaign::Plan;
 use super::chosen::{Choice, LIKE_A_FILE};
 use super::coverage::Coverage;
@@ -100,7 +101,8 @@ impl Drills for RandomDrills {
             None => usual_steps(like, seed),
         };
         let (name, about) = (format!("seed-{seed}"), format!("Drawn from seed {seed}."));
-        let drawn = Scenario { name, about, seed, steps, expects: self.kept.every(), ..like.clone() };
+        let mut drawn = Scenario { name, about, seed, steps, expects: self.kept.every(), ..like.clone() };
+        keep_calls(&mut drawn, like);
         let drawn = settled(drawn.clone()).unwrap_or(drawn);
         let venue = match self.plan.mix.venue(seed) {
             Venue::Turmoil if self.plan.mix.engine == EngineMix::Turmoil => Venue::Turmoil,
@@ -168,7 +170,10 @@ impl Draws for RandomDrills {
         (tested.identity, tested.liveness, tested.basis, tested.goals) = (identity, liveness, basis, goals);
         tested.reached = for_corpus.then(|| own.reached()).flatten();
 
-        if self.options.is_confined() && own.reach.effective.is_empty() && violation.is_none() {
+        if self.options.is_confined()
+            && !own.reach.effective.iter().any(|verb| faults::is_fault(verb))
+            && violation.is_none()
+        {
             tested.basis.miss_faults();
         }
         let hosts: Vec<&str> = drill.hosts.iter().map(|host| host.name.as_str()).collect();

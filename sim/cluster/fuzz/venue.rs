@@ -22,7 +22,7 @@ pub enum Venue {
     Fast,
     /// The event engine, real bytes over modelled connections.
     Full,
-    /// The production driver on turmoil.
+    /// The production node on turmoil.
     Turmoil,
 }
 

@@ -54,7 +54,7 @@ pub(super) fn balance(entry: &Entry, scope: &Scope<'_>, problems: &mut Problems)
     let account = own_name(entry, "account", Account::new, problems)?;
     if !scope.credited.contains(&account) {
         let accounts = |transfers: &Transfers| transfers.accounts().collect();
-        is_moved(entry, account.as_str(), "account", accounts, scope, problems)?;
+        is_moved(entry, account.as_str(), "account", accounts, &scope.paid.accounts, scope, problems)?;
     }
     Some(Fact::Balance { account, currency: currency?, reserved: reserved?, value: value? })
 }
@@ -75,7 +75,15 @@ pub(super) fn session(entry: &Entry, scope: &Scope<'_>, problems: &mut Problems)
     let of = match fields.entry("scope") {
         Some(entry) => {
             let of = own_name(entry, "scope", MoneyScope::new, problems)?;
-            is_moved(entry, of.as_str(), "scope", |transfers| transfers.scopes().collect(), scope, problems)?;
+            is_moved(
+                entry,
+                of.as_str(),
+                "scope",
+                |transfers| transfers.scopes().collect(),
+                &scope.paid.scopes,
+                scope,
+                problems,
+            )?;
             Some(of)
         }
         None => None,
@@ -101,17 +109,18 @@ fn minor(fields: &Fields<'_>, place: Span, problems: &mut Problems) -> Option<Bo
     })
 }
 
-/// Whether some workload moves money there; what nobody touches says nothing.
+/// Whether some workload or call moves money there; what nobody touches says nothing.
 fn is_moved(
     entry: &Entry,
     name: &str,
     what: &str,
     moved: impl Fn(&Transfers) -> Vec<String>,
+    by_calls: &[String],
     scope: &Scope<'_>,
     problems: &mut Problems,
 ) -> Option<()> {
     let Some(transfers) = &scope.transfers else { return Some(()) };
-    let known: Vec<String> = transfers.iter().flat_map(moved).collect();
+    let known: Vec<String> = transfers.iter().flat_map(moved).chain(by_calls.iter().cloned()).collect();
     if known.iter().any(|known| known == name) {
         return Some(());
     }

@@ -7,6 +7,7 @@ use std::time::Duration;
 use firedrill_core::id::CounterName;
 use toml::de::DeTable;
 
+use super::catalog::calls::Paid;
 use super::catalog::{self, HOSTS_MAX_EVENT, HOSTS_MAX_TURMOIL};
 use super::document::{Document, NamedEngine};
 use super::faults;
@@ -55,6 +56,7 @@ fn read(
         counters: Vec::new(),
         transfers: Some(Vec::new()),
         credited: netting::credited(&hosts),
+        paid: Paid::default(),
         // With a configuration that could not be read, nothing is said of what it may have held.
         netting: hosts.len() < nodes.names.len() || hosts.iter().any(|host| host.netting.is_some()),
         issuance: hosts.len() < nodes.names.len() || hosts.iter().any(|host| host.issuance.is_some()),
@@ -70,6 +72,7 @@ fn read(
 
     let workloads = workloads(&top, &mut scope, problems);
     let steps = steps(&tables, &scope, problems);
+    scope.paid = Paid::by(&steps.steps);
     let expects = expects(&top, &scope, &steps.earliest, problems);
     if hosts.len() == nodes.names.len() {
         if let Some(problem) = rollout::problem(&hosts, &steps.steps) {

@@ -7,6 +7,7 @@ use std::time::Duration;
 use firedrill_core::id::NodeId;
 use firedrill_core::netting::names::{Account, Scope as MoneyScope, TextError};
 
+use super::catalog::calls::Paid;
 use super::catalog::{self, Kind};
 use super::model::{HOLDER, HostIx, SUCCESSOR, Span, Target, Transfers, owned, owner};
 use super::nodes::{Nodes, unknown_host};
@@ -23,6 +24,7 @@ pub(super) struct Scope<'s> {
     pub(super) transfers: Option<Vec<Transfers>>,
     /// Accounts that are credited with what is issued, and the one that owes it.
     pub(super) credited: Vec<Account>,
+    pub(super) paid: Paid,
     /// Whether any host takes part in issuance.
     pub(super) issuance: bool,
     /// Whether any host takes part in netting.

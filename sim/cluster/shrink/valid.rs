@@ -11,7 +11,7 @@ use firedrill::scenario::{Need, earliest};
 use firedrill_core::config::IssuanceConfig;
 
 use super::remap::keep_hosts;
-use crate::scenario::catalog::calls::OperationRow;
+use crate::scenario::catalog::calls::{OperationRow, Paid};
 use crate::scenario::catalog::{is_of_issuance, is_of_netting, needs_bytes};
 use crate::scenario::model::{
     Action, Bound, EventPattern, Expect, Fact, HOLDER, Host, HostIx, Moment, SUCCESSOR, Scenario, Start,
@@ -260,10 +260,12 @@ fn expect_is_valid(expect: &Expect, scenario: &Scenario) -> bool {
         Fact::Claim(..) | Fact::Decision { .. } => issues(&scenario.hosts) || expect.fact.is_readiness(),
         Fact::Balance { account, .. } => {
             transfers(scenario).any(|transfers| transfers.accounts().any(|known| known == account.as_str()))
+                || Paid::by(&scenario.steps).accounts.iter().any(|known| known == account.as_str())
         }
         Fact::Session { scope, .. } => {
             let is_moved = |name: &str| {
                 transfers(scenario).any(|transfers| transfers.scopes().any(|known| known == name))
+                    || Paid::by(&scenario.steps).scopes.iter().any(|known| known == name)
             };
             nets(&scenario.hosts) && scope.as_ref().is_none_or(|scope| is_moved(scope.as_str()))
         }

@@ -14,6 +14,7 @@ use firedrill::scenario::FuzzOptions;
 use firedrill::scenario::stack::FaultVerb;
 
 use self::faults::{Pace, Planner, millis};
+use super::calls::with_calls;
 use super::draw::Draw;
 use super::steer::Drill;
 use super::{Mix, Profile, Venue, WireMix, planned};
@@ -107,7 +108,7 @@ impl Choice {
 
         let steps = self.steps(&cluster, seed, venue);
         let drill = Scenario { name: own.name, about: own.about, seed, steps, ..cluster };
-        (settled(drill).expect("the planner draws valid steps"), venue)
+        (settled(with_calls(drill, venue)).expect("the planner draws valid steps"), venue)
     }
 
     /// The steps of a seed for this cluster. They need the full wire only where the venue has it, or all chosen faults do.

@@ -28,7 +28,7 @@ use firedrill_core::limits::WHOLE_MAX;
 use firedrill_core::time::micros;
 
 use self::faults::Kind;
-use super::calls::with_calls;
+use super::calls::with_surroundings;
 use super::coverage::Goal;
 use super::draw::Draw;
 use super::planned::{self, NOWHERE, Planned};
@@ -74,7 +74,7 @@ impl Profile for Gossip {
 
         let mut sketch = if is_kept { drawn } else { Sketch::new(seed, venue, HOSTS_CHEAP) };
         edge_cases::add(&mut sketch);
-        with_calls(sketch.scenario(), venue)
+        with_surroundings(sketch.scenario(), venue)
     }
 
     fn sometimes(&self) -> &'static [Goal] {

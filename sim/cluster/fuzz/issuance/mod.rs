@@ -26,7 +26,7 @@ use firedrill_core::issuance::window::Z;
 
 use self::faults::Kind;
 use self::splits::Split;
-use super::calls::with_calls;
+use super::calls::with_surroundings;
 use super::coverage::{FENCING_GOALS, Goal, ISSUANCE_GOALS};
 use super::draw::Draw;
 use super::planned::{self, Planned, one};
@@ -55,7 +55,7 @@ impl Profile for Issuance {
     }
 
     fn draw(&self, seed: u64, venue: Venue) -> Scenario {
-        with_calls(Sketch::new(seed, venue, Theme::Issuance).scenario(seed), venue)
+        with_surroundings(Sketch::new(seed, venue, Theme::Issuance).scenario(seed), venue)
     }
 
     fn sometimes(&self) -> &'static [Goal] {
@@ -77,7 +77,7 @@ impl Profile for Fencing {
     }
 
     fn draw(&self, seed: u64, venue: Venue) -> Scenario {
-        with_calls(Sketch::new(seed, venue, Theme::Fencing).scenario(seed), venue)
+        with_surroundings(Sketch::new(seed, venue, Theme::Fencing).scenario(seed), venue)
     }
 
     fn sometimes(&self) -> &'static [Goal] {

@@ -60,6 +60,10 @@ fn reconciled(sketch: &mut Sketch) -> Range<u64> {
     sketch.plan(1, Some(quiet_ms), store(Target::ALL, StoreSpec { latency, ..StoreSpec::GOOD }));
     sketch.plan(quiet_ms, None, on("kill", owner(&scope)));
 
+    if sketch.draw.one_in(4) {
+        sketch.plan(quiet_ms, None, action("tamper_journal").with("scope", scope.as_str()));
+    }
+
     // Without automatic sweeps, orphans keep reservations for `reconcile` to rebuild.
     for netting in sketch.hosts.iter_mut().filter_map(|host| host.netting.as_mut()) {
         netting.sweep.settle_older_than_ms = None;

@@ -18,7 +18,7 @@ use firedrill_core::netting::names::{Account, Currency};
 use firedrill_core::placement::Placement;
 
 use self::faults::Kind;
-use super::calls::with_calls;
+use super::calls::with_surroundings;
 use super::coverage::{ALL_GOALS, Goal, NETTING_GOALS};
 use super::draw::Draw;
 use super::issuance;
@@ -49,7 +49,7 @@ impl Profile for Netting {
 
     fn draw(&self, seed: u64, venue: Venue) -> Scenario {
         incidents::draw(seed, venue)
-            .unwrap_or_else(|| with_calls(Sketch::new(seed, Theme::Netting).scenario(seed), venue))
+            .unwrap_or_else(|| with_surroundings(Sketch::new(seed, Theme::Netting).scenario(seed), venue))
     }
 
     fn sometimes(&self) -> &'static [Goal] {
@@ -71,7 +71,7 @@ impl Profile for All {
     }
 
     fn draw(&self, seed: u64, venue: Venue) -> Scenario {
-        with_calls(Sketch::new(seed, Theme::All).scenario(seed), venue)
+        with_surroundings(Sketch::new(seed, Theme::All).scenario(seed), venue)
     }
 
     fn sometimes(&self) -> &'static [Goal] {

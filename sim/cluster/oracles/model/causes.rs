@@ -107,13 +107,14 @@ impl Causes {
         Self { hosts: vec![HostCauses::default(); hosts], clock_offsets_us: vec![0], ..Self::default() }
     }
 
-    pub(super) fn redirect(&mut self, world: &World, at: Instant, host: HostIx, database: Database) {
+    /// `outranks_empty` if the original has money, and an empty database will not get any by itself.
+    pub(super) fn redirect(&mut self, at: Instant, host: HostIx, database: Database, outranks_empty: bool) {
         let causes = &mut self.hosts[host.0];
         causes.database = database;
         causes.wrong_store.set(at, database != Database::Original || causes.booted_on_empty);
 
         let is_used = |database| self.hosts.iter().any(|host| host.database == database);
-        let is_disputed = is_used(Database::Backup) || (is_used(Database::Empty) && credits(world));
+        let is_disputed = is_used(Database::Backup) || (is_used(Database::Empty) && !outranks_empty);
         self.disputed.set(at, is_disputed);
     }
 

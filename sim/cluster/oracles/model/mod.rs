@@ -184,7 +184,10 @@ impl Model {
     pub(crate) fn extra_fault(&mut self, world: &World, at: Instant, fault: &ExtraFault) {
         match fault {
             ExtraFault::FailAccept(_) | ExtraFault::Backup => {}
-            ExtraFault::Redirect(host, database) => self.causes.redirect(world, at, *host, *database),
+            ExtraFault::Redirect(host, database) => {
+                let outranks_empty = !self.books.statements.is_empty() && !causes::credits(world);
+                self.causes.redirect(at, *host, *database, outranks_empty);
+            }
             ExtraFault::Balance { account, currency, is_altered } => {
                 let holding = (account.clone(), currency.clone());
                 if *is_altered {

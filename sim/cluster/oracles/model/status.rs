@@ -5,7 +5,6 @@
 //! Spec: docs/cluster/recovery.md, Readiness of netting.
 
 use std::collections::BTreeMap;
-use std::fmt::Debug;
 use std::time::Duration;
 
 use firedrill_core::config::Fencing;
@@ -18,6 +17,7 @@ use firedrill_core::netting::store::Request;
 use firedrill_core::node::{MemberStatus, MemberView, Node};
 use firedrill_core::time::Instant;
 use firedrill_runtime::MemberEvent;
+use serde::Serialize;
 use serde_json::json;
 
 use super::causes::{credits, verification_time};
@@ -33,11 +33,11 @@ const HEALTH_DELAY: Duration = Duration::from_secs(15);
 /// The error has what the node reports, and what contradicts it.
 pub(super) type Check = Result<(), (String, String)>;
 
-pub(super) fn same<T: PartialEq + Debug>(what: &str, reported: T, right: T) -> Check {
+pub(super) fn same<T: PartialEq + Serialize>(what: &str, reported: T, right: T) -> Check {
     if reported == right {
         return Ok(());
     }
-    Err((format!("reports {what} as {reported:?}"), format!("the model expects {right:?}")))
+    Err((format!("reports {what} as {}", json!(reported)), format!("the model expects {}", json!(right))))
 }
 
 fn statuses(members: &[MemberView]) -> BTreeMap<&NodeId, MemberStatus> {
@@ -155,7 +155,8 @@ impl Model {
         same("`ledger_missing` in its health", &netting["ledger_missing"], &json!(false))?;
 
         // Whether credits go on depends on the issuance, which any fault can hold up.
-        let credits_may_stop = credits(world) && world.first_fault().is_some();
+        let credits_may_stop =
+            credits(world) && (world.first_fault().is_some() || nears_capacity(world, host, core));
         if !self.causes.frozen.overlaps(at, HEALTH_DELAY) && !credits_may_stop {
             same("the problem of its netting", status.netting_problem, None)?;
         }
@@ -214,6 +215,17 @@ impl Model {
             format!("it sealed {rows} rows meanwhile"),
         ))
     }
+}
+
+/// Whether the supply has used up half of what the credited currency can hold.
+fn nears_capacity(world: &World, host: HostIx, core: &Node) -> bool {
+    let credit = world.host(host).facts.netting.as_ref().and_then(|netting| netting.credit.as_ref());
+    let supply = core.issuance().and_then(|issuance| issuance.lasting_supply());
+
+    credit.zip(supply).is_some_and(|(credit, supply)| {
+        let minor = supply.units() / 10_u128.pow(12_u32.saturating_sub(credit.places.into()));
+        minor >= 1 << 62
+    })
 }
 
 fn check_against_core(status: &Status) -> Check {

@@ -4,7 +4,7 @@ use firedrill::scenario::{Action, Args, Need, Objection};
 use firedrill_core::netting::names::{Account, Key as MovementKey, Scope};
 
 use super::{Kind, Verb, key, need};
-use crate::scenario::model::Host;
+use crate::scenario::model::{Host, Step};
 
 /// The part of a node that an operation uses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -80,11 +80,13 @@ const NAMES: &[&str] = &{
 
 const RESULTS: &[&str] = &[
     "ok",
+    "not_found",
     "CHAIN.BROKEN",
     "FUNDS.PENDING",
     "HISTORY.CHANGED",
     "INSUFFICIENT_FUNDS",
     "LEDGER.ALTERED",
+    "NETTING.OFF",
     "NODE.DEPARTED",
     "OP.CONFLICT",
     "SESSION.MISROUTED",
@@ -155,6 +157,28 @@ impl OperationRow {
     }
 }
 
+/// The accounts and the scopes in which `call` steps may move money.
+#[derive(Debug, Default)]
+pub(crate) struct Paid {
+    pub(crate) accounts: Vec<String>,
+    pub(crate) scopes: Vec<String>,
+}
+
+impl Paid {
+    pub(crate) fn by(steps: &[Step]) -> Self {
+        let mut paid = Self::default();
+
+        for Action { args, .. } in steps.iter().map(|step| &step.action) {
+            if matches!(args.text("op"), Some("record" | "batch" | "transfer" | "open_session" | "any")) {
+                let named = [args.text("payer"), args.text("payee")].into_iter().flatten();
+                paid.accounts.extend(named.chain(["wallet:0", "wallet:1"]).map(str::to_owned));
+                paid.scopes.push(args.text("scope").unwrap_or("s0").to_owned());
+            }
+        }
+        paid
+    }
+}
+
 fn objection(key: &'static str, problem: String, help: impl Into<String>) -> Option<Objection> {
     Some(Objection { key: Some(key), problem, label: "here", help: help.into() })
 }
@@ -172,7 +196,7 @@ fn check(args: &Args) -> Option<Objection> {
         return objection(
             key,
             format!("the operation `{op}` takes no `{key}`"),
-            format!("it takes {}", allowed[1..].join(", ")),
+            format!("it takes only `{}`", allowed[1..].join("`, `")),
         );
     }
 
