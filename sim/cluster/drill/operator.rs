@@ -7,7 +7,6 @@ use firedrill_core::io::{Command, Reply};
 use firedrill_core::netting::names::{Account, Scope};
 
 use super::call_step::euro;
-use super::clients::name;
 use super::cluster::Cluster;
 use super::standing::Effect;
 use crate::engine::{Database, ExtraFault, Fault, OwnFault, StoreFault, Way};
@@ -43,7 +42,7 @@ impl Cluster<'_, '_> {
             "fail_accept" => self.inject(hosts.iter().copied().map(ExtraFault::FailAccept)),
             "backup_store" => self.inject([ExtraFault::Backup]),
             "tamper_balance" => {
-                let account = name(Account::new(args.text("account").unwrap_or_default()));
+                let Some(Ok(account)) = args.text("account").map(Account::new) else { return Vec::new() };
                 self.standing.begin(token, Effect::Altered(account.clone()));
                 self.inject([ExtraFault::Balance { account, currency: euro(), is_altered: true }])
             }

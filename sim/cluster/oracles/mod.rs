@@ -440,8 +440,12 @@ mod tests {
         for (position, rule) in RULES.iter().enumerate() {
             assert!(RULES[..position].iter().all(|other| other.name != rule.name), "{}", rule.name);
             assert!(rule.invariant.len() > 20 && !rule.invariant.ends_with('.'), "{}", rule.name);
-            let page =
-                ["docs/cluster/gossip.md, ", "docs/cluster/issuance.md, ", "docs/cluster/netting.md, "];
+            let page = [
+                "docs/cluster/gossip.md, ",
+                "docs/cluster/issuance.md, ",
+                "docs/cluster/netting.md, ",
+                "docs/cluster/drills.md, ",
+            ];
             assert!(page.iter().any(|page| rule.source.starts_with(page)), "{}", rule.name);
         }
     }

@@ -39,6 +39,7 @@ fn failure(outcome: &Outcome) -> String {
 /// A scenario, and the guard without which it fails.
 const TEETH: &[(&str, &str)] = &[
     ("cold-start", "empty_spine_elects_nobody"),
+    ("even-split", "fence_before_seal"),
     ("old-rows", "exceptions_kept"),
     ("a-year-old", "field_keeps_the_dead"),
     ("lone-survivor", "field_of_one_holds"),

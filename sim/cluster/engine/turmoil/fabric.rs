@@ -16,7 +16,7 @@ use firedrill_core::issuance::writer::Batch;
 use firedrill_runtime::NodeHandle;
 use firedrill_world::{
     Capture, Directory, Disk, DiskHealth, Duration, Fate, FaultId, FaultLog, HostClock, HostIx, Instant,
-    LinkSpec, Network, Now, Rng, Seed, Sieve, Stats, Traffic, WallTime,
+    LinkSpec, Network, Now, Seed, Sieve, Stats, Traffic, WallTime,
 };
 use tokio::sync::{Notify, Semaphore, mpsc, oneshot};
 
@@ -24,6 +24,7 @@ use super::database::{Databases, Late};
 use super::engine::TurmoilOptions;
 use super::idle::Idle;
 use super::pipe::{Pipe, PipeId};
+use super::quirks::Sockets;
 use super::record::{Record, What};
 use super::strangers::Visit;
 use crate::engine::api::{ClientAction, Observation};
@@ -116,8 +117,7 @@ pub(super) struct State {
     pub(super) databases: Databases,
     /// The name server: host names with their ports.
     pub(super) names: BTreeMap<String, HostIx>,
-    /// Decides which reads, writes and accepts are irregular.
-    pub(super) sockets: Rng,
+    pub(super) sockets: Sockets,
     /// Whether an expectation needs readiness, which costs a check after each tick.
     pub(super) reports_readiness: bool,
     pub(super) pipes: BTreeMap<PipeId, Pipe>,
@@ -213,7 +213,7 @@ impl Fabric {
             databases: Databases::default(),
             names: BTreeMap::new(),
             reports_readiness: false,
-            sockets: seed.fork("sockets").rng(),
+            sockets: Sockets::new(seed.fork("sockets")),
             pipes: BTreeMap::new(),
             next_pipe: 0,
             visits: VecDeque::new(),

@@ -46,6 +46,7 @@ mod idle;
 mod link_faults;
 mod net;
 mod pipe;
+mod quirks;
 mod record;
 mod strangers;
 #[cfg(test)]

@@ -3,8 +3,7 @@
 //! A dial costs a round trip of the link. It is refused where nobody listens, and gets no answer where nobody runs or
 //! a cut swallows it.
 //!
-//! A connection is a byte stream. The seed decides which writes are short or find the buffer full, which reads return part of a
-//! frame or several frames, and which accepts fail.
+//! A connection is a byte stream, with the irregularities that `quirks` draws.
 
 use std::cell::RefCell;
 use std::io;
@@ -21,35 +20,14 @@ use turmoil::net::{TcpListener, TcpStream};
 
 use super::fabric::{Fabric, State, host_of, ip_of, number};
 use super::pipe::Outbound;
+use super::quirks::Quirks;
 
 thread_local! {
     /// Where segments are read to, before they are copied at their true size.
     static SCRATCH: RefCell<Vec<u8>> = RefCell::new(vec![0; FRAME_PREFIX_BYTES + FRAME_BYTES_MAX]);
 }
 
-/// The share of socket calls that are irregular, in parts per million.
-const IRREGULAR_PPM: u32 = 60_000;
-
 impl State {
-    pub(super) fn is_irregular(&mut self) -> bool {
-        self.sockets.chance_ppm(IRREGULAR_PPM)
-    }
-
-    /// How many of these bytes one read or write transfers.
-    pub(super) fn portion(&mut self, available: usize) -> usize {
-        if available < 2 || !self.is_irregular() {
-            return available;
-        }
-
-        // A uniform draw would hardly ever split the length prefix.
-        let most = if self.sockets.chance_ppm(250_000) { FRAME_PREFIX_BYTES } else { available };
-        usize::try_from(self.sockets.between(1, most.min(available - 1) as u64)).unwrap_or(available)
-    }
-
-    fn accept_fails(&mut self, host: HostIx) -> bool {
-        std::mem::take(&mut self.hosts[host.0].fails_accept) || self.is_irregular()
-    }
-
     /// Replaces each seed that is the address of a host by a name, which follows the host when it moves.
     pub(super) fn name_seeds(&mut self) {
         let Self { hosts, directory, names, .. } = self;
@@ -87,9 +65,10 @@ impl Net for HostNet {
         let mut state = self.fabric.lock();
         state.hosts[self.host.0].port = Some(port);
         state.wake(self.host);
+        let quirks = state.sockets.open("listener", self.host, None);
         drop(state);
         let addr = SocketAddr::new(addr.ip(), port);
-        Ok(HostListener { fabric: self.fabric.clone(), host: self.host, inner, addr, backlog: None })
+        Ok(HostListener { fabric: self.fabric.clone(), host: self.host, inner, addr, backlog: None, quirks })
     }
 
     async fn dial(&self, addr: SocketAddr) -> io::Result<Stream> {
@@ -160,6 +139,7 @@ pub(super) struct HostListener {
     addr: SocketAddr,
     /// The connection that a failed accept has left waiting.
     backlog: Option<(TcpStream, SocketAddr)>,
+    quirks: Quirks,
 }
 
 impl Listener for HostListener {
@@ -174,7 +154,8 @@ impl Listener for HostListener {
             Some(waiting) => waiting,
             None => {
                 let accepted = self.fabric.process(self.host, self.inner.accept()).await?;
-                if self.fabric.lock().accept_fails(self.host) {
+                let must_fail = std::mem::take(&mut self.fabric.lock().hosts[self.host.0].fails_accept);
+                if must_fail || self.quirks.is_irregular() {
                     self.backlog = Some(accepted);
                     return Err(io::Error::other("too many open files"));
                 }
@@ -184,6 +165,7 @@ impl Listener for HostListener {
 
         let hosts = self.fabric.lock().hosts.len();
         let peer = host_of(origin.ip(), hosts);
+        let quirks = self.fabric.lock().sockets.open("inbound", self.host, peer);
         let fabric = self.fabric.clone();
         Ok(Stream::Inbound(Inbound {
             fabric,
@@ -192,6 +174,7 @@ impl Listener for HostListener {
             stream: Some(stream),
             unread: Bytes::new(),
             error: None,
+            quirks,
         }))
     }
 }
@@ -214,6 +197,7 @@ pub(super) struct Inbound {
     unread: Bytes,
     /// An error that arrived behind those bytes.
     error: Option<io::Error>,
+    quirks: Quirks,
 }
 
 impl Inbound {
@@ -224,8 +208,7 @@ impl Inbound {
             self.unread = frame;
         }
 
-        // Frames seldom wait together, so half of the reads try to merge them.
-        let merges = self.fabric.lock().sockets.chance_ppm(500_000);
+        let merges = self.quirks.merges();
         while merges && self.error.is_none() && self.unread.len() < buffer.remaining() {
             match self.poll_frame(context) {
                 Poll::Ready(Ok(Some(frame))) => self.unread = [&self.unread[..], &frame[..]].concat().into(),
@@ -234,7 +217,7 @@ impl Inbound {
             }
         }
 
-        let taken = self.fabric.lock().portion(self.unread.len().min(buffer.remaining()));
+        let taken = self.quirks.portion(self.unread.len().min(buffer.remaining()));
         buffer.put_slice(&self.unread[..taken]);
         self.unread.advance(taken);
         Poll::Ready(Ok(()))

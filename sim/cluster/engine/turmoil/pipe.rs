@@ -21,6 +21,7 @@ use tokio::sync::Notify;
 use turmoil::net::TcpStream;
 
 use super::fabric::{Fabric, Parcel, State, number};
+use super::quirks::Quirks;
 use crate::engine::traffic::FrameKind;
 
 /// Frames that the kernels of both sides hold for one connection before a write waits.
@@ -49,6 +50,7 @@ pub(super) struct Pipe {
     scheduled: u64,
     /// Written bytes that are not a whole frame yet. The link model decides about whole frames.
     partial: Vec<u8>,
+    quirks: Quirks,
     /// Frames that a hold keeps.
     held: usize,
     /// Frames in a row that nothing has acknowledged, because a fault keeps them or their acknowledgements.
@@ -131,6 +133,7 @@ impl State {
             due: BTreeMap::new(),
             scheduled: 0,
             partial: Vec::new(),
+            quirks: self.sockets.open("outbound", from, Some(to)),
             held: 0,
             unanswered: 0,
             unanswered_since: None,
@@ -146,13 +149,6 @@ impl State {
 
     /// Takes bytes from the driver, if there is room.
     fn poll_write(&mut self, id: PipeId, bytes: &[u8], context: &Context<'_>) -> Poll<io::Result<usize>> {
-        if self.is_irregular() {
-            // The send buffer is full for an instant.
-            context.waker().wake_by_ref();
-            return Poll::Pending;
-        }
-
-        let taken = self.portion(bytes.len());
         let Some(pipe) = self.pipes.get_mut(&id).filter(|pipe| pipe.phase == Phase::Open) else {
             return Poll::Ready(Err(io::ErrorKind::BrokenPipe.into()));
         };
@@ -161,6 +157,13 @@ impl State {
             return Poll::Pending;
         }
 
+        if pipe.quirks.is_irregular() {
+            // The send buffer is full for an instant.
+            context.waker().wake_by_ref();
+            return Poll::Pending;
+        }
+
+        let taken = pipe.quirks.portion(bytes.len());
         pipe.partial.extend_from_slice(&bytes[..taken]);
         while let Some(frame) = self.pipes.get_mut(&id).and_then(Pipe::take_frame) {
             self.send(id, frame);

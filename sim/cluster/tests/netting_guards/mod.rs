@@ -68,6 +68,8 @@ const PROOFS: &[Proof] = proofs![
 #[test]
 fn every_guard_has_a_proof() {
     let netting = SABOTAGE.iter().filter(|row| ["netting", "all"].contains(&row.profile));
+    // What only clients notice needs a whole drill, which the command's `tests/teeth.rs` plays.
+    let netting = netting.filter(|row| row.caught_by != ["reference_model"]);
     let names: Vec<&str> = netting.map(|row| row.guard).collect();
     assert_eq!(PROOFS.iter().map(|(name, _)| *name).collect::<Vec<_>>(), names);
 }
