@@ -541,7 +541,7 @@ impl Node {
 
     fn catch_up(&mut self, now: Instant) {
         self.rounds_in_company += u32::from(!self.has_caught_up && self.membership.present() > 0);
-        let is_alone = self.rounds_in_company == 0 && now.since(self.booted_at) > self.timing.suspicion;
+        let is_alone = self.membership.present() == 0 && now.since(self.booted_at) > self.timing.suspicion;
         self.has_caught_up |= is_alone || self.rounds_in_company >= ROUNDS_TO_CATCH_UP;
     }
 
