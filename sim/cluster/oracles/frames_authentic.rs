@@ -281,7 +281,7 @@ mod tests {
     #[test]
     fn a_frame_needs_a_secret_that_its_receiver_still_has() {
         let give = |bench: &mut Bench, at, host, signs: &str, accepts: &[&str]| {
-            let accepts = accepts.iter().map(|secret| Secret::new(*secret)).collect();
+            let accepts = accepts.iter().map(|secret| Secret::new(secret)).collect();
             let fault = OwnFault::Secrets { host: HostIx(host), signs: Secret::new(signs), accepts };
             bench.world.fault_applied(ms(at), &Fault::Own(fault));
         };

@@ -1,6 +1,6 @@
 //! A run of the turmoil engine is a function of its seed and its tick.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use firedrill_drills::digest::Mark;
@@ -59,7 +59,16 @@ fn leaping_over_idle_ticks_moves_no_event() {
         let [leaping, ticking] =
             [1000, tick_ms].map(|stride_ms| busy_in_strides(seed, tick_ms, stride_ms).seen);
         assert_eq!(leaping.events, ticking.events, "seed {seed}");
-        assert!((0..4).map(HostIx).all(|host| leaping.handled(host) == ticking.handled(host)), "seed {seed}");
+
+        // Within one instant, another input may do the work of a wake-up, depending on the order of tasks.
+        let [leaping, ticking] = [leaping, ticking].map(|seen| {
+            let instants: BTreeSet<_> = seen.inputs.iter().map(|(at, host, _)| (*at, *host)).collect();
+            let inputs: Vec<_> = seen.inputs.into_iter().filter(|(.., is_wake)| !is_wake).collect();
+            (instants, inputs)
+        });
+        assert_eq!(leaping.0.symmetric_difference(&ticking.0).next(), None, "seed {seed}");
+        assert_eq!(leaping.1.iter().zip(&ticking.1).find(|(one, other)| one != other), None, "seed {seed}");
+        assert_eq!(leaping.1.len(), ticking.1.len(), "seed {seed}");
     }
 }
 

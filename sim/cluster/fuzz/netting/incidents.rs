@@ -26,7 +26,7 @@ type Incident = fn(&mut Sketch) -> Range<u64>;
 pub(super) fn draw(seed: u64, venue: Venue) -> Option<Scenario> {
     let mut draw = Draw::new(seed, "incident");
     let (one_in, incidents): (u64, &[Incident]) = if venue == Venue::Turmoil {
-        (3, &[reconciled, deploy, deploy, outage, redirected, started_elsewhere, stray])
+        (3, &[reconciled, deploy, deploy, outage, lossy_failover, redirected, started_elsewhere, stray])
     } else {
         (12, &[reconciled, reconciled, reconciled, backlog])
     };
@@ -121,6 +121,19 @@ fn outage(sketch: &mut Sketch) -> Range<u64> {
 
     sketch.limit_ms = 53_000;
     100..sketch.draw.pick(&[1_500, 4_000])
+}
+
+/// A standby that lags takes over. Followers of the feed and health both have to notice.
+fn lossy_failover(sketch: &mut Sketch) -> Range<u64> {
+    let lag_ms = sketch.draw.between(1_000, 3_000);
+    sketch.plan(2_000, Some(lag_ms + 10), action("store").with("state", "unsynced"));
+    sketch.plan(2_100, None, call("transfer").with("on", Target::ALL));
+    sketch.plan(2_400, None, call("settle"));
+    sketch.plan(2_700, None, call("settlements"));
+    sketch.plan(2_000 + lag_ms, None, action("crash_store").with("crash", Value::Truth(true)));
+
+    sketch.limit_ms = 41_000;
+    100..10_000
 }
 
 /// Takes a backup that is outdated by the returned time.

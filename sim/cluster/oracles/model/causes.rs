@@ -146,6 +146,12 @@ impl Causes {
         verification > wait && own.booted_at.is_some_and(|at| at.after(verification) >= from)
     }
 
+    /// Whether this node has started on an empty database, while the others have one with money.
+    pub(super) fn is_stray(&self, host: HostIx, now: Instant) -> bool {
+        let own = &self.hosts[host.0];
+        own.booted_on_empty && own.database == Database::Empty && !self.disputed.overlaps(now, Duration::ZERO)
+    }
+
     /// Whether any node has ever had the wrong store.
     pub(super) fn has_redirected(&self) -> bool {
         self.hosts.iter().any(|host| host.wrong_store.overlaps(Instant::ZERO, Duration::ZERO))

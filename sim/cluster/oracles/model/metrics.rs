@@ -1,10 +1,11 @@
 //! Compares the metrics of a node with what the node has reported and answered.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use firedrill_core::io::Event;
 use firedrill_core::issuance::event::IssuanceEvent;
 use firedrill_core::netting::machine::NettingEvent;
+use firedrill_core::netting::names::SessionId;
 
 use crate::drill::call_words;
 use crate::engine::api::{Operation, Response, Status};
@@ -15,6 +16,10 @@ pub(super) struct Tally {
     exact: BTreeMap<&'static str, u64>,
     /// Successful calls by operation. The node also counts calls whose clients have not received a response.
     calls: BTreeMap<&'static str, u64>,
+    /// Each settlement that it reported, with its number of movements.
+    settled: Vec<(SessionId, u64)>,
+    /// The sessions whose settlement one of its own transactions has completed.
+    pub(super) finished: BTreeSet<SessionId>,
 }
 
 #[expect(clippy::wildcard_enum_match_arm, reason = "most events have no counter")]
@@ -38,6 +43,10 @@ impl Tally {
             Event::Issuance(IssuanceEvent::Promoted { .. }) => self.add("issuance_promotions_total", 1),
             Event::Issuance(IssuanceEvent::Demoted { .. }) => self.add("issuance_demotions_total", 1),
             Event::Netting(NettingEvent::Opened { .. }) => self.add("netting_sessions_opened_total", 1),
+            Event::Netting(NettingEvent::Settled { session, report }) => {
+                let movements = report.netted + report.rejected.len() as u64;
+                self.settled.push((session.clone(), movements));
+            }
             Event::Netting(NettingEvent::NotSettled { .. }) => self.add("netting_settles_failed_total", 1),
             Event::Netting(NettingEvent::Swept(report)) => {
                 self.add("netting_sweeps_total", 1);
@@ -61,8 +70,8 @@ impl Tally {
         *self.calls.entry(label).or_default() += u64::from(response.is_ok());
     }
 
-    /// The error has a wrong reading, and what contradicts it.
-    pub(super) fn check(&self, status: &Status) -> Result<(), (String, String)> {
+    /// The error has a wrong reading, and what contradicts it. `is_undisturbed` if no answer of the store can have been lost.
+    pub(super) fn check(&self, status: &Status, is_undisturbed: bool) -> Result<(), (String, String)> {
         // Most series are 0, and add nothing to a sum.
         let lines = status.metrics.lines().filter(|line| !line.ends_with(" 0"));
         let series: Vec<(&str, &str)> =
@@ -94,6 +103,29 @@ impl Tally {
         }
         if let Some((name, right)) = exact.into_iter().find(|(name, right)| read(name) != *right) {
             return wrong(name, right.to_string());
+        }
+
+        // A node that repeats the settlement of another may or may not count it.
+        let own: BTreeMap<&SessionId, u64> = self
+            .settled
+            .iter()
+            .rev()
+            .filter(|(id, _)| self.finished.contains(id))
+            .map(|(id, movements)| (id, *movements))
+            .collect();
+        let bounds = [
+            ("netting_sessions_settled_total", own.len() as u64, self.settled.len() as u64),
+            (
+                "netting_movements_total",
+                own.values().sum(),
+                self.settled.iter().map(|(_, movements)| movements).sum(),
+            ),
+        ];
+        for (name, least, most) in bounds {
+            let least = if is_undisturbed { least } else { 0 };
+            if !(least..=most).contains(&read(name)) {
+                return wrong(name, format!("between {least} and {most}"));
+            }
         }
 
         for (operation, &least) in &self.calls {

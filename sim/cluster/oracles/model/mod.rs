@@ -15,6 +15,7 @@ mod metrics;
 mod reads;
 mod responses;
 mod status;
+mod timers;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -30,8 +31,9 @@ use firedrill_runtime::node::{Cursor, SETTLE_LIMIT};
 
 use self::audit::Audits;
 use self::books::Books;
-use self::causes::Causes;
+use self::causes::{Causes, Period};
 use self::metrics::Tally;
+use self::timers::Timers;
 use super::{Broken, Rule, World, clock, violation};
 use crate::drill::call_words;
 use crate::engine::api::{CallNumber, Operation, Reply, Response};
@@ -83,6 +85,13 @@ struct Boot {
     /// What its latest sweep had to find.
     swept: Vec<Unsettled>,
     tally: Tally,
+    timers: Timers,
+    /// The supply has outgrown the credited currency.
+    exhausted: Period,
+    /// The transfers that it has confirmed.
+    confirmed: Vec<Key>,
+    /// Whether a crash of the store has undone one of them.
+    has_lost_transfer: bool,
     /// When each of its rows became durable.
     sealed_at: Vec<Instant>,
     /// When a job under its lease was last polled.
@@ -204,6 +213,10 @@ impl Model {
     pub(crate) fn went_back(&mut self, loss: &Loss<'_>) {
         self.books.roll_back(loss.has);
         self.causes.rolled_back_at = Some(loss.at);
+        for boot in &mut self.boots {
+            boot.has_lost_transfer |=
+                boot.confirmed.iter().any(|key| !self.books.transfers.contains_key(key));
+        }
         self.refresh_transfer_lookups();
     }
 
@@ -331,7 +344,11 @@ impl Model {
             }
 
             self.justify(caller, None, |books, operation| books.read(operation, request, sweep_limit));
+            let settled = self.books.feed.len();
             self.books.follow(transaction);
+            if let Some(host) = caller {
+                self.boots[host.0].tally.finished.extend(self.books.feed.get(settled).cloned());
+            }
             self.causes.frozen.set(transaction.at, !self.books.frozen.is_empty());
         }
 

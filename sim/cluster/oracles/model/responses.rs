@@ -67,7 +67,12 @@ impl Model {
         {
             self.cursors.extend(sessions.last().map(|last| (*next, last.session.clone())));
         }
-        self.boots[call.host.0].tally.responded(&call.operation, response);
+
+        let boot = &mut self.boots[call.host.0];
+        if let (Operation::Transfer(movement), Ok(_)) = (&call.operation, response) {
+            boot.confirmed.push(movement.key().clone());
+        }
+        boot.tally.responded(&call.operation, response);
         Ok(())
     }
 }

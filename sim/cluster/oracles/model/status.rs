@@ -57,6 +57,7 @@ impl Model {
         if !self.has_whole_nodes {
             return;
         }
+        boot.timers.stepped(step);
         for event in step.events {
             boot.tally.event(event);
             if let Event::Issuance(IssuanceEvent::Sealed { duplicate: false, .. }) = event {
@@ -93,7 +94,18 @@ impl Model {
         if let Some((issuance, report)) = status.core.issuance().zip(status.audit.as_ref()) {
             self.audits.check(issuance, report)?;
         }
-        self.boots[host.0].tally.check(status)?;
+
+        let boot = &mut self.boots[host.0];
+        boot.exhausted.set(at, used_capacity(world, host, &status.core) >= 100);
+        boot.tally.check(status, !self.causes.explain_failure(world, host, Instant::ZERO, Duration::ZERO))?;
+
+        let causes = &self.causes.hosts[host.0];
+        let was_paused =
+            causes.booted_at.is_some_and(|booted_at| causes.paused.overlaps(booted_at, Duration::ZERO));
+        if causes.stopped_at.is_none() && !was_paused {
+            boot.timers.check_caught_up(&world.host(host).facts, status)?;
+            boot.timers.check_standstill(status)?;
+        }
 
         self.check_health(world, at, host, status)
     }
@@ -144,6 +156,14 @@ impl Model {
             same("its ability to commit on the wrong store", status.commit_problem.is_none(), false)?;
             if causes.is_prompt() && self.causes.crashed_at.is_none() {
                 same("a fault of the wrong store in its health", store["faults"] != json!([]), true)?;
+                if self.causes.is_stray(host, at) {
+                    same(
+                        "the fault of its empty store",
+                        &store["faults"][0]["cause"],
+                        &json!("ledger_behind"),
+                    )?;
+                    same("its readiness on an empty store", status.is_ready, false)?;
+                }
             }
         }
         if !is_sound {
@@ -154,9 +174,29 @@ impl Model {
         same("`store_up` in its health", &netting["store_up"], &json!(true))?;
         same("`ledger_missing` in its health", &netting["ledger_missing"], &json!(false))?;
 
+        if self.boots[host.0].has_lost_transfer {
+            same(
+                "lost transactions, after a transfer that it confirmed was lost,",
+                store["lost_transactions"] != json!(0),
+                true,
+            )?;
+        }
+
+        let used = used_capacity(world, host, core);
+        if self.boots[host.0].exhausted.age(at) > HEALTH_DELAY
+            && had_time
+            && causes.is_prompt()
+            && world.first_fault().is_none()
+        {
+            same(
+                "a fault with an exhausted currency",
+                &store["faults"][0]["cause"],
+                &json!("currency_exhausted"),
+            )?;
+        }
+
         // Whether credits go on depends on the issuance, which any fault can hold up.
-        let credits_may_stop =
-            credits(world) && (world.first_fault().is_some() || nears_capacity(world, host, core));
+        let credits_may_stop = credits(world) && (world.first_fault().is_some() || used >= 99);
         if !self.causes.frozen.overlaps(at, HEALTH_DELAY) && !credits_may_stop {
             same("the problem of its netting", status.netting_problem, None)?;
         }
@@ -217,14 +257,14 @@ impl Model {
     }
 }
 
-/// Whether the supply has used up half of what the credited currency can hold.
-fn nears_capacity(world: &World, host: HostIx, core: &Node) -> bool {
+/// The supply, in percent of what the credited currency can hold.
+fn used_capacity(world: &World, host: HostIx, core: &Node) -> u128 {
     let credit = world.host(host).facts.netting.as_ref().and_then(|netting| netting.credit.as_ref());
     let supply = core.issuance().and_then(|issuance| issuance.lasting_supply());
 
-    credit.zip(supply).is_some_and(|(credit, supply)| {
+    credit.zip(supply).map_or(0, |(credit, supply)| {
         let minor = supply.units() / 10_u128.pow(12_u32.saturating_sub(credit.places.into()));
-        minor >= 1 << 62
+        minor.saturating_mul(100) >> 63
     })
 }
 

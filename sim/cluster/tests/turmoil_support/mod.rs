@@ -84,6 +84,8 @@ pub(crate) struct Seen {
     pub(crate) in_order: bool,
     /// What to answer.
     pub(crate) flow: Flow,
+    /// When each host handled which input, in microseconds, and whether that was only a wake-up.
+    pub(crate) inputs: Vec<(u64, usize, bool)>,
     handled: Vec<usize>,
     accepted: Vec<usize>,
     inbound: Vec<usize>,
@@ -122,6 +124,7 @@ impl Watch for Seen {
         self.last_at = step.at;
         self.last_now[step.host.0] = step.now;
         self.handled[step.host.0] += 1;
+        self.inputs.push((step.at.as_micros(), step.host.0, step.cause == Cause::Wake));
         assert!(step.alarms.is_empty());
         self.flow
     }
@@ -169,6 +172,7 @@ impl<E: Engine> Drill<E> {
             last_now: vec![never; count],
             in_order: true,
             flow: Flow::Continue,
+            inputs: Vec::new(),
             handled: vec![0; count],
             accepted: vec![0; count],
             inbound: vec![0; count],
