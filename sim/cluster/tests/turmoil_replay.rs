@@ -1,6 +1,6 @@
 //! A run of the turmoil engine is a function of its seed and its tick.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use firedrill_drills::digest::Mark;
@@ -60,15 +60,9 @@ fn leaping_over_idle_ticks_moves_no_event() {
             [1000, tick_ms].map(|stride_ms| busy_in_strides(seed, tick_ms, stride_ms).seen);
         assert_eq!(leaping.events, ticking.events, "seed {seed}");
 
-        // Within one instant, another input may do the work of a wake-up, depending on the order of tasks.
-        let [leaping, ticking] = [leaping, ticking].map(|seen| {
-            let instants: BTreeSet<_> = seen.inputs.iter().map(|(at, host, _)| (*at, *host)).collect();
-            let inputs: Vec<_> = seen.inputs.into_iter().filter(|(.., is_wake)| !is_wake).collect();
-            (instants, inputs)
-        });
-        assert_eq!(leaping.0.symmetric_difference(&ticking.0).next(), None, "seed {seed}");
-        assert_eq!(leaping.1.iter().zip(&ticking.1).find(|(one, other)| one != other), None, "seed {seed}");
-        assert_eq!(leaping.1.len(), ticking.1.len(), "seed {seed}");
+        // A leap can swap a wake-up and a frame of the same instant. The frame then does the work of both, and moves the next check for
+        // idle connections. A late timer would show in the writes that follow it.
+        assert!(leaping.inputs == ticking.inputs, "seed {seed}");
     }
 }
 

@@ -84,8 +84,8 @@ pub(crate) struct Seen {
     pub(crate) in_order: bool,
     /// What to answer.
     pub(crate) flow: Flow,
-    /// When each host handled which input, in microseconds, and whether that was only a wake-up.
-    pub(crate) inputs: Vec<(u64, usize, bool)>,
+    /// When each host handled an input other than a wake-up.
+    pub(crate) inputs: Vec<(Instant, HostIx)>,
     handled: Vec<usize>,
     accepted: Vec<usize>,
     inbound: Vec<usize>,
@@ -124,7 +124,9 @@ impl Watch for Seen {
         self.last_at = step.at;
         self.last_now[step.host.0] = step.now;
         self.handled[step.host.0] += 1;
-        self.inputs.push((step.at.as_micros(), step.host.0, step.cause == Cause::Wake));
+        if step.cause != Cause::Wake {
+            self.inputs.push((step.at, step.host));
+        }
         assert!(step.alarms.is_empty());
         self.flow
     }
