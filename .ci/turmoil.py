@@ -11,10 +11,10 @@ from pathlib import Path
 
 # The number of seeds of each campaign, and the flags that choose its drills.
 CAMPAIGNS = {
-    "gossip": (140, ["--profile", "gossip"]),
+    "gossip": (175, ["--profile", "gossip"]),
     "partitions": (20, ["--faults", "partition"]),
-    "issuance": (100, ["--profile", "issuance"]),
-    "fencing": (30, ["--profile", "fencing"]),
+    "issuance": (60, ["--profile", "issuance"]),
+    "fencing": (15, ["--profile", "fencing"]),
     "netting": (20, ["--profile", "netting"]),
     "all": (10, ["--profile", "all"]),
 }

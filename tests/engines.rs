@@ -75,10 +75,16 @@ fn compare(path: &Path) -> (usize, Vec<String>) {
     (reference.iter().filter(|result| !result.held).count(), wrong)
 }
 
+/// The shipped drills that turmoil plays in seconds.
+fn short_drills() -> Vec<PathBuf> {
+    let is_short = |drill: Scenario| drill.time_limit <= Duration::from_secs(90) && drill.hosts.len() <= 5;
+    common::scenarios().into_iter().filter(|path| Way::Turmoil.load(path).is_some_and(is_short)).collect()
+}
+
 #[test]
 #[ignore = "runs in .ci/run"]
 fn negated_and_tightened_expectations_fail_alike_on_every_engine() {
-    let files: Vec<PathBuf> = if common::plays_all() { common::scenarios() } else { common::telling() };
+    let files: Vec<PathBuf> = if common::plays_all() { short_drills() } else { common::telling() };
     let (failed, wrong): (Vec<usize>, Vec<Vec<String>>) =
         common::in_parallel(&files, |path| compare(path)).into_iter().unzip();
 

@@ -58,6 +58,8 @@ const ELSEWHERE: &[(&str, &str)] = &[
     ("cargo clippy", ".ci/run"),
     ("cargo deny", "needs a tool that not every machine has"),
     (".ci/", "runs the tests"),
+    ("python3 .ci/coverage.py", "`.ci/nightly coverage`"),
+    ("python3 .ci/mutants.py", "takes an hour"),
     ("UPDATE_", "writes what a test compares"),
     ("INSTA_UPDATE=", "writes what a test compares"),
 ];
