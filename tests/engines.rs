@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use firedrill_drills::engine::EngineKind;
 use firedrill_drills::outcome::{Outcome, Verdict};
-use firedrill_drills::scenario::model::{Expect, Moment, Window};
+use firedrill_drills::scenario::model::{Expect, Moment, Start, Step, Window};
 use firedrill_drills::scenario::{LoadOptions, Scenario};
 
 use crate::common::{self, Way};
@@ -41,7 +41,14 @@ fn negated(expect: &Expect, time_limit: Duration) -> Option<Expect> {
 }
 
 /// The same expectation about a state, with a deadline that leaves the cluster no time.
-fn tightened(expect: &Expect) -> Option<Expect> {
+fn tightened(expect: &Expect, steps: &[Step]) -> Option<Expect> {
+    // An arbitrary instant can fall into a recovery, which is faster on the wire that has no connections to dial.
+    if let Some(Moment::At(from)) = expect.from
+        && !steps.iter().any(|step| matches!(step.start, Start::At(at) if at == from))
+    {
+        return None;
+    }
+
     let has_deadline = matches!(expect.window, Window::By(_) | Window::Within(_));
     let window = if expect.from.is_some() { Window::Within(AT_ONCE) } else { Window::By(AT_ONCE) };
     (has_deadline && !expect.fact.is_event()).then(|| Expect { window, ..expect.clone() })
@@ -53,7 +60,7 @@ fn compare(path: &Path) -> (usize, Vec<String>) {
     let shipped = std::mem::take(&mut drill.expects);
     drill.expects.extend(shipped.iter().filter_map(|expect| negated(expect, drill.time_limit)));
     let negations = drill.expects.len();
-    drill.expects.extend(shipped.iter().filter_map(tightened));
+    drill.expects.extend(shipped.iter().filter_map(|expect| tightened(expect, &drill.steps)));
     if drill.expects.is_empty() {
         return (0, Vec::new());
     }
