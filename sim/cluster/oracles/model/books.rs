@@ -109,7 +109,6 @@ impl Session {
     }
 }
 
-/// Payments.
 impl Books {
     pub(super) fn balance(&self, holding: &Holding) -> i64 {
         self.statements.get(holding).and_then(|lines| lines.last()).map_or(0, |line| line.balance)

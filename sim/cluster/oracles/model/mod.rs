@@ -288,7 +288,6 @@ impl Model {
     }
 }
 
-/// Calls.
 impl Model {
     pub(crate) fn begin(&mut self, number: CallNumber, call: Invocation) {
         let lists = &mut self.boots[call.host.0].lists;
