@@ -112,6 +112,8 @@ pub mod schema;
 pub mod seeds;
 pub mod shrink;
 #[doc(hidden)]
+pub mod stall;
+#[doc(hidden)]
 pub mod starter;
 #[doc(hidden)]
 pub mod steer;

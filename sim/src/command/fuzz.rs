@@ -201,7 +201,7 @@ fn play(
             backend.is_foreign() && report.failures.iter().any(|failed| !failed.hung.is_empty());
         failed_at = failed_at.or_else(|| (is_in_a_hurry && !report.failures.is_empty()).then(now));
         let has_enough = failed_at.is_some_and(|at| at.elapsed() > FAILED_TEST_GOES_ON);
-        match hangs.look(meter.elapsed(), running, backend.is_foreign()) {
+        match hangs.look(running, backend.is_foreign()) {
             Some(seed) => Wish::Abandon { seed },
             None if has_lost_a_core || has_enough => Wish::Finish,
             None => Wish::GoOn,

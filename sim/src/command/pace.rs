@@ -7,26 +7,39 @@ use std::time::{Duration, Instant};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 use crate::drill::is_stuck;
+use crate::stall::Stall;
 use crate::stop::now;
 use crate::terminal::style::{count, span};
 
-/// A seed that takes longer than this in real time hangs: the slowest drill takes seconds.
+/// A seed that runs for longer than this hangs: the slowest drill takes seconds.
 const HANGS_AFTER: Duration = Duration::from_secs(180);
 const STUCK_AFTER: Duration = Duration::from_secs(20);
 /// Time between two progress lines when there is no terminal.
 pub(super) const LINE_EVERY: Duration = Duration::from_secs(10);
 
-/// Since when each seed has been running.
+/// How long each seed has been running.
 #[derive(Debug, Default)]
-pub(super) struct Hangs(BTreeMap<u64, Duration>);
+pub(super) struct Hangs(BTreeMap<u64, Stall>);
 
 impl Hangs {
     /// A seed that has been running for too long, if one of these has. A foreign drill may be slow, so it hangs only if a single
     /// input does.
-    pub(super) fn look(&mut self, now: Duration, running: &[Option<u64>], is_foreign: bool) -> Option<u64> {
+    pub(super) fn look(&mut self, running: &[Option<u64>], is_foreign: bool) -> Option<u64> {
+        self.look_with(running, is_foreign, |stall| stall.poll(Duration::ZERO))
+    }
+
+    fn look_with(
+        &mut self,
+        running: &[Option<u64>],
+        is_foreign: bool,
+        poll: impl Fn(&mut Stall) -> Duration,
+    ) -> Option<u64> {
         self.0.retain(|seed, _| running.contains(&Some(*seed)));
         let hangs = |seed: &u64| {
-            let runs_for = now.saturating_sub(*self.0.entry(*seed).or_insert(now));
+            let Some(runs_for) = self.0.get_mut(seed).map(&poll) else {
+                self.0.insert(*seed, Stall::begin(std::process::id()));
+                return false;
+            };
             // The same seed may be stuck in another test of this process.
             if is_foreign { runs_for > STUCK_AFTER && is_stuck(*seed) } else { runs_for > HANGS_AFTER }
         };
@@ -123,13 +136,14 @@ mod tests {
     #[test]
     fn a_seed_that_never_comes_back_is_noticed_and_one_that_does_is_not() {
         let mut hangs = Hangs::default();
-        let mut look =
-            |second, running: [Option<u64>; 2]| hangs.look(Duration::from_secs(second), &running, false);
+        let mut look = |second, running: [Option<u64>; 2]| {
+            hangs.look_with(&running, false, |_| Duration::from_secs(second))
+        };
         assert_eq!(look(0, [Some(1), Some(2)]), None);
         assert_eq!(look(100, [Some(1), Some(3)]), None);
         assert_eq!(look(179, [Some(1), None]), None);
         assert_eq!(look(181, [Some(1), Some(3)]), Some(1));
-        assert_eq!(look(300, [Some(4), Some(3)]), None);
+        assert_eq!(look(300, [Some(4), Some(2)]), None);
     }
 
     #[test]

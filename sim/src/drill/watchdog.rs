@@ -8,12 +8,16 @@ use std::time::Duration;
 use firedrill_world::Instant;
 
 use crate::say::time;
+use crate::stall::Stall;
 
-/// How long a node may take for one input, in real time. Most take microseconds.
+/// How long a node may take for one input. Most take microseconds.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// Every run of this process, with how many inputs it had handled at the last look.
-static RUNS: Mutex<Vec<(Weak<Run>, u64)>> = Mutex::new(Vec::new());
+/// Time between two looks at the runs.
+const POLL_EVERY: Duration = Duration::from_secs(2);
+
+/// Every run of this process.
+static RUNS: Mutex<Vec<(Weak<Run>, Silence)>> = Mutex::new(Vec::new());
 static DOG: Once = Once::new();
 
 /// A run that is watched until this is dropped.
@@ -25,27 +29,29 @@ struct Run {
     /// The scenario and its seed.
     name: String,
     seed: u64,
-    /// How many looks in a row have found it where it was.
-    silent_looks: AtomicU64,
+
     inputs: AtomicU64,
     /// When the last one was handled, in microseconds of the run.
     at_us: AtomicU64,
+}
+
+/// How long a run has been handling one input.
+#[derive(Default)]
+struct Silence {
+    /// How many inputs it had handled at the last look.
+    inputs: u64,
+    stall: Option<Stall>,
+    length: Duration,
 }
 
 impl Pulse {
     /// Watches a run from now on.
     pub fn new(scenario: &str, seed: u64) -> Self {
         let name = format!("{scenario}, seed {seed}");
-        let run = Arc::new(Run {
-            name,
-            seed,
-            silent_looks: AtomicU64::new(0),
-            inputs: AtomicU64::new(0),
-            at_us: AtomicU64::new(0),
-        });
+        let run = Arc::new(Run { name, seed, inputs: AtomicU64::new(0), at_us: AtomicU64::new(0) });
         let mut runs = RUNS.lock().unwrap_or_else(PoisonError::into_inner);
         runs.retain(|(run, _)| run.strong_count() > 0);
-        runs.push((Arc::downgrade(&run), u64::MAX));
+        runs.push((Arc::downgrade(&run), Silence::default()));
         // A process without room for a thread does without.
         DOG.call_once(|| drop(std::thread::Builder::new().name("watchdog".to_owned()).spawn(watch)));
         Self(run)
@@ -61,20 +67,25 @@ impl Pulse {
 /// Whether a run of this seed has not come back from one input for 20 s or more.
 pub(crate) fn is_stuck(seed: u64) -> bool {
     let runs = RUNS.lock().unwrap_or_else(PoisonError::into_inner);
-    let mut runs = runs.iter().filter_map(|(run, _)| run.upgrade());
-    runs.any(|run| run.seed == seed && run.silent_looks.load(Ordering::Relaxed) >= 2)
+    let mut silent = runs.iter().filter(|(_, silence)| silence.length >= PATIENCE * 2);
+    silent.any(|(run, _)| run.upgrade().is_some_and(|run| run.seed == seed))
 }
 
 fn watch() {
     loop {
-        std::thread::sleep(PATIENCE);
+        std::thread::sleep(POLL_EVERY);
         let mut runs = RUNS.lock().unwrap_or_else(PoisonError::into_inner);
-        for (run, before) in runs.iter_mut() {
+        for (run, silence) in runs.iter_mut() {
             let Some(run) = run.upgrade() else { continue };
             let inputs = run.inputs.load(Ordering::Relaxed);
-            if std::mem::replace(before, inputs) != inputs {
-                run.silent_looks.store(0, Ordering::Relaxed);
-            } else if run.silent_looks.fetch_add(1, Ordering::Relaxed) == 0 {
+            if silence.inputs != inputs {
+                *silence = Silence { inputs, ..Silence::default() };
+            }
+
+            let was_reported = silence.length >= PATIENCE;
+            let stall = silence.stall.get_or_insert_with(|| Stall::begin(std::process::id()));
+            silence.length = stall.poll(POLL_EVERY).max(silence.length);
+            if silence.length >= PATIENCE && !was_reported {
                 let at = time(Duration::from_micros(run.at_us.load(Ordering::Relaxed)));
                 let name = &run.name;
                 // A test harness would keep what `eprintln` prints until the test is over.

@@ -170,7 +170,8 @@ impl Drill {
         self
     }
 
-    /// With [`isolate!`]: the real time after which a task that has not yielded is killed. The default is 10 s.
+    /// With [`isolate!`]: the real time after which a task that has not yielded is killed. Time in which it waits for a CPU
+    /// does not count. The default is 10 s.
     pub const fn hang_timeout(mut self, timeout: Duration) -> Self {
         self.setup.hang_timeout = timeout;
         self

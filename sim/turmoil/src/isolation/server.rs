@@ -11,6 +11,7 @@ use std::time::Duration;
 use firedrill::drill::Outcome;
 use firedrill::in_test::SentOutcome;
 use firedrill::scenario::DrillSpec;
+use firedrill::stall::Stall;
 use firedrill::stop::Stop;
 use firedrill_world::Seed;
 
@@ -109,11 +110,16 @@ fn supervise(
     test: &mut Channel,
 ) -> io::Result<()> {
     let mut last = 0;
-    let mut stuck_for = Duration::ZERO;
+    let mut stall = None;
     let response = run.receive(|| {
         let now = SHARED.transitions.load(Relaxed);
         let is_stuck = std::mem::replace(&mut last, now) == now && !now.is_multiple_of(2);
-        stuck_for = if is_stuck { stuck_for + POLL_EVERY } else { Duration::ZERO };
+        let stuck_for = if is_stuck {
+            stall.get_or_insert_with(|| Stall::begin(child.id())).poll(POLL_EVERY)
+        } else {
+            stall = None;
+            Duration::ZERO
+        };
 
         // Once the test has died, this process has another parent.
         stuck_for <= hang_timeout && is_server()

@@ -171,6 +171,10 @@ pub(super) fn fork(code: impl FnOnce()) -> io::Result<Child> {
 }
 
 impl Child {
+    pub(super) const fn id(&self) -> u32 {
+        self.0.cast_unsigned()
+    }
+
     /// Kills it, unless it is exiting already, and waits for it.
     pub(super) fn end(self) -> io::Result<ExitStatus> {
         let mut status = 0;
