@@ -28,6 +28,9 @@ EQUIVALENT = Path(__file__).parent / "harness/equivalent.toml"
 # The budget is CPU time, so an optimised build plays more drills.
 SETTINGS = [
     sample.WRAPPER,
+    # As in the drills of `.ci/run`.
+    "profile.dev.package.firedrill-core.debug-assertions=true",
+    "profile.dev.package.firedrill-runtime.debug-assertions=true",
     "profile.dev.package.firedrill-core.opt-level=2",
     "profile.dev.package.firedrill-runtime.opt-level=1",
     "profile.dev.package.firedrill-drills.opt-level=1",

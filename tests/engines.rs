@@ -173,6 +173,44 @@ fn a_required_result_fails_if_it_differs_or_never_comes() {
 }
 
 #[test]
+fn a_status_has_to_show_what_its_step_requires() {
+    let cases = [
+        ("firedrill_cluster_members 2", "", None),
+        (r#""member_count":2"#, "", None),
+        ("firedrill_cluster_members 3", "", Some("its metrics have `firedrill_cluster_members 2`")),
+        ("firedrill_misspelt 0", "", Some("it has no such metric")),
+        ("firedrill_cluster_members 2", "{ at = '2s', kill = 'a' }", Some("the step has `shows`")),
+    ];
+
+    for (shows, next, right) in cases {
+        let text = format!(
+            "time_limit = '3s'
+             nodes.count = 2
+             step = [{{ at = '2s', call = {{ op = 'status', on = 'a', shows = '{shows}' }} }}, {next}]"
+        );
+        let contradiction = run(Way::Turmoil, &text).violation.map(|violation| violation.contradiction);
+        assert_eq!(contradiction.as_deref(), right, "{shows}");
+    }
+}
+
+#[test]
+fn payments_on_both_sides_of_a_split_brain_fail_the_drill() {
+    let text = "time_limit = '11s'
+                nodes.count = 2
+                config.netting = {}
+                step = [
+                  { at = '2s', call = { op = 'transfer', on = 'a', payer = 'external:bank' } },
+                  { at = '3s', isolate = 'b' },
+                  { at = '3s', move_store = { target = 'b', leads_to = 'standby' } },
+                  { at = '9s', call = { op = 'transfer', on = 'b' } },
+                  { at = '10s', call = { op = 'transfer', on = 'a', payer = 'external:bank' } },
+                ]";
+
+    let violation = run(Way::Turmoil, text).violation.expect("the nodes cannot hear each other");
+    assert!(violation.contradiction.starts_with("another database has taken payments"), "{violation:?}");
+}
+
+#[test]
 fn an_expectation_that_always_held_names_a_host_that_was_down() {
     let text = "time_limit = '5s'
                 nodes.count = 2

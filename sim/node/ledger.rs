@@ -42,6 +42,19 @@ pub trait Connection: Send + Sync + 'static {
 
     /// As [`LedgerBackend::keep_terms`].
     fn keep_terms(&self, terms: CreditTerms) -> Query<'_, ()>;
+
+    /// What the node does about lost transactions. The default is that of a node without a state folder.
+    fn loss_policy(&self) -> LossPolicy {
+        LossPolicy::Report
+    }
+
+    /// Records the position in the node's state folder, if it has one.
+    fn save_position(&self, _position: &Position) {}
+
+    /// Whether the node's state folder names another ledger.
+    fn remembers_another_ledger(&self) -> bool {
+        false
+    }
 }
 
 /// The ledger back end of a simulated node.
@@ -114,16 +127,16 @@ impl<C: Connection> LedgerBackend for SimLedger<C> {
         })
     }
 
-    /// A simulated node has no state folder.
     fn refuses_losses(&self) -> bool {
-        false
+        self.connection.loss_policy() != LossPolicy::Report
     }
 
     fn loss_policy<'a>(&'a self, _: &'a Writes) -> StoreFuture<'a, LossPolicy> {
-        Box::pin(ready(LossPolicy::Report))
+        Box::pin(ready(self.connection.loss_policy()))
     }
 
     fn save_position(&self) -> Query<'_, ()> {
+        self.connection.save_position(&self.position);
         Box::pin(ready(Ok(())))
     }
 
@@ -131,9 +144,9 @@ impl<C: Connection> LedgerBackend for SimLedger<C> {
         self.connection.examine(&self.position)
     }
 
-    /// A simulated node keeps no files beside its ledger.
     fn evidence_of_another(&self, _: bool, _: bool) -> StoreFuture<'_, Option<String>> {
-        Box::pin(ready(None))
+        let evidence = || "the state folder has the position of another ledger".to_owned();
+        Box::pin(ready(self.connection.remembers_another_ledger().then(evidence)))
     }
 
     /// Every transaction has a new connection.

@@ -20,12 +20,12 @@ use serde_json::json;
 use super::{flags, header, issuance, netting, story};
 use crate::drill::{self, RunError, RunOptions};
 use crate::engine::{EngineKind, Wire};
-use crate::oracles::{RULES, model};
+use crate::oracles::RULES;
 use crate::outcome::{Failure, Outcome};
 use crate::report::kinds::LEGEND;
 use crate::report::page::{self, About};
 use crate::report::trace::Trace;
-use crate::scenario::unobserved::{makes_calls, needs_whole_node, unused_currency};
+use crate::scenario::unobserved::{needs_whole_node, unused_currency};
 use crate::scenario::{Document, LoadOptions, Scenario, faults};
 use crate::shrink::{self, Origin, ShrinkError, ShrinkLimits};
 use crate::why::Failing;
@@ -243,9 +243,7 @@ pub(crate) fn basis(scenario: &Scenario, run: &Outcome) -> Basis {
     let issues = scenario.hosts.iter().any(|host| host.issuance.is_some());
     let nets = scenario.hosts.iter().any(|host| host.netting.is_some());
     let applies = |source: &str| {
-        (issues || !source.contains("issuance.md"))
-            && (nets || !source.contains("netting.md"))
-            && (source != model::RULE.source || makes_calls(scenario))
+        (issues || !source.contains("issuance.md")) && (nets || !source.contains("netting.md"))
     };
     let is_dead = run.reach.traces.contains(drill::reach::NOBODY_LEFT);
     if is_dead {
@@ -265,8 +263,14 @@ pub(crate) fn basis(scenario: &Scenario, run: &Outcome) -> Basis {
     }
 
     if run.engine != "turmoil" {
-        for check in scenario.steps.iter().filter_map(needs_whole_node) {
-            basis.warn(check, "only turmoil runs this part of a node; use --engine turmoil".to_owned());
+        for step in &scenario.steps {
+            let Some(check) = needs_whole_node(step) else { continue };
+            let why = "only turmoil runs this part of a node; use --engine turmoil".to_owned();
+            if ["returns", "shows"].iter().any(|key| step.action.args.0.contains_key(key)) {
+                basis.miss(check, why);
+            } else {
+                basis.warn(check, why);
+            }
         }
     }
 

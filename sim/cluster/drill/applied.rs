@@ -78,6 +78,13 @@ impl Log {
                 format!("alter the balance of {account}")
             }
             ExtraFault::Balance { account, .. } => format!("restore the balance of {account}"),
+            ExtraFault::ForeignFrames(host) => format!("rewrite the frames to {}", name(host)),
+            ExtraFault::StateFolder { host, accepts_losses: false } => {
+                format!("give {} a state folder", name(host))
+            }
+            ExtraFault::StateFolder { host, .. } => format!("accept the ledger's losses on {}", name(host)),
+            ExtraFault::Redirect(host, Database::Copy) => format!("point {} at a current copy", name(host)),
+            ExtraFault::Redirect(host, Database::Standby) => format!("point {} at the standby", name(host)),
             ExtraFault::Backup => "back up the store".to_owned(),
             ExtraFault::Redirect(host, Database::Original) => format!("point {} at the store", name(host)),
             ExtraFault::Redirect(host, Database::Backup) => format!("point {} at the backup", name(host)),

@@ -58,7 +58,7 @@ impl Cluster<'_, '_> {
         let named = hosts.len();
         hosts.retain(|host| self.takes_calls(*host));
 
-        if let Some(required) = args.text("returns")
+        if let Some(required) = args.text("returns").or(args.text("shows"))
             && hosts.len() < named.max(1)
         {
             let at = self.engine.now();
@@ -90,7 +90,15 @@ impl Cluster<'_, '_> {
         let options = CallOptions { is_narrated: true, hangs_up: false, returns: args.text("returns") };
 
         match op {
-            "status" => self.engine.submit(host, ClientAction::Status),
+            "status" => {
+                let required = args.text("shows").map(str::to_owned);
+                if let Some(model) = &mut self.observer.calls.model
+                    && required.is_some()
+                {
+                    model.await_status(host);
+                }
+                self.engine.submit(host, ClientAction::Status(required));
+            }
             "subscribe" => self.engine.submit(host, ClientAction::Subscribe),
             "lease_job" => self.engine.submit(host, ClientAction::LeaseJob),
             "batch" => {

@@ -27,7 +27,7 @@ use crate::scenario::model::HostIx;
 /// The calls of a run.
 #[derive(Debug, Default)]
 pub(super) struct Calls {
-    /// None if the drill makes no calls, or turns the model off.
+    /// None if the drill turns the model off.
     pub(super) model: Option<Box<Model>>,
     next_number: u64,
     /// The call that the drill is handing to a core or to the store right now, and its node.

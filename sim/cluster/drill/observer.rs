@@ -25,7 +25,6 @@ use crate::oracles::model::{self, Model};
 use crate::oracles::{Oracles, World, progress};
 use crate::outcome::{EntryKind, Violation, effort};
 use crate::scenario::model::{HostIx, Scenario, Start, StepIx};
-use crate::scenario::unobserved::makes_calls;
 
 /// How many inputs may pass between two checks of the cancel flag.
 const CANCEL_EVERY: u32 = 1 << 12;
@@ -81,7 +80,7 @@ impl<'s> Observer<'s> {
         options: &RunOptions,
         has_whole_nodes: bool,
     ) -> Self {
-        let has_model = makes_calls(scenario) && !scenario.oracles_off.contains_key(model::RULE.name);
+        let has_model = !scenario.oracles_off.contains_key(model::RULE.name);
         let model = has_model.then(|| Box::new(Model::new(scenario.hosts.len(), has_whole_nodes)));
 
         Self {
@@ -354,8 +353,11 @@ impl Watch for Observer<'_> {
             }
         };
         let mut flow = Flow::Continue;
-        if let Some(model) = &mut self.calls.model {
-            model.stepped(step);
+        if let Some(model) = &mut self.calls.model
+            && let Err(violation) = model.stepped(&self.world, step, changed)
+        {
+            self.violated(*violation);
+            return Flow::Stop;
         }
         if !step.replies.is_empty() || self.calls.current.is_some() {
             flow = self.take_core_replies(step);

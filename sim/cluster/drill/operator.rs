@@ -40,18 +40,28 @@ impl Cluster<'_, '_> {
             "accept_loss" => self.accept_loss(hosts),
             "call" => self.call_step(args),
             "fail_accept" => self.inject(hosts.iter().copied().map(ExtraFault::FailAccept)),
+            "foreign_frames" => self.inject(hosts.iter().copied().map(ExtraFault::ForeignFrames)),
+            "state_folder" => {
+                self.standing.begin(token, Effect::StateFolder(hosts.to_vec()));
+                self.inject(hosts.iter().map(|&host| ExtraFault::StateFolder { host, accepts_losses: false }))
+            }
             "backup_store" => self.inject([ExtraFault::Backup]),
             "tamper_balance" => {
                 let Some(Ok(account)) = args.text("account").map(Account::new) else { return Vec::new() };
                 self.standing.begin(token, Effect::Altered(account.clone()));
                 self.inject([ExtraFault::Balance { account, currency: euro(), is_altered: true }])
             }
-            "wrong_store" if self.engine.runs_whole_nodes() => {
-                let database =
-                    if args.text("leads_to") == Some("empty") { Database::Empty } else { Database::Backup };
+            "wrong_store" | "move_store" if self.engine.runs_whole_nodes() => {
+                let database = match args.text("leads_to") {
+                    Some("empty") => Database::Empty,
+                    Some("copy") => Database::Copy,
+                    Some("standby") => Database::Standby,
+                    _ => Database::Backup,
+                };
                 self.standing.begin(token, Effect::WrongStore(hosts.to_vec(), database));
                 self.inject(hosts.iter().map(|host| ExtraFault::Redirect(*host, database)))
             }
+            "move_store" => false,
             "wrong_store" => {
                 // To the core, a store that its node refuses is away.
                 let away = StoreSpec { state: StoreState::Away, ..StoreSpec::GOOD };

@@ -22,6 +22,8 @@ pub(super) enum Effect {
     WrongStore(Vec<HostIx>, Database),
     /// The balance of this account has a wrong checksum.
     Altered(Account),
+    /// These hosts have a state folder, and no operator accepts a loss.
+    StateFolder(Vec<HostIx>),
 }
 
 /// All active effects, by the token under which they began.
@@ -63,6 +65,15 @@ impl Standing {
             Some(effect @ Effect::Altered(account)) if others().all(|other| other != effect) => {
                 vec![ExtraFault::Balance { account: account.clone(), currency: euro(), is_altered: false }]
             }
+            Some(Effect::StateFolder(hosts)) => {
+                let goes_on = |host| {
+                    others().any(|other| matches!(other, Effect::StateFolder(of) if of.contains(&host)))
+                };
+                hosts
+                    .iter()
+                    .map(|&host| ExtraFault::StateFolder { host, accepts_losses: !goes_on(host) })
+                    .collect()
+            }
             Some(_) | None => Vec::new(),
         }
     }
@@ -79,7 +90,9 @@ impl Standing {
         let now = |host| {
             let spec = |effect: &Effect| match effect {
                 Effect::Store(hosts, spec) => hosts.contains(&host).then_some(*spec),
-                Effect::Hush(_) | Effect::WrongStore(..) | Effect::Altered(_) => None,
+                Effect::Hush(_) | Effect::WrongStore(..) | Effect::Altered(_) | Effect::StateFolder(_) => {
+                    None
+                }
             };
             self.0.values().filter_map(spec).next_back().unwrap_or(StoreSpec::GOOD)
         };

@@ -28,8 +28,8 @@ pub enum ClientAction {
     HangUp(CallNumber, Operation),
     /// Records a batch, and awaits the results.
     Batch(CallNumber, Scope, Vec<Movement>),
-    /// Reads a [`Status`].
-    Status,
+    /// Reads a [`Status`], which has to contain this text.
+    Status(Option<String>),
     /// Follows membership events for a while.
     Subscribe,
     /// Runs a job under the lease for a while.
@@ -119,4 +119,6 @@ pub struct Status {
     pub(crate) netting_problem: Option<&'static str>,
     pub(crate) lease: Option<LeaseStatus>,
     pub(crate) audit: Option<AuditReport>,
+    /// What the scenario requires of it: a line of the metrics, or a part of the health document.
+    pub(crate) required: Option<String>,
 }

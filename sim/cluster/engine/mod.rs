@@ -10,6 +10,7 @@
 #[doc(hidden)]
 pub mod api;
 pub(crate) mod clocks;
+pub(crate) mod dialect;
 pub mod event;
 mod history;
 mod store_server;
@@ -288,6 +289,10 @@ pub enum ExtraFault {
     Backup,
     /// The store URL of this host leads to this database from now on.
     Redirect(HostIx, Database),
+    /// The running process of this host receives frames as another implementation might write them.
+    ForeignFrames(HostIx),
+    /// This host has a state folder from now on. Its operator may accept whatever the cluster's ledger has lost.
+    StateFolder { host: HostIx, accepts_losses: bool },
 }
 
 /// Where the store URL of a node can lead.
@@ -301,6 +306,17 @@ pub enum Database {
     Backup,
     /// Another ledger, which has no money.
     Empty,
+    /// Another server, whose dump of the ledger lacks nothing.
+    Copy,
+    /// A physical replica that lacks nothing, and was promoted.
+    Standby,
+}
+
+impl Database {
+    /// Whether it has every transaction of the cluster's ledger.
+    pub(crate) const fn is_current(self) -> bool {
+        matches!(self, Self::Original | Self::Copy | Self::Standby)
+    }
 }
 
 /// A cluster whose time is controlled from outside.

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use super::Venue;
 use super::draw::Draw;
 use super::planned::{self, Planned};
+use super::{Venue, unusual};
 use crate::scenario::catalog::{action, on};
 use crate::scenario::model::{Action, Scenario, Start, Step, Target};
 
@@ -19,6 +19,7 @@ pub(super) fn keep_calls(drill: &mut Scenario, file: &Scenario) {
     {
         let mut step = Step { id: None, ..step.clone() };
         step.action.args.0.remove("returns");
+        step.action.args.0.remove("shows");
         // Nothing starts a latecomer before the call any more.
         if step.action.args.named().all(|host| file.hosts[host.0].from_start) {
             insert(drill, step);
@@ -53,7 +54,7 @@ pub(super) fn with_calls(mut drill: Scenario, venue: Venue) -> Scenario {
     drill
 }
 
-/// Adds random calls, and in some drills commands of an operator, host names or a failing listener.
+/// Adds random calls, and in some drills commands of an operator, host names, a failing listener, foreign frames or unusual values.
 pub(super) fn with_surroundings(drill: Scenario, venue: Venue) -> Scenario {
     let mut drill = with_calls(drill, venue);
     let mut draw = Draw::new(drill.seed, "surroundings");
@@ -63,6 +64,10 @@ pub(super) fn with_surroundings(drill: Scenario, venue: Venue) -> Scenario {
     // On turmoil, accepts fail without a step.
     if venue == Venue::Full && draw.one_in(4) {
         actions.push(on("fail_accept", Target::ALL));
+        drill.needs_full = true;
+    }
+    if venue != Venue::Fast && Draw::new(drill.seed, "foreign").one_in(5) {
+        actions.push(on("foreign_frames", Target::ANY));
         drill.needs_full = true;
     }
     if drill.hosts.iter().all(|host| host.issuance.is_some()) {
@@ -83,6 +88,7 @@ pub(super) fn with_surroundings(drill: Scenario, venue: Venue) -> Scenario {
         insert(&mut drill, step);
     }
 
+    unusual::vary(&mut drill);
     drill.seeds_by_name |= draw.one_in(if venue == Venue::Turmoil { 3 } else { 8 });
     drill
 }

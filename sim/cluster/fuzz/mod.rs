@@ -26,6 +26,7 @@ mod planned;
 pub mod report;
 pub mod sabotage;
 pub mod steer;
+mod unusual;
 mod venue;
 
 pub use firedrill::campaign::Totals;

@@ -53,7 +53,8 @@ const FAULTS: &[(&str, Option<&str>, Object)] = &[
 ];
 
 /// Faults that only profiles draw. A campaign with `--faults` leaves them out.
-const UNSELECTABLE: &[&str] = &["fail_accept", "tamper_balance", "wrong_store"];
+const UNSELECTABLE: &[&str] =
+    &["fail_accept", "foreign_frames", "move_store", "tamper_balance", "wrong_store"];
 
 pub(crate) fn all() -> Vec<FaultVerb> {
     FAULTS.iter().map(|&(name, kind, _)| FaultVerb { name, kind }).collect()

@@ -1,7 +1,7 @@
 //! Expectations that would hold only because a run cannot see what they are about.
 
 use super::catalog::calls::OperationRow;
-use super::model::{EventPattern, Expect, Fact, Host, Moment, Scenario, Start, Step, Transfers};
+use super::model::{EventPattern, Expect, Fact, Host, Moment, Start, Step, Transfers};
 
 const CONNECTION_EVENTS: [&str; 3] = ["unreachable", "link_reset", "inbound_closed"];
 const CONNECTION_METRICS: [&str; 3] = ["dials_total", "dials_failed_total", "targets_unreachable"];
@@ -30,15 +30,9 @@ pub(crate) fn unused_currency<'e>(expect: &'e Expect, hosts: &[Host], steps: &[S
     (!is_used && !may_change).then_some(currency.as_str())
 }
 
-/// Whether a drill has clients whose responses the reference model judges.
-pub(crate) fn makes_calls(scenario: &Scenario) -> bool {
-    scenario.hosts.iter().any(|host| host.netting.is_some())
-        || scenario.steps.iter().any(|step| step.action.is("call"))
-}
-
 /// What a step is meant to test, if only turmoil runs that.
 pub(crate) fn needs_whole_node(step: &Step) -> Option<&'static str> {
-    if step.action.is("wrong_store") {
+    if matches!(step.action.verb.name, "wrong_store" | "move_store" | "state_folder") {
         return Some("store verification");
     }
     OperationRow::of(&step.action).filter(|row| row.needs_whole_node).map(|row| row.name)

@@ -107,6 +107,11 @@ pub(super) trait ClusterMachine:
         false
     }
 
+    /// Receives frames as another implementation might write them. Returns false if there are no frames.
+    fn hear_foreign_frames(&mut self, _secret: &Secret) -> bool {
+        false
+    }
+
     /// What a stranger sends to repeat these frames.
     fn replay(frames: Vec<Self::Message>, stranger: impl FnOnce() -> Source) -> Script<Self>;
     /// What strangers send to forge frames of `sender`.
@@ -373,7 +378,11 @@ impl<M: ClusterMachine> Engine for EventEngine<M> {
             ExtraFault::Balance { account, currency, is_altered } => {
                 self.sim.service_mut().is_some_and(|server| server.alter(account, currency, *is_altered))
             }
-            ExtraFault::Backup | ExtraFault::Redirect(..) => false,
+            ExtraFault::ForeignFrames(host) => {
+                let secret = &self.configs[host.0].cluster.secret;
+                self.sim.machine_mut(*host).is_some_and(|machine| machine.hear_foreign_frames(secret))
+            }
+            ExtraFault::Backup | ExtraFault::Redirect(..) | ExtraFault::StateFolder { .. } => false,
         }
     }
 

@@ -30,7 +30,7 @@ use super::tcp::{Check, Connection, Inbound, Outbound, Packet, Segment};
 use crate::engine::clocks;
 use crate::engine::store_server::StoreServer;
 use crate::engine::traffic::FrameKind;
-use crate::engine::{Cause, Wire};
+use crate::engine::{Cause, Wire, dialect};
 use crate::sabotage::{Sabotage, rules_of};
 use crate::scenario::model::FloodKind;
 
@@ -54,6 +54,8 @@ pub struct FullNode {
     /// The client's request that the endpoint answers in this call.
     asked: Option<RequestId>,
     reports: Reports,
+    /// Received frames that are signed with this secret are [translated](dialect).
+    foreign_secret: Option<Secret>,
 }
 
 impl Machine for FullNode {
@@ -193,7 +195,11 @@ impl FullNode {
             self.news.push_back(EndpointInput::Wake);
         }
         let mut outbox = std::mem::take(&mut self.outbox);
-        while let Some(input) = self.news.pop_front() {
+        while let Some(mut input) = self.news.pop_front() {
+            if let (Some(secret), EndpointInput::Received { bytes, .. }) = (&self.foreign_secret, &mut input)
+            {
+                *bytes = dialect::translate(bytes.clone(), self.node().cluster(), secret);
+            }
             self.endpoint.handle(clocks::now(now), input, &mut outbox);
             for output in outbox.drain() {
                 self.carry_out(now.instant, output, effects);
@@ -480,6 +486,7 @@ impl ClusterMachine for FullNode {
             outbox: Outbox::new(),
             asked: None,
             reports: Reports::default(),
+            foreign_secret: None,
         }
     }
 
@@ -517,6 +524,11 @@ impl ClusterMachine for FullNode {
 
     fn fail_accept(&mut self) -> bool {
         self.news.push_back(EndpointInput::AcceptFailed);
+        true
+    }
+
+    fn hear_foreign_frames(&mut self, secret: &Secret) -> bool {
+        self.foreign_secret = Some(secret.clone());
         true
     }
 

@@ -63,7 +63,9 @@ impl Service {
                     ));
                 }
             }
-            ClientAction::Status => self.report(Observation::Status(Box::new(status(&self.node).await))),
+            ClientAction::Status(required) => {
+                self.report(Observation::Status(Box::new(status(&self.node, required).await)));
+            }
             ClientAction::Subscribe => self.subscribe().await,
             ClientAction::LeaseJob => {
                 let began = Instant::now();
@@ -107,7 +109,7 @@ async fn poll_once<F: Future>(future: F) -> Option<F::Output> {
     }
 }
 
-async fn status(node: &NodeHandle) -> Status {
+async fn status(node: &NodeHandle, required: Option<String>) -> Status {
     let is_small = node.cluster().issuance(|issuance| issuance.spine().durable_rows() <= AUDIT_ROWS_MAX);
     let audit = if is_small == Some(true) { node.audit(None).await.ok() } else { None };
 
@@ -126,6 +128,7 @@ async fn status(node: &NodeHandle) -> Status {
         netting_problem: node.netting_problem(),
         lease: node.lease(),
         audit,
+        required,
     }
 }
 

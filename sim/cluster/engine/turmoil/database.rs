@@ -2,6 +2,8 @@
 //!
 //! A database has an identity, and counts its transactions. A node's URL can also lead to a wrong database. No oracle sees the
 //! transactions there, so whatever a node confirms from a wrong database contradicts the reference model.
+//!
+//! A database that lacks nothing shares the tables of the original, under another identity. The model checks that nodes never use both.
 
 use std::future::{pending, ready};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -11,7 +13,9 @@ use firedrill_core::netting::store::memory::LedgerState;
 use firedrill_core::netting::store::{Answer, Request, Unavailable};
 use firedrill_core::time::WallTime;
 use firedrill_runtime::StoreError;
-use firedrill_runtime::node::backend::{CreditTerms, Instance, Lineage, Position, Query, StoreState, Writes};
+use firedrill_runtime::node::backend::{
+    CreditTerms, Instance, Lineage, LossPolicy, Position, Query, StoreState, Writes,
+};
 use firedrill_sim_node::ledger::Connection;
 use firedrill_world::{HostIx, Instant, Service as _};
 
@@ -39,6 +43,14 @@ struct WrongDatabase {
     writes: Writes,
 }
 
+/// What a host keeps outside of its database.
+#[derive(Default)]
+pub(super) struct StateFolder {
+    /// The transactions of the cluster's ledger that it knows of; none until it has served that ledger.
+    pub(super) position: Option<Writes>,
+    accepts_losses: bool,
+}
+
 /// A request to the store that arrives long after it was given up.
 pub(super) struct Late {
     pub(super) at: Instant,
@@ -59,7 +71,7 @@ impl Databases {
 
     fn wrong(&mut self, database: Database) -> Option<&mut WrongDatabase> {
         match database {
-            Database::Original => None,
+            Database::Original | Database::Copy | Database::Standby => None,
             Database::Backup => self.backup.as_mut(),
             Database::Empty => Some(&mut self.empty),
         }
@@ -74,8 +86,17 @@ fn increment(writes: &mut Writes, slot: SlotName) -> u64 {
 
 const fn ledger_id(database: Database) -> i64 {
     match database {
-        Database::Original | Database::Backup => 1,
+        Database::Original | Database::Backup | Database::Copy | Database::Standby => 1,
         Database::Empty => 2,
+    }
+}
+
+const fn lineage(database: Database) -> Lineage {
+    match database {
+        Database::Original | Database::Standby => Lineage(1),
+        Database::Backup => Lineage(2),
+        Database::Empty => Lineage(3),
+        Database::Copy => Lineage(4),
     }
 }
 
@@ -102,6 +123,14 @@ impl State {
             ExtraFault::Balance { account, currency, is_altered } => {
                 return self.server().alter(account, currency, *is_altered);
             }
+            ExtraFault::ForeignFrames(host) => {
+                let place = &mut self.hosts[host.0];
+                place.foreign_secret = Some(place.config.cluster.secret.clone());
+                return place.up;
+            }
+            ExtraFault::StateFolder { host, accepts_losses } => {
+                self.hosts[host.0].state_folder.get_or_insert_default().accepts_losses = *accepts_losses;
+            }
             ExtraFault::Backup => self.back_up(),
             ExtraFault::Redirect(host, database) => {
                 if *database == Database::Backup && self.databases.backup.is_none() {
@@ -120,11 +149,8 @@ impl State {
 
     /// A server that has restarted is another instance, as in PostgreSQL.
     fn instance(&mut self, database: Database) -> Instance {
-        match database {
-            Database::Backup => Instance(1),
-            Database::Empty => Instance(2),
-            Database::Original => Instance(3 + self.server().crashes() as u64),
-        }
+        let restarts = if database.is_current() { self.server().crashes() as u64 } else { 0 };
+        Instance((restarts << 8) + 1 + database as u64)
     }
 
     /// A request has reached the original. Returns none if its caller gets no response.
@@ -264,6 +290,15 @@ impl HostConnection {
         Self { fabric, host, ledger_id, is_starting: AtomicBool::new(true) }
     }
 
+    /// Whether the node has opened the cluster's ledger, or any copy of it.
+    const fn is_of_cluster(&self) -> bool {
+        self.ledger_id == ledger_id(Database::Original)
+    }
+
+    fn saved_position(&self) -> Option<Writes> {
+        self.fabric.lock().hosts[self.host.0].state_folder.as_ref()?.position.clone()
+    }
+
     fn route(&self) -> Route {
         let database = self.fabric.lock().hosts[self.host.0].database;
         Route { fabric: self.fabric.clone(), host: self.host, database }
@@ -293,6 +328,7 @@ impl Connection for HostConnection {
 
             if let Some((slot, count)) = slot.zip(count) {
                 slot.committed(count);
+                self.save_position(position);
             }
             Ok(answer)
         })
@@ -312,21 +348,47 @@ impl Connection for HostConnection {
     fn examine<'a>(&'a self, position: &'a Position) -> Query<'a, Option<StoreState>> {
         let route = self.route();
         let database = route.database;
+        let is_starting = self.is_starting.swap(false, Ordering::Relaxed);
+        if is_starting && self.is_of_cluster() {
+            position.known().writes = self.saved_position().unwrap_or_default();
+        }
+
         let known = position.known().clone();
         let examine = move |tables: Tables<'_>| {
             (ledger_id(database) == self.ledger_id).then(|| StoreState {
                 instance: tables.instance,
-                lineage: Lineage(1 + database as u64),
+                lineage: lineage(database),
                 writes: known.compare(tables.writes.clone()),
                 has_money: !tables.ledger.balances.is_empty(),
             })
         };
 
         // In a scenario, a start takes no time, whatever the store does.
-        if self.is_starting.swap(false, Ordering::Relaxed) {
+        if is_starting {
             return Box::pin(ready(route.query_at_once(false, examine)));
         }
         Box::pin(route.query(false, examine))
+    }
+
+    fn loss_policy(&self) -> LossPolicy {
+        let place = &self.fabric.lock().hosts[self.host.0];
+        match &place.state_folder {
+            None | Some(StateFolder { position: None, .. }) => LossPolicy::Report,
+            Some(folder) if folder.accepts_losses && place.database.is_current() => LossPolicy::Accepted,
+            Some(_) => LossPolicy::Refuse,
+        }
+    }
+
+    fn save_position(&self, position: &Position) {
+        if let Some(folder) = &mut self.fabric.lock().hosts[self.host.0].state_folder
+            && self.is_of_cluster()
+        {
+            folder.position = Some(position.known().writes.clone());
+        }
+    }
+
+    fn remembers_another_ledger(&self) -> bool {
+        !self.is_of_cluster() && self.saved_position().is_some()
     }
 
     /// In a scenario, a start never fails.

@@ -243,6 +243,7 @@ impl TurmoilEngine {
             }
             if lose_disk {
                 place.disk.lose();
+                place.state_folder.iter_mut().for_each(|folder| folder.position = None);
             }
             state.faults.mark(fault);
         }

@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker};
 
 use bytes::Bytes;
-use firedrill_core::config::Config;
+use firedrill_core::config::{Config, Secret};
 use firedrill_core::io::{Refusal, Reply};
 use firedrill_core::issuance::writer::Batch;
 use firedrill_runtime::NodeHandle;
@@ -20,7 +20,7 @@ use firedrill_world::{
 };
 use tokio::sync::{Notify, Semaphore, mpsc, oneshot};
 
-use super::database::{Databases, Late};
+use super::database::{Databases, Late, StateFolder};
 use super::engine::TurmoilOptions;
 use super::idle::Idle;
 use super::pipe::{Pipe, PipeId};
@@ -79,6 +79,9 @@ pub(super) struct Place {
     pub(super) database: Database,
     /// Whether its next accept has to fail.
     pub(super) fails_accept: bool,
+    /// In this boot, received frames that are signed with this secret are [translated](crate::engine::dialect).
+    pub(super) foreign_secret: Option<Secret>,
+    pub(super) state_folder: Option<StateFolder>,
     /// Asks the process for a graceful departure.
     pub(super) stop: Arc<Notify>,
     /// The process has departed and its kernel has nothing left to send.
@@ -184,6 +187,8 @@ impl Fabric {
                 is_stopping: false,
                 database: Database::Original,
                 fails_accept: false,
+                foreign_secret: None,
+                state_folder: None,
                 stop: Arc::new(Notify::new()),
                 finished: false,
                 waiting: Vec::new(),
@@ -351,6 +356,7 @@ impl State {
         place.boots += 1;
         place.up = true;
         place.finished = false;
+        place.foreign_secret = None;
         place.stop = Arc::new(Notify::new());
         place.connects = Arc::new(Semaphore::new(CONNECTS_MAX));
         place.clock.boot(now);

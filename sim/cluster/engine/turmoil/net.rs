@@ -21,6 +21,7 @@ use turmoil::net::{TcpListener, TcpStream};
 use super::fabric::{Fabric, State, host_of, ip_of, number};
 use super::pipe::Outbound;
 use super::quirks::Quirks;
+use crate::engine::dialect;
 
 thread_local! {
     /// Where segments are read to, before they are copied at their true size.
@@ -240,7 +241,12 @@ impl Inbound {
                 }
             } else {
                 state.stats.frames_delivered += 1;
-                return Poll::Ready(Ok(Some(segment)));
+
+                let place = &state.hosts[self.host.0];
+                return Poll::Ready(Ok(Some(match &place.foreign_secret {
+                    Some(secret) => dialect::translate(segment, &place.config.cluster.cluster_name, secret),
+                    None => segment,
+                })));
             }
         }
     }

@@ -95,8 +95,8 @@ impl Choice {
 
         // The stories of a profile reach states that random faults rarely do, so those that fit are kept.
         let mut own = profile.draw(seed, venue);
-        // This fault is added to any story, and cannot be chosen.
-        own.steps.retain(|step| !step.action.is("fail_accept"));
+        // These faults are added to any story, and cannot be chosen.
+        own.steps.retain(|step| !step.action.is("fail_accept") && !step.action.is("foreign_frames"));
         if self.fits(&own) {
             return (own, venue);
         }

@@ -366,7 +366,7 @@ fn config(draw: &mut Draw, names: &[String], issuer: HostIx, theme: Theme) -> Is
     IssuanceConfig {
         issuer: id(&names[issuer.0]),
         width,
-        rate: Decimal::from_units(999_999_999_999),
+        rate: Decimal::from_units(super::unusual::USUAL_RATE),
         genesis_ms: 0,
         max_elapsed_per_seal: draw.pick(&[1, 8, 8, 8]),
         catchup_max_z: draw.pick(&[0, 0, 20, 1000]),

@@ -14,7 +14,7 @@ use crate::fuzz::calls::{call, repeat};
 use crate::fuzz::draw::Draw;
 use crate::fuzz::planned::{one, store};
 use crate::scenario::catalog::{action, on};
-use crate::scenario::model::{Scenario, StoreSpec, Target, Value, owner};
+use crate::scenario::model::{HostIx, Scenario, StoreSpec, Target, Value, owner};
 
 /// Long enough for health to have to report a fault.
 const OUTAGE_MS: u64 = 19_000;
@@ -26,7 +26,22 @@ type Incident = fn(&mut Sketch) -> Range<u64>;
 pub(super) fn draw(seed: u64, venue: Venue) -> Option<Scenario> {
     let mut draw = Draw::new(seed, "incident");
     let (one_in, incidents): (u64, &[Incident]) = if venue == Venue::Turmoil {
-        (3, &[reconciled, deploy, deploy, outage, lossy_failover, redirected, started_elsewhere, stray])
+        (
+            3,
+            &[
+                reconciled,
+                deploy,
+                deploy,
+                outage,
+                lossy_failover,
+                refused_loss,
+                redirected,
+                started_elsewhere,
+                restored,
+                moved,
+                stray,
+            ],
+        )
     } else {
         (12, &[reconciled, reconciled, reconciled, backlog])
     };
@@ -181,4 +196,49 @@ fn stray(sketch: &mut Sketch) -> Range<u64> {
 
     sketch.limit_ms = 32_000;
     24_000..28_000
+}
+
+/// Nodes with state folders refuse a standby that lags, even after a restart, until an operator accepts the loss.
+fn refused_loss(sketch: &mut Sketch) -> Range<u64> {
+    let active = lossy_failover(sketch);
+    sketch.plan(1, Some(7_000 + OUTAGE_MS), on("state_folder", Target::ALL));
+
+    if sketch.draw.one_in(2) {
+        let nodes = sketch.some();
+        sketch.plan(5_100, None, on("restart", nodes));
+    }
+    sketch.limit_ms = OUTAGE_MS + 40_000;
+    active
+}
+
+/// All nodes restart on the wrong database at once, so only their state folders can tell.
+fn restored(sketch: &mut Sketch) -> Range<u64> {
+    let at_ms = back_up(sketch);
+    let leads_to = sketch.draw.pick(&["empty", "backup"]);
+    sketch.plan(1, None, on("state_folder", Target::ALL));
+
+    sketch.plan(at_ms, Some(OUTAGE_MS), on("wrong_store", Target::ALL).with("leads_to", leads_to));
+    sketch.plan(at_ms, None, on("restart", Target::ALL));
+    sketch.plan(at_ms + OUTAGE_MS + 10, None, on("restart", Target::ALL));
+
+    sketch.limit_ms = at_ms + OUTAGE_MS + 2_000;
+    100..at_ms + 7_000
+}
+
+/// A new URL is rolled out while clients pay, with or without restarts.
+fn moved(sketch: &mut Sketch) -> Range<u64> {
+    let leads_to = sketch.draw.pick(&["copy", "standby"]);
+    let restarts = sketch.draw.one_in(2);
+
+    let mut at_ms = 2_000;
+    for host in (0..sketch.hosts.len()).map(HostIx) {
+        at_ms += sketch.draw.between(100, 7_000);
+        sketch.plan(at_ms, None, on("move_store", one(host)).with("leads_to", leads_to));
+        if restarts {
+            sketch.plan(at_ms, None, on("restart", one(host)));
+        }
+    }
+
+    sketch.limit_ms = at_ms + 37_000;
+    100..at_ms + 2_000
 }

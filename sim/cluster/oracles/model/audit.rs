@@ -4,8 +4,9 @@
 
 use std::sync::Arc;
 
+use firedrill_core::issuance::decimal::Decimal;
 use firedrill_core::issuance::machine::Issuance;
-use firedrill_core::issuance::row::Row;
+use firedrill_core::issuance::row::{Fields, Row};
 use firedrill_core::issuance::window::Window;
 use firedrill_runtime::node::AuditReport;
 
@@ -14,8 +15,8 @@ use super::status::{Check, same};
 /// How many of the latest windows are looked up.
 const WINDOWS: u64 = 32;
 
-/// What rows issue, as far as a digest has to tell them apart: the first and last window and the epoch of each.
-type Issued = Vec<(u64, u64, Option<u64>)>;
+/// What rows issue, as far as a digest has to tell them apart: everything but their phases.
+type Issued = Vec<Fields>;
 
 /// The last audit that any node has returned.
 #[derive(Debug, Default)]
@@ -36,6 +37,19 @@ impl Audits {
         same("its superseded rows", report.audit.superseded, superseded.len() as u64)?;
         same("its issued windows", report.audit.elapsed_sum, rows.iter().map(|row| row.elapsed).sum())?;
 
+        let amounts = rows.iter().map(|row| row.rate.units() * u128::from(row.elapsed));
+        same("the sum of its rows", report.audit.amount_sum, Decimal::from_units(amounts.sum()))?;
+        same("its supply", report.audit.supply, supply(&rows, Window(u64::MAX)))?;
+
+        let config = issuance.config();
+        let settled =
+            report.up_to.map(|tip| Window(tip.0.saturating_sub(config.silence_z.0.div_ceil(config.width))));
+        same(
+            "the supply that it credits",
+            issuance.lasting_supply(),
+            settled.map(|last| supply(&rows, last)),
+        )?;
+
         let view = issuance.view();
         same("its durable rows", view.rows, view.cursors.values().map(|seq| seq.0).sum())?;
         same("its missing rows", view.missing, issuance.missing_of().values().sum())?;
@@ -52,17 +66,33 @@ impl Audits {
             }
         }
 
-        let issued: Issued = rows
-            .iter()
-            .map(|row| (row.from_window.0, row.window.0, row.epoch().map(|epoch| epoch.0)))
-            .collect();
+        let issued: Issued = rows.iter().map(|row| Fields { phase: None, ..Fields::clone(row) }).collect();
         match self.last.replace((issued.clone(), report.digest)) {
-            Some((other, digest)) if other != issued => {
-                same("a digest that differs for other rows", digest != report.digest, true)
+            Some((other, digest)) => {
+                same("the equality of two digests", digest == report.digest, other == issued)
             }
-            Some(_) | None => Ok(()),
+            None => Ok(()),
         }
     }
+}
+
+/// What rows in ascending order issue, up to the row of the window `last`. A window has the rate of the first row that covers it.
+fn supply(rows: &[Arc<Row>], last: Window) -> Decimal {
+    let mut covered: Vec<(u64, u64)> = Vec::new();
+    let mut units = 0;
+
+    for row in rows.iter().take_while(|row| row.window <= last) {
+        let mut floor = row.window.0 - row.elapsed;
+        let mut new = row.elapsed;
+        while let Some((above, until)) = covered.pop_if(|(_, until)| *until > floor) {
+            new -= until - above.max(floor);
+            floor = floor.min(above);
+        }
+
+        covered.push((floor, row.window.0));
+        units += row.rate.units() * u128::from(new);
+    }
+    Decimal::from_units(units)
 }
 
 /// What became of a window, according to rows in ascending order.

@@ -55,8 +55,18 @@ pub(super) struct HostCauses {
     pub(super) paused: Period,
     pub(super) wrong_store: Period,
     database: Database,
+    redirected_at: Option<Instant>,
     /// A node that has opened another ledger keeps refusing the right one until it restarts.
     booted_on_empty: bool,
+    pub(super) hears_foreign_frames: bool,
+    pub(super) has_state_folder: bool,
+    refuses_losses: bool,
+    /// The transfers that it has confirmed while it refused losses, in any boot.
+    recorded: Vec<Key>,
+    /// The ledger has lost transactions that its state folder may know of.
+    may_refuse: Period,
+    /// The ledger has lost one of the `recorded` transfers.
+    pub(super) must_refuse: Period,
     pub(super) booted_at: Option<Instant>,
     pub(super) stopped_at: Option<Instant>,
 }
@@ -78,7 +88,12 @@ impl HostCauses {
     pub(super) fn boot(&mut self, at: Instant) {
         self.booted_at = Some(at);
         self.booted_on_empty = self.database == Database::Empty;
-        self.wrong_store.set(at, self.database != Database::Original);
+        self.wrong_store.set(at, !self.database.is_current());
+    }
+
+    pub(super) fn lose_position(&mut self, at: Instant) {
+        self.recorded.clear();
+        self.must_refuse.set(at, false);
     }
 
     pub(super) fn go_down(&mut self, at: Instant) {
@@ -94,6 +109,8 @@ pub(super) struct Causes {
     pub(super) rolled_back_at: Option<Instant>,
     /// Some node uses another database that can hold money, so all nodes may have to stop.
     disputed: Period,
+    /// The database that all nodes last used, and those that have taken payments since, each with the time of its first.
+    written: Vec<(Database, Instant)>,
     /// Sessions whose journal may have been altered, and the keys of the movements in question.
     pub(super) tampered: BTreeMap<SessionId, Vec<Key>>,
     pub(super) ever_frozen: BTreeSet<Account>,
@@ -110,12 +127,85 @@ impl Causes {
     /// `outranks_empty` if the original has money, and an empty database will not get any by itself.
     pub(super) fn redirect(&mut self, at: Instant, host: HostIx, database: Database, outranks_empty: bool) {
         let causes = &mut self.hosts[host.0];
+        let is_move =
+            [causes.database, database].iter().any(|it| matches!(it, Database::Copy | Database::Standby));
+        if self.written.is_empty() && causes.database.is_current() {
+            self.written.push((causes.database, Instant::ZERO));
+        }
         causes.database = database;
-        causes.wrong_store.set(at, database != Database::Original || causes.booted_on_empty);
+        causes.redirected_at = Some(at);
+        causes.wrong_store.set(at, !database.is_current() || causes.booted_on_empty);
 
         let is_used = |database| self.hosts.iter().any(|host| host.database == database);
         let is_disputed = is_used(Database::Backup) || (is_used(Database::Empty) && !outranks_empty);
-        self.disputed.set(at, is_disputed);
+        let is_moving = [Database::Original, Database::Copy, Database::Standby]
+            .into_iter()
+            .filter(|it| is_used(*it))
+            .count()
+            > 1;
+        if is_move {
+            // Even nodes that all move at once have to verify the new database.
+            self.disputed.set(at, true);
+        }
+        self.disputed.set(at, is_disputed || is_moving);
+        if !is_moving {
+            self.written.clear();
+        }
+    }
+
+    pub(super) fn set_state_folder(&mut self, at: Instant, host: HostIx, accepts_losses: bool) {
+        let causes = &mut self.hosts[host.0];
+        causes.has_state_folder = true;
+        causes.refuses_losses = !accepts_losses;
+        causes.may_refuse.set(at, !accepts_losses && self.rolled_back_at.is_some());
+        if accepts_losses {
+            causes.lose_position(at);
+        }
+    }
+
+    /// A crash has undone transactions, among them the transfers for which `is_lost` holds.
+    pub(super) fn roll_back(&mut self, at: Instant, is_lost: impl Fn(&Key) -> bool) {
+        self.rolled_back_at = Some(at);
+
+        for causes in self.hosts.iter_mut().filter(|causes| causes.refuses_losses) {
+            causes.may_refuse.set(at, true);
+            if causes.recorded.iter().any(&is_lost) {
+                causes.must_refuse.set(at, true);
+            }
+        }
+    }
+
+    /// A node has confirmed a payment that was called at `called_at`. The error says why it had to refuse.
+    pub(super) fn paid(
+        &mut self,
+        host: HostIx,
+        called_at: Instant,
+        at: Instant,
+        new_transfer: Option<&Key>,
+    ) -> Result<(), String> {
+        let causes = &mut self.hosts[host.0];
+        if !causes.must_refuse.age(called_at).is_zero() {
+            return Err(
+                "its state folder has a transfer that the ledger has lost, and nobody has accepted that"
+                    .to_owned(),
+            );
+        }
+        if causes.refuses_losses {
+            causes.recorded.extend(new_transfer.cloned());
+        }
+
+        // A call that overlaps the move of its node may have used either database.
+        if causes.redirected_at >= Some(called_at) {
+            return Ok(());
+        }
+        match self.written.iter().position(|(database, _)| *database == causes.database) {
+            None => self.written.push((causes.database, at)),
+            Some(index) if self.written[index + 1..].iter().any(|(_, since)| *since < called_at) => {
+                return Err("another database has taken payments since, which this one would lack".to_owned());
+            }
+            Some(_) => {}
+        }
+        Ok(())
     }
 
     /// Whether a fault explains that a node could not use its store at `from`, at most `margin` earlier, or at any time since.
@@ -128,7 +218,10 @@ impl Causes {
     ) -> bool {
         let own = &self.hosts[host.0];
         let margin = margin + world.host(host).true_time(AFTERMATH);
-        if [own.impaired, own.paused, own.wrong_store].iter().any(|period| period.overlaps(from, margin)) {
+        if [own.impaired, own.paused, own.wrong_store, own.may_refuse]
+            .iter()
+            .any(|period| period.overlaps(from, margin))
+        {
             return true;
         }
 
@@ -149,12 +242,15 @@ impl Causes {
     /// Whether this node has started on an empty database, while the others have one with money.
     pub(super) fn is_stray(&self, host: HostIx, now: Instant) -> bool {
         let own = &self.hosts[host.0];
-        own.booted_on_empty && own.database == Database::Empty && !self.disputed.overlaps(now, Duration::ZERO)
+        own.booted_on_empty
+            && !own.has_state_folder
+            && own.database == Database::Empty
+            && !self.disputed.overlaps(now, Duration::ZERO)
     }
 
-    /// Whether any node has ever had the wrong store.
+    /// Whether any node has ever had another database.
     pub(super) fn has_redirected(&self) -> bool {
-        self.hosts.iter().any(|host| host.wrong_store.overlaps(Instant::ZERO, Duration::ZERO))
+        self.hosts.iter().any(|host| host.redirected_at.is_some())
     }
 
     pub(super) fn step_store_clock(&mut self, by_us: i64) {

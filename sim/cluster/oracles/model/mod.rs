@@ -13,6 +13,7 @@ mod books;
 mod causes;
 mod metrics;
 mod reads;
+mod reports;
 mod responses;
 mod status;
 mod timers;
@@ -33,6 +34,7 @@ use self::audit::Audits;
 use self::books::Books;
 use self::causes::{Causes, Period};
 use self::metrics::Tally;
+use self::reports::Reports;
 use self::timers::Timers;
 use super::{Broken, Rule, World, clock, violation};
 use crate::drill::call_words;
@@ -85,6 +87,9 @@ struct Boot {
     /// What its latest sweep had to find.
     swept: Vec<Unsettled>,
     tally: Tally,
+    reports: Reports,
+    /// Calls of `status` with a requirement that it has not answered yet.
+    awaited_statuses: usize,
     timers: Timers,
     /// The supply has outgrown the credited currency.
     exhausted: Period,
@@ -157,7 +162,10 @@ impl Model {
 
     pub(crate) fn booted(&mut self, world: &World, at: Instant, host: HostIx) {
         let lists = world.placement(host).iter().map(|list| list.nodes().to_vec()).collect();
-        self.boots[host.0] = Boot { lists, ..Boot::default() };
+
+        // On the event engine, a command at time 0 reaches a node before the step that boots it.
+        let reports = std::mem::take(&mut self.boots[host.0].reports);
+        self.boots[host.0] = Boot { lists, reports, ..Boot::default() };
         self.causes.hosts[host.0].boot(at);
     }
 
@@ -167,9 +175,12 @@ impl Model {
             hosts[host.0].paused.set(at, matches!(fault, Fault::Pause(_)));
         } else if let Fault::Stop(host) = fault {
             hosts[host.0].stopped_at.get_or_insert(at);
-        } else if let Fault::Start { host, .. } = fault {
+        } else if let Fault::Start { host, lose_disk, .. } = fault {
             // A pause or a stop of a host that was down does not carry over.
             hosts[host.0].go_down(at);
+            if *lose_disk {
+                hosts[host.0].lose_position(at);
+            }
         }
 
         let Fault::Own(OwnFault::Store(fault)) = fault else { return };
@@ -193,6 +204,10 @@ impl Model {
     pub(crate) fn extra_fault(&mut self, world: &World, at: Instant, fault: &ExtraFault) {
         match fault {
             ExtraFault::FailAccept(_) | ExtraFault::Backup => {}
+            ExtraFault::ForeignFrames(host) => self.causes.hosts[host.0].hears_foreign_frames = true,
+            ExtraFault::StateFolder { host, accepts_losses } => {
+                self.causes.set_state_folder(at, *host, *accepts_losses)
+            }
             ExtraFault::Redirect(host, database) => {
                 let outranks_empty = !self.books.statements.is_empty() && !causes::credits(world);
                 self.causes.redirect(at, *host, *database, outranks_empty);
@@ -212,7 +227,7 @@ impl Model {
 
     pub(crate) fn went_back(&mut self, loss: &Loss<'_>) {
         self.books.roll_back(loss.has);
-        self.causes.rolled_back_at = Some(loss.at);
+        self.causes.roll_back(loss.at, |key| !self.books.transfers.contains_key(key));
         for boot in &mut self.boots {
             boot.has_lost_transfer |=
                 boot.confirmed.iter().any(|key| !self.books.transfers.contains_key(key));
@@ -234,8 +249,19 @@ impl Model {
             return Err(broken(world, host, at, &fact, format!("the step requires {required}")));
         }
 
+        if self.boots[host.0].awaited_statuses > 0 {
+            return Err(broken(
+                world,
+                host,
+                at,
+                "went down without answering status()",
+                "the step has `shows`".to_owned(),
+            ));
+        }
+
         self.calls.retain(|_, in_flight| in_flight.call.host != host);
         self.index.retain(|(indexed, _), _| *indexed != host);
+        self.boots[host.0].reports = Reports::default();
         self.causes.hosts[host.0].go_down(at);
         judgement
     }

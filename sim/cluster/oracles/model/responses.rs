@@ -46,7 +46,17 @@ impl Model {
         let is_held_up = stalled.is_some_and(|first| *first < number);
         let lists = &self.boots[call.host.0].lists[first_list..];
         let case = Case { model: self, world, at, call: &call, right: &right, lists, is_held_up };
-        if let Err(contradiction) = case.judge(response) {
+        let mut judgement = case.judge(response);
+        if judgement.is_ok() && response.is_ok() && call.moves_money() {
+            let new_transfer = match (&call.operation, response) {
+                (Operation::Transfer(movement), Ok(Reply::Transferred { is_repeat: false })) => {
+                    Some(movement.key())
+                }
+                _ => None,
+            };
+            judgement = self.causes.paid(call.host, call.at, at, new_transfer);
+        }
+        if let Err(contradiction) = judgement {
             let fact = format!(
                 "answers {} with {}",
                 call_words::operation(&call.operation),

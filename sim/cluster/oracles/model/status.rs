@@ -16,6 +16,7 @@ use firedrill_core::issuance::window::Epoch;
 use firedrill_core::netting::store::Request;
 use firedrill_core::node::{MemberStatus, MemberView, Node};
 use firedrill_core::time::Instant;
+use firedrill_core::wire::Reject;
 use firedrill_runtime::MemberEvent;
 use serde::Serialize;
 use serde_json::json;
@@ -24,7 +25,8 @@ use super::causes::{credits, verification_time};
 use super::{Judgement, Model, broken};
 use crate::engine::Step;
 use crate::engine::api::{Observation, Status};
-use crate::oracles::World;
+use crate::engine::dialect::INVALID_ENTRIES;
+use crate::oracles::{Changed, World};
 use crate::scenario::model::HostIx;
 
 /// How soon health has to follow a change of the store.
@@ -46,7 +48,38 @@ fn statuses(members: &[MemberView]) -> BTreeMap<&NodeId, MemberStatus> {
 
 impl Model {
     /// A node has handled an input.
-    pub(crate) fn stepped(&mut self, step: &Step<'_>) {
+    #[inline(always)]
+    pub(crate) fn stepped(&mut self, world: &World, step: &Step<'_>, changed: Changed) -> Judgement {
+        if self.has_whole_nodes || !step.asks.is_empty() {
+            self.follow(step);
+        }
+        if !changed.news && !changed.issuance {
+            return Ok(());
+        }
+        self.check_events(world, step, changed)
+            .map_err(|(fact, why)| broken(world, step.host, step.at, &fact, why))
+    }
+
+    fn check_events(&mut self, world: &World, step: &Step<'_>, changed: Changed) -> Check {
+        let is_provoked = self.causes.hosts[step.host.0].hears_foreign_frames;
+        for event in step.events {
+            if let Event::EntriesRefused { count, .. } = event {
+                same("the invalid entries of a push", *count, if is_provoked { INVALID_ENTRIES } else { 0 })?;
+            } else if let Event::Rejected { reason: Reject::Payload, .. } = event {
+                same("an invalid message from a peer", true, is_provoked)?;
+            }
+        }
+
+        let Some(issuance) = step.node.issuance() else { return Ok(()) };
+        self.boots[step.host.0].reports.stepped(world, issuance, step.events, changed.issuance)
+    }
+
+    /// A client has called `status`, and requires something of the response.
+    pub(crate) fn await_status(&mut self, host: HostIx) {
+        self.boots[host.0].awaited_statuses += 1;
+    }
+
+    fn follow(&mut self, step: &Step<'_>) {
         let boot = &mut self.boots[step.host.0];
         for (_, request) in step.asks {
             if let Request::Open { session, .. } = request {
@@ -58,6 +91,7 @@ impl Model {
             return;
         }
         boot.timers.stepped(step);
+        boot.tally.stepped(step);
         for event in step.events {
             boot.tally.event(event);
             if let Event::Issuance(IssuanceEvent::Sealed { duplicate: false, .. }) = event {
@@ -90,6 +124,11 @@ impl Model {
     }
 
     fn check_status(&mut self, world: &World, at: Instant, host: HostIx, status: &Status) -> Check {
+        if let Some(required) = &status.required {
+            self.boots[host.0].awaited_statuses -= 1;
+            check_required(status, required)?;
+        }
+
         check_against_core(status)?;
         if let Some((issuance, report)) = status.core.issuance().zip(status.audit.as_ref()) {
             self.audits.check(issuance, report)?;
@@ -165,6 +204,17 @@ impl Model {
                     same("its readiness on an empty store", status.is_ready, false)?;
                 }
             }
+        }
+        if had_time
+            && causes.must_refuse.age(at) > HEALTH_DELAY
+            && causes.is_prompt()
+            && !self.causes.has_redirected()
+        {
+            same(
+                "the fault of a ledger with a loss",
+                &store["faults"][0]["cause"],
+                &json!("loss_not_accepted"),
+            )?;
         }
         if !is_sound {
             return Ok(());
@@ -268,6 +318,25 @@ fn used_capacity(world: &World, host: HostIx, core: &Node) -> u128 {
     })
 }
 
+fn check_required(status: &Status, required: &str) -> Check {
+    let health = status.health.to_string();
+    if health.contains(required) || status.metrics.lines().any(|line| line == required) {
+        return Ok(());
+    }
+
+    let name = required.split(['{', ' ']).next().unwrap_or_default();
+    let series = required.rsplit_once(' ').map_or(required, |(series, _)| series);
+    let line_with = |start: &str| status.metrics.lines().find(|line| line.starts_with(start));
+    let found = if name.starts_with("firedrill_") {
+        line_with(series)
+            .or(line_with(name))
+            .map_or("it has no such metric".to_owned(), |line| format!("its metrics have `{line}`"))
+    } else {
+        format!("its health is {health}")
+    };
+    Err((format!("has to show `{required}`"), found))
+}
+
 fn check_against_core(status: &Status) -> Check {
     let core = &status.core;
     let components = &status.health["components"];
@@ -283,6 +352,21 @@ fn check_against_core(status: &Status) -> Check {
         same(&format!("the counter {name}"), *total, core.counter(name))?;
     }
 
+    for member in &status.members {
+        let record = core.document().members.get(&member.id);
+        let record = record.map(|record| (&record.addr, record.incarnation, &record.facts));
+        same(
+            &format!("the member {}", member.id),
+            Some((&member.addr, member.incarnation, &member.facts)),
+            record,
+        )?;
+    }
+
+    same(
+        "netting in its health",
+        !components["netting"].is_null() || core.has_departed(),
+        core.netting().is_some() || core.has_departed(),
+    )?;
     let has_store = core.issuance().is_some() || !components["netting"].is_null();
     same("a store in its health", !components["store"].is_null(), has_store)?;
 

@@ -122,6 +122,11 @@ pub(super) const CALL: Verb = Verb {
             Kind::TEXT,
             "The account to read [default: all for `balances`, wallet:0 for `statement`].",
         ),
+        key(
+            "shows",
+            Kind::TEXT,
+            "For `status`: a whole line that the metrics must have, or text that the compact JSON of health must contain.",
+        ),
         key("hang_up", Kind::BOOL, "Drops the call without waiting for its response."),
         key(
             "returns",
@@ -187,6 +192,7 @@ fn check(args: &Args) -> Option<Objection> {
     let op = args.text("op")?;
 
     let mut allowed = vec!["op", "on"];
+    allowed.extend((op == "status").then_some("shows"));
     if let Some(row) = OperationRow::named(op).filter(|row| row.part == Part::Netting) {
         allowed.extend(row.arguments);
         allowed.extend((op != "batch").then_some("hang_up"));

@@ -70,6 +70,16 @@ const MEMBERSHIP: &[Verb] = &[
         ..Verb::PLAIN
     },
     Verb {
+        name: "foreign_frames",
+        keys: &[WHO],
+        example: "foreign_frames = \"a\"",
+        doc: "Until it restarts, a node receives its frames as another implementation might write them: in another \
+              layout, with unknown fields, and with invalid entries and messages under a valid MAC. It has to \
+              ignore exactly those additions.",
+        need: Need::Up,
+        ..Verb::PLAIN
+    },
+    Verb {
         name: "rotate_secret",
         keys: &[
             WHO,
@@ -216,11 +226,45 @@ const NETTING: &[Verb] = &[
         ends: Some("corrects the URL"),
         ..Verb::PLAIN
     },
+    Verb {
+        name: "move_store",
+        keys: &[
+            WHO,
+            need(
+                "leads_to",
+                Kind::choice(&["copy", "standby"]),
+                "A restored dump on another server, or a promoted physical replica.",
+            ),
+        ],
+        words: "move_store {target}: {leads_to}",
+        example: "move_store = { target = \"b\", leads_to = \"copy\" }",
+        doc: "Makes the store URL of nodes lead to another database that lacks no transaction, at once and across \
+              restarts. The drill fails if the old database takes a payment after the new one has. Only turmoil \
+              runs this.",
+        ends: Some("moves the nodes back"),
+        ..Verb::PLAIN
+    },
+    Verb {
+        name: "state_folder",
+        keys: &[WHO],
+        example: "state_folder = \"all\"",
+        doc: "Gives nodes a `store.state_folder`, so that they refuse a ledger that has lost transactions, even \
+              after a restart. Only turmoil runs this.",
+        ends: Some("accepts the losses of `crash_store`, like `firedrilld --accept-loss`"),
+        ..Verb::PLAIN
+    },
 ];
 
 /// Verbs that act on bytes, which only the full wire has.
-const OF_BYTES: &[&str] =
-    &["half_open", "corrupt_frames", "forge_frames", "flood", "fail_accept", "rotate_secret"];
+const OF_BYTES: &[&str] = &[
+    "half_open",
+    "corrupt_frames",
+    "forge_frames",
+    "flood",
+    "fail_accept",
+    "foreign_frames",
+    "rotate_secret",
+];
 
 /// What happens to requests to the store.
 const STORES: &[&str] = &["works", "away", "ambiguous", "full", "read_only", "unsynced"];
