@@ -11,12 +11,12 @@ from pathlib import Path
 
 # The number of seeds of each campaign, and the flags that choose its drills.
 CAMPAIGNS = {
-    "gossip": (175, ["--profile", "gossip"]),
+    "gossip": (205, ["--profile", "gossip"]),
     "partitions": (20, ["--faults", "partition"]),
-    "issuance": (60, ["--profile", "issuance"]),
+    "issuance": (35, ["--profile", "issuance"]),
     "fencing": (15, ["--profile", "fencing"]),
     "netting": (20, ["--profile", "netting"]),
-    "all": (10, ["--profile", "all"]),
+    "all": (5, ["--profile", "all"]),
 }
 # Where a report counts the drills that met it.
 WANTED = {

@@ -38,7 +38,7 @@ fn has_servers() -> bool {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn gdb_shows_where_a_backend_of_postgresql_waits() {
     if !has_servers() {
         return;
@@ -68,7 +68,7 @@ fn gdb_shows_every_thread_and_the_one_that_crashed() {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn tshark_decodes_http_and_postgresql_and_finds_nothing_amiss() {
     if !has_servers() {
         return;

@@ -140,7 +140,7 @@ fn a_file_in_the_way_of_the_findings_is_told_before_anything_is_played() {
 
 #[cfg(target_os = "linux")]
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn what_cannot_be_kept_is_told_in_full_all_the_same() {
     // Nobody may create a folder there, whoever runs the test.
     let kept = "/proc/findings";
@@ -489,7 +489,7 @@ fn every_file_of_a_corpus_that_fails_is_named() {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn a_campaign_without_a_last_seed_names_none() {
     for (format, says) in [("text", " 0 and up\n"), ("junit", "0 and up"), ("github", " from 0 on: ")] {
         // The sabotage ends it after a few seeds.
@@ -501,7 +501,7 @@ fn a_campaign_without_a_last_seed_names_none() {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn a_corpus_gets_other_seeds_the_next_night_and_no_budget_skips_its_files() {
     let (corpus, found) = (folder("nights"), folder("nights-found"));
     let night = |end: &str| {

@@ -138,7 +138,7 @@ fn twice_compares_the_runs_of_every_drill() {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn the_shards_of_a_campaign_find_what_one_machine_would() {
     let folder = Folder::new("shards").drill("like", "answers_early", "");
     let found = |shard: &str| {
@@ -405,7 +405,7 @@ fn a_path_that_leads_nowhere_is_shown_with_the_folder_it_counts_from() {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn a_campaign_ends_when_it_is_quiet_and_its_corpus_has_states_in_the_words_of_the_system() {
     let folder = Folder::new("corpus").drill("good", "none", "");
     let corpus = |more: &str| {

@@ -67,7 +67,7 @@ fn every_arrow_has_its_beginning_then_its_end_each_at_a_slice() {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn slices_of_one_thread_never_overlap_and_every_thread_has_a_name() {
     for path in DRILLS {
         let events = events(path);
@@ -126,7 +126,7 @@ const LEFT_TO_THE_TIMELINE: [&str; 6] = [
 
 /// The timeline, the story and a drawing of one run have to agree.
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn timeline_trace_and_story_use_the_same_words() {
     for path in DRILLS.into_iter().chain(["gossip/graceful-leave.toml", "gossip/pause.toml"]) {
         let options = RunOptions::default();

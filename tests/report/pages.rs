@@ -46,7 +46,7 @@ pub(super) fn seconds_seen(browser: &mut Browser) -> (f64, f64) {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn a_failover_can_be_pointed_at_filtered_searched_and_linked_to() {
     let Some(mut browser) = Browser::start("failover") else { return };
     let html = drawn("issuance/failover-drill.toml", &RunOptions::default());
@@ -162,7 +162,7 @@ fn the_command_writes_pages_and_ends_as_the_run_did() {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn a_campaign_is_drawn_with_what_failed_and_what_was_reached() {
     let Some(mut browser) = Browser::start("campaign") else { return };
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("campaign");

@@ -77,7 +77,7 @@ after_recovery = 'echo 3 cents are missing; false'
 ";
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn a_long_log_follows_the_time_axis_and_can_be_searched() {
     let Some(mut browser) = Browser::start("log") else { return };
     open(&mut browser, &Stack::new(CHATTY), "report stack.toml -o page.html");

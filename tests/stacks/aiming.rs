@@ -119,7 +119,7 @@ fn each_crash_point_is_tried_with_unsynced_data_lost_kept_and_torn_and_its_findi
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn every_crash_point_is_tried_and_counted() {
     // Twice: create, write, sync, rename, and the sync of the directory.
     let stack = shortened(replaces("mv new state; sync .", ""), "2s");

@@ -76,7 +76,7 @@ pub(super) fn assert_in_order(text: &str, parts: &[&str]) {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn a_lost_write_is_told_with_its_bytes_its_sync_and_the_answer_before_it() {
     if !has_python() {
         return;
@@ -164,7 +164,7 @@ fn the_id_in_a_verdict_is_followed_through_the_traffic() {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn a_stale_read_is_told_with_whom_its_node_had_not_heard_from() {
     if has_python() {
         let stack = store("cache", 2, "{ at = '2s', partition = [['kv-0'], ['kv-1']], for = '2s' }");
@@ -230,7 +230,7 @@ fn final_reads_may_take_longer_than_the_recovery_while_they_get_on() {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn a_truncation_and_a_write_that_never_left_memory_are_told_as_such() {
     if !has_python() {
         return;

@@ -126,7 +126,7 @@ fn a_service_may_take_minutes_to_get_ready_again() {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn a_campaign_that_keeps_failing_on_storage_suggests_the_mark_and_plays_other_drills() {
     let stack = |mark: &str| {
         let db = "[service.db]\nprogram = 'sh db'\nfaults = ['disk', 'pause']";

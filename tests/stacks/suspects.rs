@@ -57,7 +57,7 @@ fn cause(stack: &Stack) -> Value {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn a_half_open_connection_is_named_with_its_process_its_power_loss_and_keepalive() {
     if !has_python() {
         return;

@@ -48,7 +48,7 @@ fn assert_alike(at: Duration, runs: &[(DrillSpec, Options)]) -> Vec<u64> {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn eight_seeds_share_a_boot_and_differ_from_then_on() {
     let random = Programs.random(Some(&store("")));
     let runs: Vec<_> = (8..12).map(|seed| (random(seed), Options::default())).collect();

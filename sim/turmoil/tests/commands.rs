@@ -44,7 +44,7 @@ impl Package {
 
 #[test]
 #[cfg(unix)]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn a_finding_is_small_and_every_command_works_on_it() {
     let (package, test) = (Package::new("commands"), format!("./suite --exact {TEST}"));
     let failure = package.shell(&test, 101);

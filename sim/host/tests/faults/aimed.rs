@@ -53,7 +53,7 @@ fn drills_keep_to_the_kinds_targets_and_intensity_of_their_file() {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn shrinking_keeps_the_full_disk_of_a_server_that_also_syncs_too_little() {
     let shrunk = |fault: &str, seed| {
         let steps =

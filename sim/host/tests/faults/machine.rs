@@ -80,7 +80,7 @@ fn on_ext4_a_data_sync_of_an_overwrite_commits_no_rename() {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn the_pages_of_a_failed_sync_are_readable_until_they_leave_the_cache() {
     let write = run("1500ms", &format!("{OVERWRITE},fsync || true"));
     let sync = run("3s", "sync file");
