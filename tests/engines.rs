@@ -202,7 +202,7 @@ fn payments_on_both_sides_of_a_split_brain_fail_the_drill() {
                   { at = '2s', call = { op = 'transfer', on = 'a', payer = 'external:bank' } },
                   { at = '3s', isolate = 'b' },
                   { at = '3s', move_store = { target = 'b', leads_to = 'standby' } },
-                  { at = '9s', call = { op = 'transfer', on = 'b' } },
+                  { at = '9s', call = { op = 'transfer', on = 'b', payer = 'external:bank' } },
                   { at = '10s', call = { op = 'transfer', on = 'a', payer = 'external:bank' } },
                 ]";
 

@@ -1,14 +1,13 @@
 //! Gives some drills of any profile unusual values: names that need escapes, and other rates and calendars.
 
-use firedrill_core::id::{ClusterName, CounterName, NodeId};
+use firedrill_core::id::{ClusterName, NodeId};
 use firedrill_core::issuance::decimal::Decimal;
 
 use super::draw::Draw;
 use crate::engine::WALL_AT_START;
-use crate::scenario::hosts::list_nodes;
-use crate::scenario::model::{Scenario, Work};
+use crate::scenario::model::Scenario;
 
-/// Names are compared by their first seven bytes, placed by their UTF-16 code units, and escaped twice in a frame.
+/// Names are compared by their first seven bytes, and escaped twice in a frame.
 const PREFIXES: [&str; 4] = ["node-0", "eu-west-1.node.", "nœud-𝄞-", "\"\\/\t\r\u{1}\u{8}\u{c} "];
 /// The rate that profiles draw, in the units of a [`Decimal`].
 pub(super) const USUAL_RATE: u128 = 999_999_999_999;
@@ -36,8 +35,13 @@ pub(super) fn vary(drill: &mut Scenario) {
     }
 }
 
-/// Prefixes every name, which keeps the order of the node ids.
+/// Prefixes the names of nodes and clusters, which keeps their order.
 fn rename(drill: &mut Scenario, prefix: &str) {
+    // A scenario file lists the nodes of the netting by their host names.
+    if drill.hosts.iter().any(|host| host.netting.is_some()) {
+        return;
+    }
+
     let renamed = |id: &NodeId| NodeId::new(&format!("{prefix}{id}")).unwrap_or_else(|_| id.clone());
 
     for host in &mut drill.hosts {
@@ -52,14 +56,30 @@ fn rename(drill: &mut Scenario, prefix: &str) {
             config.eligible = config.eligible.iter().map(renamed).collect();
         }
     }
-    list_nodes(&mut drill.hosts);
+}
 
-    // Stories with many counters depend on the size of their document.
-    for workload in &mut drill.workloads {
-        if let Work::Increment { counter, counters: 1, .. } = &mut workload.work
-            && let Ok(name) = CounterName::new(&format!("{prefix}{counter}"))
-        {
-            *counter = name;
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::engine::EngineKind;
+    use crate::fuzz::{PROFILES, Venue};
+    use crate::scenario::LoadOptions;
+
+    #[test]
+    fn unusual_names_survive_as_a_finding() {
+        for profile in PROFILES {
+            for prefix in PREFIXES {
+                let mut drill = profile.draw(1, Venue::Fast);
+                rename(&mut drill, prefix);
+
+                let options = LoadOptions::for_engine(EngineKind::Event);
+                let read =
+                    Scenario::parse(&drill.to_toml(), "drawn.toml".as_ref(), &firedrill::file::read, options)
+                        .unwrap();
+                for (read, drawn) in read.hosts.iter().zip(&drill.hosts) {
+                    assert_eq!(read.node_config(), drawn.node_config(), "{}, {prefix:?}", profile.name());
+                }
+            }
         }
     }
 }

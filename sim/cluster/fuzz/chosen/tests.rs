@@ -58,7 +58,9 @@ fn drills_keep_to_targets_and_intensity_and_variations_that_do_not_are_refused()
 fn long_split(drill: &Scenario) -> Option<(usize, usize)> {
     let config = drill.hosts[0].issuance.as_ref()?;
     let hosts = drill.hosts.len();
-    let mut faults = drill.steps.iter().filter(|step| is_fault(step.action.verb.name));
+    // Foreign frames say the same at the same time.
+    let disturbs = |step: &&Step| is_fault(step.action.verb.name) && !step.action.is("foreign_frames");
+    let mut faults = drill.steps.iter().filter(disturbs);
     let split = faults.next()?;
     if !split.action.is("partition") || !config.failover || ![0, hosts].contains(&config.eligible.len()) {
         return None;
