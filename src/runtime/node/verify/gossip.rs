@@ -40,7 +40,11 @@ impl Exchange {
         let members = cluster.members();
 
         let is_incomplete = listed.iter().any(|node| members.iter().all(|member| member.id != *node));
-        let mut peers = Peers { is_incomplete, ..Peers::default() };
+        let is_unheard = |addr| members.iter().all(|member| member.addr.socket() != Some(addr));
+        let may_dial_back = is_incomplete
+            && cluster.dials().iter().any(|dials| dials.failing.is_none() && is_unheard(dials.addr));
+
+        let mut peers = Peers { is_incomplete, may_dial_back, ..Peers::default() };
         for member in members.into_iter().filter(|member| member.id != *cluster.node_id()) {
             if let Some(claim) = claim_in(&member.facts)
                 && (listed.contains(&member.id) || claim.store.ledger == ledger)

@@ -15,10 +15,14 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use firedrill_core::id::NodeId;
+use firedrill_core::limits::REDIAL_MAX;
 use tokio::time::Instant;
 
 use super::claim::{Claim, Stance, Store};
 use super::fault::Fault;
+
+/// A peer answers only on a connection of its own. Its last dial may have to time out first, and is followed by a back-off.
+const DIAL_BACK_MAX: Duration = REDIAL_MAX.saturating_add(Duration::from_millis(600));
 
 /// What a node last read from its store.
 #[derive(Debug, Clone, Copy)]
@@ -42,6 +46,8 @@ pub(super) struct Peers {
     pub(super) departed: BTreeMap<NodeId, Claim>,
     /// Whether any is out of view.
     pub(super) is_incomplete: bool,
+    /// Whether one that is out of view may have accepted this node's connection, and so will be heard once it dials back.
+    pub(super) may_dial_back: bool,
 }
 
 impl Peers {
@@ -232,7 +238,8 @@ impl Judge {
 
         let is_unanimous =
             !peers.is_incomplete && peers.claims.values().all(|claim| claim.stance == Stance::Waiting);
-        if is_unanimous || now - self.claimed_at >= self.patience {
+        let patience = if peers.may_dial_back { self.patience.max(DIAL_BACK_MAX) } else { self.patience };
+        if is_unanimous || now - self.claimed_at >= patience {
             return self.begin_serving(now, store, peers);
         }
         Verdict::Wait
