@@ -211,6 +211,21 @@ fn payments_on_both_sides_of_a_split_brain_fail_the_drill() {
 }
 
 #[test]
+fn a_move_cannot_be_reverted_once_the_new_database_has_taken_a_payment() {
+    let text = "time_limit = '8s'
+                nodes.count = 1
+                config.netting = {}
+                step = [
+                  { at = '1s', every = '3s', until = '7s', call = { op = 'transfer', payer = 'external:bank' } },
+                  { at = '2s', move_store = { target = 'a', leads_to = 'copy' } },
+                  { at = '5s', move_store = { target = 'a', leads_to = 'original' } },
+                ]";
+
+    let violation = run(Way::Turmoil, text).violation.expect("the second deposit is lost");
+    assert!(violation.contradiction.starts_with("another database has taken payments"), "{violation:?}");
+}
+
+#[test]
 fn an_expectation_that_always_held_names_a_host_that_was_down() {
     let text = "time_limit = '5s'
                 nodes.count = 2

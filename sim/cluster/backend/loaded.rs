@@ -266,7 +266,8 @@ pub(crate) fn basis(scenario: &Scenario, run: &Outcome) -> Basis {
         for step in &scenario.steps {
             let Some(check) = needs_whole_node(step) else { continue };
             let why = "only turmoil runs this part of a node; use --engine turmoil".to_owned();
-            if ["returns", "shows"].iter().any(|key| step.action.args.0.contains_key(key)) {
+            let has_requirement = ["returns", "shows"].iter().any(|key| step.action.args.0.contains_key(key));
+            if has_requirement || step.action.is("move_store") || step.action.is("state_folder") {
                 basis.miss(check, why);
             } else {
                 basis.warn(check, why);

@@ -316,7 +316,9 @@ impl Levers for Cluster<'_, '_> {
 
     fn end_own(&mut self, token: Token) {
         let hushed = self.standing.hushed(token);
-        self.inject(self.standing.undo_extra(token));
+        let home =
+            self.observer.calls.model.as_ref().map(|model| model.latest_database()).unwrap_or_default();
+        self.inject(self.standing.undo_extra(token, self.scenario.hosts.len(), home));
         let faults = self.standing.end(token);
         self.strike_all(&faults);
         self.operate(&hushed, Order::Resume);

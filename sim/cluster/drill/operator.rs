@@ -56,9 +56,15 @@ impl Cluster<'_, '_> {
                     Some("empty") => Database::Empty,
                     Some("copy") => Database::Copy,
                     Some("standby") => Database::Standby,
+                    Some("original") => Database::Original,
                     _ => Database::Backup,
                 };
-                self.standing.begin(token, Effect::WrongStore(hosts.to_vec(), database));
+                let effect = if database.is_current() {
+                    Effect::Move
+                } else {
+                    Effect::WrongStore(hosts.to_vec(), database)
+                };
+                self.standing.begin(token, effect);
                 self.inject(hosts.iter().map(|host| ExtraFault::Redirect(*host, database)))
             }
             "move_store" => false,

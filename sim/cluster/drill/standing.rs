@@ -20,6 +20,8 @@ pub(super) enum Effect {
     Hush(Vec<HostIx>),
     /// The store URL of these hosts leads to this database.
     WrongStore(Vec<HostIx>, Database),
+    /// Nodes are being moved to another database that lacks nothing.
+    Move,
     /// The balance of this account has a wrong checksum.
     Altered(Account),
     /// These hosts have a state folder, and no operator accepts a loss.
@@ -48,7 +50,8 @@ impl Standing {
     }
 
     /// The faults that undo an effect which the engine knows as an [`ExtraFault`]. Other effects on the same object stay.
-    pub(super) fn undo_extra(&self, token: Token) -> Vec<ExtraFault> {
+    /// `home` is the database with the latest payments, where all of the `nodes` belong.
+    pub(super) fn undo_extra(&self, token: Token, nodes: usize, home: Database) -> Vec<ExtraFault> {
         let others = || self.0.iter().filter(|(other, _)| **other != token).map(|(_, effect)| effect);
         let database_of = |host: HostIx| {
             others().rev().find_map(|effect| {
@@ -57,11 +60,11 @@ impl Standing {
             })
         };
 
+        let correct = |host| ExtraFault::Redirect(host, database_of(host).unwrap_or(home));
+
         match self.0.get(&token) {
-            Some(Effect::WrongStore(hosts, _)) => hosts
-                .iter()
-                .map(|&host| ExtraFault::Redirect(host, database_of(host).unwrap_or_default()))
-                .collect(),
+            Some(Effect::WrongStore(hosts, _)) => hosts.iter().copied().map(correct).collect(),
+            Some(Effect::Move) => (0..nodes).map(HostIx).map(correct).collect(),
             Some(effect @ Effect::Altered(account)) if others().all(|other| other != effect) => {
                 vec![ExtraFault::Balance { account: account.clone(), currency: euro(), is_altered: false }]
             }
@@ -90,9 +93,11 @@ impl Standing {
         let now = |host| {
             let spec = |effect: &Effect| match effect {
                 Effect::Store(hosts, spec) => hosts.contains(&host).then_some(*spec),
-                Effect::Hush(_) | Effect::WrongStore(..) | Effect::Altered(_) | Effect::StateFolder(_) => {
-                    None
-                }
+                Effect::Hush(_)
+                | Effect::WrongStore(..)
+                | Effect::Move
+                | Effect::Altered(_)
+                | Effect::StateFolder(_) => None,
             };
             self.0.values().filter_map(spec).next_back().unwrap_or(StoreSpec::GOOD)
         };

@@ -13,10 +13,10 @@ pub(super) fn call(op: &str) -> Action {
     action("call").with("op", op)
 }
 
-/// Adds the calls of a file that have a fixed time. Under other faults, they can have other results.
+/// Adds the calls and state folders of a file that have a fixed time. Under other faults, calls can have other results.
 pub(super) fn keep_calls(drill: &mut Scenario, file: &Scenario) {
-    for step in file.steps.iter().filter(|step| step.action.is("call") && matches!(step.start, Start::At(_)))
-    {
+    let is_kept = |step: &Step| step.action.is("call") || step.action.is("state_folder");
+    for step in file.steps.iter().filter(|step| is_kept(step) && matches!(step.start, Start::At(_))) {
         let mut step = Step { id: None, ..step.clone() };
         step.action.args.0.remove("returns");
         step.action.args.0.remove("shows");

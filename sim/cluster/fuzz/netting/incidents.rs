@@ -178,6 +178,8 @@ fn started_elsewhere(sketch: &mut Sketch) -> Range<u64> {
     let ending = sketch.draw.pick(&["kill", "stop"]);
 
     sketch.plan(at_ms - 500, None, on(ending, one(host)));
+    // After a long outage, the peers take longest to dial it.
+    let at_ms = at_ms + sketch.draw.pick(&[0, 1]) * sketch.draw.between(16_000, 22_000);
     sketch.plan(at_ms, Some(OUTAGE_MS), on("wrong_store", one(host)).with("leads_to", leads_to));
     sketch.plan(at_ms, None, on("restart", one(host)));
     sketch.plan(at_ms + OUTAGE_MS + 10, None, on("restart", one(host)));

@@ -109,8 +109,8 @@ pub(super) struct Causes {
     pub(super) rolled_back_at: Option<Instant>,
     /// Some node uses another database that can hold money, so all nodes may have to stop.
     disputed: Period,
-    /// The database that all nodes last used, and those that have taken payments since, each with the time of its first.
-    written: Vec<(Database, Instant)>,
+    /// The original, and the databases that have taken payments since, each with the time of its first.
+    pub(super) written: Vec<(Database, Instant)>,
     /// Sessions whose journal may have been altered, and the keys of the movements in question.
     pub(super) tampered: BTreeMap<SessionId, Vec<Key>>,
     pub(super) ever_frozen: BTreeSet<Account>,
@@ -121,7 +121,12 @@ pub(super) struct Causes {
 
 impl Causes {
     pub(super) fn new(hosts: usize) -> Self {
-        Self { hosts: vec![HostCauses::default(); hosts], clock_offsets_us: vec![0], ..Self::default() }
+        Self {
+            hosts: vec![HostCauses::default(); hosts],
+            written: vec![(Database::Original, Instant::ZERO)],
+            clock_offsets_us: vec![0],
+            ..Self::default()
+        }
     }
 
     /// `outranks_empty` if the original has money, and an empty database will not get any by itself.
@@ -129,9 +134,7 @@ impl Causes {
         let causes = &mut self.hosts[host.0];
         let is_move =
             [causes.database, database].iter().any(|it| matches!(it, Database::Copy | Database::Standby));
-        if self.written.is_empty() && causes.database.is_current() {
-            self.written.push((causes.database, Instant::ZERO));
-        }
+
         causes.database = database;
         causes.redirected_at = Some(at);
         causes.wrong_store.set(at, !database.is_current() || causes.booted_on_empty);
@@ -148,9 +151,6 @@ impl Causes {
             self.disputed.set(at, true);
         }
         self.disputed.set(at, is_disputed || is_moving);
-        if !is_moving {
-            self.written.clear();
-        }
     }
 
     pub(super) fn set_state_folder(&mut self, at: Instant, host: HostIx, accepts_losses: bool) {

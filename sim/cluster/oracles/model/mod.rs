@@ -39,7 +39,7 @@ use self::timers::Timers;
 use super::{Broken, Rule, World, clock, violation};
 use crate::drill::call_words;
 use crate::engine::api::{CallNumber, Operation, Reply, Response};
-use crate::engine::{ExtraFault, Fault, Loss, OwnFault, StoreFault, Transaction};
+use crate::engine::{Database, ExtraFault, Fault, Loss, OwnFault, StoreFault, Transaction};
 use crate::outcome::Violation;
 use crate::scenario::model::HostIx;
 
@@ -223,6 +223,11 @@ impl Model {
                 self.causes.frozen.set(at, !self.books.frozen.is_empty());
             }
         }
+    }
+
+    /// The database that has taken the latest payment.
+    pub(crate) fn latest_database(&self) -> Database {
+        self.causes.written.last().expect("the list begins with the original").0
     }
 
     pub(crate) fn went_back(&mut self, loss: &Loss<'_>) {

@@ -325,14 +325,17 @@ fn check_required(status: &Status, required: &str) -> Check {
     }
 
     let name = required.split(['{', ' ']).next().unwrap_or_default();
-    let series = required.rsplit_once(' ').map_or(required, |(series, _)| series);
-    let line_with = |start: &str| status.metrics.lines().find(|line| line.starts_with(start));
-    let found = if name.starts_with("firedrill_") {
-        line_with(series)
-            .or(line_with(name))
-            .map_or("it has no such metric".to_owned(), |line| format!("its metrics have `{line}`"))
-    } else {
+    let series = status.metrics.lines().filter(|line| line.split(['{', ' ']).next() == Some(name));
+    let (zeros, others): (Vec<&str>, Vec<&str>) = series.partition(|line| line.ends_with(" 0"));
+
+    let found = if !name.starts_with("firedrill_") {
         format!("its health is {health}")
+    } else if !others.is_empty() {
+        format!("its metrics have `{}`", others.join("`, `"))
+    } else if let Some(zero) = zeros.first() {
+        format!("all series of that metric are 0, such as `{zero}`")
+    } else {
+        "it has no such metric".to_owned()
     };
     Err((format!("has to show `{required}`"), found))
 }

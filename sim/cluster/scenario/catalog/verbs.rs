@@ -232,8 +232,8 @@ const NETTING: &[Verb] = &[
             WHO,
             need(
                 "leads_to",
-                Kind::choice(&["copy", "standby"]),
-                "A restored dump on another server, or a promoted physical replica.",
+                Kind::choice(&["copy", "standby", "original"]),
+                "A restored dump, a promoted physical replica (which nodes treat as a failover), or the first database.",
             ),
         ],
         words: "move_store {target}: {leads_to}",
@@ -241,7 +241,7 @@ const NETTING: &[Verb] = &[
         doc: "Makes the store URL of nodes lead to another database that lacks no transaction, at once and across \
               restarts. The drill fails if the old database takes a payment after the new one has. Only turmoil \
               runs this.",
-        ends: Some("moves the nodes back"),
+        ends: Some("puts all nodes on the database that took the last payment"),
         ..Verb::PLAIN
     },
     Verb {
