@@ -41,7 +41,14 @@ impl Oracle for RefutationTold {
         let Some(to) = sight.look.events.iter().rev().find_map(raised) else { return Ok(()) };
         let Seq(next) = sight.look.node.next_seq();
         // What the issuance has to say in the same step takes numbers as well: a page for each peer at most asked for.
-        let more = sight.look.node.issuance().map_or(0, |_| sight.world.hosts().len() as u64 * 4);
+        // One read can also bring a backlog of requests, each of which gets an answer.
+        let accepted =
+            sight.look.events.iter().filter(|event| matches!(event, Event::Accepted { .. })).count() as u64;
+        let more = sight
+            .look
+            .node
+            .issuance()
+            .map_or(0, |_| sight.world.hosts().len() as u64 * 4 + accepted.saturating_sub(1));
         let is_large = sight.look.node.document().members.len() > WHOLE_MAX;
         // A target that is not known to fold may get counts in a frame of its own.
         let has_counts = !sight.look.node.document().counters.is_empty();
