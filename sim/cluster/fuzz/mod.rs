@@ -26,7 +26,7 @@ mod planned;
 pub mod report;
 pub mod sabotage;
 pub mod steer;
-mod unusual;
+pub(crate) mod unusual;
 mod venue;
 
 pub use firedrill::campaign::Totals;

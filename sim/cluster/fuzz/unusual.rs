@@ -37,17 +37,30 @@ pub(super) fn vary(drill: &mut Scenario) {
 
 /// Prefixes the names of nodes and clusters, which keeps their order.
 fn rename(drill: &mut Scenario, prefix: &str) {
+    map_names(drill, |name| format!("{prefix}{name}"));
+}
+
+/// Undoes [`rename`], so that a finding has unusual names only if it needs them.
+pub(crate) fn plain_names(drill: &mut Scenario) {
+    for prefix in PREFIXES {
+        if drill.hosts.iter().all(|host| host.config.cluster_name.as_str().starts_with(prefix)) {
+            map_names(drill, |name| name.strip_prefix(prefix).unwrap_or(name).to_owned());
+        }
+    }
+}
+
+fn map_names(drill: &mut Scenario, map: impl Fn(&str) -> String) {
     // A scenario file lists the nodes of the netting by their host names.
     if drill.hosts.iter().any(|host| host.netting.is_some()) {
         return;
     }
 
-    let renamed = |id: &NodeId| NodeId::new(&format!("{prefix}{id}")).unwrap_or_else(|_| id.clone());
+    let renamed = |id: &NodeId| NodeId::new(&map(id.as_str())).unwrap_or_else(|_| id.clone());
 
     for host in &mut drill.hosts {
         host.id = renamed(&host.id);
         host.config.node_id = Some(host.id.clone());
-        if let Ok(name) = ClusterName::new(&format!("{prefix}{}", host.config.cluster_name)) {
+        if let Ok(name) = ClusterName::new(&map(host.config.cluster_name.as_str())) {
             host.config.cluster_name = name;
         }
 

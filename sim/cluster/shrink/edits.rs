@@ -14,6 +14,7 @@ use firedrill_core::id::NodeId;
 use super::issuance;
 use super::pace::{at_pace, depends_on_pace};
 use super::remap::{close_gaps, keep_hosts, keep_steps, seed};
+use crate::fuzz::unusual::plain_names;
 use crate::scenario::catalog::verbs;
 use crate::scenario::model::{
     EventPattern, Fact, HostIx, LinkSpec, Moment, Scenario, Start, Step, StepIx, Target,
@@ -34,6 +35,7 @@ pub(super) fn cluster(scenario: &Scenario) -> Vec<Edit<Scenario>> {
         Box::new(|scenario| scenario.net.duplicate_ppm = 0),
         Box::new(|scenario| scenario.net.reorder_ppm = 0),
         Box::new(|scenario| scenario.net.bandwidth = None),
+        Box::new(plain_names),
         Box::new(alike),
         Box::new(same_pace),
         Box::new(|scenario| at_pace(scenario, true)),
