@@ -172,7 +172,7 @@ const CAMPAIGN: &str = "format version profile mix sabotage seeds shards complet
 const CAMPAIGN_OF_A_SYSTEM: &str = "shard played corpus exit_code refused";
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn every_command_and_format_works_on_every_back_end() {
     for row @ (name, ..) in rows() {
         let drills = Drills::new(row, "all");
@@ -340,7 +340,7 @@ fn a_failing_drill_never_ends_with_0_because_its_reader_is_gone() {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn every_example_in_the_help_is_understood() {
     let help =
         |topic: &str| String::from_utf8(command().args(["help", topic]).output().unwrap().stdout).unwrap();

@@ -105,7 +105,7 @@ fn a_node_that_is_killed_is_drawn_with_its_state_its_faults_and_its_events() {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn a_pull_request_is_told_what_matters() {
     for path in DRILLS {
         let (trace, outcome) = seen(path, &RunOptions::default());

@@ -190,7 +190,7 @@ fn a_campaign_is_drawn_with_what_failed_and_what_was_reached() {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn the_same_run_gives_the_same_bytes() {
     let options = RunOptions::default();
     let path = "netting/owner-dies-settling.toml";

@@ -16,7 +16,7 @@ fn shop(sends_keys: bool) -> Sim {
 
 #[test]
 #[should_panic(expected = "one order is charged once")]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn a_retry_charges_twice() {
     shop(false).fuzz(0..20);
 }
