@@ -5,7 +5,7 @@ use std::sync::atomic::AtomicBool;
 
 use firedrill::artifact as shared;
 use firedrill::backend::{Halt, Play};
-pub use firedrill::replay::{Difference, EventDifference, FaultDifference, Finding};
+pub use firedrill::replay::{Comparison as Finding, Difference, EventDifference, FaultDifference};
 use firedrill::stop::Stop;
 
 use crate::artifact::Artifact;

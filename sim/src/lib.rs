@@ -73,60 +73,39 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
+// The stages. `docs/architecture.md` gives their order, and `tests/tidy` enforces it.
+mod adapters;
+mod analysis;
+mod frontend;
+mod model;
+mod output;
+mod running;
+
+pub use self::analysis::{shrink, why};
+pub use self::frontend::command;
+pub use self::model::{clients, exit, file, outcome, scenario, schema, seeds};
+pub use self::output::page;
+pub use self::running::{drill, fuzz, system};
+
 #[doc(hidden)]
-pub mod artifact;
+pub use self::adapters::systems;
 #[doc(hidden)]
-pub mod backend;
+pub use self::analysis::{artifact, backend, campaign, replay, steer};
 #[doc(hidden)]
-pub mod basis;
+pub use self::frontend::{in_test, starter};
 #[doc(hidden)]
-pub mod campaign;
-pub mod clients;
-pub mod command;
-mod compat;
-pub mod drill;
-pub mod exit;
-pub mod file;
-pub mod fuzz;
-mod harness;
+pub use self::model::{record, text, verdict};
 #[doc(hidden)]
-pub mod identity;
+pub use self::output::{results, terminal};
 #[doc(hidden)]
-pub mod in_test;
-mod inert;
+pub use self::running::{inspect, orchestrator, stall, stop};
 #[doc(hidden)]
-pub mod inspect;
-#[doc(hidden)]
-pub mod orchestrator;
-pub mod outcome;
-pub mod page;
-mod property;
-#[doc(hidden)]
-pub mod replay;
-#[doc(hidden)]
-pub mod results;
-#[doc(hidden)]
-pub mod say;
-pub mod scenario;
-pub mod schema;
-pub mod seeds;
-pub mod shrink;
-#[doc(hidden)]
-pub mod stall;
-#[doc(hidden)]
-pub mod starter;
-#[doc(hidden)]
-pub mod steer;
-#[doc(hidden)]
-pub mod stop;
-pub mod system;
-#[doc(hidden)]
-pub mod systems;
-#[doc(hidden)]
-pub mod terminal;
-#[doc(hidden)]
-pub mod verdict;
-pub mod why;
+pub use self::text::say;
+
+use self::adapters::interface;
+use self::analysis::explain;
+use self::frontend::{compat, harness, library};
+use self::output::story;
 
 pub use firedrill_world::{
     Duration, Effects, HostIx, Input, Instant, Machine, Now, RequestId, Rng, Seed, Source, Timers, WallTime,

@@ -9,13 +9,13 @@ use super::{Stack, assert_has, works};
 
 const PASSWORD: &str = "hunter2-of-env";
 
-fn service(script: &str, mut keys: Value) -> Value {
+pub(super) fn service(script: &str, mut keys: Value) -> Value {
     keys["image"] = "image.tar".into();
     keys["command"] = json!(["sh", "-ec", script.replace('$', "$$")]);
     keys
 }
 
-fn stack(services: &Value, more: &str) -> Stack {
+pub(super) fn stack(services: &Value, more: &str) -> Stack {
     let output = json!({ "name": "test", "services": services });
     let stack = Stack::new(&format!("[compose]\nfile = 'compose.json'\n{more}"));
     stack.with("compose.json", &output.to_string()).with_image(&json!({}), "")

@@ -17,6 +17,7 @@ mod language;
 mod look;
 mod machine;
 mod ready_made;
+mod secrets;
 mod services;
 mod shorthand;
 mod suspects;

@@ -165,3 +165,23 @@ fn a_synced_write_that_the_recovery_drops_is_not_blamed_on_the_disk() {
     assert_eq!(suspect["certainty"], "trigger", "{suspect}");
     assert_has(&suspect["notes"], "probably reached the disk: look at the recovery");
 }
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn a_loss_is_put_down_to_whoever_relied_on_the_data() {
+    if !super::works("busybox true") {
+        return;
+    }
+
+    let acknowledges = one_record("echo record >>wal; echo done | busybox nc queue 80", ":");
+    let file =
+        acknowledges.read("stack.toml") + "[service.queue]\nprogram = 'busybox nc -ll -p 80 -e sleep 0.1'";
+    let suspect = &cause(&acknowledges.with("stack.toml", &file))["suspects"][0];
+    assert_has(&suspect["title"], "Cause: db lost unsynced changes to wal");
+    assert_has(&suspect["events"], "sends a request to queue while that is not durable");
+
+    let dependency = one_record("echo record >>wal", ":");
+    let file = dependency.read("stack.toml").replace("[service.db]", "[service.db]\ndependency = true");
+    let notes = cause(&dependency.with("stack.toml", &file))["suspects"][0]["notes"].to_string();
+    assert!(notes.contains("look for a client") && !notes.contains("recovery"), "{notes}");
+}

@@ -29,7 +29,7 @@ fn used(from: &str, path: &str, modules: &BTreeSet<String>) -> Option<String> {
 }
 
 /// Every path that a `use` names: `a::{b, c::{d, e}}` has three.
-fn paths(tree: &str) -> Vec<String> {
+pub(super) fn paths(tree: &str) -> Vec<String> {
     let (mut found, mut prefixes, mut path) = (Vec::new(), Vec::new(), String::new());
     for char in tree.chars().filter(|char| !char.is_whitespace()).chain([',']) {
         match char {

@@ -6,6 +6,7 @@
 mod cycles;
 mod features;
 mod pages;
+mod stages;
 
 use std::collections::BTreeSet;
 use std::fs;

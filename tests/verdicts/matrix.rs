@@ -25,6 +25,12 @@ enum Defect {
     ColouredText,
     /// A false assertion whose name includes that of a known one.
     BesideKnown,
+    /// A crash beside a `known` one in another function.
+    OtherCrash,
+    /// A failing exit after each restart, when the program has run for longer than a recovery is watched.
+    CrashLoop,
+    /// A busy loop in a program that has to end.
+    BusyLoop,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -95,6 +101,9 @@ fn all_cases() -> Vec<Case> {
         Defect::ForbiddenText,
         Defect::ColouredText,
         Defect::BesideKnown,
+        Defect::OtherCrash,
+        Defect::CrashLoop,
+        Defect::BusyLoop,
     ];
 
     let mut cases = times(&[first], &defects, |case, defect| Case { defect, ..case });
@@ -123,6 +132,15 @@ impl Case {
             return false;
         }
 
+        if self.defect == Defect::CrashLoop {
+            return self.place == Place::Main && self.phase == Phase::Drill;
+        }
+        if self.defect == Defect::BusyLoop {
+            return self.place == Place::Client && self.restart == "no";
+        }
+        if self.defect == Defect::OtherCrash && self.route == Route::Run {
+            return false;
+        }
         match self.place {
             Place::Client => true,
             Place::Check => !is_shutdown,
@@ -150,6 +168,9 @@ impl Case {
             }
             Defect::ForbiddenText => "printf mismatch".to_owned(),
             Defect::ColouredText => r"printf 'mis\033[0mmatch\n'".to_owned(),
+            Defect::OtherCrash => "kill -SEGV $$".to_owned(),
+            Defect::CrashLoop => "rm /run/acted; exit 1".to_owned(),
+            Defect::BusyLoop => "until [ -e /run/never ]; do :; done".to_owned(),
             Defect::Exit => "exit 1".to_owned(),
             Defect::MissingProgram => "exec no-such-program".to_owned(),
         }
@@ -194,7 +215,7 @@ impl Case {
         // The last check feels the faults of the disk, which must excuse nobody else.
         format!(
             "config = {{ restart = '{restart}', survives = ['corrupt_file'] }}
-fuzz = {{ faults = ['{verb}', 'pause'], known = ['assertion: sums'] }}
+fuzz = {{ faults = ['{verb}', 'pause'], known = ['assertion: sums', 'stays_up in another', 'no_crash in another'] }}
 expect = [{{ never.event.log = 'mismatch', in_fuzz = 'every' }}]
 service.db = {{ setup = 'echo x >notes', program = \"sh -c '{program}'\" }}
 service.idle = {{ program = 'sleep 1000', faults = [] }}

@@ -1,8 +1,12 @@
 //! The edges of the verdict, which the [`matrix`] does not reach: what is no crash, what is excused, and what is shown.
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
+mod accounts;
 mod blind_spots;
+mod crashes;
+mod loops;
 mod matrix;
+mod output;
 
 use std::process::Command;
 
@@ -60,6 +64,20 @@ fn service(script: &str, rest: &str) -> Stack {
         .with("say.sh", SAY)
 }
 
+/// A service whose script can run `./app`, which is built from this C source.
+fn compiled(source: &str, script: &str, rest: &str) -> Stack {
+    let stack = service(script, rest).with("app.c", source);
+    assert!(
+        Command::new("cc")
+            .args(["-w", "app.c", "-o", "app"])
+            .current_dir(&stack.0)
+            .status()
+            .unwrap()
+            .success()
+    );
+    stack
+}
+
 fn store(workload: &str, status: &str, rest: &str) -> Stack {
     let driver =
         format!("driver = {{ program = 'python3 -SB driver.py {status}', workload = '{workload}' }}");
@@ -82,10 +100,10 @@ fn a_crash_is_a_fatal_signal_that_a_process_brings_on_itself() {
     );
 
     for (script, identity) in [
-        ("./faulty", Some("no_crash on db: runs faulty which crashes segmentation fault")),
-        ("./faulty exits", Some("no_crash on db: runs faulty which exits")),
-        ("exec ./faulty raises", Some("stays_up on db: is ended by signal")),
-        ("./faulty kills", Some("no_crash on db: runs faulty")),
+        ("./faulty", Some("no_crash on db in main: runs faulty which crashes segmentation fault")),
+        ("./faulty exits", Some("no_crash on db in main: runs faulty which exits")),
+        ("exec ./faulty raises", Some("stays_up on db in main: is ended by signal")),
+        ("./faulty kills", Some("no_crash on db in main: runs faulty")),
         ("./faulty executes", Some("no_crash on db")),
         ("./faulty recovers", None),
         ("timeout -s SEGV 1 ./faulty raises; timeout 1 sleep 2; yes | head -1", None),

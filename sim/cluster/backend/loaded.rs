@@ -6,10 +6,11 @@ use std::sync::Arc;
 use firedrill::backend::{
     self, Drill, Ended, Halt, Head, Play, Settings, Shrink, Shrunk, Size, Source, Story, Traced,
 };
-use firedrill::basis::Basis;
 use firedrill::drill::warn_of_early_expectations;
 use firedrill::file::Span;
 use firedrill::page::{Drawing, Legend};
+use firedrill::record::basis::Basis;
+use firedrill::record::{BrokenRule, Expectation, Record};
 use firedrill::scenario::{Classifier, Demands, FaultSet, Variant};
 use firedrill::shrink::script::Scripted as _;
 use firedrill::stop::Stop;
@@ -231,14 +232,28 @@ pub(crate) fn head(scenario: &Scenario, options: &RunOptions) -> Head {
     }
 }
 
-/// The [identity](firedrill::identity) of a run's failure. All our nodes are of one kind.
-pub(crate) fn identity(scenario: &Scenario, run: &Outcome, failure: &Failure) -> String {
+/// The facts of a run on which its verdict rests. All our nodes are of one kind.
+pub(crate) fn record(scenario: &Scenario, run: &Outcome) -> Record {
+    let mut record = Record::new(run.seed);
+    record.basis = basis(scenario, run);
+    record.expectations = run.expectations.iter().map(Expectation::from).collect();
+
+    // Our cluster ranks a missed expectation above a violation of liveness.
+    if matches!(run.failure(), Some(Failure::Invariant(_))) {
+        record.violation = run.violation.as_ref().map(BrokenRule::from);
+    }
+    if !run.unfired_steps.is_empty() {
+        let is_unfired = |step: &usize| run.firings.iter().all(|firing| firing.step.0 != *step);
+        record.unfired = (0..scenario.steps.len()).filter(is_unfired).collect();
+    }
+
     let hosts: Vec<&str> = scenario.hosts.iter().map(|host| host.name.as_str()).collect();
-    firedrill::identity::of(failure, run.violation.as_ref(), &run.expectations, "", &hosts)
+    record.identity = record.identify(&hosts);
+    record
 }
 
 /// What the verdict of a run rests on. An oracle whose page is about a part that no host runs has checked nothing.
-pub(crate) fn basis(scenario: &Scenario, run: &Outcome) -> Basis {
+fn basis(scenario: &Scenario, run: &Outcome) -> Basis {
     let mut basis = Basis::default();
     let issues = scenario.hosts.iter().any(|host| host.issuance.is_some());
     let nets = scenario.hosts.iter().any(|host| host.netting.is_some());
@@ -291,7 +306,7 @@ pub(crate) fn basis(scenario: &Scenario, run: &Outcome) -> Basis {
 
 /// A run as the command shows it.
 pub(crate) fn outcome(scenario: &Scenario, options: &RunOptions, run: Outcome) -> backend::Outcome {
-    let mut outcome = backend::Outcome::new(run.seed, run.verdict, run.failure());
+    let mut outcome = backend::Outcome::new(record(scenario, &run), run.verdict, run.failure());
     outcome.settings = crate::convert(&json!({
         "engine": run.engine,
         "wire": run.wire,
@@ -300,14 +315,13 @@ pub(crate) fn outcome(scenario: &Scenario, options: &RunOptions, run: Outcome) -
         "sabotage": options.sabotage.map(|row| row.guard),
     }));
     outcome.flags = flags::line(run.engine, run.wire, options.sabotage);
-    outcome.identity = run.failure().map(|failure| identity(scenario, &run, &failure));
-    outcome.basis = basis(scenario, &run);
+    outcome.off.clone_from(&scenario.oracles_off);
     warn_of_early_expectations(
         &scenario.expects,
-        &run.expectations,
+        &outcome.record.expectations,
         &scenario.steps,
         &run.firings,
-        &mut outcome.basis,
+        &mut outcome.record.basis,
     );
     outcome.header = header::lines(scenario, options.sabotage, &run);
     // A change of the issuer determines what follows.

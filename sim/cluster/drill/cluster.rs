@@ -287,14 +287,14 @@ impl Levers for Cluster<'_, '_> {
     }
 
     fn fires(&mut self, step: StepIx, action: &Action, text: &dyn Fn() -> String, agenda: &mut Agenda<Due>) {
-        self.observer.tell_act(self.engine.now(), text);
+        self.observer.tell_act(self.engine.now(), step, Some(action), text);
         self.log.by(By::Step(step));
         self.listed_by(action, agenda);
         self.roll_out(action);
     }
 
     fn ends(&mut self, step: StepIx, text: &dyn Fn() -> String) {
-        self.observer.tell_act(self.engine.now(), text);
+        self.observer.tell_act(self.engine.now(), step, None, text);
         self.log.by(By::StepEnd(step));
     }
 

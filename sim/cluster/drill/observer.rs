@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use firedrill::scenario::Action;
 use firedrill_core::io::{Command, Event};
 use firedrill_core::time::Instant;
 
@@ -124,13 +125,19 @@ impl<'s> Observer<'s> {
     }
 
     /// The drill begins or ends something.
-    pub(super) fn tell_act(&mut self, at: Instant, text: impl FnOnce() -> String) {
+    pub(super) fn tell_act(
+        &mut self,
+        at: Instant,
+        step: StepIx,
+        action: Option<&Action>,
+        text: impl FnOnce() -> String,
+    ) {
         if self.witness.is_none() && !self.timeline.is_on() {
             return;
         }
         let text = text();
         if let Some(witness) = self.witness() {
-            witness.act(at, &text);
+            witness.step_acts(at, step, action, &text);
         }
         self.timeline.tell(at, EntryKind::Fault, || text);
     }

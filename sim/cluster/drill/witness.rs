@@ -8,6 +8,7 @@
 use std::fmt;
 use std::time::Duration;
 
+use firedrill::scenario::{Action, StepIx};
 use firedrill_core::time::Instant;
 
 use crate::engine::Passage;
@@ -36,6 +37,12 @@ pub trait Witness: fmt::Debug {
 
     /// The drill begins or ends something, in the words of the timeline.
     fn act(&mut self, _at: Instant, _text: &str) {}
+
+    /// The same with its step. `action` has the hosts on which the step fires, and is `None` when its `for` expires.
+    #[doc(hidden)]
+    fn step_acts(&mut self, at: Instant, _step: StepIx, _action: Option<&Action>, text: &str) {
+        self.act(at, text);
+    }
 
     /// A fault is about to be applied. Several may follow from one act, and at the time limit from none.
     fn fault(&mut self, _at: Instant, _fault: &Fault) {}

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use firedrill::record::Firing;
 use serde::Serialize;
 
 use super::recorder::{Done, Note, Recorder, What};
@@ -32,7 +33,7 @@ pub struct Act {
 }
 
 /// All acts up to a moment in microseconds of the run.
-pub(super) fn of(recorder: &Recorder<'_>, ineffective: &[String], until_us: Option<u64>) -> Vec<Act> {
+pub(super) fn of(recorder: &Recorder<'_>, firings: &[Firing], until_us: Option<u64>) -> Vec<Act> {
     let until_us = until_us.unwrap_or(u64::MAX);
     let mut acts: Vec<Act> = Vec::new();
     for (position, done) in recorder.done.iter().enumerate() {
@@ -47,6 +48,7 @@ pub(super) fn of(recorder: &Recorder<'_>, ineffective: &[String], until_us: Opti
         match acts.last_mut().filter(|last| last.text == done.text && last.seen.is_empty()) {
             Some(last) => {
                 last.times += 1;
+                last.without_effect &= is_without_effect(done, firings);
                 (last.last_us, last.seen) = (at_us, seen);
             }
             None => acts.push(Act {
@@ -55,7 +57,7 @@ pub(super) fn of(recorder: &Recorder<'_>, ineffective: &[String], until_us: Opti
                 times: 1,
                 text: done.text.clone(),
                 seen,
-                without_effect: is_without_effect(done, ineffective),
+                without_effect: is_without_effect(done, firings),
             }),
         }
     }
@@ -63,9 +65,10 @@ pub(super) fn of(recorder: &Recorder<'_>, ineffective: &[String], until_us: Opti
 }
 
 /// Whether the outcome says of this very act that it changed nothing.
-fn is_without_effect(done: &Done, ineffective: &[String]) -> bool {
-    let at = words::moment(done.at);
-    ineffective.iter().any(|text| text.contains(&format!("({} at {at})", done.text)))
+fn is_without_effect(done: &Done, firings: &[Firing]) -> bool {
+    firings.iter().any(|firing| {
+        !firing.acted && Some(firing.step) == done.fired && firing.at.as_micros() == done.at.as_micros()
+    })
 }
 
 /// How nodes reacted, merged: which nodes did the same to which.

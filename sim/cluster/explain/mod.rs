@@ -120,7 +120,7 @@ fn tell(scenario: &Scenario, options: &RunOptions, recorder: &Recorder<'_>, outc
         _ => Vec::new(),
     };
     let until = trouble.as_ref().and_then(Trouble::at_us);
-    let acts = acts::of(recorder, &outcome.ineffective_faults, until);
+    let acts = acts::of(recorder, &outcome.firings, until);
     Story {
         cast: cast(scenario, options, outcome),
         verdict: outcome.verdict,

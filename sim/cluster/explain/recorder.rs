@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
+use firedrill::scenario::{Action, StepIx};
 use firedrill_core::id::{CounterName, Incarnation, NodeId};
 use firedrill_core::io::Event;
 use firedrill_core::node::{MemberStatus, Node};
@@ -57,6 +58,8 @@ pub(super) struct Change {
 #[derive(Debug, Clone)]
 pub(super) struct Done {
     pub(super) at: Instant,
+    /// The step, unless this is the end of its fault.
+    pub(super) fired: Option<StepIx>,
     pub(super) text: String,
     pub(super) hosts: BTreeSet<HostIx>,
     /// How many notes there were before it.
@@ -304,9 +307,15 @@ impl Witness for Recorder<'_> {
         self.note(at, gone.host, What::Down { graceful: gone.graceful });
     }
 
-    fn act(&mut self, at: Instant, text: &str) {
+    fn step_acts(&mut self, at: Instant, step: StepIx, action: Option<&Action>, text: &str) {
         let notes_before = self.notes.len();
-        self.done.push(Done { at, text: text.to_owned(), hosts: BTreeSet::new(), notes_before });
+        self.done.push(Done {
+            at,
+            fired: action.map(|_| step),
+            text: text.to_owned(),
+            hosts: BTreeSet::new(),
+            notes_before,
+        });
     }
 
     fn fault(&mut self, at: Instant, fault: &Fault) {

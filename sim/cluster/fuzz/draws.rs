@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use firedrill::backend::{self, Halt};
 use firedrill::campaign::{self as shared, Draws, Kept, Terms};
-use firedrill::scenario::{Classifier, Demands, FaultSet, FuzzOptions, Vocabulary};
+use firedrill::outcome::Verdict;
+use firedrill::scenario::{Classifier, Demands, FaultSet, FuzzOptions, Vocabulary, with_backend};
 use firedrill::shrink::script::Scripted as _;
 use firedrill::steer::{Drills, Outline, Reached};
 use firedrill::stop::Stop;
@@ -16,10 +17,9 @@ use super::chosen::{Choice, LIKE_A_FILE};
 use super::coverage::Coverage;
 use super::steer::{self, Drill};
 use super::{EngineMix, Mix, PROFILES, Tested, Venue, WireMix, options, tested};
-use crate::backend::{Loaded, basis, halt, identity};
+use crate::backend::{Loaded, halt, record};
 use crate::drill::reach::Reach;
 use crate::drill::{RunOptions, run, words};
-use crate::outcome::Failure;
 use crate::scenario::catalog::verbs;
 use crate::scenario::model::{EventPattern, Fact, Step};
 use crate::scenario::{Document, Scenario, faults};
@@ -130,7 +130,7 @@ impl Drills for RandomDrills {
     }
 
     fn write(&self, drill: &Drill, name: &str, about: &str) -> String {
-        steer::write(drill, self.tick_ms, name, about, &self.profile())
+        with_backend(&steer::write(drill, self.tick_ms, name, about, &self.profile()), "cluster")
     }
 }
 
@@ -155,30 +155,33 @@ impl Draws for RandomDrills {
             .map(|_| Scenario { expects: self.kept.with_goals(&drill.expects), ..drill.clone() });
         let options = RunOptions { cancel: Some(stop.flag()), ..self.run_options(drill, *venue) };
         let mut outcome = run(with_goals.as_ref().unwrap_or(drill), &options).map_err(halt)?;
-        let goals = self.kept.take_goals(&mut outcome.expectations);
-        let (basis, liveness) =
-            (basis(drill, &outcome), outcome.violation.as_ref().is_some_and(|broken| broken.liveness));
-        // Without its goals, a drill that missed only those has nothing left to fail by.
-        let failure = outcome
-            .failure()
-            .filter(|failure| *failure != Failure::StepNeverFired || !outcome.unfired_steps.is_empty());
-        let identity = failure.as_ref().map(|failure| identity(drill, &outcome, failure)).unwrap_or_default();
-        let violation = outcome.violation.clone();
-        let expectations = outcome.expectations.clone();
+        let goals = self.kept.take_goals(&mut outcome.expectations, |result| result.held);
+
+        // A missed goal must neither fail the drill nor outrank a violation of liveness.
+        if outcome.verdict == Verdict::Expectation
+            && outcome.unfired_steps.is_empty()
+            && outcome.expectations.iter().all(|result| result.held)
+        {
+            outcome.verdict = if outcome.violation.is_some() { Verdict::Liveness } else { Verdict::Pass };
+        }
+
+        let failure = outcome.failure();
+        let has_violation = outcome.violation.is_some();
+        let mut record = record(drill, &outcome);
         let own = Tested { failure, ..tested(seed, *venue, drill, outcome) };
         let mut tested = own.shared();
-        (tested.identity, tested.liveness, tested.basis, tested.goals) = (identity, liveness, basis, goals);
+        tested.goals = goals;
         tested.reached = for_corpus.then(|| own.reached()).flatten();
 
         if self.options.is_confined()
             && !own.reach.effective.iter().any(|verb| faults::is_fault(verb))
-            && violation.is_none()
+            && !has_violation
         {
-            tested.basis.miss_faults();
+            record.basis.miss_faults();
         }
         let hosts: Vec<&str> = drill.hosts.iter().map(|host| host.name.as_str()).collect();
         let waivers = Waivers { off: Some(&drill.oracles_off), hosts, ..Waivers::default() };
-        tested.judge(&self.options, violation.as_ref(), &expectations, waivers);
+        tested.judge(&self.options, record, waivers);
         Ok(tested)
     }
 

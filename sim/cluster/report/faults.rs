@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use firedrill::scenario::{Action, StepIx};
 use firedrill_world::Sieve;
 
 use super::trace::Span;
@@ -30,6 +31,7 @@ enum Lever {
 /// An act that is under way, or over.
 #[derive(Debug)]
 struct Act {
+    step: StepIx,
     span: Span,
     /// What it holds.
     levers: BTreeSet<Lever>,
@@ -45,29 +47,30 @@ pub(super) struct Faults {
 }
 
 impl Faults {
-    /// The drill begins or ends something.
-    pub(super) fn act(&mut self, at_us: u64, text: &str, scenario: &Scenario) {
-        if let Some(ended) = text.strip_prefix("end of ") {
-            let standing = |act: &&mut Act| !act.over && act.span.text.starts_with(ended);
-            // What holds a lever ends with the fault that lets it go.
-            if let Some(act) = self.acts.iter_mut().find(standing).filter(|act| act.levers.is_empty()) {
-                act.end(at_us);
-            }
-            return;
+    /// The `for` of a step has expired.
+    pub(super) fn expire(&mut self, at_us: u64, step: StepIx) {
+        // What holds a lever ends with the fault that lets it go.
+        if let Some(act) = self.acts.iter_mut().find(|act| !act.over && act.step == step)
+            && act.levers.is_empty()
+        {
+            act.end(at_us);
         }
-        let verb = text.split([' ', ',']).next().unwrap_or_default().to_owned();
+    }
+
+    /// A step fires on the hosts that `action` names.
+    pub(super) fn begin(&mut self, at_us: u64, step: StepIx, action: &Action, text: &str) {
+        let verb = action.verb.name.to_owned();
         if verb == "resume_issuance" {
             self.acts
                 .iter_mut()
                 .filter(|act| act.span.verb == "pause_issuance")
                 .for_each(|act| act.end(at_us));
         }
-        let named = |name: &str| text.split([' ', ',', '[', ']', ':']).any(|word| word == name);
-        let hosts = scenario.hosts.iter().enumerate();
-        let lanes = hosts.filter(|(_, host)| named(&host.name)).map(|(lane, _)| lane).collect();
+
+        let lanes = action.args.named().map(|host| host.0).collect();
         let span =
             Span { from_us: at_us, until_us: at_us, text: text.to_owned(), verb, lanes, momentary: false };
-        self.acts.push(Act { span, levers: BTreeSet::new(), lasted: false, over: false });
+        self.acts.push(Act { step, span, levers: BTreeSet::new(), lasted: false, over: false });
     }
 
     /// A fault is applied.

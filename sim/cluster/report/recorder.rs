@@ -6,6 +6,7 @@ use super::kinds::{lane, mark, matters, state};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use firedrill::scenario::{Action, StepIx};
 use firedrill_core::io::{Command, Event};
 use firedrill_core::issuance::seal::Role;
 use firedrill_core::node::{MemberStatus, Node};
@@ -250,8 +251,11 @@ impl Witness for Recorder<'_> {
         self.numbers.down(at.as_micros(), lane);
     }
 
-    fn act(&mut self, at: Instant, text: &str) {
-        self.faults.act(at.as_micros(), text, self.scenario);
+    fn step_acts(&mut self, at: Instant, step: StepIx, action: Option<&Action>, text: &str) {
+        match action {
+            Some(action) => self.faults.begin(at.as_micros(), step, action, text),
+            None => self.faults.expire(at.as_micros(), step),
+        }
     }
 
     fn fault(&mut self, at: Instant, fault: &Fault) {

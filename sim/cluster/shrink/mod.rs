@@ -32,7 +32,7 @@ use self::missed::Missed;
 use self::remap::keep_steps;
 pub use self::tree::tree;
 pub(crate) use self::valid::settled;
-use crate::backend::identity;
+use crate::backend::record;
 use crate::drill::{RunError, RunOptions, run};
 use crate::engine::{EngineKind, Wire};
 use crate::oracles::progress;
@@ -292,7 +292,7 @@ impl<'f> Judge<'f> {
                 Some(judge.options.inputs_max.map_or(inputs, |given| given.min(inputs)));
         }
         match outcome.failure() {
-            Some(found) if found == *failure => judge.identity = Some(identity(whole, &outcome, failure)),
+            Some(found) if found == *failure => judge.identity = record(whole, &outcome).identity,
             Some(found) => {
                 return Err(ShrinkError::Otherwise { scenario, seed, wanted: failure.clone(), found });
             }
@@ -371,7 +371,7 @@ impl<'f> Judge<'f> {
                     && self
                         .identity
                         .as_ref()
-                        .is_none_or(|kept| *kept == identity(scenario, &outcome, self.failure))
+                        .is_none_or(|kept| Some(kept) == record(scenario, &outcome).identity.as_ref())
             }
         })
     }

@@ -25,7 +25,7 @@ fn ending_after(seconds: u64, mut drill: DrillSpec) -> DrillSpec {
 }
 
 fn digest(scenario: &DrillSpec, options: Options) -> u64 {
-    Programs.judge(scenario, options, &Stop::default()).expect("it is configured").outcome.digest
+    Programs.judge(scenario, options, &Stop::default()).expect("it is configured").digest
 }
 
 /// Plays runs from a snapshot of the first, and from their starts. Returns their digests.
@@ -34,8 +34,7 @@ fn assert_alike(at: Duration, runs: &[(DrillSpec, Options)]) -> Vec<u64> {
     let mut snapshot = Programs.snapshot(&runs[0].0, runs[0].1, at, &stop).expect("it gets there");
     let play = |(scenario, options): &(DrillSpec, Options)| {
         assert!(snapshot.fits(scenario, *options), "{}", scenario.to_toml(""));
-        let said =
-            snapshot.play(scenario, *options, &stop, &|judged| judged.outcome.digest.to_le_bytes().to_vec());
+        let said = snapshot.play(scenario, *options, &stop, &|record| record.digest.to_le_bytes().to_vec());
         u64::from_le_bytes(said.try_into().expect("it has an outcome"))
     };
     let digests: Vec<u64> = runs.iter().map(play).collect();

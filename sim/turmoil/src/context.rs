@@ -3,7 +3,7 @@
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use firedrill::clients::Recorder;
+use firedrill::drill::Recorder;
 use firedrill::{Op, Reply, Workload};
 use firedrill_world::{HostIx, Rng, Seed};
 use turmoil::Sim;

@@ -4,10 +4,10 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
-use firedrill::drill::{Driver, Judged, Options, Unplayed};
+use firedrill::drill::{Driver, Options, Unplayed};
 use firedrill::file::{Problem, Problems, Report, Resolver};
-use firedrill::in_test::{Engine, intern};
-use firedrill::outcome::Violation;
+use firedrill::in_test::Engine;
+use firedrill::record::{BrokenRule, Record};
 use firedrill::scenario::{Dialect, DrillSpec};
 use firedrill::stop::Stop;
 use firedrill_world::{HostIx, LinkSpec};
@@ -94,33 +94,29 @@ impl Turmoil {
     }
 }
 
-fn verdict(scenario: &DrillSpec, played: Played) -> Judged {
-    let (mut outcome, history) = played.outcome.open();
-    for (result, expect) in outcome.expectations.iter_mut().zip(&scenario.expects) {
-        result.span = expect.span;
+fn record_of(scenario: &DrillSpec, played: Played) -> Record {
+    let mut record = played.record.open();
+    for (expectation, expect) in record.expectations.iter_mut().zip(&scenario.expects) {
+        expectation.span = expect.span;
     }
-    let is_overrun =
-        outcome.violation.as_ref().is_some_and(|broken| broken.fact.contains("server socket buffer full"));
 
     // Replicas differ by a number, and fail alike.
-    let culprit = played.culprit.map(HostIx);
-    let kind = culprit
-        .map_or("", |host| scenario.name_of(host).trim_end_matches(|char: char| !char.is_alphabetic()));
+    record.culprit = record.violation.as_ref().and_then(|broken| broken.culprit);
+    let name = record.culprit.map_or("", |host| scenario.name_of(host));
+    name.trim_end_matches(|char: char| !char.is_alphabetic()).clone_into(&mut record.kind);
 
-    let mut judged = Judged::new(scenario, outcome, played.basis, kind);
-    judged.history = history;
-    judged.culprit = culprit;
-    judged.events = played.events.iter().map(|name| intern(name)).collect();
-    judged.labels = played.labels;
-    judged.void = is_overrun.then(|| {
+    // turmoil reports this only in the message of its panic.
+    let is_overrun =
+        record.violation.as_ref().is_some_and(|broken| broken.fact.contains("server socket buffer full"));
+    record.void = is_overrun.then(|| {
         let help = "raise its limit: .builder(|builder| builder.tcp_capacity(1024))";
         problem(scenario, "more connections wait for a listener than turmoil allows", help).after_a_run()
     });
-    judged
+    record.close(scenario)
 }
 
 /// Whether a client hung, or failed with the error of `tokio::time::timeout`.
-fn is_stall(broken: &Violation) -> bool {
+fn is_stall(broken: &BrokenRule) -> bool {
     broken.oracle == words::ENDS.name
         || ["deadline has elapsed", "Elapsed("].iter().any(|it| broken.fact.contains(it))
 }
@@ -149,27 +145,27 @@ impl Driver for Turmoil {
         problems.finish(&scenario.files.clone(), Some(scenario))
     }
 
-    fn judge(&self, scenario: &DrillSpec, options: Options, stop: &Stop) -> Result<Judged, Unplayed> {
+    fn judge(&self, scenario: &DrillSpec, options: Options, stop: &Stop) -> Result<Record, Unplayed> {
         let played = self.play(scenario, options, window::USUAL, stop)?;
         let is_suspect = played.window.has_closed && played.window.may_have_filled(window::USUAL);
-        let mut judged = verdict(scenario, played);
-        if !is_suspect || !judged.outcome.violation.as_ref().is_some_and(is_stall) {
-            return Ok(judged);
+        let mut record = record_of(scenario, played);
+        if !is_suspect || !record.violation.as_ref().is_some_and(is_stall) {
+            return Ok(record);
         }
 
         let wide = self.play(scenario, options, window::WIDE, stop)?;
         if wide.window.may_have_filled(window::WIDE) {
             let why = "turmoil never wakes a writer whose window is full when its connection ends; that may be the cause";
-            judged.basis.warn("tcp_capacity", why.to_owned());
-            return Ok(judged);
+            record.basis.warn("tcp_capacity", why.to_owned());
+            return Ok(record);
         }
 
-        let mut judged = verdict(scenario, wide);
-        if judged.outcome.violation.is_none() {
+        let mut record = record_of(scenario, wide);
+        if record.violation.is_none() {
             let why = "the run stalls with turmoil's window of 64 writes, and passes with a wider one";
-            judged.basis.warn("tcp_capacity", why.to_owned());
+            record.basis.warn("tcp_capacity", why.to_owned());
         }
-        Ok(judged)
+        Ok(record)
     }
 
     fn spared(&self, _: &DrillSpec) -> Vec<HostIx> {

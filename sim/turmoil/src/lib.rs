@@ -42,10 +42,10 @@ mod packet;
 #[doc(hidden)]
 pub mod panics;
 mod play;
-mod record;
 mod run;
 mod setup;
 mod teardown;
+mod trail;
 mod watch;
 mod window;
 mod words;

@@ -13,7 +13,7 @@ use turmoil::{LinkIter, Sim};
 
 use crate::own_faults::{OwnFaults, OwnLink, Pair};
 use crate::packet::{Delivery, Identity, Packet, describe, note, passage};
-use crate::record::Record;
+use crate::trail::Trail;
 use crate::window::WindowUse;
 
 /// The shortest retransmission timeout of Linux.
@@ -26,7 +26,7 @@ pub(crate) struct Shared {
     pub(crate) names: Vec<String>,
     pub(crate) rng: Rng,
     pub(crate) faults: FaultLog,
-    pub(crate) record: Record,
+    pub(crate) trail: Trail,
     pub(crate) window: WindowUse,
     /// Whether a link with TCP loses datagrams. Otherwise it only delays them.
     pub(crate) loses_datagrams: bool,
@@ -153,7 +153,7 @@ impl Link {
                         self.ways[packet.direction].way,
                         at,
                         &shared.names,
-                        &mut shared.record,
+                        &mut shared.trail,
                     );
                     if may_lose {
                         self.draw_loss(&mut packet, shared);
@@ -189,7 +189,7 @@ impl Link {
                 return Some(packet);
             }
             if packet.delivery != Delivery::Lost {
-                shared.record.passed(Passage { ended: at, ..packet.passage });
+                shared.trail.passed(Passage { ended: at, ..packet.passage });
             }
         }
         None
@@ -249,7 +249,7 @@ impl Link {
                 self.ways[packet.direction].way,
                 shared.now,
                 &shared.names,
-                &mut shared.record,
+                &mut shared.trail,
             );
         }
     }
@@ -393,7 +393,7 @@ impl Link {
 
 fn lose(packet: &mut Packet, shared: &mut Shared) {
     if std::mem::replace(&mut packet.delivery, Delivery::Lost) != Delivery::Lost {
-        shared.record.passed(Passage { ended: shared.now, lost: true, ..packet.passage });
+        shared.trail.passed(Passage { ended: shared.now, lost: true, ..packet.passage });
     }
 }
 

@@ -84,7 +84,7 @@ impl Network {
             let direction = &mut link.ways[usize::from(from > to)];
             direction.unmet.drain(..).for_each(|fault| self.shared.faults.mark(fault));
             self.shared
-                .record
+                .trail
                 .passed(Passage { lost: true, ..passage(direction.way, "packet", 0, self.shared.now) });
         }
     }

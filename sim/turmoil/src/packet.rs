@@ -6,7 +6,7 @@ use firedrill_world::{Instant, Passage, Way};
 use turmoil::{Protocol, Segment, SentRef};
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::record::Record;
+use crate::trail::Trail;
 
 /// What tells a packet from the others on its link: turmoil gives it no number.
 pub(crate) type Identity = ((SocketAddr, SocketAddr), &'static str, u64);
@@ -55,16 +55,16 @@ pub(crate) fn note(
     (from, to): Way,
     at: Instant,
     names: &[String],
-    record: &mut Record,
+    trail: &mut Trail,
 ) {
     const SHOWN_BYTES: usize = 60;
-    record.stats.events += 1;
-    record.stats.bytes_sent += bytes.len() as u64;
-    if !record.is_kept() {
+    trail.stats.events += 1;
+    trail.stats.bytes_sent += bytes.len() as u64;
+    if !trail.is_kept() {
         return;
     }
-    let bytes = if kind == "data" { record.comparable(ends, seq, bytes) } else { bytes };
-    record.event(at, from, xxh3_64(kind.as_bytes()) ^ to.0 as u64, bytes, || {
+    let bytes = if kind == "data" { trail.comparable(ends, seq, bytes) } else { bytes };
+    trail.event(at, from, xxh3_64(kind.as_bytes()) ^ to.0 as u64, bytes, || {
         let shown = bytes[..bytes.len().min(SHOWN_BYTES)].escape_ascii();
         let shown = if bytes.is_empty() { String::new() } else { format!(" \"{shown}\"") };
         format!("{} sends {kind}{shown} to {}", names[from.0], names[to.0])

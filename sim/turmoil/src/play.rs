@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use firedrill::basis::Basis;
 use firedrill::clients::History;
-use firedrill::drill::{Beliefs, Branch, Conductor, Options, Outcome, Script};
-use firedrill::in_test::{SentOptions, SentOutcome};
+use firedrill::drill::{Beliefs, Branch, Conductor, Options, Script};
+use firedrill::in_test::{SentOptions, SentRecord};
+use firedrill::record::Record;
 use firedrill::scenario::{DrillSpec, NO_PANIC, Start, Trigger};
 use firedrill::stop::Stop;
-use firedrill_world::{DiskHealth, FaultLog, HostIx, Instant, micros};
+use firedrill_world::{DiskHealth, FaultLog, Instant, micros};
 use serde::{Deserialize, Serialize};
 
 use crate::hosts::Host;
@@ -16,9 +16,9 @@ use crate::link::Shared;
 use crate::mode::Mode;
 use crate::network::Network;
 use crate::own_faults::OwnLink;
-use crate::record::Record;
 use crate::run::{Cluster, rule_of};
 use crate::setup::Setup;
+use crate::trail::Trail;
 use crate::window::{self, WindowUse};
 use crate::{logs, panics, teardown};
 
@@ -40,11 +40,7 @@ pub(crate) struct Job {
 /// The evidence of a run.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Played {
-    pub(crate) outcome: SentOutcome,
-    pub(crate) basis: Basis,
-    pub(crate) culprit: Option<usize>,
-    pub(crate) events: Vec<String>,
-    pub(crate) labels: Vec<String>,
+    pub(crate) record: SentRecord,
     /// The links that have held or dropped a packet.
     pub(crate) own_links: Vec<OwnLink>,
     pub(crate) window: WindowUse,
@@ -71,7 +67,7 @@ pub(crate) fn play(
 ) -> Result<Played, Unfinished> {
     let waits_for_events = scenario.steps.iter().any(|step| matches!(step.start, Start::AfterEvent(..)));
     let wants_lines =
-        Record::is_wanted(job.options.into()) || waits_for_events || !scenario.expects.is_empty();
+        Trail::is_wanted(job.options.into()) || waits_for_events || !scenario.expects.is_empty();
     let names = job.hosts.iter().map(|host| host.in_turmoil.clone()).collect();
 
     let mut tolerated = setup.tolerated_panics.clone();
@@ -82,7 +78,7 @@ pub(crate) fn play(
 
     let mut played = played?;
     for place in places {
-        played.basis.warn(NO_PANIC.name, format!("the test tolerates the panic at {place}"));
+        played.record.basis.warn(NO_PANIC.name, format!("the test tolerates the panic at {place}"));
     }
     Ok(played)
 }
@@ -99,7 +95,7 @@ fn run(setup: &Setup, scenario: &DrillSpec, job: &Job, stop: &Stop) -> Result<Pl
         names: job.hosts.iter().map(|host| host.name.clone()).collect(),
         rng: seed.fork("loss").rng(),
         faults: FaultLog::default(),
-        record: Record::new(options, setup.compares_contents),
+        trail: Trail::new(options, setup.compares_contents),
         window: WindowUse::default(),
         loses_datagrams: Mode::current().forks(),
         now: Instant::ZERO,
@@ -124,21 +120,17 @@ fn run(setup: &Setup, scenario: &DrillSpec, job: &Job, stop: &Stop) -> Result<Pl
     };
 
     let drill_end = conduct(&mut conductor, scenario.time_limit.min(deadline), deadline);
-    let steps = Outcome { drill_end, recovers_within_us: micros(ends_within), ..conductor.outcome(job.seed) };
-    conclude(conductor.levers, steps)
+    let mut record = conductor.record(job.seed);
+    record.drill_end = drill_end;
+    record.recovers_within_us = micros(ends_within);
+    conclude(conductor.levers, record)
 }
 
 fn failed_setup(seed: u64, failure: &panics::Failure) -> Played {
     let violation = rule_of(failure).broken(Instant::ZERO, format!("the setup {}", failure.describe()));
-    Played {
-        outcome: SentOutcome::of(Outcome { violation: Some(violation), ..Outcome::blank(seed) }),
-        basis: Basis::default(),
-        culprit: None,
-        events: Vec::new(),
-        labels: Vec::new(),
-        own_links: Vec::new(),
-        window: WindowUse::default(),
-    }
+    let mut record = Record::new(seed);
+    record.violation = Some(violation);
+    Played { record: SentRecord::new(record), own_links: Vec::new(), window: WindowUse::default() }
 }
 
 /// Plays the drill until every client has ended, or something breaks. Returns when faults were over, if the run got there.
@@ -157,12 +149,12 @@ fn conduct<'s>(
     Some(drill_end)
 }
 
-fn conclude(mut cluster: Cluster<'_>, mut steps: Outcome) -> Result<Played, Unfinished> {
+fn conclude(mut cluster: Cluster<'_>, mut record: Record) -> Result<Played, Unfinished> {
     if !cluster.is_stopped {
         cluster.finish();
     }
 
-    let Cluster { scenario, sim, context, events, network, mut basis, culprit, is_stopped, now, .. } =
+    let Cluster { scenario, sim, context, events, network, mut basis, is_abandoned, is_stopped, now, .. } =
         cluster;
     let history =
         context.history.as_ref().map_or_else(History::default, |history| history.recorder().history());
@@ -179,32 +171,26 @@ fn conclude(mut cluster: Cluster<'_>, mut steps: Outcome) -> Result<Played, Unfi
     }
 
     // Once a defect is fixed, clients may end before the last steps of its drill. If none has fired, the drill tested nothing.
-    if !steps.firings.is_empty() && steps.drill_end.is_none() {
+    if !record.firings.is_empty() && record.drill_end.is_none() {
         let is_timed = |step: &mut usize| !matches!(scenario.steps[*step].start, Start::AfterEvent(..));
-        let unreached: Vec<usize> = steps.unfired.extract_if(.., is_timed).collect();
-        steps.idle.extend(unreached.into_iter().filter(|_| events.violation.is_none()));
+        let unreached: Vec<usize> = record.unfired.extract_if(.., is_timed).collect();
+        record.idle.extend(unreached.into_iter().filter(|_| events.violation.is_none()));
     }
 
     let own_links = network.own_links();
-    let Shared { record, window, .. } = network.shared;
-    let outcome = Outcome {
-        expectations: events.results(),
-        violation: events.violation,
-        story: events.story,
-        beliefs: vec![Beliefs::new(); scenario.hosts.len()],
-        digest: record.digest(),
-        stats: record.stats,
-        marks: record.marks,
-        passages: record.passages,
-        ..steps
-    };
-    Ok(Played {
-        outcome: SentOutcome::new(outcome, history),
-        basis,
-        culprit: culprit.map(|HostIx(host)| host),
-        events: events.kinds.into_iter().map(str::to_owned).collect(),
-        labels: record.labels,
-        own_links,
-        window,
-    })
+    let Shared { trail, window, .. } = network.shared;
+    record.expectations = events.results();
+    record.violation = events.violation;
+    record.story = events.story;
+    record.events = events.kinds;
+    record.basis = basis;
+    record.is_abandoned = is_abandoned;
+    record.history = history;
+    record.beliefs = vec![Beliefs::new(); scenario.hosts.len()];
+    record.digest = trail.digest();
+    record.stats = trail.stats;
+    record.marks = trail.marks;
+    record.labels = trail.labels;
+    record.passages = trail.passages;
+    Ok(Played { record: SentRecord::new(record), own_links, window })
 }

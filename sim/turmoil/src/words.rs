@@ -2,9 +2,9 @@
 
 use std::sync::LazyLock;
 
-use firedrill::clients::Recorder;
+use firedrill::drill::Recorder;
 use firedrill::file::{Key, Kind, Problem, Problems, Span, key};
-use firedrill::in_test::intern;
+use firedrill::record::intern;
 use firedrill::scenario::stack::ASSERTION;
 use firedrill::scenario::{
     BOOTS, CHECKED, Dialect, DrillSpec, EXITS, EventRow, InvariantRow, NO_PANIC, Start, SymbolRow, Trigger,

@@ -84,6 +84,7 @@ pub const TOP: &[Key] = &[
     firedrill::scenario::FAILS,
     Header::FUZZ,
     Header::FINDING,
+    Header::BACKEND,
 ];
 
 pub(super) const LIVENESS_TABLE: Key = Key { kind: Kind::table(LIVENESS), ..Header::LIVENESS };

@@ -4,6 +4,7 @@ use firedrill::inspect::{Loss, Sync};
 use firedrill::outcome::{Entry, EntryKind};
 use firedrill::say::{counted, seconds};
 use firedrill::scenario::DrillSpec;
+use firedrill_world::HostIx;
 
 use super::recording::{self, Recording, Stamp, Synced};
 use crate::fs::{Lost, LostKind};
@@ -36,11 +37,18 @@ pub(super) fn losses(recording: &Recording, scenario: &DrillSpec) -> Vec<Loss> {
     recording
         .losses
         .iter()
-        .map(|(host, lost, failed)| told(recording, (*host, &scenario.hosts[*host].name), lost, *failed))
+        .map(|(host, lost, failed)| told(recording, scenario, *host, lost, *failed))
         .collect()
 }
 
-fn told(recording: &Recording, (host, node): (usize, &str), lost: &Lost, failed: Option<Stamp>) -> Loss {
+fn told(
+    recording: &Recording,
+    scenario: &DrillSpec,
+    host: usize,
+    lost: &Lost,
+    failed: Option<Stamp>,
+) -> Loss {
+    let node = scenario.name_of(HostIx(host));
     let (first, last) = lost.written;
     let went_down =
         || recording.ends.iter().rfind(|(own, end)| *own == host && *end <= lost.drawn).map(|(_, end)| *end);
@@ -88,6 +96,22 @@ fn told(recording: &Recording, (host, node): (usize, &str), lost: &Lost, failed:
         ));
     }
 
+    // A worker answers nobody: it acknowledges its job by a request to its queue. Replicas may well talk before they sync.
+    let service = |host| scenario.stack.as_ref()?.service_of(HostIx(host)).map(|service| &service.name);
+    let unsynced = first..sync.map_or(end, |(began, _)| began);
+    let request = recording
+        .requests
+        .iter()
+        .find(|(own, at, peer)| *own == host && unsynced.contains(at) && service(*peer) != service(host));
+    let has_told_others = request.is_some();
+    if let Some((_, at, peer)) = request
+        && count == 0
+    {
+        let text =
+            format!("sends a request to {} while that is not durable", scenario.name_of(HostIx(*peer)));
+        story.push(entry(*at, EntryKind::Event, text));
+    }
+
     let taken = match (failed, sync) {
         _ if lost.kind == LostKind::Truncated => {
             "loses power: the disk has the truncation, but not what was to follow it".to_owned()
@@ -101,6 +125,8 @@ fn told(recording: &Recording, (host, node): (usize, &str), lost: &Lost, failed:
     Loss {
         node: node.to_owned(),
         path: lost.path.clone(),
+        real_path: lost.path.clone(),
+        has_told_others,
         written_us,
         lost_us,
         answers: count,

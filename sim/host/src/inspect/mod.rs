@@ -9,6 +9,7 @@ mod messages;
 mod pcap;
 mod processes;
 pub(crate) mod recording;
+mod site;
 mod stacks;
 
 use firedrill::inspect::{Aim, Evidence, Held, Inspector, Look, Repair};
@@ -18,6 +19,7 @@ use firedrill_world::{Fault, HostIx, Instant, Observer, Sim};
 use self::export::Export;
 pub(crate) use self::processes::{examine_the_dying, note_interruption};
 use self::recording::{Recorder, Recording, record};
+pub(crate) use self::site::crash_site;
 use crate::stack::host::Host;
 
 pub(crate) struct Inspection {

@@ -1,7 +1,7 @@
 //! Processes as a debugger would show them: what each thread waits for, and where.
 
 use firedrill::inspect::{Process, Thread};
-use firedrill::outcome::{Entry, EntryKind};
+use firedrill::record::{Event, EventKind, NoteKind};
 use firedrill_world::{HostIx, Instant, Sim, micros};
 
 use super::core::Core;
@@ -38,7 +38,7 @@ pub(super) fn command_line(kernel: &mut Kernel, pid: Pid) -> String {
     } else {
         line
     };
-    kernel.secrets.hide(line).chars().take(COMMAND_CHARS_MAX).collect()
+    firedrill::say::shortened(&line, COMMAND_CHARS_MAX)
 }
 
 /// The processes of a node that have not ended, the main one first.
@@ -163,11 +163,11 @@ pub(crate) fn note_interruption(kernel: &Kernel, pid: Pid) {
     });
 }
 
-pub(super) fn interrupted(recording: &Recording) -> Vec<Entry> {
-    let told = |(at, node, what): &(_, String, String)| Entry {
+pub(super) fn interrupted(recording: &Recording) -> Vec<Event> {
+    let told = |(at, node, what): &(_, String, String)| Event {
         at_us: recording.micros(*at),
         node: Some(node.clone()),
-        kind: EntryKind::Event,
+        kind: EventKind::Kernel(NoteKind::Fault),
         text: format!("kernel: it was waiting for {what}"),
     };
     recording.interrupted.iter().map(told).collect()

@@ -49,6 +49,8 @@ pub(crate) struct Recording {
     pub(crate) sent: Vec<(Stamp, u16, SocketAddr)>,
     /// What hosts sent from a port that they listen on.
     pub(crate) answers: Vec<(usize, Stamp, u16)>,
+    /// What hosts have sent as clients, and to which host.
+    pub(crate) requests: Vec<(usize, Stamp, usize)>,
     /// When machines went down.
     pub(crate) ends: Vec<(usize, Stamp)>,
     /// The thread that last got a fatal signal, or sent one.

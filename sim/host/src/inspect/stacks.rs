@@ -35,7 +35,7 @@ type Reader = EndianRcSlice<LittleEndian>;
 #[derive(Default)]
 pub(super) struct Binaries(BTreeMap<(String, u64), Option<Binary>>);
 
-struct Binary {
+pub(super) struct Binary {
     /// Offsets in the file, and the address of the first.
     segments: Vec<(Range<u64>, u64)>,
     /// These two in the order of their addresses.
@@ -88,11 +88,16 @@ impl Binary {
         Some(first.wrapping_add(offset - offsets.start))
     }
 
+    /// The symbol of the function at an address.
+    pub(super) fn function(&self, address: u64) -> Option<String> {
+        let before = self.functions.partition_point(|(range, _)| range.start <= address);
+        let (_, name) = self.functions[..before].last().filter(|(range, _)| range.contains(&address))?;
+        Some(addr2line::demangle_auto(name.into(), None).into_owned())
+    }
+
     /// The functions at an address, the inlined ones first. Without lines, each has the name of the binary.
     fn frames(&self, address: u64, binary: &str) -> Vec<String> {
-        let before = self.functions.partition_point(|(range, _)| range.start <= address);
-        let symbol = self.functions[..before].last().filter(|(range, _)| range.contains(&address));
-        let symbol = symbol.map(|(_, name)| addr2line::demangle_auto(name.into(), None).into_owned());
+        let symbol = self.function(address);
         let mut frames = Vec::new();
         let mut found =
             self.lines.as_ref().and_then(|lines| lines.find_frames(address).skip_all_loads().ok());
@@ -159,12 +164,43 @@ impl Binaries {
     }
 }
 
+/// One level of a stack.
+pub(super) enum Frame<'a> {
+    /// The kernel has called a signal handler here.
+    Signal,
+    /// An address in a binary, with the name of that.
+    Code(&'a Binary, &'a str, u64),
+    /// An address in no binary.
+    Unknown(u64),
+}
+
 pub(super) fn of(kernel: &mut Kernel, binaries: &mut Binaries, tid: Tid) -> Vec<String> {
     let thread = &kernel.threads[&tid];
     let (space, saved) = (kernel.processes[&thread.pid].space, thread.context.sigcontext());
+
+    let mut frames = Vec::new();
+    walk(kernel, binaries, space, &saved, |frame| {
+        match frame {
+            Frame::Signal => frames.push("the handler of a signal".to_owned()),
+            Frame::Code(binary, name, address) => frames.extend(binary.frames(address, name)),
+            Frame::Unknown(address) => frames.push(format!("{address:#x}")),
+        }
+        frames.len() < FRAMES_MAX
+    });
+    frames
+}
+
+/// Visits the frames from the innermost one outwards, for as long as `visit` returns true.
+pub(super) fn walk(
+    kernel: &mut Kernel,
+    binaries: &mut Binaries,
+    space: SpaceId,
+    saved: &[u64; 18],
+    mut visit: impl FnMut(Frame<'_>) -> bool,
+) {
     let mut registers = IN_SIGCONTEXT.map(|place| saved[place]);
-    let (mut frames, mut is_return_address) = (Vec::new(), false);
-    while frames.len() < FRAMES_MAX {
+    let mut is_return_address = false;
+    for _ in 0..FRAMES_MAX {
         // A return address may lie behind the function that has the call.
         let place = binaries.at(kernel, space, registers[RIP] - u64::from(is_return_address));
         let mut read = |at: u64| {
@@ -178,28 +214,27 @@ pub(super) fn of(kernel: &mut Kernel, binaries: &mut Binaries, tid: Tid) -> Vec<
         };
         let entry = place.as_ref().and_then(|(binary, _, address)| binary.entry(*address));
         let is_signal = entry.is_some_and(FrameDescriptionEntry::is_signal_trampoline);
+        let frame = match &place {
+            _ if is_signal => Frame::Signal,
+            Some((binary, name, address)) => Frame::Code(binary, name, *address),
+            None => Frame::Unknown(registers[RIP]),
+        };
+        if !visit(frame) {
+            break;
+        }
+
         let caller = match &place {
-            _ if is_signal => {
-                frames.push("the handler of a signal".to_owned());
-                Some(IN_SIGCONTEXT.map(|place| {
-                    read(registers[RSP].wrapping_add(SIGCONTEXT_AT + 8 * place as u64)).unwrap_or(0)
-                }))
-            }
-            Some((binary, name, address)) => {
-                frames.extend(binary.frames(*address, name));
-                binary
-                    .unwind(*address, &registers, &mut read)
-                    .or_else(|| by_frame_pointer(&registers, &mut read))
-            }
+            _ if is_signal => Some(IN_SIGCONTEXT.map(|place| {
+                read(registers[RSP].wrapping_add(SIGCONTEXT_AT + 8 * place as u64)).unwrap_or(0)
+            })),
+            Some((binary, _, address)) => binary
+                .unwind(*address, &registers, &mut read)
+                .or_else(|| by_frame_pointer(&registers, &mut read)),
             // A call through a bad pointer has pushed nothing but its return address.
             None if !is_return_address && read(registers[RIP]).is_none() => {
-                frames.push(format!("{:#x}", registers[RIP]));
                 read(registers[RSP]).map(|to| returned(registers, to, registers[RSP].wrapping_add(8)))
             }
-            None => {
-                frames.push(format!("{:#x}", registers[RIP]));
-                by_frame_pointer(&registers, &mut read)
-            }
+            None => by_frame_pointer(&registers, &mut read),
         };
         // A handler may have a stack of its own.
         let Some(caller) =
@@ -209,7 +244,6 @@ pub(super) fn of(kernel: &mut Kernel, binaries: &mut Binaries, tid: Tid) -> Vec<
         };
         (registers, is_return_address) = (caller, !is_signal);
     }
-    frames
 }
 
 const fn returned(mut registers: Registers, to: u64, stack: u64) -> Registers {

@@ -1,7 +1,7 @@
 //! Reports the calls that steps can wait for, and holds the machine still where one does.
 
-use firedrill::drill::CallWatch;
 use firedrill::scenario::Operation;
+use firedrill::system::CallWatch;
 
 use super::Kernel;
 use crate::fs::Ino;

@@ -3,13 +3,15 @@
 //! Many servers catch such a signal to print a report, and then raise it again or exit. Both are still crashes. A handler that
 //! returns, as that of a JVM does, has dealt with it.
 
-use firedrill::verdict::{Status, Strike};
+use firedrill::orchestrator::BlindSpot;
+use firedrill::verdict::{Contact, Status, Strike};
 use firedrill_world::{Duration, Instant};
 
 use super::process::Death;
 use super::signal::bit;
 use super::{End, Kernel};
 use crate::abi::{Addr, Pid, SigInfo, Tid};
+use crate::kernel::Captured;
 
 pub(super) const CRASH_SIGNALS: u64 = bit(libc::SIGSEGV)
     | bit(libc::SIGBUS)
@@ -29,6 +31,8 @@ pub(super) struct CrashSignals {
     sent_at: Option<Instant>,
     /// The one in whose handler its program ended.
     exited_in: Option<i32>,
+    /// The registers with which it last brought one on itself, outside of a handler.
+    origin: Option<Box<[u64; 18]>>,
 }
 
 /// A handler of one of them that has not returned.
@@ -36,17 +40,22 @@ pub(super) struct CrashSignals {
 pub(super) struct Handler {
     signal: i32,
     pub(super) frame: Addr,
+    since: Instant,
+    /// Whether `SA_NODEFER` leaves its signal unblocked.
+    is_reentrant: bool,
 }
 
 impl Handler {
-    pub(super) fn of(signal: i32, frame: Addr) -> Option<Self> {
-        (bit(signal) & CRASH_SIGNALS != 0).then_some(Self { signal, frame })
+    pub(super) fn of(signal: i32, frame: Addr, since: Instant, is_reentrant: bool) -> Option<Self> {
+        (bit(signal) & CRASH_SIGNALS != 0).then_some(Self { signal, frame, since, is_reentrant })
     }
 }
 
 /// What is known about the death of a process beside its exit status.
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Circumstances {
+    /// The function in which it crashed.
+    pub(crate) site: Option<String>,
     /// [`Status::Abort`] or [`Status::Crash`], if it crashed.
     pub(crate) crash: Option<Status>,
     pub(crate) strike: Option<Strike>,
@@ -57,6 +66,9 @@ pub(crate) struct Circumstances {
 pub(crate) struct Crash {
     pub(crate) name: String,
     pub(crate) end: End,
+    pub(crate) site: Option<String>,
+    /// Whether it is the main process, whose death the end of the program will report too.
+    pub(crate) is_main: bool,
     pub(crate) status: Status,
     pub(crate) strike: Option<Strike>,
 }
@@ -70,9 +82,63 @@ impl Kernel {
         }
 
         let is_to_itself = has_sender && info.fields[0] as Pid == pid && pid == self.current.pid;
+        if is_to_itself && bit(info.signal) & CRASH_SIGNALS != 0 {
+            self.note_origin();
+        }
         if is_to_itself && [libc::SIGKILL, libc::SIGTERM, libc::SIGQUIT, libc::SIGINT].contains(&info.signal)
         {
             self.note_exit(false);
+        }
+    }
+
+    /// The current thread brings a fatal signal on itself. A handler that raises its signal again is not where the bug is.
+    pub(super) fn note_origin(&mut self) {
+        if self.handler_of(self.current.tid).is_none() {
+            let registers = self.threads.get(&self.current.tid).map(|thread| thread.context.sigcontext());
+            self.process_mut().crash_signals.origin = registers.map(Box::new);
+        }
+    }
+
+    /// The handler on whose stack a thread is.
+    fn handler_of(&self, tid: Tid) -> Option<Handler> {
+        let thread = self.threads.get(&tid)?;
+        thread
+            .crash_handler
+            .filter(|handler| handler.frame.wrapping_sub(thread.context.stack()) < HANDLER_STACK_BYTES)
+    }
+
+    /// The signal that a thread is handling. A handler that left by `siglongjmp` has unblocked its signal, or at least given up its stack.
+    fn handled_signal(&self, tid: Tid) -> Option<i32> {
+        let signal = self.handler_of(tid)?.signal;
+        (self.threads[&tid].mask & bit(signal) != 0).then_some(signal)
+    }
+
+    /// The names of the processes that have crashed, and whose handlers have not ended them.
+    pub(crate) fn hanging_handlers(&self) -> Vec<String> {
+        self.processes.keys().filter_map(|pid| self.hanging_handler(*pid)).collect()
+    }
+
+    fn hanging_handler(&self, pid: Pid) -> Option<String> {
+        let process = &self.processes[&pid];
+        let hangs = |tid: &Tid| {
+            let Some(handler) = self.handler_of(*tid) else { return false };
+            let has_waited = self.threads[tid].call.is_some() || handler.since < self.clock.now();
+            has_waited && (handler.is_reentrant || self.handled_signal(*tid).is_some())
+        };
+
+        let has_crashed = process.crash_signals.origin.is_some() && process.threads.iter().any(hangs);
+        has_crashed.then(|| String::from_utf8_lossy(&process.name).into_owned())
+    }
+
+    /// The drill has kept the node paused, so its programs could not react to what came before.
+    pub(crate) fn note_pause(&mut self, length: Duration) {
+        self.strikes.postpone_all(length);
+        for pid in self.processes.keys().copied().collect::<Vec<_>>() {
+            if let Some(sent_at) =
+                self.processes.get_mut(&pid).and_then(|process| process.crash_signals.sent_at.as_mut())
+            {
+                *sent_at = sent_at.after(length);
+            }
         }
     }
 
@@ -85,17 +151,8 @@ impl Kernel {
     /// The current thread ends its program: it exits, kills its process, or executes another. If that is a failure, it may do so on
     /// behalf of a thread that waits in its handler.
     pub(crate) fn note_exit(&mut self, is_failure: bool) {
-        let handled = |tid: &Tid| {
-            let thread = self.threads.get(tid)?;
-            let handler = thread.crash_handler?;
-
-            // A handler that left by `siglongjmp` has unblocked its signal, or at least given up its stack.
-            let depth = handler.frame.wrapping_sub(thread.context.stack());
-            (thread.mask & bit(handler.signal) != 0 && depth < HANDLER_STACK_BYTES).then_some(handler.signal)
-        };
-
         let mut threads = self.process().threads.iter().filter(|tid| is_failure || **tid == self.current.tid);
-        if let Some(signal) = threads.find_map(handled) {
+        if let Some(signal) = threads.find_map(|tid| self.handled_signal(*tid)) {
             self.process_mut().crash_signals.exited_in = Some(signal);
         }
     }
@@ -122,6 +179,22 @@ impl Kernel {
         }
 
         let status = |signal| if signal == libc::SIGABRT { Status::Abort } else { Status::Crash };
-        Circumstances { crash: signal.filter(|_| !is_sent).map(status), strike }
+        let crash = signal.filter(|_| !is_sent).map(status);
+
+        if signal.is_none()
+            && matches!(death, Death::Signal(..))
+            && let Some(name) = self.hanging_handler(self.current.pid)
+        {
+            self.outbox.captured.push(Captured::BlindSpot(BlindSpot::HangingHandler(name)));
+        }
+
+        // Reading symbols takes time, and databases abort at every disk error.
+        let gives_up =
+            crash == Some(Status::Abort) && strike.is_some_and(|strike| strike.contact == Contact::Process);
+        let site = match self.process_mut().crash_signals.origin.take() {
+            Some(origin) if crash.is_some() && !gives_up => crate::inspect::crash_site(self, &origin),
+            Some(_) | None => None,
+        };
+        Circumstances { site, crash, strike }
     }
 }

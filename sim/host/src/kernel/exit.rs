@@ -6,6 +6,7 @@
 use std::rc::Rc;
 
 use firedrill::orchestrator::BlindSpot;
+use firedrill::record::NoteKind;
 
 use super::crashes::{Circumstances, Crash};
 use super::process::{Death, INIT, Life};
@@ -61,8 +62,8 @@ impl Kernel {
     }
 
     /// Of the end of the program.
-    pub(crate) const fn circumstances(&self) -> Circumstances {
-        self.init.circumstances
+    pub(crate) const fn circumstances(&self) -> &Circumstances {
+        &self.init.circumstances
     }
 
     pub(crate) const fn is_killed_by_fault(&self) -> bool {
@@ -184,7 +185,10 @@ impl Kernel {
         };
         self.excuse(&end);
         if let (End::Crash(_), true) = (&end, pid != self.init.main) {
-            self.log(&format!("{}[{pid}] {end}", String::from_utf8_lossy(&self.process().name)));
+            self.note(
+                NoteKind::Crash,
+                format!("{}[{pid}] {end}", String::from_utf8_lossy(&self.process().name)),
+            );
         }
         self.record_death(&end, circumstances);
         if self.process().job == Some(pid) {
@@ -206,14 +210,21 @@ impl Kernel {
         let decides =
             self.current.pid == self.init.main && self.init.end.is_none() && self.init.failure.is_none();
         if decides {
-            self.init.circumstances = circumstances;
+            self.init.circumstances = circumstances.clone();
         }
 
         // Orphans can keep a node up after its main process, for ever if they ignore `SIGTERM`.
         let ends_node = decides && !self.init.is_stopping && *end != End::Exit(0);
         if let Some(status) = circumstances.crash.filter(|_| !ends_node) {
             let name = String::from_utf8_lossy(&self.process().name).into_owned();
-            let crash = Crash { name, end: end.clone(), status, strike: circumstances.strike };
+            let crash = Crash {
+                name,
+                end: end.clone(),
+                status,
+                strike: circumstances.strike,
+                site: circumstances.site,
+                is_main: decides,
+            };
             self.outbox.captured.push(Captured::Crash(crash));
         }
     }

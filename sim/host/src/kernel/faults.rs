@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::path::Path;
 
+use firedrill::record::{KernelNote, NoteKind};
 use firedrill::scenario::Operation;
 use firedrill::verdict::Cause;
 use firedrill_world::{DiskHealth, Duration, FaultId};
@@ -17,11 +18,10 @@ use super::sync::Eviction;
 use super::{End, Kernel, Wait};
 use crate::abi::{PAGE, Pid, Tid};
 use crate::fs::{Ino, Promises};
+use crate::kernel::Line;
 use crate::net::arrivals::Arrivals;
 use crate::net::packet::{Body, Packet, Segment};
 
-/// Begins the lines that the kernel adds to the story.
-pub(crate) const KERNEL_SAYS: &str = "kernel: ";
 /// A thread starves for so many milliseconds, doubled up to so many times. Most starve briefly, so that many get their turn.
 const STARVES: (u64, u64) = (16, 7);
 /// After so many system calls of kinds that have had their turn, all kinds get another.
@@ -101,15 +101,23 @@ impl Faults {
 
 impl Kernel {
     pub(crate) fn log(&mut self, text: &str) {
-        self.outbox.lines.push(format!("{KERNEL_SAYS}{text}"));
+        self.note(NoteKind::Fault, text.to_owned());
+    }
+
+    pub(crate) fn note(&mut self, kind: NoteKind, text: String) {
+        self.outbox.lines.push(Line::Note(KernelNote { kind, text }));
     }
 
     /// A fault has an effect. The story hears of the first one.
     pub(super) fn feel(&mut self, id: FaultId, told: impl FnOnce(&Self) -> String) {
+        self.feel_as(id, NoteKind::Fault, told);
+    }
+
+    pub(super) fn feel_as(&mut self, id: FaultId, kind: NoteKind, told: impl FnOnce(&Self) -> String) {
         if !self.faults.felt.contains(&id) {
             self.faults.felt.push(id);
             self.outbox.felt.push(id);
-            self.log(&told(self));
+            self.note(kind, told(self));
         }
     }
 
@@ -173,6 +181,7 @@ impl Kernel {
             Blow::Reset { port, tells_peer } => self.reset_connections(*port, *tells_peer),
         };
         match (told, blow) {
+            (Some(told), Blow::Crash(_)) => self.feel_as(id, NoteKind::Killed, |_| told),
             (Some(told), _) => self.feel(id, |_| told),
             (None, Blow::Crash(Victim::Named(name))) => {
                 let living = self.processes.values().filter(|process| !process.is_zombie());
@@ -261,8 +270,9 @@ impl Kernel {
 
     fn refuse_access(&mut self, id: FaultId, (what, ino): (&str, Ino), error: Errno) -> Errno {
         self.note_failed_access(id, ino);
-        let why = if error == Errno::NOSPC { "ENOSPC" } else { "EIO" };
-        self.feel(id, |k| format!("{what} {} fails with {why}", k.fs.shown_path(ino)));
+        let (kind, why) =
+            if error == Errno::NOSPC { (NoteKind::Storage, "ENOSPC") } else { (NoteKind::Fault, "EIO") };
+        self.feel_as(id, kind, |k| format!("{what} {} fails with {why}", k.fs.shown_path(ino)));
         error
     }
 

@@ -33,6 +33,8 @@ pub(crate) enum Captured {
     InterruptedAssertion(String),
     End(JobId, End),
     Crash(super::Crash),
+    Started,
+    Worked(String),
     BlindSpot(firedrill::orchestrator::BlindSpot),
     Hidden(std::path::PathBuf),
     Delay(firedrill::orchestrator::Delay),
@@ -96,7 +98,7 @@ impl Kernel {
     pub(crate) fn emit(&mut self, outlet: Outlet, line: &[u8]) {
         let line = String::from_utf8_lossy(line).into_owned();
         if outlet == Outlet::Story {
-            self.print(self.secrets.hide(line))
+            self.print(line)
         } else {
             self.outbox.captured.push(Captured::Line(outlet, line))
         }
@@ -109,7 +111,7 @@ impl Kernel {
             let fds = process.fds.borrow();
             lines.extend(fds.iter().filter_map(|(_, fd)| fd.file.as_kind::<Console>()?.unfinished_line()));
         }
-        lines.into_iter().map(|line| self.secrets.hide(line)).collect()
+        lines.into_iter().collect()
     }
 
     /// Makes everything durable at once: no fault takes a set-up back.

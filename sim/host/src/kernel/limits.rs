@@ -7,16 +7,16 @@ use std::collections::BTreeMap;
 use std::io::Write as _;
 use std::sync::OnceLock;
 
+use firedrill::record::NoteKind;
 use firedrill_world::Duration;
 use rustix::io::Errno;
 
 use super::process::Death;
 use super::{End, Error, Kernel};
 use crate::abi::{Addr, Nanos, Rlimit, SECOND, SigInfo};
+use crate::kernel::Line;
 use crate::platform::{cpuid, memory as host, runner};
 
-/// Begins the line that the story gets for a call that was refused.
-pub(crate) const REFUSED: &str = "firedrill: the program ";
 pub(crate) const PROCESSORS: u32 = cpuid::CORES;
 /// The memory of a node. All nodes together get at most three quarters of the real machine's.
 pub(crate) const MEMORY: u64 = 8 << 30;
@@ -81,7 +81,7 @@ impl Usage {
 impl Kernel {
     pub(crate) fn print(&mut self, line: String) {
         self.limits.last_words.clone_from(&line);
-        self.outbox.lines.push(line);
+        self.outbox.lines.push(Line::Output(line));
     }
 
     pub(crate) fn count_output(&mut self, bytes: usize) {
@@ -106,7 +106,7 @@ impl Kernel {
         let (reports, printed) = self.limits.reported.entry(what.clone()).or_insert((0, usize::MAX));
         if is_told && *reports < REPORTS_MAX && *printed != output {
             (*reports, *printed) = (*reports + 1, output);
-            self.outbox.lines.push(format!("{REFUSED}{what}"));
+            self.note(NoteKind::Refused, what.clone());
         }
         self.process_mut().refused = Some((self.clock.now(), what));
     }
@@ -128,9 +128,8 @@ impl Kernel {
     /// Ends a node that cannot go on here.
     pub(crate) fn give_up(&mut self, what: &str, to_do: &str) {
         if self.limits.given_up.is_none() && self.init.end.is_none() {
-            let what = self.secrets.hide(what.to_owned());
             self.outbox.unsupported.push(format!("{what}\n{to_do}"));
-            self.limits.given_up = Some(what);
+            self.limits.given_up = Some(what.to_owned());
         }
     }
 
@@ -191,7 +190,7 @@ impl Kernel {
             "warning: a thread of {node} has computed for {} s without a system call, last at {at}. Meanwhile its clocks stand \
              still and no other thread runs: if it waits for one, let it yield. The node's last line: {:?}",
             COMPUTING_LONG.as_secs(),
-            self.limits.last_words,
+            self.secrets.mask(&self.limits.last_words),
         );
     }
 

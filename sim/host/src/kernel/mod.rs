@@ -6,6 +6,7 @@
 
 mod assertions;
 mod breakpoints;
+mod busy;
 pub(crate) mod capabilities;
 mod clock;
 mod clone;
@@ -37,22 +38,24 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use firedrill::record::KernelNote;
+use firedrill::text::Secrets;
 use firedrill_world::{FaultId, Instant, Now, Rng};
 use rustix::io::Errno;
 
 pub(crate) use self::breakpoints::Effect;
 pub(crate) use self::clock::{Clock, ClockId, earliest};
 pub(crate) use self::crashes::Crash;
-pub(crate) use self::faults::{Ailment, Blow, KERNEL_SAYS, Victim};
+pub(crate) use self::faults::{Ailment, Blow, Victim};
 pub(crate) use self::jobs::{Captured, JobId, Outlet};
-pub(crate) use self::limits::{MEMORY, PROCESSORS, REFUSED};
+pub(crate) use self::limits::{MEMORY, PROCESSORS};
 pub(crate) use self::path::{Follow, Lookup, Place};
 use self::process::{Process, Thread};
 pub(crate) use self::procfs::RESIDENT;
 pub(crate) use self::scheduler::{Call, Channel, OnSignal, Wait};
 pub(crate) use self::timers::{Setting, Target, TimerId};
 use crate::abi::{ANY, IN, Pid, SigInfo, Tid};
-use crate::container::{Container, Secrets};
+use crate::container::Container;
 use crate::file::Files;
 use crate::fs::locks::{Holder, Locks};
 use crate::fs::{Disk, Fate, FileSystem, Loss, Promises};
@@ -134,10 +137,17 @@ impl From<Wait> for Error {
 
 pub(crate) type SysResult = Result<u64, Error>;
 
+/// A line of a node's timeline.
+#[derive(Debug)]
+pub(crate) enum Line {
+    Output(String),
+    Note(KernelNote),
+}
+
 /// What a machine leaves for the outside.
 #[derive(Debug, Default)]
 pub(crate) struct Outbox {
-    pub(crate) lines: Vec<String>,
+    pub(crate) lines: Vec<Line>,
     pub(crate) captured: Vec<Captured>,
     /// Syncs that the disk has to do, by a number that its answer names.
     pub(crate) syncs: Vec<u64>,
@@ -203,6 +213,7 @@ pub(crate) struct Kernel {
     /// The system call of the current thread.
     pub(crate) call: Call,
     pub(crate) container: Option<Arc<Container>>,
+    /// For what goes straight to standard error, and so is in no record.
     pub(crate) secrets: Secrets,
     pub(crate) hostname: Vec<u8>,
     boot_id: [u8; 16],
@@ -284,6 +295,7 @@ impl Kernel {
     /// Starts the main process of the node.
     pub(crate) fn start_program(&mut self, launch: &Launch) {
         self.strikes.started_without_names = self.faults.of(Ailment::NoNames).map(|_| self.clock.now());
+        self.outbox.captured.push(Captured::Started);
         let started = self.start_first_process(launch);
         if self.fs.root.as_ref() != self.container.as_ref().map(|container| &container.root) {
             self.give_up(
@@ -383,6 +395,7 @@ impl Kernel {
 
     /// Wakes the threads that wait for one of these events on a channel, directly or by `epoll`.
     pub(crate) fn notify(&mut self, channel: Channel, events: u32) {
+        self.wake_loopers();
         self.wake_waiters(channel, events);
         for epoll in self.files.watchers.notify(channel, events) {
             self.notify(epoll, IN);

@@ -8,6 +8,7 @@
 //! |---|---|
 //! | reading a clock | 1.2 µs, or about 0.4 µs for `rdtsc`; it doubles after every million consecutive readings |
 //! | non-blocking system calls | none for the first thousand, then up to 1 µs each |
+//! | a round of a [busy loop](super::busy) | 2 µs after 131,072 futile calls; it doubles after each further 131,072, up to 8 ms |
 //! | spinning | until another thread has run, at most 10 ms; a handover between spinning threads takes at least 50 µs |
 //! | sleeping for less than 1 ms | up to 50 µs extra; in a loop that only sleeps, up to 0.8 ms, or 3.2 ms below 50 µs |
 //! | starting processes | none for a burst of 500, then 2 ms each |
@@ -15,6 +16,7 @@
 use firedrill::orchestrator::{Delay, DelayCause};
 use firedrill_world::{Duration, Instant};
 
+use super::busy::{BusyLoop, SLEEP_MIN};
 use super::spin::Spin;
 use super::{Captured, Clock, Kernel, Wait};
 use crate::abi::Nanos;
@@ -58,6 +60,7 @@ enum Activity {
     ReadingClocks,
     Yielding,
     Spinning,
+    Looping,
 }
 
 /// What a thread has done since it last blocked by itself.
@@ -89,6 +92,7 @@ pub(crate) struct Slice {
     charged: Nanos,
     pause: Option<(Activity, Duration)>,
     streak: Streak,
+    pub(super) busy: BusyLoop,
     /// Short waits in a row, with no other call between them.
     short_waits: usize,
     slack: Duration,
@@ -152,8 +156,11 @@ impl Slice {
         LEAD_MAX_NANOS.min(lead + self.readings_left * READING_NANOS)
     }
 
-    pub(super) const fn is_spent(&self, lead: u64) -> bool {
-        self.calls_left <= 0 || self.readings_left == 0 || self.has_read_clock && lead > LEAD_MAX_NANOS
+    pub(super) fn is_spent(&self, lead: u64) -> bool {
+        self.busy.needs_pause()
+            || self.calls_left <= 0
+            || self.readings_left == 0
+            || self.has_read_clock && lead > LEAD_MAX_NANOS
     }
 
     /// When a wait really ends.
@@ -224,12 +231,16 @@ impl Kernel {
         let now = self.clock.now();
         let lead = Duration::from_nanos(self.clock.lead());
         let slice = &mut self.thread_mut().slice;
-        let (activity, length) = slice.next_pause(lead);
+        let usual = slice.next_pause(lead);
+        let charge = slice.busy.charge();
+        let (activity, length) = if charge > usual.1 { (Activity::Looping, charge) } else { usual };
         slice.pause = Some((activity, length));
 
         let until = Clock::after(now, length.as_nanos() as Nanos);
         self.block(Wait { until: Some(until), ..Wait::uninterruptible() });
-        if matches!(activity, Activity::Yielding | Activity::Spinning) {
+        if activity == Activity::Looping {
+            self.note_busy_loop(now);
+        } else if matches!(activity, Activity::Yielding | Activity::Spinning) {
             self.scheduler.pollers.push((self.current.tid, now));
         }
     }
@@ -243,10 +254,12 @@ impl Kernel {
         }
 
         let old = *slice;
+        let has_slept = old.pause.is_none() && old.began.is_none_or(|began| now.since(began) >= SLEEP_MIN);
         *slice = Slice {
             began: Some(now),
             calls_left: CALLS,
             readings_left: READINGS,
+            busy: if has_slept { BusyLoop::default() } else { old.busy.resumed() },
             spin: old.spin,
             short_waits: old.short_waits,
             slack: old.slack,
@@ -260,7 +273,7 @@ impl Kernel {
             Activity::ReadingClocks => Some(DelayCause::ClockReadings),
             Activity::Yielding => Some(DelayCause::Yields),
             Activity::Spinning => Some(DelayCause::Spins),
-            Activity::Calling => None,
+            Activity::Calling | Activity::Looping => None,
         };
         let delay = old.streak.delay + cause.map_or(Duration::ZERO, |_| lasted);
         if let Some(cause) = cause {

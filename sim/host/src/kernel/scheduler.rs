@@ -114,7 +114,12 @@ pub(crate) struct Scheduler {
     timeouts: BTreeSet<(Instant, Tid)>,
     /// The threads that were paused while they yielded or spun, and since when, in that order.
     pub(super) pollers: Vec<(Tid, Instant)>,
-    /// Those that the drill has been told of.
+    /// The same for [busy loops](super::busy), and the programs whose loops have been reported.
+    pub(super) loopers: Vec<(Tid, Instant)>,
+    pub(super) busy_programs: Vec<Vec<u8>>,
+    /// The work that has not been reported yet.
+    pub(super) work: u64,
+    /// The delays that the drill has been told of.
     pub(super) delays: Vec<Delay>,
     /// The current thread lets others go first.
     is_yielding: bool,
@@ -166,6 +171,7 @@ impl Kernel {
     /// Takes a thread off every list.
     pub(super) fn withdraw(&mut self, tid: Tid) {
         self.scheduler.pollers.retain(|(poller, _)| *poller != tid);
+        self.scheduler.loopers.retain(|(looper, _)| *looper != tid);
         let Some(thread) = self.threads.get_mut(&tid) else { return };
         match std::mem::replace(&mut thread.state, State::Running) {
             State::Waiting { tickets, until, .. } => {
@@ -200,6 +206,17 @@ impl Kernel {
             trace.resumed(self.clock.now(), tid, call.request.number, result);
         }
         self.make_ready(tid);
+    }
+
+    /// Ends the timed wait of a thread at this moment at the latest.
+    pub(super) fn shorten_wait(&mut self, tid: Tid, latest: Instant) {
+        if let Some(State::Waiting { until: Some(until), .. }) =
+            self.threads.get_mut(&tid).map(|thread| &mut thread.state)
+        {
+            self.scheduler.timeouts.remove(&(*until, tid));
+            *until = latest.min(*until);
+            self.scheduler.timeouts.insert((*until, tid));
+        }
     }
 
     /// Has a waiting thread wait on another channel.
@@ -275,6 +292,10 @@ impl Kernel {
             self.settle();
             self.hand_signals_on(self.current.pid);
             self.end_if_given_up();
+            // A thread that is not in a busy loop itself may have changed memory or a file.
+            if self.scheduler.loopers.last().is_some_and(|(looper, _)| *looper != tid) {
+                self.wake_loopers();
+            }
             if !self.scheduler.has_ready() {
                 self.wake_pollers();
             }
@@ -346,6 +367,7 @@ impl Kernel {
                     let thread = self.thread_mut();
                     thread.last_call = Some(request.number);
                     thread.slice.count_call(request.number);
+                    self.count_work(request.number);
                     if let Some(site) = site {
                         self.memory.borrow_mut().note_site(space, site, request.number, &mut self.fs);
                     }
@@ -392,6 +414,7 @@ impl Kernel {
             }
         };
         self.call.held = None;
+        self.note_result(result);
         self.thread_mut().context.set_result(to_register(result));
         self.restore_signal_mask();
         if self.process().refused.is_some() && result.is_ok() && syscall::is_work(number) {

@@ -385,6 +385,7 @@ impl Kernel {
     }
 
     fn enter_handler(&mut self, info: SigInfo, trap: u64) {
+        let now = self.clock.now();
         let action = self.process().actions.get(info.signal);
         let thread = self.thread_mut();
         let (stack_pointer, alternate) = (thread.context.stack(), thread.signal_stack);
@@ -418,7 +419,8 @@ impl Kernel {
         thread.interrupted.retain(|(frame, _)| *frame != at);
         thread.interrupted.drain(..thread.interrupted.len().saturating_sub(INTERRUPTED_MAX));
         thread.interrupted.push((at, vectors));
-        thread.crash_handler = Handler::of(info.signal, at).or(thread.crash_handler);
+        thread.crash_handler =
+            Handler::of(info.signal, at, now, action.has(libc::SA_NODEFER)).or(thread.crash_handler);
         thread.mask |= (action.mask | when(!action.has(libc::SA_NODEFER), bit(info.signal))) & !UNBLOCKABLE;
         if alternate.flags & SS_AUTODISARM != 0 {
             thread.signal_stack = SigStack::default();
@@ -469,6 +471,7 @@ impl Kernel {
         } else {
             (fault.signal, fault.code)
         };
+        self.note_origin();
         if signal == libc::SIGSYS {
             self.give_up(
                 "makes a system call by `int 0x80`, which is not simulated",

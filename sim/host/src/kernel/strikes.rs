@@ -47,6 +47,14 @@ impl Strikes {
         self.hits.retain(|hit| hit.job.is_some());
     }
 
+    /// The whole node has stood still.
+    pub(super) fn postpone_all(&mut self, by: Duration) {
+        let moments = self.hits.iter_mut().flat_map(|hit| hit.repeated_at.iter_mut().chain([&mut hit.at]));
+        for moment in moments.chain(&mut self.started_without_names) {
+            *moment = moment.after(by);
+        }
+    }
+
     /// A process gets no processor for a while, so it cannot react to what struck it.
     pub(super) fn postpone(&mut self, pid: Pid, by: Duration) {
         for hit in self.hits.iter_mut().filter(|hit| hit.pid == pid) {

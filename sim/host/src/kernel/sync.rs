@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use firedrill::record::NoteKind;
 use firedrill::scenario::Operation;
 use firedrill::verdict::Cause;
 use firedrill_world::{DiskHealth, Duration, Instant, Vacancy};
@@ -144,7 +145,9 @@ impl Kernel {
                 0 => String::new(),
                 sectors => format!(", and leaves {} unwritten", firedrill::say::counted(sectors, "sector")),
             };
-            self.feel(id, |k| format!("a sync of {} fails with EIO{dropped}", k.fs.shown_path(ino)));
+            self.feel_as(id, NoteKind::Storage, |k| {
+                format!("a sync of {} fails with EIO{dropped}", k.fs.shown_path(ino))
+            });
             has_failed = true;
         } else if let Some(id) = self.faults.of(Ailment::Lies) {
             self.feel(id, |_| "the disk reports a sync that it has not done".to_owned());

@@ -4,10 +4,11 @@ use std::io::Write;
 use std::path::Path;
 use std::sync::Arc;
 
-use firedrill::drill::{Driver, Judged, Options, Unplayed, Unseen};
+use firedrill::drill::{Driver, Options, Unplayed, Unseen};
 use firedrill::file::{Problem, Problems, Report, Resolver, Table, Written};
 use firedrill::in_test::Engine;
 use firedrill::inspect::{Evidence, Look};
+use firedrill::record::Record;
 use firedrill::scenario::{Dialect, DrillSpec};
 use firedrill::stop::Stop;
 use firedrill::{Apart, HostIx, Words};
@@ -65,18 +66,18 @@ impl Driver for Functions {
         firedrill::drill::check_drill::<Programs>(&self.complete(&scenario)).map(|()| scenario)
     }
 
-    fn judge(&self, scenario: &DrillSpec, options: Options, stop: &Stop) -> Result<Judged, Unplayed> {
+    fn judge(&self, scenario: &DrillSpec, options: Options, stop: &Stop) -> Result<Record, Unplayed> {
         proof::reset();
-        let mut judged = Programs.judge(&self.complete(scenario), options, stop)?;
+        let mut record = Programs.judge(&self.complete(scenario), options, stop)?;
         // A test brings its own clients.
-        judged.basis.skipped.retain(|skipped| skipped.required || skipped.check != "clients");
+        record.basis.skipped.retain(|skipped| skipped.required || skipped.check != "clients");
         // A failure ends the run before other hosts have had their turn.
-        let is_suspect = |host: &HostIx| judged.outcome.violation.is_none() || judged.culprit == Some(*host);
+        let is_suspect = |host: &HostIx| record.violation.is_none() || record.culprit == Some(*host);
         let mut suspects = (0..scenario.hosts.len()).map(HostIx).filter(is_suspect);
         let Some(host) = suspects.find(|host| !proof::has_begun(scenario.name_of(*host))) else {
-            return Ok(judged);
+            return Ok(record);
         };
-        let end = judged.outcome.violation.map_or_else(String::new, |broken| format!(" ({})", broken.fact));
+        let end = record.violation.map_or_else(String::new, |broken| format!(" ({})", broken.fact));
         let mut problems = Problems::default();
         problems.push(Problem::without_place(format!("the function of `{}` never ran{end}", scenario.name_of(host)))).help(
             "each host starts the test anew, and has to reach its function without waiting. There, earlier `Sim`s of the test \

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use firedrill::orchestrator::{Ending, Report, Task};
+use firedrill::orchestrator::{Ending, NodeReport, Task};
 use firedrill_world::{Duration, FaultId, HostIx, Instant};
 
 use super::assertion::quoted;
@@ -218,10 +218,18 @@ impl Commands {
     }
 
     /// The first process of a job has ended. Returns also the step that has had its effect by that.
-    pub(super) fn end(&mut self, job: JobId, end: &End, now: Instant) -> Option<(Report, Option<FaultId>)> {
+    pub(super) fn end(
+        &mut self,
+        job: JobId,
+        end: &End,
+        now: Instant,
+    ) -> Option<(NodeReport, Option<FaultId>)> {
         let code = end.code();
         if let Some(Driver { request, printed, .. }) = self.drivers.remove(&job) {
-            return Some((Report::DriverEnded(request, printed.ending(&end.to_string(), code, now)), None));
+            return Some((
+                NodeReport::DriverEnded(request, printed.ending(&end.to_string(), code, now)),
+                None,
+            ));
         }
         let Running { command, deadline, printed, output } = self.running.remove(&job)?;
         let how = match deadline {
@@ -239,7 +247,7 @@ impl Commands {
             ..printed.ending(&how, code, now)
         };
         Some((
-            Report::Ended(command.task, ending),
+            NodeReport::Ended(command.task, ending),
             command
                 .step
                 .filter(|_| code == Some(0) || !is_killed && command.task == Task::Step { may_fail: false }),

@@ -8,12 +8,13 @@ use base64::prelude::{BASE64_STANDARD, Engine as _};
 use firedrill::HostIx;
 use firedrill::file::{Problems, Table, Value, configured};
 use firedrill::scenario::stack::{RoleProbe, Section, Service, Stack};
+use firedrill::text::Secrets;
 use serde::Deserialize;
 
 use super::health::{HealthCheck, HealthKeys};
 use super::placeholders::{self, Syntax};
 use super::program::CommandLine;
-use crate::container::{self, Container, Secrets};
+use crate::container::{self, Container};
 use crate::fs::{Fate, Promises};
 use crate::net::packet::Hosts;
 
@@ -194,13 +195,13 @@ impl Config {
             let of_image =
                 self.container().and_then(|container| container.root.image.config.health_check.as_ref());
             self.health = HealthCheck::new(self.health_check.clone(), of_image.filter(|_| !self.ends))?;
-            self.ready = self.health.as_ref().map(|health| Probe::Run(self.secrets().hide(health.text())));
+            self.ready = self.health.as_ref().map(|health| Probe::Run(health.text()));
         }
         Ok(())
     }
 
     pub(crate) fn secrets(&self) -> Secrets {
-        Secrets(self.member.as_ref().map(|member| member.secrets.clone()).unwrap_or_default())
+        self.member.as_ref().map(|member| member.secrets.clone()).unwrap_or_default()
     }
 
     pub(crate) fn container(&self) -> Option<&Container> {
@@ -267,7 +268,7 @@ pub(crate) struct Member {
     runs_checks: bool,
     /// The hosts of every service.
     pub(crate) services: BTreeMap<String, Vec<usize>>,
-    pub(crate) secrets: Vec<String>,
+    pub(crate) secrets: Secrets,
     /// Further names, each with its service.
     pub(crate) aliases: Vec<(String, String)>,
     pub(crate) roles: BTreeMap<String, Probe>,

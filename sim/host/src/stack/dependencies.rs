@@ -41,7 +41,7 @@ pub(super) fn all_are_ready<S: System<Node = Host>>(cluster: &Cluster<'_, S>) ->
     let Some(first) = unready().next() else { return Ok(()) };
 
     let (host, node) = unready_dependency(cluster, first.0).unwrap_or(first);
-    let mut fact = format!("{} does not answer `ready` with success, {}", cluster.name(host), node.probed());
+    let mut fact = format!("{} does not answer `ready` with success, {}", cluster.blame(host), node.probed());
 
     // A file need not declare its dependencies, so the cause may be among the others.
     let Some(stack) = cluster.stack() else { return Err(fact) };
@@ -73,5 +73,5 @@ pub(super) fn all_have_ended<S: System<Node = Host>>(cluster: &Cluster<'_, S>) -
         }
         None => String::new(),
     };
-    Err(format!("{} has not ended{reason}", cluster.name(host)))
+    Err(format!("{} has not ended{reason}", cluster.blame(host)))
 }

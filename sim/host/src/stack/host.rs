@@ -9,9 +9,10 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use firedrill::drill::CallWatch;
-use firedrill::orchestrator::{BlindSpot, Ending, Report, Task};
+use firedrill::orchestrator::{BlindSpot, Ending, NodeReport, Task};
+use firedrill::record::NoteKind;
 use firedrill::scenario::Action;
+use firedrill::system::CallWatch;
 use firedrill_world::{
     DiskHealth, Duration, Effects, FaultId, Input, Instant, Machine, Now, RequestId, Rng, Vacancy, WriteId,
 };
@@ -29,7 +30,7 @@ use super::placeholders::{self, Syntax};
 use super::visit::{Purpose, Told, Visit};
 use crate::fs::{Disk, Loss};
 use crate::inspect::recording::{capture, record};
-use crate::kernel::{End, KERNEL_SAYS, Kernel, Launch, Node, earliest};
+use crate::kernel::{End, Kernel, Launch, Line, Node, earliest};
 use crate::net::packet::{Body, Packet, is_for_many};
 use crate::sim::proof::Proof;
 
@@ -39,8 +40,6 @@ const CLIENTS: Ipv4Addr = Ipv4Addr::new(10, 255, 0, 1);
 const PROBE_EVERY: Duration = Duration::from_millis(200);
 const PROBE_READY_EVERY: Duration = Duration::from_secs(1);
 
-/// Begins what the kernel says of the data that a power loss took.
-pub(super) const UNSYNCED_LOST: &str = "after the power loss, ";
 const NO_PORT: &str = "it listens on no port";
 /// What `refused` says of a program that closes its port on purpose, as some standbys do.
 const NOT_LISTENING: &str = "not listening";
@@ -101,8 +100,10 @@ pub struct Host {
     state: Vec<StateAnswer>,
     next_probe: Option<Instant>,
     is_asked_to_stop: bool,
+    /// Whether the main process has crashed while it was being stopped, and orphans have kept the node up.
+    is_crash_reported: bool,
     /// Those of the last input, each with the number of events before it.
-    pub(super) reports: Vec<(usize, Report)>,
+    pub(super) reports: Vec<(usize, NodeReport)>,
 }
 
 impl Host {
@@ -147,6 +148,7 @@ impl Host {
             visits: Vec::new(),
             next_client: 1024,
             is_asked_to_stop: false,
+            is_crash_reported: false,
             reports: Vec::new(),
         };
         host.plan_setup();
@@ -166,6 +168,10 @@ impl Host {
         self.kernel.unfinished_lines()
     }
 
+    pub(super) fn hanging_handlers(&self) -> Vec<String> {
+        self.kernel.hanging_handlers()
+    }
+
     pub(crate) fn watch_calls(&mut self, watch: CallWatch) {
         self.kernel.breakpoints.watch = Some(watch);
     }
@@ -183,19 +189,19 @@ impl Host {
                 Seen::Forgets(format!("the power loss undid, as their directory was not synced: {names}"))
             };
             first_few(names, ", ").map(forgets).into_iter().for_each(|forgets| effects.event(forgets));
-            first_few(files, "; ")
-                .iter()
-                .for_each(|files| self.kernel.log(&format!("{UNSYNCED_LOST}{files}")));
+            first_few(files, "; ").iter().for_each(|files| {
+                self.kernel.note(NoteKind::Storage, format!("after the power loss, {files}"))
+            });
         }
         if lost.is_some() && self.config.member.is_some() {
-            self.report(Report::Booted, effects);
+            self.report(NodeReport::Booted, effects);
         }
         if lost.is_some()
             && assertion::variables().iter().any(|usual| {
                 !self.launch.environment.contains(usual) && self.config.env.contains_key(&usual.0)
             })
         {
-            self.report(Report::BlindSpot(BlindSpot::RedirectedAssertions), effects);
+            self.report(NodeReport::BlindSpot(BlindSpot::RedirectedAssertions), effects);
         }
         let is_command = |(_, order): &(FaultId, Order)| matches!(order, Order::Run(_));
         // Before the faults that wait for this boot, which may be meant for its processes.
@@ -342,6 +348,11 @@ impl Host {
                     .iter()
                     .any(|visit| visit.client == to && matches!(visit.purpose, Purpose::Write(_)))
             };
+            for (at, _, to) in recording.sent.iter().filter(|(_, port, _)| !net.listens_on(*port)) {
+                let peer = self.addresses.iter().position(|address| address.ip() == to.ip().to_canonical());
+                recording.requests.extend(peer.map(|peer| (net.hosts.own_index(), *at, peer)));
+            }
+
             let answers = std::mem::take(&mut recording.sent).into_iter().filter(|(_, port, to)| {
                 net.listens_on(*port)
                     && !net.hosts.is_own(to.ip())
@@ -357,13 +368,19 @@ impl Host {
             effects.persist(WriteId(number), Arc::clone(&self.launch.disk));
         }
         outbox.felt.drain(..).for_each(|fault| effects.feel(fault));
-        for line in outbox.lines.drain(..) {
-            if self.config.restart != Restart::No && !line.starts_with(KERNEL_SAYS) {
-                self.supervisor.printed.note(&line, now.instant);
+        for line in std::mem::take(&mut outbox.lines) {
+            match line {
+                Line::Output(line) => self.print(line, now.instant, effects),
+                Line::Note(note) => {
+                    if note.kind == NoteKind::Refused {
+                        self.supervisor.printed.note(&note.line(), now.instant);
+                    }
+                    self.report(NodeReport::Kernel(note), effects);
+                }
             }
-            let line = if let Some(proof) = &mut self.proof { proof.hear(line) } else { Some(line) };
-            line.into_iter().for_each(|line| effects.event(Seen::Line(line)));
         }
+
+        let outbox = &mut self.kernel.outbox;
         outbox.unsupported.drain(..).for_each(|what| effects.event(Seen::Unsupported(what)));
         for captured in std::mem::take(&mut outbox.captured) {
             self.hear(captured, now.instant, effects);
@@ -373,7 +390,15 @@ impl Host {
         }
     }
 
-    fn report(&mut self, report: Report, effects: &Effects<Self>) {
+    fn print(&mut self, line: String, now: Instant, effects: &mut Effects<Self>) {
+        if self.config.restart != Restart::No {
+            self.supervisor.printed.note(&line, now);
+        }
+        let line = if let Some(proof) = &mut self.proof { proof.hear(line) } else { Some(line) };
+        line.into_iter().for_each(|line| effects.event(Seen::Line(line)));
+    }
+
+    fn report(&mut self, report: NodeReport, effects: &Effects<Self>) {
         self.reports.push((effects.events().len(), report));
     }
 
@@ -418,7 +443,7 @@ impl Host {
                 let (code, output) =
                     if let Told::Says(said) = told { (Some(0), said) } else { Default::default() };
                 self.report(
-                    Report::Ended(Task::Role(number), Ending { code, output, ..Ending::default() }),
+                    NodeReport::Ended(Task::Role(number), Ending { code, output, ..Ending::default() }),
                     effects,
                 );
             }

@@ -11,6 +11,7 @@ mod health;
 pub(crate) mod host;
 mod keys;
 mod last_words;
+mod linux;
 mod orchestrator;
 mod placeholders;
 pub(crate) mod program;

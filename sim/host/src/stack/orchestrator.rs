@@ -1,4 +1,4 @@
-//! Acts across the nodes of a run: by [instructions](Instruction) to them, on their [reports](Report).
+//! Acts across the nodes of a run: by [instructions](Instruction) to them, on their [reports](NodeReport).
 
 mod blind_spots;
 mod checks;
@@ -9,8 +9,10 @@ mod setup;
 use std::collections::{BTreeMap, BTreeSet};
 
 use firedrill::clients::{parse_reply, request_line};
-use firedrill::orchestrator::{Assertion, Ending, Finding, Fragment, Orchestrator, Phase, Report, Task};
-use firedrill::outcome::Violation;
+use firedrill::orchestrator::{
+    Assertion, Ending, Fragment, NodeReport, Observation, Orchestrator, Phase, Task,
+};
+use firedrill::record::BrokenRule;
 use firedrill::scenario::stack::{ASSERTION, COMMAND, Role, SETUP, Section, Stack};
 use firedrill::scenario::{DrillSpec, Expect, Fact, InvariantRow};
 use firedrill::verdict::{Cause, Process};
@@ -73,7 +75,7 @@ pub(super) struct Orchestration {
     has_dequeued: bool,
     /// What the driver last said of a dequeue with an unknown outcome. Each excuses a lost element.
     unknown_dequeue: Option<String>,
-    findings: Vec<Finding>,
+    observations: Vec<Observation>,
 }
 
 fn instruct(sim: &mut Sim, host: HostIx, instruction: Instruction) -> bool {
@@ -86,7 +88,7 @@ impl Orchestration {
         let is_on_ready =
             |expect: &Expect| matches!(&expect.fact, Fact::Claim(claim) if claim.subject == "ready");
         let warnings =
-            stack.composed.warnings.iter().map(|warning| Finding::Warning("compose", warning.clone()));
+            stack.composed.warnings.iter().map(|warning| Observation::Warning("compose", warning.clone()));
         Self {
             names: scenario.hosts.iter().map(|host| host.name.clone()).collect(),
             clients: scenario.clients.count,
@@ -112,7 +114,7 @@ impl Orchestration {
             fragments: BTreeMap::new(),
             has_dequeued: false,
             unknown_dequeue: None,
-            findings: [Finding::Checked(NO_CRASH.name)].into_iter().chain(warnings).collect(),
+            observations: [Observation::Checked(NO_CRASH.name)].into_iter().chain(warnings).collect(),
             stack,
         }
     }
@@ -126,16 +128,21 @@ impl Orchestration {
     }
 
     /// The fact follows the name of the host.
-    fn violation(&self, row: InvariantRow, host: HostIx, fact: &str) -> Violation {
-        row.broken(Instant::ZERO, format!("{} {fact}", self.names[host.0]))
+    fn violation(&self, row: InvariantRow, host: HostIx, fact: &str) -> BrokenRule {
+        row.broken(Instant::ZERO, format!("{} {fact}", self.names[host.0])).by(host)
     }
 
     fn fail(&mut self, row: InvariantRow, host: HostIx, fact: &str) {
-        self.findings.push(Finding::Broken(self.violation(row, host, fact)));
+        self.observations.push(Observation::Broken(self.violation(row, host, fact)));
+    }
+
+    fn fail_command(&mut self, row: InvariantRow, host: HostIx, ending: &Ending) {
+        let violation = self.violation(row, host, &ending.failure());
+        self.observations.push(Observation::Broken(BrokenRule { detail: ending.detail(), ..violation }));
     }
 
     /// A check or an assertion fails under its own name.
-    fn violation_of(&self, row: InvariantRow, name: &str, host: HostIx, fact: &str) -> Violation {
+    fn violation_of(&self, row: InvariantRow, name: &str, host: HostIx, fact: &str) -> BrokenRule {
         // A violation wants a name that lasts, and it usually ends the run.
         let demands = name.replace(char::is_control, " ").leak();
         self.violation(InvariantRow { demands, ..row }, host, fact)
@@ -144,10 +151,10 @@ impl Orchestration {
     fn miss_fragment(&mut self, host: HostIx, fragment: &Fragment, is_interrupted: bool) {
         let why = format!("{} wrote only the start of an assertion: {}", self.names[host.0], fragment.quoted);
 
-        self.findings.push(if is_interrupted && !fragment.suggests_failure {
-            Finding::Prevented(ASSERTION.name, why, Cause::KilledWriter)
+        self.observations.push(if is_interrupted && !fragment.suggests_failure {
+            Observation::Prevented(ASSERTION.name, why, Cause::KilledWriter)
         } else {
-            Finding::Missed(ASSERTION.name, format!("{why}; write each record at once, and flush it"))
+            Observation::Missed(ASSERTION.name, format!("{why}; write each record at once, and flush it"))
         });
     }
 
@@ -158,59 +165,62 @@ impl Orchestration {
         }
     }
 
-    fn hear(&mut self, host: HostIx, report: Report, sim: &mut Sim) {
+    fn hear(&mut self, host: HostIx, report: NodeReport, sim: &mut Sim) {
         let name = &self.names[host.0];
         match report {
-            Report::Booted if self.phase == Phase::Setup => {}
-            Report::Booted => {
+            NodeReport::Booted if self.phase == Phase::Setup => {}
+            NodeReport::Booted => {
                 instruct(sim, host, self.start());
                 if self.phase > Phase::Drill {
                     instruct(sim, host, Instruction::EndFaults);
                 }
                 self.begin_checks_on(host, sim);
             }
-            Report::Restarts => {}
-            Report::Terminated(terminated) => self.hear_termination(host, terminated, sim),
-            Report::Hidden(path) => {
+            NodeReport::Restarts | NodeReport::Kernel(_) | NodeReport::Started | NodeReport::Worked(_) => {}
+            NodeReport::Terminated(terminated) => self.hear_termination(host, terminated, sim),
+            NodeReport::Hidden(path) => {
                 let why = format!(
                     "{name} did not find {}, as your temporary files are hidden; if it needs that, name the path in `env`",
                     path.display()
                 );
-                self.findings.push(Finding::Warning("hidden", why));
+                self.observations.push(Observation::Warning("hidden", why));
             }
-            Report::Delay(delay) => self.findings.push(Finding::Warning("delayed", delay.describe(name))),
-            Report::BlindSpot(spot) => self.findings.push(blind_spots::finding(name, &spot)),
-            Report::Unstopped => self
-                .findings
-                .push(Finding::Warning("stop", format!("{name} did not end on SIGTERM, and was killed"))),
-            Report::Assertion(assertion) => self.hear_assertion(host, assertion),
-            Report::Unfinished(fragments) => _ = self.fragments.insert(host, fragments),
-            Report::Interrupted(fragment) => {
+            NodeReport::Delay(delay) => {
+                self.observations.push(Observation::Warning("delayed", delay.describe(name)))
+            }
+            NodeReport::BlindSpot(spot) => self.observations.push(blind_spots::finding(name, &spot)),
+            NodeReport::Unstopped => self
+                .observations
+                .push(Observation::Warning("stop", format!("{name} did not end on SIGTERM, and was killed"))),
+            NodeReport::Assertion(assertion) => self.hear_assertion(host, assertion),
+            NodeReport::Unfinished(fragments) => _ = self.fragments.insert(host, fragments),
+            NodeReport::Interrupted(fragment) => {
                 self.fragments.entry(host).or_default().retain(|known| *known != fragment);
                 self.miss_fragment(host, &fragment, true);
             }
-            Report::Malformed(_) if self.has_met_malformed => {}
-            Report::Malformed(why) => {
+            NodeReport::Malformed(_) if self.has_met_malformed => {}
+            NodeReport::Malformed(why) => {
                 self.has_met_malformed = true;
-                self.findings.push(Finding::Missed(
+                self.observations.push(Observation::Missed(
                     ASSERTION.name,
                     format!("{name} wrote a line that is no assertion: {why}"),
                 ));
             }
-            Report::Ended(task, ending) => self.hear_end(host, task, &ending, sim),
-            Report::Reply(id, line) => self.hear_reply(host, id, &line, sim),
-            Report::DriverEnded(_, Ending { how, .. }) if self.phase == Phase::Setup => {
+            NodeReport::Ended(task, ending) => self.hear_end(host, task, &ending, sim),
+            NodeReport::Reply(id, line) => self.hear_reply(host, id, &line, sim),
+            NodeReport::DriverEnded(_, Ending { how, .. }) if self.phase == Phase::Setup => {
                 self.fail(
                     SETUP,
                     host,
                     &format!("{how}; it has to read operations from its standard input, a line each"),
                 );
             }
-            Report::DriverEnded(id, Ending { how, .. }) => {
-                let how_in_general = firedrill::identity::words(&how, &[]);
+            NodeReport::DriverEnded(id, Ending { how, .. }) => {
+                let how_in_general =
+                    firedrill::record::identity::words(&self.stack.composed.secrets.mask(&how), &[]);
                 let why =
                     format!("a process of it ended, so its operation counts as unknown: {how_in_general}");
-                self.findings.push(Finding::Warning(DRIVER.name, why));
+                self.observations.push(Observation::Warning(DRIVER.name, why));
                 id.into_iter().for_each(|id| self.reply(id, Reply::Unknown, &how, sim));
             }
         }
@@ -223,9 +233,9 @@ impl Orchestration {
     ) {
         if holds == Some(false) {
             let fact = format!("fails this assertion{circumstances}");
-            self.findings.push(Finding::Broken(self.violation_of(ASSERTION, &name, host, &fact)));
+            self.observations.push(Observation::Broken(self.violation_of(ASSERTION, &name, host, &fact)));
         }
-        self.findings.extend(holds.map(|_| Finding::Checked(ASSERTION.name)));
+        self.observations.extend(holds.map(|_| Observation::Checked(ASSERTION.name)));
 
         // A check or an `always` that holds must not count for a `sometimes` with the same message.
         let is_usual = *self.assertions.entry(name.clone()).or_insert(is_sometimes) == is_sometimes;
@@ -234,7 +244,7 @@ impl Orchestration {
             true => format!("{name} (sometimes)"),
             false => format!("{name} (always)"),
         };
-        self.findings.push(Finding::Property { name, holds, required });
+        self.observations.push(Observation::Property { name, holds, required });
     }
 
     fn hear_end(&mut self, host: HostIx, task: Task, ending: &Ending, sim: &mut Sim) {
@@ -250,22 +260,24 @@ impl Orchestration {
                     (ending.is_success() && ending.output.contains(&question.contains)).then_some(host),
                 );
                 if ending.has_not_started() {
-                    self.findings.push(Finding::Missed("role", format!("`{role}` {failure}")));
+                    self.observations.push(Observation::Missed("role", format!("`{role}` {failure}")));
                 }
             }
             Task::Bootstrap if ending.is_success() => self.setup.note_bootstrap(host),
-            Task::Step { .. } if ending.is_success() => self.findings.push(Finding::Checked(COMMAND.name)),
+            Task::Step { .. } if ending.is_success() => {
+                self.observations.push(Observation::Checked(COMMAND.name))
+            }
             Task::Step { may_fail } if may_fail && !ending.has_not_started() || ending.is_killed => {
-                self.findings.push(Finding::Warning(
+                self.observations.push(Observation::Warning(
                     COMMAND.name,
                     format!("`{command}` did not succeed, which a fault may cause"),
                 ));
             }
-            Task::Step { .. } => self.fail(COMMAND, host, &failure),
+            Task::Step { .. } => self.fail_command(COMMAND, host, ending),
             Task::Setup | Task::Bootstrap
                 if !ending.is_success() && (self.phase == Phase::Setup || !ending.is_killed) =>
             {
-                self.fail(SETUP, host, &failure)
+                self.fail_command(SETUP, host, ending)
             }
             Task::Setup | Task::Bootstrap | Task::Ready => {}
         }
@@ -289,7 +301,7 @@ impl Orchestration {
         let is_served = !matches!(reply, Reply::Refused | Reply::Unknown);
         note_unserved(sim, server, &op, (!is_served).then_some(how));
         let is_taken = is_served || sim.machine(server).is_none_or(Host::can_refuse);
-        self.findings.push(Finding::Reply { server, id: RequestId(id), reply, is_taken });
+        self.observations.push(Observation::Reply { server, id: RequestId(id), reply, is_taken });
     }
 }
 
@@ -312,7 +324,7 @@ impl Orchestrator<Host> for Orchestration {
         if let Some(how) =
             self.unknown_dequeue.as_ref().filter(|_| phase == Phase::Checks && !self.has_dequeued)
         {
-            self.findings.push(Finding::Missed(
+            self.observations.push(Observation::Missed(
                 "read_back",
                 format!("no dequeue ever returned an element; the driver {how}"),
             ));
@@ -327,7 +339,7 @@ impl Orchestrator<Host> for Orchestration {
                             "{} listens only on loopback, so no other host reaches it",
                             self.names[host.0]
                         );
-                        self.findings.push(Finding::Warning("network", why));
+                        self.observations.push(Observation::Warning("network", why));
                     }
                     setup::make_durable(sim, host);
                     instruct(sim, host, Instruction::BeginDrill);
@@ -373,23 +385,20 @@ impl Orchestrator<Host> for Orchestration {
     fn look(
         &mut self,
         events: &[(HostIx, Seen)],
-        mut reports: Vec<(HostIx, Report)>,
+        mut reports: Vec<(usize, HostIx, NodeReport)>,
         sim: &mut Sim,
-    ) -> Vec<Finding> {
-        for (host, seen) in events {
-            if let Seen::Line(line) = seen {
-                self.hear_line(*host, line, sim);
-            }
-        }
+    ) -> Vec<Observation> {
+        self.hear_lines(events, &reports, sim);
 
         // If a crash also ends the program or fails a check, that names the failure.
-        reports.sort_by_key(|(_, report)| {
-            matches!(report, Report::Terminated(ended) if ended.termination.process == Process::Other)
+        reports.sort_by_key(|(.., report)| {
+            matches!(report, NodeReport::Terminated(ended) if ended.termination.process == Process::Other)
         });
-        for (host, report) in reports {
+        for (_, host, report) in reports {
             self.hear(host, report, sim);
         }
-        std::mem::take(&mut self.findings)
+        self.attribute_crashes();
+        std::mem::take(&mut self.observations)
     }
 
     fn find(&mut self, role: &Role, sim: &mut Sim) -> Option<Vec<HostIx>> {
@@ -413,10 +422,10 @@ impl Orchestrator<Host> for Orchestration {
             return None;
         }
         let (name, holds) = (format!("some host is `{}`", role.name), question.found.first().map(|_| true));
-        self.findings.push(Finding::Property { name, holds, required: true });
+        self.observations.push(Observation::Property { name, holds, required: true });
         if question.found.is_empty() {
             let why = format!("no host was `{}` when a step asked", role.name);
-            self.findings.push(Finding::Prevented("role", why, Cause::VacantRole));
+            self.observations.push(Observation::Prevented("role", why, Cause::VacantRole));
         }
         self.questions.remove(&role.name).map(|question| question.found)
     }

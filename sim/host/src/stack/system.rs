@@ -5,35 +5,22 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::{Arc, Mutex};
 
-use firedrill::drill::CallWatch;
-use firedrill::file::{Problems, Table};
-use firedrill::inspect::{Inspector, Look};
-use firedrill::orchestrator::{ASSERTS, Orchestrator, RAN, Report};
-use firedrill::scenario::stack::{ASSERTION, CHECK, COMMAND, SETUP, Stack};
-use firedrill::scenario::{Action, Capabilities, DrillSpec};
-use firedrill::system::InACopy;
+use firedrill::orchestrator::{ASSERTS, RAN};
+use firedrill::scenario::stack::{ASSERTION, CHECK, COMMAND, SETUP};
+use firedrill::system::Linux;
 use firedrill::{About, Answer, Apart, Belief, Boot, Clients, Invariants, Note, Role, Sort, System, Words};
-use firedrill_world::{FaultId, HostIx};
 
 use super::config::{Config, Place, Restart, folder};
 use super::dependencies::{all_are_ready, all_have_ended};
 use super::environment::environment;
-use super::host::{Ask, Host, Seen, SharedDisk, UNSYNCED_LOST};
-use super::orchestrator::{DRIVER, NO_CRASH, Orchestration, STAYS_UP};
+use super::host::{Ask, Host, Seen, SharedDisk};
+use super::orchestrator::{DRIVER, NO_CRASH, STAYS_UP};
 use super::visit::Told;
 use crate::fs::Disk;
-use crate::inspect::Inspection;
-use crate::kernel::{End, KERNEL_SAYS, Launch, REFUSED};
+use crate::kernel::{End, Launch};
 use crate::net::packet::Hosts;
-use crate::platform::alone::{Alone, apart, in_a_copy};
+use crate::platform::alone::{Alone, apart};
 use crate::sim::proof::HOST_VAR;
-
-const BY_POSIX: Note = Note::Strict("file_system = \"ext4\"");
-
-/// Whether the kernel tells of something that users may put down to the file system.
-fn is_about_storage(said: &str) -> bool {
-    said.starts_with(UNSYNCED_LOST) || said.ends_with("ENOSPC") || said.starts_with("a sync of ")
-}
 
 /// Runs a program on every node: `[config]` says which.
 #[derive(Debug, Clone, Copy, Default)]
@@ -102,7 +89,7 @@ impl System for Programs {
         invariants.supported("supported", "the simulated machine can do what programs need", |cluster| {
             for (host, seen) in cluster.events() {
                 if let Seen::Unsupported(what) = seen {
-                    return Err(format!("{} {what}", cluster.name(*host)));
+                    return Err(format!("{} {what}", cluster.blame(*host)));
                 }
             }
             Ok(())
@@ -112,14 +99,6 @@ impl System for Programs {
         invariants.settled("ready", "every program can serve again", all_are_ready);
         // Nobody knows whether a program can serve without the others.
         invariants.only_for(|config| config.ready.is_some()).needs_every_node();
-    }
-
-    fn capabilities() -> Capabilities {
-        Capabilities::LINUX
-    }
-
-    fn configure(table: &Table, host: HostIx, stack: &Stack, problems: &mut Problems) -> Option<Config> {
-        Config::read(table, host, stack, problems)
     }
 
     fn config_keys() -> &'static [(&'static str, &'static str)] {
@@ -159,17 +138,9 @@ impl System for Programs {
     fn note(seen: &Seen) -> Option<Note> {
         match seen {
             Seen::End(End::Exit(0), _) => Some(Note::Finished),
-            Seen::Forgets(_) => Some(BY_POSIX),
-            Seen::Line(line) if line.strip_prefix(KERNEL_SAYS).is_some_and(is_about_storage) => {
-                Some(BY_POSIX)
-            }
-            Seen::Line(line) => Some(Note::Refused(line.strip_prefix(REFUSED)?.to_owned())),
-            Seen::End(..) | Seen::Unsupported(_) => None,
+            Seen::Forgets(_) => Some(Note::BY_POSIX),
+            Seen::Line(_) | Seen::End(..) | Seen::Unsupported(_) => None,
         }
-    }
-
-    fn unobserved(host: &Host, fact: &str) -> Option<&'static str> {
-        host.unobserved(fact)
     }
 
     fn took_request(host: &Host) -> bool {
@@ -203,44 +174,12 @@ impl System for Programs {
         crate::fs::hash_opened(&folder())
     }
 
-    fn has_image(hash: &str) -> bool {
-        crate::container::images::is_cached(hash)
-    }
-
-    fn first_differing_call(play: &dyn Fn()) -> Option<[String; 2]> {
-        crate::syscall::compare::first_differing_call(play)
+    fn linux() -> Option<&'static dyn Linux<Host, Config>> {
+        Some(&super::linux::SimulatedKernel)
     }
 
     fn apart() -> Option<Apart> {
         Some(apart)
-    }
-
-    fn in_a_copy() -> Option<InACopy> {
-        Some(in_a_copy)
-    }
-
-    fn orchestrator(scenario: &DrillSpec) -> Option<Box<dyn Orchestrator<Host>>> {
-        Some(Box::new(Orchestration::new(scenario)))
-    }
-
-    fn reports(host: &Host) -> &[(usize, Report)] {
-        &host.reports
-    }
-
-    fn unfinished_lines(host: &Host) -> Vec<String> {
-        host.unfinished_lines()
-    }
-
-    fn inspector(scenario: &DrillSpec, look: &Look) -> Result<Box<dyn Inspector<Host>>, String> {
-        Ok(Box::new(Inspection::new(scenario, look)?))
-    }
-
-    fn suffer(host: &mut Host, fault: FaultId, action: Option<&Action>) {
-        host.suffer(fault, action);
-    }
-
-    fn watch_calls(host: &mut Host, watch: CallWatch) {
-        host.watch_calls(watch);
     }
 
     /// Whether a cluster serves without some of its nodes is not for us to know.

@@ -159,7 +159,7 @@ impl Visit {
         let answer = String::from_utf8_lossy(&self.answer);
         let (head, body) = answer.split_once("\r\n\r\n").unwrap_or((&answer, ""));
         let lines = [head.lines().next(), body.lines().next()];
-        let shown = |line: &str| format!("{:?}", line.chars().take(SHOWN).collect::<String>());
+        let shown = |line: &str| format!("{:?}", firedrill::say::shortened(line, SHOWN));
         let lines: Vec<String> = lines.into_iter().flatten().map(shown).collect();
         match (self.unsent.is_empty(), self.stream.has_ended()) {
             _ if !lines.is_empty() => format!("it says {}", lines.join(" and ")),

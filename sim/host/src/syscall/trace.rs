@@ -205,7 +205,7 @@ pub(super) fn traced(k: &mut Kernel, carry_out: fn(&mut Kernel) -> SysResult) ->
         trace.write(
             k.clock.now(),
             tid,
-            &k.secrets.hide(format!("{}({}) = {}", name(request.number), args.join(", "), outcome(&result))),
+            &k.secrets.mask(&format!("{}({}) = {}", name(request.number), args.join(", "), outcome(&result))),
         );
     }
     result

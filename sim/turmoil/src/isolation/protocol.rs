@@ -4,7 +4,7 @@ use std::io::{self, BufRead, BufReader, ErrorKind, Write};
 use std::os::unix::net::UnixStream;
 use std::time::Duration;
 
-use firedrill::in_test::SentOutcome;
+use firedrill::in_test::SentRecord;
 use serde::{Deserialize, Serialize};
 
 use crate::play::{Job, Played, Unfinished};
@@ -21,7 +21,7 @@ pub(super) enum Request {
     /// Has a response.
     Fork(Box<Work>),
     /// The drill has returned this, or has panicked with this message. The server does the same, and goes on to the next drill.
-    Finish(Result<Box<SentOutcome>, String>),
+    Finish(Result<Box<SentRecord>, String>),
 }
 
 #[derive(Clone, Serialize, Deserialize)]

@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use firedrill::drill::Outcome;
-use firedrill::in_test::{Place, SentOutcome};
+use firedrill::in_test::{Place, SentRecord};
 use firedrill::scenario::DrillSpec;
 use firedrill::stop::Stop;
 use firedrill_world::Instant;
@@ -41,7 +41,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 /// One drill of a test. It records how the drill ends, since a server has to get past it to reach the next one.
-pub(crate) struct Turn(Option<Box<SentOutcome>>);
+pub(crate) struct Turn(Option<Box<SentRecord>>);
 
 impl Turn {
     pub(crate) fn begin() -> Self {
@@ -51,7 +51,7 @@ impl Turn {
     }
 
     pub(crate) fn end(mut self, outcome: &Outcome) {
-        self.0 = Mode::current().forks().then(|| Box::new(SentOutcome::of(outcome.clone())));
+        self.0 = Mode::current().forks().then(|| Box::new(SentRecord::of(outcome)));
     }
 }
 

@@ -9,7 +9,7 @@ use std::sync::{LazyLock, Mutex, PoisonError};
 use std::time::Duration;
 
 use firedrill::drill::Outcome;
-use firedrill::in_test::SentOutcome;
+use firedrill::in_test::SentRecord;
 use firedrill::scenario::DrillSpec;
 use firedrill::stall::Stall;
 use firedrill::stop::Stop;
@@ -46,7 +46,7 @@ pub(crate) fn serve(setup: &Setup) -> Option<Outcome> {
     std::hint::black_box(Seed::from_u64(1).fork("getrandom").rng().u64());
 
     match serve_requests(setup) {
-        Ok(Ok(outcome)) => Some(outcome.open().0),
+        Ok(Ok(outcome)) => Some(outcome.open().into()),
         Ok(Err(message)) => std::panic::resume_unwind(Box::new(message)),
         // The test has ended.
         Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => sys::exit(0),
@@ -57,7 +57,7 @@ pub(crate) fn serve(setup: &Setup) -> Option<Outcome> {
     }
 }
 
-fn serve_requests(setup: &Setup) -> io::Result<Result<Box<SentOutcome>, String>> {
+fn serve_requests(setup: &Setup) -> io::Result<Result<Box<SentRecord>, String>> {
     let mut test = TEST.lock().unwrap_or_else(PoisonError::into_inner);
     let mut scenario: Option<DrillSpec> = None;
 

@@ -1,7 +1,7 @@
 //! Applies the conductor's faults to a run.
 
 use firedrill::drill::{Agenda, Hosts, Levers, Place, Run, Task, Token, Trace};
-use firedrill::outcome::EntryKind;
+use firedrill::record::EventKind;
 use firedrill::scenario::{Action, Fact, NO_PANIC, Pattern, StepIx, Target};
 use firedrill_world::{Fault, FaultId, HostIx, HostState, Instant, Rng, Seed};
 
@@ -160,13 +160,13 @@ impl Levers for Cluster<'_> {
             .settle(action, rng)
     }
 
-    fn fires(&mut self, _: StepIx, action: &Action, text: &dyn Fn() -> String, _: &mut Agenda<NoTask>) {
+    fn fires(&mut self, step: StepIx, action: &Action, text: &dyn Fn() -> String, _: &mut Agenda<NoTask>) {
         self.is_power_loss = action.args.truth(POWER_LOSS.name);
-        self.events.tell(self.now, None, EntryKind::Fault, text);
+        self.events.fired(self.now, step, action, text);
     }
 
     fn ends(&mut self, _: StepIx, text: &dyn Fn() -> String) {
-        self.events.tell(self.now, None, EntryKind::Fault, text);
+        self.events.tell(self.now, None, EventKind::FaultEnd, text);
     }
 
     fn apply(&mut self, fault: Fault, _: &mut Agenda<NoTask>) -> Trace {

@@ -5,9 +5,9 @@ mod levers;
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use firedrill::basis::Basis;
 use firedrill::drill::{Events, Options, Pulse, Witnesses};
-use firedrill::outcome::{EntryKind, Violation};
+use firedrill::record::basis::Basis;
+use firedrill::record::{BrokenRule, EventKind};
 use firedrill::scenario::stack::ASSERTION;
 use firedrill::scenario::{DrillSpec, Fact, InvariantRow, NO_PANIC};
 use firedrill::stop::Stop;
@@ -47,7 +47,7 @@ pub(crate) struct Cluster<'s> {
     /// How long the setup has run the simulation. The drill's time begins there.
     before: Duration,
     pub(crate) now: Instant,
-    pub(crate) culprit: Option<HostIx>,
+
     /// The hosts that keep running, with a right clock, when their role is struck.
     pub(crate) spared: &'s [String],
     /// Who has each role that the firing step names.
@@ -62,7 +62,7 @@ pub(crate) struct Cluster<'s> {
     stop: &'s Stop,
     pub(crate) is_stopped: bool,
     /// Whether the simulation is in a state that the drill cannot judge.
-    is_abandoned: bool,
+    pub(crate) is_abandoned: bool,
 }
 
 impl<'s> Cluster<'s> {
@@ -86,7 +86,7 @@ impl<'s> Cluster<'s> {
             pulse: (!Mode::current().forks())
                 .then(|| Pulse::new(&scenario.name, options.seed.unwrap_or(scenario.seed))),
             now: Instant::ZERO,
-            culprit: None,
+
             spared: &[],
             holders: Vec::new(),
             is_power_loss: false,
@@ -116,9 +116,9 @@ impl<'s> Cluster<'s> {
             Life::Crashed => "crashes",
             Life::Ended => "ends",
         };
-        let record = &mut self.network.shared.record;
-        record.stats.events += 1;
-        record.event(self.now, host, life as u64, &[], || format!("{} {what}", self.hosts[host.0].name));
+        let trail = &mut self.network.shared.trail;
+        trail.stats.events += 1;
+        trail.event(self.now, host, life as u64, &[], || format!("{} {what}", self.hosts[host.0].name));
         match life {
             Life::Runs => self.events.booted(self.now, host),
             Life::Crashed | Life::Ended => self.events.ended(self.now, host, life == Life::Ended),
@@ -240,12 +240,12 @@ impl<'s> Cluster<'s> {
             match heard {
                 Heard::Line { host, text, is_detail: true, .. } => {
                     let text = || text.escape_debug().to_string();
-                    self.events.tell(self.now, Some(HostIx(host)), EntryKind::Event, text);
+                    self.events.tell(self.now, Some(HostIx(host)), EventKind::Debug, text);
                 }
                 Heard::Line { host, text, line, is_detail: false } => {
                     let label = || format!("{} logs {text:?}", self.hosts[host].name);
-                    let record = &mut self.network.shared.record;
-                    record.event(self.now, HostIx(host), u64::from(line) << 8, text.as_bytes(), label);
+                    let trail = &mut self.network.shared.trail;
+                    trail.event(self.now, HostIx(host), u64::from(line) << 8, text.as_bytes(), label);
                     self.events.logged(self.now, LOG.name, HostIx(host), text);
                     has_logged = true;
                 }
@@ -278,10 +278,10 @@ impl<'s> Cluster<'s> {
         if self.events.violation.is_none() {
             let nodes: Vec<String> = host.iter().map(|host| self.hosts[host.0].name.clone()).collect();
             let fact = format!("{} {what}", nodes.first().map_or("the test", String::as_str));
-            self.culprit = host;
+
             self.events.violated(
                 self.now,
-                Violation { nodes, liveness: rule == ENDS, ..rule.broken(self.now, fact) },
+                BrokenRule { nodes, culprit: host, liveness: rule == ENDS, ..rule.broken(self.now, fact) },
             );
         }
     }
@@ -289,7 +289,7 @@ impl<'s> Cluster<'s> {
     /// Faults are over. Returns when that is.
     pub(crate) fn end_drill(&mut self) -> Instant {
         self.events.expectations.end_drill(self.now, &NoFacts);
-        self.events.tell(self.now, None, EntryKind::Phase, || {
+        self.events.tell(self.now, None, EventKind::Phase, || {
             "the drill is over: faults end, and clients have to end".to_owned()
         });
         self.now
@@ -319,7 +319,7 @@ impl<'s> Cluster<'s> {
         let history = self.context.history.as_ref();
         if let Some(broken) = history.and_then(|it| it.recorder().judge(self.scenario, &mut self.basis)) {
             self.events.violation = None;
-            self.culprit = None;
+
             self.events.violated(self.now, broken);
         }
 

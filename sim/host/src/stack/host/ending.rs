@@ -1,11 +1,12 @@
 //! The end of a node's program, and the crashes of its other processes: what is reported, and what becomes of the node.
 
-use firedrill::orchestrator::{Report, Terminated};
+use firedrill::orchestrator::{NodeReport, Terminated};
+use firedrill::record::{KernelNote, NoteKind};
 use firedrill::verdict::{Cause, Evidence, Process, Ruling, Status, Termination, Waivers, judge};
 use firedrill_world::{Duration, Effects, Instant};
 
 use super::{Host, Seen};
-use crate::kernel::{Crash, End, KERNEL_SAYS};
+use crate::kernel::{Crash, End};
 use crate::sim::proof::Proof;
 use crate::stack::commands::Commands;
 use crate::stack::config::Place;
@@ -36,12 +37,12 @@ impl Host {
 
         if !termination.is_restarted {
             if matches!(ruling, Ruling::Excused(cause) if cause != Cause::Stopped) {
-                effects.event(Seen::Line(format!("{KERNEL_SAYS}it gives up, as it may after that fault")));
+                let text = "it gives up, as it may after that fault".to_owned();
+                self.report(NodeReport::Kernel(KernelNote { kind: NoteKind::Fault, text }), effects);
             }
             if is_cut_short && !self.is_asked_to_stop {
-                effects.event(Seen::Line(
-                    "error: the process exits before its function has returned".to_owned(),
-                ));
+                let text = "the process exits before its function has returned".to_owned();
+                self.report(NodeReport::Kernel(KernelNote { kind: NoteKind::EarlyExit, text }), effects);
             }
         }
 
@@ -49,16 +50,17 @@ impl Host {
             termination,
             how: end.to_string(),
             code: end.code(),
+            site: self.kernel.circumstances().site.clone(),
             has_last_words: true,
             substitutions: self.substitutions(),
         };
         let was_meant = !matches!(rule_on(termination), Ruling::Counts(_));
         effects.event(Seen::End(end, was_meant));
-        self.report(Report::Terminated(terminated), effects);
+        self.report(NodeReport::Terminated(terminated), effects);
 
         if termination.is_restarted {
             if is_own && was_meant {
-                self.report(Report::Restarts, effects);
+                self.report(NodeReport::Restarts, effects);
             }
             self.kernel.stay_up();
         } else {
@@ -72,6 +74,8 @@ impl Host {
 
         let status = if self.proof.as_ref().is_some_and(Proof::has_panicked) {
             Status::Panic
+        } else if self.is_crash_reported && circumstances.crash.is_some() {
+            Status::Expected
         } else if let Some(crash) = circumstances.crash {
             crash
         } else if has_finished || self.kernel.is_killed_by_fault() || self.is_asked_to_stop && is_clean {
@@ -118,9 +122,15 @@ impl Host {
 
     pub(super) fn report_crash(
         &mut self,
-        Crash { name, end, status, strike }: Crash,
+        Crash { name, end, status, strike, site, is_main }: Crash,
         effects: &Effects<Self>,
     ) {
+        // Each death is reported once: with the end of the program if that has come, and otherwise now.
+        if is_main && self.kernel.outbox.end.is_some() {
+            return;
+        }
+        self.is_crash_reported |= is_main && self.is_asked_to_stop;
+
         let terminated = Terminated {
             termination: Termination {
                 process: Process::Other,
@@ -131,9 +141,10 @@ impl Host {
             },
             how: format!("runs {name}, which {end}"),
             code: end.code(),
+            site,
             has_last_words: !matches!(end, End::Crash(_)),
             substitutions: String::new(),
         };
-        self.report(Report::Terminated(terminated), effects);
+        self.report(NodeReport::Terminated(terminated), effects);
     }
 }

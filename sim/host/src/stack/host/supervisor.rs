@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use firedrill::orchestrator::{Ending, Fragment, Report, Task};
+use firedrill::orchestrator::{Ending, Fragment, NodeReport, Task};
 use firedrill::say::without_numbers;
 use firedrill::scenario::stack::Section;
 use firedrill_world::{Duration, Effects, Instant, Now};
@@ -202,7 +202,7 @@ impl Host {
                     Some(Probe::Request(exchange))
                         if self.visit(now, Purpose::Role(number), &exchange).is_ok() => {}
                     Some(Probe::Request(_) | Probe::Port(_)) | None => {
-                        self.report(Report::Ended(Task::Role(number), Ending::default()), effects)
+                        self.report(NodeReport::Ended(Task::Role(number), Ending::default()), effects)
                     }
                 }
             }
@@ -216,7 +216,7 @@ impl Host {
     pub(super) fn kill_if_overdue(&mut self, now: Instant, effects: &mut Effects<Self>) {
         if self.supervisor.kills_at.take_if(|at| *at <= now).is_some() && self.is_running() {
             self.kernel.end_node(End::Signal(libc::SIGKILL));
-            self.report(Report::Unstopped, effects);
+            self.report(NodeReport::Unstopped, effects);
         }
     }
 
@@ -322,7 +322,7 @@ impl Host {
 
         if fragments != self.supervisor.fragments {
             self.supervisor.fragments.clone_from(&fragments);
-            self.report(Report::Unfinished(fragments), effects);
+            self.report(NodeReport::Unfinished(fragments), effects);
         }
     }
 
@@ -332,30 +332,25 @@ impl Host {
                 if outlet == Outlet::Stdout(job)
                     && let Some(id) = self.commands.answered_request(job, &line)
                 {
-                    return self.report(Report::Reply(id, line), effects);
+                    return self.report(NodeReport::Reply(id, line), effects);
                 }
-                let line = self.commands.hear(
-                    job,
-                    self.kernel.secrets.hide(line),
-                    outlet == Outlet::Stdout(job),
-                    now,
-                );
+                let line = self.commands.hear(job, line, outlet == Outlet::Stdout(job), now);
                 line.into_iter().for_each(|line| effects.event(Seen::Line(line)));
             }
-            Captured::Line(Outlet::Assertions | Outlet::Story, line) => {
-                match assertion::parse(&self.kernel.secrets.hide_in_json(line)) {
-                    Ok(all) => all
-                        .into_iter()
-                        .for_each(|assertion| self.report(Report::Assertion(assertion), effects)),
-                    Err(why) => self.report(Report::Malformed(why), effects),
-                }
-            }
-            Captured::Hidden(path) => self.report(Report::Hidden(path), effects),
-            Captured::Delay(delay) => self.report(Report::Delay(delay), effects),
-            Captured::BlindSpot(spot) => self.report(Report::BlindSpot(spot), effects),
+            Captured::Line(Outlet::Assertions | Outlet::Story, line) => match assertion::parse(&line) {
+                Ok(all) => all
+                    .into_iter()
+                    .for_each(|assertion| self.report(NodeReport::Assertion(assertion), effects)),
+                Err(why) => self.report(NodeReport::Malformed(why), effects),
+            },
+            Captured::Started => self.report(NodeReport::Started, effects),
+            Captured::Worked(program) => self.report(NodeReport::Worked(program), effects),
+            Captured::Hidden(path) => self.report(NodeReport::Hidden(path), effects),
+            Captured::Delay(delay) => self.report(NodeReport::Delay(delay), effects),
+            Captured::BlindSpot(spot) => self.report(NodeReport::BlindSpot(spot), effects),
             Captured::Crash(crash) => self.report_crash(crash, effects),
             Captured::InterruptedAssertion(start) => {
-                self.report(Report::Interrupted(assertion::fragment(&start)), effects);
+                self.report(NodeReport::Interrupted(assertion::fragment(&start)), effects);
             }
             Captured::End(job, end) => {
                 if let Some(guest) = self.guest.as_mut().filter(|guest| guest.job == job) {
@@ -363,13 +358,13 @@ impl Host {
                 }
                 let Some((mut ended, step)) = self.commands.end(job, &end, now) else { return };
                 step.into_iter().for_each(|step| effects.feel(step));
-                if let Report::Ended(Task::Ready, ending) = &ended {
+                if let NodeReport::Ended(Task::Ready, ending) = &ended {
                     return self.note_probe(ending);
                 }
-                if let Report::Ended(Task::Setup, ending) = &ended {
+                if let NodeReport::Ended(Task::Setup, ending) = &ended {
                     self.note_setup(ending);
                 }
-                if let Report::Ended(_, ending) = &mut ended {
+                if let NodeReport::Ended(_, ending) = &mut ended {
                     ending.strike = self.kernel.strike_of(job, Some(job)).filter(|_| !ending.is_success());
                 }
                 self.report(ended, effects);

@@ -1,24 +1,33 @@
 //! What a verdict says of the things that a node could not watch.
 
-use firedrill::orchestrator::{BlindSpot, Finding};
+use firedrill::orchestrator::{BlindSpot, Observation};
 use firedrill::scenario::STAYS_UP;
 use firedrill::scenario::stack::ASSERTION;
 
-pub(super) fn finding(host: &str, spot: &BlindSpot) -> Finding {
+pub(super) fn finding(host: &str, spot: &BlindSpot) -> Observation {
     match spot {
-        BlindSpot::LateSuccessor(child) => Finding::Warning(
+        BlindSpot::LateSuccessor(child) => Observation::Warning(
             STAYS_UP.name,
             format!(
                 "the program of {host} exited with code 0, and `{child}` counts as its daemon; if that is only a helper, add `ready`"
             ),
         ),
-        BlindSpot::UnfinishedChild(child) => Finding::Warning(
+        BlindSpot::UnfinishedChild(child) => Observation::Warning(
             "ends",
             format!(
                 "{host} ended before its child `{child}`, which was killed; wait for it if it checks something"
             ),
         ),
-        BlindSpot::RedirectedAssertions => Finding::Missed(
+        BlindSpot::HangingHandler(program) => {
+            Observation::Warning(super::NO_CRASH.name, BlindSpot::describe_handler(host, program))
+        }
+        BlindSpot::BusyLoop { program, call } => Observation::Warning(
+            "busy_loop",
+            format!(
+                "`{program}` on {host} repeats a failing or empty `{call}` without sleeping, so the simulator slowed it down"
+            ),
+        ),
+        BlindSpot::RedirectedAssertions => Observation::Missed(
             ASSERTION.name,
             format!(
                 "`env` of {host} replaces an ANTITHESIS_ variable, so its assertions are not read; remove that"

@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use firedrill::orchestrator::{Ending, Finding, Phase, Task};
+use firedrill::orchestrator::{Ending, Observation, Phase, Task};
+use firedrill::record::BrokenRule;
 use firedrill::say::time;
 use firedrill::scenario::stack::{CHECK, Check, Section};
 use firedrill::verdict::Cause;
@@ -43,7 +44,11 @@ impl Orchestration {
         for (place, check) in
             self.stack.checks.clone().into_iter().enumerate().filter(|(_, check)| check.host == host)
         {
-            self.findings.push(Finding::Property { name: check.name.clone(), holds: None, required: true });
+            self.observations.push(Observation::Property {
+                name: check.name.clone(),
+                holds: None,
+                required: true,
+            });
             check.every.into_iter().for_each(|every| self.run_check(place, false, every, sim));
         }
     }
@@ -72,7 +77,7 @@ impl Orchestration {
         if let Some(client) = clients.flat_map(|client| &client.hosts).find(is_running) {
             let is_overdue = self.waited(sim) >= self.timeout;
             let why = format!("{} does not end on SIGTERM, and the checks wait for it", self.names[client.0]);
-            self.findings.extend(is_overdue.then_some(Finding::Missed(CHECK.name, why)));
+            self.observations.extend(is_overdue.then_some(Observation::Missed(CHECK.name, why)));
             return is_overdue;
         }
         let Some(Check { name, host, .. }) = self.stack.checks.get(self.checks.over) else { return true };
@@ -81,7 +86,7 @@ impl Orchestration {
                 "{name:?} cannot run, as {} is down; add a step restart = \"down\"",
                 self.names[host.0]
             );
-            self.findings.push(Finding::Unreachable(CHECK.name, why));
+            self.observations.push(Observation::Unreachable(CHECK.name, why));
             self.checks.over += 1;
             return false;
         };
@@ -105,7 +110,7 @@ impl Orchestration {
             let why = format!(
                 "{name:?} held only after up to {minutes} minutes; to fail on that, set `settle_within` in [liveness]"
             );
-            self.findings.push(Finding::Warning("recovery", why));
+            self.observations.push(Observation::Warning("recovery", why));
         }
         if let Some(every) = every.filter(|_| self.phase < Phase::Checks) {
             self.run_check(place, false, every, sim);
@@ -115,9 +120,11 @@ impl Orchestration {
             let why = format!(
                 "{name:?} ran into its timeout during the drill; let it exit with 75 when it cannot tell"
             );
-            return self.findings.push(match ending.is_late {
-                true => Finding::Stalled(CHECK.name, why),
-                false => Finding::Warning(CHECK.name, format!("{name:?} could not tell during the drill")),
+            return self.observations.push(match ending.is_late {
+                true => Observation::Stalled(CHECK.name, why),
+                false => {
+                    Observation::Warning(CHECK.name, format!("{name:?} could not tell during the drill"))
+                }
             });
         }
 
@@ -130,8 +137,11 @@ impl Orchestration {
         }
 
         if !is_last && !ending.is_success() {
-            return self.findings.push(Finding::FailedCheck {
-                violation: self.violation_of(CHECK, &name, host, &failure),
+            return self.observations.push(Observation::FailedCheck {
+                violation: BrokenRule {
+                    detail: ending.detail(),
+                    ..self.violation_of(CHECK, &name, host, &failure)
+                },
                 name,
                 has_answered: !ending.has_not_started(),
                 strike: ending.strike,
@@ -139,7 +149,7 @@ impl Orchestration {
         }
         self.checks.over += usize::from(is_last);
         if ending.has_not_started() {
-            return self.findings.push(Finding::Missed(CHECK.name, format!("{name:?} {failure}")));
+            return self.observations.push(Observation::Missed(CHECK.name, format!("{name:?} {failure}")));
         }
         if !ending.is_success() {
             if let Some(down) =
@@ -149,20 +159,27 @@ impl Orchestration {
                     "{name:?} fails, but {} has given up after a fault and is still down",
                     self.names[down.0]
                 );
-                return self.findings.push(Finding::Unreachable(CHECK.name, why));
+                return self.observations.push(Observation::Unreachable(CHECK.name, why));
             }
-            self.findings.push(Finding::Broken(self.violation_of(CHECK, &name, host, &failure)));
+            self.observations.push(Observation::Broken(BrokenRule {
+                detail: ending.detail(),
+                ..self.violation_of(CHECK, &name, host, &failure)
+            }));
         }
         self.checks.answered.extend(is_of_drill.then_some(place));
         if ending.is_success() && every.is_some() && !self.checks.answered.contains(&place) {
             let why = format!("{name:?} holds in the end, but never had an answer during the drill");
-            return self.findings.extend(is_last.then_some(Finding::Prevented(
+            return self.observations.extend(is_last.then_some(Observation::Prevented(
                 CHECK.name,
                 why,
                 Cause::BlockedCheck,
             )));
         }
-        self.findings.push(Finding::Checked(CHECK.name));
-        self.findings.push(Finding::Property { name, holds: Some(ending.is_success()), required: true });
+        self.observations.push(Observation::Checked(CHECK.name));
+        self.observations.push(Observation::Property {
+            name,
+            holds: Some(ending.is_success()),
+            required: true,
+        });
     }
 }

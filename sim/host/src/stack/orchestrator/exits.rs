@@ -1,12 +1,16 @@
 //! Describes the end of a process with the last words of its node.
 
-use firedrill::orchestrator::{Finding, Terminated};
+use std::collections::BTreeMap;
+
+use firedrill::orchestrator::{NodeReport, Observation, Terminated};
+use firedrill::record::{BrokenRule, NoteKind};
 use firedrill::scenario::InvariantRow;
+use firedrill::scenario::stack::ASSERTION;
 use firedrill::verdict::{Process, Status};
 use firedrill_world::{HostIx, Instant};
 
 use super::{Orchestration, Sim};
-use crate::kernel::KERNEL_SAYS;
+use crate::Seen;
 use crate::stack::commands::{ADD_TO_PATH, NOT_FOUND};
 use crate::stack::dependencies::dependencies;
 use crate::stack::last_words::is_routine;
@@ -19,13 +23,46 @@ pub(in crate::stack) const NO_CRASH: InvariantRow =
     InvariantRow { name: "no_crash", demands: "no process brings a fatal signal on itself" };
 
 impl Orchestration {
-    pub(super) fn hear_line(&mut self, host: HostIx, line: &str, sim: &Sim) {
-        let is_printed = !line.starts_with(KERNEL_SAYS);
-        if is_printed {
-            self.compare_with_forbidden(host, line);
+    /// Takes in the output of programs and the notes of kernels, in their order.
+    pub(super) fn hear_lines(
+        &mut self,
+        events: &[(HostIx, Seen)],
+        reports: &[(usize, HostIx, NodeReport)],
+        sim: &Sim,
+    ) {
+        let mut reports = reports.iter().peekable();
+        for position in 0..=events.len() {
+            while let Some((_, host, report)) = reports.next_if(|(before, ..)| *before <= position) {
+                if let NodeReport::Kernel(note) = report
+                    && matches!(note.kind, NoteKind::Crash | NoteKind::Refused | NoteKind::EarlyExit)
+                {
+                    self.last_words.note(*host, sim.now(), &note.line());
+                }
+            }
+
+            if let Some((host, Seen::Line(line))) = events.get(position) {
+                self.compare_with_forbidden(*host, line);
+                self.last_words.note(*host, sim.now(), line);
+            }
         }
-        if is_printed || line.contains("crashes") {
-            self.last_words.note(host, sim.now(), line);
+    }
+
+    /// A shell or a check that fails at the moment when a process of its host crashes takes the function of that crash.
+    pub(super) fn attribute_crashes(&mut self) {
+        let mut sites = BTreeMap::new();
+        for observation in self.observations.iter_mut().rev() {
+            let (Observation::Broken(violation)
+            | Observation::Terminated { violation, .. }
+            | Observation::FailedCheck { violation, .. }) = observation
+            else {
+                continue;
+            };
+
+            if let Some(site) = &violation.site {
+                sites.insert(violation.culprit, site.clone());
+            } else if violation.oracle != ASSERTION.name {
+                violation.site = sites.get(&violation.culprit).cloned();
+            }
         }
     }
 
@@ -41,7 +78,7 @@ impl Orchestration {
     }
 
     pub(super) fn hear_termination(&mut self, host: HostIx, terminated: Terminated, sim: &Sim) {
-        let Terminated { termination, how, code, has_last_words, substitutions } = terminated;
+        let Terminated { termination, how, code, site, has_last_words, substitutions } = terminated;
         let is_main = termination.process != Process::Other;
         if is_main && termination.status != Status::Expected && !termination.is_restarted {
             self.gave_up.extend(termination.strike.map(|_| host));
@@ -73,6 +110,14 @@ impl Orchestration {
         fact.extend(self.dependency_that_is_down(host, sim));
 
         let violation = self.violation(if is_main { STAYS_UP } else { NO_CRASH }, host, &fact);
-        self.findings.push(Finding::Terminated { host, termination, violation, how, last_words });
+        let violation = BrokenRule { site, ..violation };
+        self.observations.push(Observation::Terminated {
+            host,
+            termination,
+            violation,
+            code,
+            how,
+            last_words,
+        });
     }
 }

@@ -1,7 +1,6 @@
 //! The blind spots of expectations that forbid a line of output.
 
-use firedrill::orchestrator::{Finding, Phase};
-use firedrill::say::line_has;
+use firedrill::orchestrator::{Observation, Phase};
 use firedrill::scenario::stack::{Section, Stack};
 use firedrill::scenario::{DrillSpec, Fact, Subject, Window};
 use firedrill_world::HostIx;
@@ -45,15 +44,18 @@ impl Orchestration {
         for forbidden in self.forbidden.iter_mut().filter(|forbidden| forbidden.host == host) {
             forbidden.is_silent = false;
 
-            if self.phase != Phase::Drill && forbidden.is_unbounded && line_has(line, &forbidden.text) {
+            if self.phase != Phase::Drill
+                && forbidden.is_unbounded
+                && self.stack.composed.secrets.line_has(line, &forbidden.text)
+            {
                 let when =
                     if self.phase == Phase::Setup { "during the set-up" } else { "after `time_limit`" };
                 let why = format!(
                     "{} printed {:?} {when}, where `never` does not look",
                     self.names[host.0], forbidden.text
                 );
-                self.findings
-                    .push(Finding::Warning("expectation", why + "; if that is fine, add from = \"0s\""));
+                self.observations
+                    .push(Observation::Warning("expectation", why + "; if that is fine, add from = \"0s\""));
             }
         }
     }
@@ -66,7 +68,7 @@ impl Orchestration {
                  set default_env = true)",
                 self.names[forbidden.host.0], forbidden.text
             );
-            self.findings.push(Finding::Warning("expectation", why));
+            self.observations.push(Observation::Warning("expectation", why));
         }
     }
 }

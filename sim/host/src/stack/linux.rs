@@ -1,0 +1,89 @@
+//! The simulated kernel, as the testbed reaches it.
+
+use std::time::Duration;
+
+use firedrill::file::{Problems, Table};
+use firedrill::inspect::{Inspector, Look};
+use firedrill::orchestrator::{NodeReport, Orchestrator};
+use firedrill::record::{EventKind, NoteKind};
+use firedrill::scenario::stack::Stack;
+use firedrill::scenario::{Action, DrillSpec};
+use firedrill::system::{CallWatch, Linux};
+use firedrill_world::{FaultId, HostIx};
+
+use super::config::Config;
+use super::host::{Host, Seen};
+use super::orchestrator::Orchestration;
+use crate::inspect::Inspection;
+use crate::platform::alone::in_a_copy;
+
+pub(super) struct SimulatedKernel;
+
+impl Linux<Host, Config> for SimulatedKernel {
+    fn configure(
+        &self,
+        table: &Table,
+        host: HostIx,
+        stack: &Stack,
+        problems: &mut Problems,
+    ) -> Option<Config> {
+        Config::read(table, host, stack, problems)
+    }
+
+    fn has_image(&self, hash: &str) -> bool {
+        crate::container::images::is_cached(hash)
+    }
+
+    fn orchestrator(&self, scenario: &DrillSpec) -> Box<dyn Orchestrator<Host>> {
+        Box::new(Orchestration::new(scenario))
+    }
+
+    fn inspector(&self, scenario: &DrillSpec, look: &Look) -> Result<Box<dyn Inspector<Host>>, String> {
+        Ok(Box::new(Inspection::new(scenario, look)?))
+    }
+
+    fn in_a_copy(&self, work: &mut dyn FnMut() -> Vec<u8>) -> Vec<u8> {
+        in_a_copy(work)
+    }
+
+    fn first_differing_call(&self, play: &dyn Fn()) -> Option<[String; 2]> {
+        crate::syscall::compare::first_differing_call(play)
+    }
+
+    fn watch_calls(&self, host: &mut Host, watch: CallWatch) {
+        host.watch_calls(watch);
+    }
+
+    fn inject_fault(&self, host: &mut Host, fault: FaultId, action: Option<&Action>) {
+        host.suffer(fault, action);
+    }
+
+    fn resume(&self, host: &mut Host, paused_for: Duration) {
+        host.kernel().note_pause(paused_for);
+    }
+
+    fn kind_of(&self, seen: &Seen) -> EventKind {
+        match seen {
+            Seen::Line(_) => EventKind::Output,
+            Seen::End(end, _) => EventKind::Exit(end.code()),
+            Seen::Forgets(_) => EventKind::Kernel(NoteKind::Storage),
+            Seen::Unsupported(_) => EventKind::Kernel(NoteKind::Refused),
+        }
+    }
+
+    fn reports<'n>(&self, host: &'n Host) -> &'n [(usize, NodeReport)] {
+        &host.reports
+    }
+
+    fn unfinished_lines(&self, host: &Host) -> Vec<String> {
+        host.unfinished_lines()
+    }
+
+    fn hanging_handlers(&self, host: &Host) -> Vec<String> {
+        host.hanging_handlers()
+    }
+
+    fn unobserved(&self, host: &Host, fact: &str) -> Option<&'static str> {
+        host.unobserved(fact)
+    }
+}

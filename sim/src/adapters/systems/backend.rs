@@ -1,0 +1,226 @@
+//! A system as a back end of the command.
+
+use std::io::Write;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use super::draws::RandomDrills;
+use super::drill::Loaded;
+use super::list::list;
+use crate::artifact::Artifact;
+use crate::backend::{
+    Backend, Drill, Halt, Listing, Repertoire, Request, Settings, Source, Topic, names_program,
+};
+use crate::campaign::{Generator, Report, Steered, Terms};
+use crate::drill::Driver;
+use crate::file::Table;
+use crate::results::Rule;
+use crate::scenario::{DrillSpec, SHARED_BOOT};
+use crate::schema::schema_of;
+use crate::steer::{self, Corpus};
+
+const PROGRAMS: &str = "programs";
+const SERVERS: &[Topic] = &[Topic {
+    name: "servers",
+    about: "how to test your own unmodified server",
+    text: include_str!("servers.txt"),
+}];
+
+/// The back end of one system.
+#[derive(Debug)]
+pub struct Systems<S> {
+    system: S,
+    name: &'static str,
+    usual: Option<PathBuf>,
+}
+
+/// The back end of somebody's state machines, which has a command to itself.
+pub(crate) const fn state_machines<S: Driver>(system: S) -> Systems<S> {
+    Systems { system, name: "system", usual: None }
+}
+
+/// The back end of the system that runs programs. It claims the files that name one.
+pub const fn programs<S: Driver>(system: S) -> Systems<S> {
+    Systems { system, name: PROGRAMS, usual: None }
+}
+
+/// The back end of one test, whose own scenario is in the file `usual`.
+pub(crate) const fn of_test<S: Driver>(system: S, name: &'static str, usual: PathBuf) -> Systems<S> {
+    Systems { system, name, usual: Some(usual) }
+}
+
+impl<S: Driver> Systems<S> {
+    fn repertoire(&self, like: Option<&DrillSpec>) -> Repertoire {
+        let is_programs = self.name == PROGRAMS;
+        let advice = "`survives` and the `faults` of a service decide which ones are possible";
+        Repertoire {
+            faults: self.system.possible_faults(like),
+            own_faults: Vec::new(),
+            can_aim: is_programs,
+            advice: is_programs.then_some(advice),
+        }
+    }
+
+    fn read(&self, source: &Source, settings: &Settings) -> Result<DrillSpec, Halt> {
+        let recorded =
+            source.artifact.as_ref().map(|(path, json)| Artifact::from_json(json, path)).transpose()?;
+        let files = recorded.map(|recorded| recorded.files).unwrap_or_default();
+        let scenario =
+            self.system.read_recorded(&source.text, &source.path, &|path| source.include(path), files)?;
+
+        match settings.iter().find(|(flag, value)| *flag != "engine" || *value != S::ENGINE) {
+            Some((flag, _)) => {
+                let message = format!(
+                    "--{flag} is for the cluster that comes with firedrill, and this file drills a program"
+                );
+                Err(Halt::Beyond(source.problem(message, &format!("leave out --{flag}"))))
+            }
+            None => Ok(scenario),
+        }
+    }
+}
+
+impl<S: Driver> Backend for Systems<S> {
+    fn name(&self) -> &'static str {
+        self.name
+    }
+
+    fn claims(&self, file: &Table) -> bool {
+        names_program(file)
+    }
+
+    fn load(&self, source: &Source, settings: &Settings) -> Result<Arc<dyn Drill>, Halt> {
+        Ok(Arc::new(Loaded::new(self.system.clone(), self.read(source, settings)?)))
+    }
+
+    fn generator(&self, request: Request<'_>, err: &mut dyn Write) -> Result<Arc<dyn Generator>, Halt> {
+        let like = request.like.map(|like| self.read(like, request.settings)).transpose()?;
+        let mut files = Vec::new();
+        for file in request.corpus {
+            let mut drill = self.read(file, request.settings)?;
+            // The campaign is about today's program and settings, not about those of the night that kept the file.
+            let like = like.clone().filter(|_| steer::is_generated(&file.path));
+            if let Some(like) = like.clone().filter(|like| like.is_stack() || drill.is_stack()) {
+                let DrillSpec { name, about, seed, time_limit, steps, expects, hosts, .. } = drill;
+                // Its steps are for other hosts.
+                if hosts != like.hosts {
+                    continue;
+                }
+                drill = DrillSpec {
+                    name,
+                    about,
+                    seed,
+                    time_limit,
+                    steps,
+                    expects,
+                    fails: None,
+                    campaign: None,
+                    ..like
+                };
+            } else if let Some(DrillSpec { mut config, off, files, .. }) = like {
+                // That is a part of its luck.
+                config.entries.retain(|entry| entry.key != SHARED_BOOT);
+                config.entries.extend(drill.config.get(SHARED_BOOT).cloned());
+                drill = DrillSpec { config, off, files, ..drill };
+            }
+            files.push((file.path.clone(), drill));
+        }
+        let demands = like.as_ref().map(DrillSpec::demands).unwrap_or_default();
+        let draws = match like {
+            Some(like) if request.crash_points && self.name == PROGRAMS => {
+                RandomDrills::at_crash_points(self.system.clone(), self.name, like, demands)?
+            }
+            like => {
+                let options = like.as_ref().map(|like| like.fuzz.clone()).unwrap_or_default();
+                let options = request.fuzz_options(options, &self.repertoire(like.as_ref()), err)?;
+                RandomDrills::new(self.system.clone(), self.name, like, demands, options)
+            }
+        };
+        Ok(Arc::new(Steered(draws, Box::new(Corpus::new(request.steering, files)))))
+    }
+
+    fn usual_file(&self) -> Option<&Path> {
+        self.usual.as_deref()
+    }
+
+    fn terms(&self, report: &Report) -> Terms {
+        let flags = if report.crash_points().is_some() { " --crash-points" } else { "" };
+        Terms { flags: flags.to_owned(), ..Terms::default() }
+    }
+
+    fn rules(&self) -> Vec<Rule> {
+        let words = S::dialect();
+        let rows = words.all_invariants();
+        rows.map(|row| Rule { name: row.name, demand: row.demands, source: "", kind: "invariant" }).collect()
+    }
+
+    fn schema(&self) -> serde_json::Value {
+        schema_of(&self.system.own_dialect())
+    }
+
+    fn listings(&self) -> Vec<Listing> {
+        let (name, about) = match self.name {
+            PROGRAMS => (PROGRAMS, "The keys, verbs, facts and events for drills of programs"),
+            _ => ("words", "The keys, verbs, facts and events of this system"),
+        };
+        let services = Listing {
+            name: "services",
+            about: "The ready-made services of stacks",
+            write: crate::scenario::stack::list_ready_made,
+        };
+        [Listing { name, about, write: list::<S> }]
+            .into_iter()
+            .chain((self.name == PROGRAMS).then_some(services))
+            .collect()
+    }
+
+    fn topics(&self) -> &'static [Topic] {
+        if self.name == PROGRAMS { SERVERS } else { &[] }
+    }
+}
+
+/// Stands in for the back end of programs on a platform that does not have it.
+#[derive(Debug)]
+pub struct NoPrograms;
+
+const ELSEWHERE: &str = "drilling programs needs Linux on x86-64. On other systems, use a container: \
+    docker run --rm -it -v \"$PWD:/drills\" -w /drills rust:1-bookworm. On an ARM machine, run it in a virtual machine that emulates \
+    x86-64: colima start --arch x86_64 --cpu-type max";
+
+impl Backend for NoPrograms {
+    fn name(&self) -> &'static str {
+        PROGRAMS
+    }
+
+    fn claims(&self, file: &Table) -> bool {
+        names_program(file)
+    }
+
+    fn load(&self, _: &Source, _: &Settings) -> Result<Arc<dyn Drill>, Halt> {
+        Err(ELSEWHERE.to_owned().into())
+    }
+
+    fn generator(&self, _: Request<'_>, _: &mut dyn Write) -> Result<Arc<dyn Generator>, Halt> {
+        Err(ELSEWHERE.to_owned().into())
+    }
+
+    fn rules(&self) -> Vec<Rule> {
+        Vec::new()
+    }
+
+    fn schema(&self) -> serde_json::Value {
+        serde_json::json!({ "description": ELSEWHERE })
+    }
+
+    fn listings(&self) -> Vec<Listing> {
+        vec![Listing {
+            name: PROGRAMS,
+            about: "Needs Linux on x86-64",
+            write: |out| writeln!(out, "{ELSEWHERE}"),
+        }]
+    }
+
+    fn topics(&self) -> &'static [Topic] {
+        SERVERS
+    }
+}

@@ -1,0 +1,297 @@
+//! The random drills of a system, like those of a file if there is one.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use firedrill_world::HostIx;
+
+use super::drill::Loaded;
+use super::faults::{classifier, storage_faults};
+use crate::backend::{Drill, Halt};
+use crate::campaign::{CRASH_POINT, Coverage, Draws, Kept, Reach, Report, StorageFaults, Tested, Tester};
+use crate::drill::{Driver, Options, Player, Random, first_influence, observe, recovery};
+use crate::fuzz::{CrashPoints, confine, draw_drill, fit_to_stack, may_end_below_quorum, spare};
+use crate::outcome::Failure;
+use crate::record::{Expectation, Record};
+use crate::scenario::{
+    Demands, Dialect, DrillSpec, Fact, FaultSet, FuzzOptions, Pattern, Start, Trigger, describe,
+    earliest_with_breakpoints, shared_boot, with_backend, without_steps,
+};
+use crate::shrink::symptoms;
+use crate::steer::{self, Drills, Outline, Reached, reached};
+use crate::stop::Stop;
+use crate::system::Apart;
+use crate::verdict::Cause;
+
+pub(crate) struct RandomDrills<S: Driver> {
+    system: S,
+    backend: &'static str,
+    like: Option<DrillSpec>,
+    kept: Kept<Fact, Pattern>,
+    /// The hosts that have to run to their end.
+    spared: Vec<HostIx>,
+    words: Dialect,
+    tuning: FuzzOptions,
+    random: Random,
+    /// How many there are, if the seeds number the runs at those.
+    crash_points: Option<u64>,
+}
+
+impl<S: Driver> RandomDrills<S> {
+    pub(crate) fn new(
+        system: S,
+        backend: &'static str,
+        like: Option<DrillSpec>,
+        demands: Demands,
+        tuning: FuzzOptions,
+    ) -> Self {
+        let random = system.random_with(like.as_ref(), tuning.clone());
+        Self { tuning, ..Self::of(system, backend, like, &demands, random) }
+    }
+
+    /// Those of [`draw_drill`], which the seed and the file alone decide.
+    pub(crate) fn plain(system: S, like: Option<DrillSpec>) -> Self {
+        let (words, file) = (S::dialect(), like.clone());
+        let random = Box::new(move |seed| draw_drill(seed, &words, file.as_ref()));
+        Self::of(system, "", like, &Demands::default(), random)
+    }
+
+    /// The file's own drill, with a power loss at one of its crash points.
+    pub(super) fn at_crash_points(
+        system: S,
+        backend: &'static str,
+        file: DrillSpec,
+        demands: Demands,
+    ) -> Result<Self, Halt> {
+        let (drill, words) = (CrashPoints::drill(&file), S::dialect());
+        let seen = observe(&system, &drill, |record| (record.identity, record.calls));
+        let calls = match seen {
+            Some((None, calls)) => calls,
+            Some((Some(failure), _)) => {
+                return Err(format!("the drill fails without a crash, by {failure}; make it pass first: `run` shows what happens").into());
+            }
+            None => return Err("the drill was not played to its end; `run` shows why".to_owned().into()),
+        };
+        let points = CrashPoints::new(drill.clone(), calls, &system.spared(&file), &file.fuzz);
+        let crash_points = Some(points.count());
+        let random = Box::new(move |number| points.draw(number, &words).unwrap_or_else(|| drill.clone()));
+        Ok(Self { crash_points, ..Self::of(system, backend, Some(file), &demands, random) })
+    }
+
+    fn of(
+        system: S,
+        backend: &'static str,
+        like: Option<DrillSpec>,
+        demands: &Demands,
+        random: Random,
+    ) -> Self {
+        let expects = like.iter().flat_map(|like| {
+            like.expects.iter().map(|expect| (expect.clone(), describe::expect(like, expect)))
+        });
+        let kept = Kept::new(expects, demands);
+        let spared = like.as_ref().map(|like| system.spared(like)).unwrap_or_default();
+        let words = system.own_dialect();
+        let tuning = like.as_ref().map(|like| like.fuzz.clone()).unwrap_or_default();
+        Self { system, backend, like, kept, spared, words, tuning, random, crash_points: None }
+    }
+
+    fn prepared(&self, drill: &DrillSpec, for_corpus: bool) -> (DrillSpec, Options) {
+        let options = if for_corpus { Options::TOLD } else { Options::default() };
+        (DrillSpec { expects: self.kept.with_goals(&drill.expects), ..drill.clone() }, options)
+    }
+
+    fn tested(&self, seed: u64, drill: &DrillSpec, for_corpus: bool, mut record: Record) -> Tested {
+        let goals = self.kept.take_goals(&mut record.expectations, Expectation::has_held);
+        // A random step may wait for its event in vain, and missed checks are counted apart.
+        let failure = record.failure().filter(|failure| *failure != Failure::StepNeverFired);
+        let has_passed = record.has_passed();
+        let has_run_through = record.violation.is_none() && record.gap().is_none();
+
+        if self.crash_points.is_some()
+            && has_run_through
+            && power_loss(drill).is_some_and(|step| record.unfired.contains(&step))
+        {
+            record
+                .basis
+                .miss(CRASH_POINT, "the call did not come again, so the drill does not repeat".to_owned());
+        }
+        let verb = |firing: &crate::drill::Firing| drill.steps[firing.step.0].action.verb.name;
+        let names =
+            |names: std::collections::BTreeSet<&'static str>| names.into_iter().map(Into::into).collect();
+        let acted: Vec<_> = record.firings.iter().filter(|firing| firing.acted).copied().collect();
+        if acted.is_empty() && has_run_through {
+            // The campaign of a Rust test also varies its schedule, and may have nothing to strike.
+            if S::HAS_FIXED_HOSTS && !self.tuning.is_confined() {
+                record.basis.excused(
+                    "faults",
+                    "no fault affected a running node or a message".to_owned(),
+                    Cause::IdleFaults,
+                );
+            } else {
+                record.basis.miss_faults();
+            }
+        }
+        let pairs = steer::pairs(&drill.steps, &acted, steer::NEAR);
+        let mut tested = Tested {
+            seed,
+            venue: S::ENGINE.into(),
+
+            void: failure.as_ref().and(record.void.as_ref()).map(crate::terminal::render),
+            events: record.stats.events,
+            expected: 0,
+            simulated_us: record.end.as_micros(),
+            reach: Reach {
+                events: names(record.events.clone()),
+                verbs: names(record.firings.iter().map(verb).collect()),
+                effective: names(acted.iter().map(verb).collect()),
+                traces: Vec::new(),
+                pairs: pairs.into_iter().map(|(first, second)| format!("{first}, {second}").into()).collect(),
+            },
+            goals,
+            reached: (for_corpus && has_passed && self.can_be_a_file(drill)).then(|| reached(drill, &record)),
+            failure,
+            symptoms: symptoms(drill, &record),
+            ..Tested::default()
+        };
+        tested.judge(&self.tuning, record, drill.waivers());
+        tested
+    }
+
+    /// Whether the reader accepts it. A variation may not get past it.
+    fn can_be_a_file(&self, drill: &DrillSpec) -> bool {
+        let no_includes = |_: &Path| Err(std::io::ErrorKind::NotFound.into());
+        DrillSpec::parse(&drill.to_toml(""), Path::new("drill.toml"), &no_includes, &self.words).is_ok()
+    }
+}
+
+/// The step that strikes at the crash point of a drill.
+const fn power_loss(drill: &DrillSpec) -> Option<usize> {
+    drill.steps.len().checked_sub(2)
+}
+
+impl<S: Driver> Drills for RandomDrills<S> {
+    type Drill = DrillSpec;
+    type Event = Trigger;
+
+    fn draw(&self, seed: u64) -> DrillSpec {
+        DrillSpec { expects: self.kept.every(), ..(self.random)(seed) }
+    }
+
+    fn outline(&self, DrillSpec { seed, steps, hosts, time_limit, .. }: &DrillSpec) -> Outline<Trigger> {
+        // Variations move steps, so none may count from another.
+        let mut steps = steps.clone();
+        for (moment, step) in earliest_with_breakpoints(&steps).into_iter().zip(&mut steps) {
+            if let Start::AfterStep(..) = step.start {
+                step.start = Start::At(moment);
+            }
+        }
+        Outline { seed: *seed, steps, hosts: hosts.len(), time_limit: *time_limit }
+    }
+
+    fn rebuild(&self, drill: &DrillSpec, Outline { seed, steps, .. }: Outline<Trigger>) -> Option<DrillSpec> {
+        let words = &self.words;
+        let mut drill = DrillSpec {
+            seed,
+            steps,
+            expects: self.kept.every(),
+            fails: None,
+            campaign: None,
+            ..drill.clone()
+        };
+        if drill.is_stack() {
+            fit_to_stack(&mut drill, words);
+        }
+        confine(&mut drill, &self.tuning, words);
+        if self.spared.is_empty() && !drill.is_stack() && may_end_below_quorum(&drill, words) {
+            return None;
+        }
+        spare(&mut drill, &self.spared, words);
+        self.can_be_a_file(&drill).then_some(drill)
+    }
+
+    fn reach(&self, drill: &DrillSpec) -> Option<Reached> {
+        self.test(drill.seed, drill, true, &Stop::default()).ok()?.reached
+    }
+
+    fn write(&self, drill: &DrillSpec, name: &str, about: &str) -> String {
+        let text = DrillSpec { name: name.to_owned(), about: about.to_owned(), ..drill.clone() }.to_toml("");
+        with_backend(&text, self.backend)
+    }
+}
+
+impl<S: Driver> Draws for RandomDrills<S> {
+    fn report(&self) -> Report {
+        let words = &self.words;
+        let verbs = || words.verbs.iter().map(|verb| (verb.name.to_owned(), 0)).collect();
+        let events = words.events.iter().map(|event| (event.name.to_owned(), 0)).collect();
+        let coverage = Coverage { events, verbs: verbs(), effective: verbs(), ..Coverage::default() };
+        let mut report =
+            Report::new(self.backend, self.like.as_ref().map_or("", |like| &like.name), coverage);
+        if let Some(points) = self.crash_points {
+            report.mix = serde_json::json!({ CRASH_POINT: points });
+        }
+        self.kept.begin(&mut report, self.like.as_ref().map_or(&[], |like| &like.files));
+        report
+    }
+
+    fn test(&self, seed: u64, drill: &DrillSpec, for_corpus: bool, stop: &Stop) -> Result<Tested, Halt> {
+        let (with_goals, options) = self.prepared(drill, for_corpus);
+        Ok(self.tested(seed, drill, for_corpus, self.system.judge(&with_goals, options, stop)?))
+    }
+
+    fn tester(&self) -> Tester<'_, DrillSpec> {
+        let mut player = Player::new(&self.system);
+        Box::new(move |seed, drill, for_corpus, stop| {
+            let (with_goals, options) = self.prepared(drill, for_corpus);
+            let booted = match self.crash_points {
+                Some(_) => first_influence(drill, power_loss(drill).unwrap_or_default()).unwrap_or_default(),
+                None => {
+                    shared_boot(drill).unwrap_or_default().min(first_influence(drill, 0).unwrap_or_default())
+                }
+            };
+            Ok(player.play(&with_goals, (options, stop), booted, |record| {
+                self.tested(seed, drill, for_corpus, record)
+            })?)
+        })
+    }
+
+    fn options(&self) -> &FuzzOptions {
+        &self.tuning
+    }
+
+    fn without(&self, drill: &DrillSpec, faults: &FaultSet) -> Option<DrillSpec> {
+        let mut edited = drill.clone();
+        let kept = classifier::<S>(drill).remove(&mut edited.steps, faults);
+        let fewer = without_steps(&edited, |step| kept.contains(&step));
+
+        Some(recovery(&self.system, drill).complete(&fewer)).filter(|drill| self.can_be_a_file(drill))
+    }
+
+    fn storage_faults(&self, drill: &DrillSpec, culprit: Option<HostIx>) -> Vec<StorageFaults> {
+        // Faults that the user has chosen are never skipped.
+        if self.tuning.is_confined() || self.crash_points.is_some() {
+            return Vec::new();
+        }
+        storage_faults::<S>(drill, culprit)
+    }
+
+    fn seeds_of_file(&self) -> Option<u64> {
+        self.kept.seeds
+    }
+
+    fn open(&self, drill: DrillSpec) -> (Arc<dyn Drill>, &'static str) {
+        (Arc::new(Loaded::new(self.system.clone(), drill)), S::ENGINE)
+    }
+
+    fn venue(&self, _seed: u64) -> &'static str {
+        S::ENGINE
+    }
+
+    fn apart(&self) -> Option<Apart> {
+        S::isolation()
+    }
+
+    fn has_setup(&self) -> bool {
+        self.like.as_ref().is_some_and(DrillSpec::has_setup)
+    }
+}

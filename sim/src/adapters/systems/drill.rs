@@ -1,0 +1,334 @@
+//! A scenario of a system, as the command plays, explains and shrinks it.
+
+use std::io::Write;
+use std::sync::Arc;
+use std::time::Duration;
+
+use firedrill_world::{Instant, micros};
+
+use super::faults::classifier;
+use super::outcome::{head, outcome};
+use crate::backend::{
+    Drill, Ended, Halt, Head, Inspected, Outcome, Play, Shrink, Shrunk, Size, Story, Traced, Trial, Trials,
+};
+use crate::clients::{self, Call, Operation};
+use crate::drill::{Branch, Driver, Options, Player, Unplayed, Unseen};
+use crate::explain::Diagnosis;
+use crate::explain::with_kinder_setting;
+use crate::inspect::{Evidence, Look};
+use crate::outcome::Violation;
+use crate::page::trace::Trace;
+use crate::page::{self, Drawing, Legend};
+use crate::record::Record;
+use crate::say::seconds;
+use crate::scenario::{Demands, DrillSpec, FaultSet, JITTER, StepIx, Variant, describe, without_steps};
+use crate::shrink::{ShrinkLimits, Task, Wanted, anchor, search};
+use crate::stop::Stop;
+use crate::story;
+use crate::system::Apart;
+use crate::why::{Event, EventKind, Needs, Replay, Run, Why};
+
+/// A valid scenario and its system.
+#[derive(Clone)]
+pub(super) struct Loaded<S> {
+    pub(super) system: S,
+    pub(super) scenario: Arc<DrillSpec>,
+}
+
+impl<S: Driver> Loaded<S> {
+    pub(super) fn new(system: S, scenario: DrillSpec) -> Self {
+        Self { system, scenario: Arc::new(scenario) }
+    }
+}
+
+impl From<Unplayed> for Halt {
+    fn from(unplayed: Unplayed) -> Self {
+        match unplayed {
+            Unplayed::Invalid(report) => Self::Invalid(report),
+            Unplayed::Stopped(at) => Self::Stopped(at.as_micros()),
+        }
+    }
+}
+
+impl<S: Driver> Drill for Loaded<S> {
+    fn head(&self) -> Head {
+        head(&self.scenario)
+    }
+
+    fn demands(&self) -> Demands {
+        self.scenario.demands()
+    }
+
+    fn text(&self) -> String {
+        self.scenario.to_toml("")
+    }
+
+    fn faults(&self) -> FaultSet {
+        classifier::<S>(&self.scenario).faults(&self.scenario.steps)
+    }
+
+    fn variant(&self, variant: Variant) -> Arc<dyn Drill> {
+        Arc::new(Self::new(self.system.clone(), self.scenario.variant(variant)))
+    }
+
+    fn trials<'a>(&'a self, stop: &'a Stop) -> Trials<'a> {
+        let head = self.head();
+        let demands = self.demands();
+        let mut player = Player::new(&self.system).with_slack(JITTER);
+
+        Box::new(move |variant| {
+            let drill = self.scenario.variant(variant);
+            let trial =
+                |record| Trial::of(outcome(&drill, S::ENGINE, record), &head.hosts, head.steps, &demands);
+            Ok(player.play(&drill, (Options::default(), stop), Duration::ZERO, trial)?)
+        })
+    }
+
+    fn without_steps(&self, steps: &[usize]) -> Option<Arc<dyn Drill>> {
+        let fewer = without_steps(&self.scenario, |step| !steps.contains(&step));
+        Some(Arc::new(Self::new(self.system.clone(), fewer)))
+    }
+
+    fn finding(&self) -> String {
+        self.scenario.to_finding("")
+    }
+
+    fn play(&self, play: &Play) -> Result<Outcome, Halt> {
+        let Play { seed, story, trace, record: marks, .. } = *play;
+        let options = Options { seed, story: story || marks, trace, marks, ..Options::default() };
+        let record = self.system.judge(&self.scenario, options, &play.stop)?;
+        let traced = trace.then(|| Seen {
+            trace: page::trace_of(&self.scenario, &record),
+            legend: page::legend(),
+            drill: self.clone(),
+            run: record.clone(),
+        });
+        let files = if play.record { S::files_of_last_run() } else { Default::default() };
+        let kinder = with_kinder_setting(&self.system, &self.scenario, &record, &play.stop);
+        let mut outcome = outcome(&self.scenario, S::ENGINE, record);
+        outcome.record.basis.with_setting = kinder;
+        Ok(Outcome { traced: traced.map(|seen| Box::new(seen) as _), files, ..outcome })
+    }
+
+    fn explain(&self, play: &Play) -> Result<(Outcome, Story), Halt> {
+        let record =
+            self.system.judge(&self.scenario, Options { seed: play.seed, ..Options::TOLD }, &play.stop)?;
+        let story = story::story(self.system.clone(), Arc::clone(&self.scenario), &record, play);
+        let kinder = with_kinder_setting(&self.system, &self.scenario, &record, &play.stop);
+        let mut outcome = outcome(&self.scenario, S::ENGINE, record);
+        outcome.record.basis.with_setting = kinder;
+        Ok((outcome, story))
+    }
+
+    fn shrink(&self, shrink: Shrink<'_>) -> Result<Option<Shrunk>, Halt> {
+        let options = Options { seed: shrink.seed, ..Options::default() };
+        let limits = ShrinkLimits { keep_nodes: shrink.keep_nodes, ..ShrinkLimits::default() };
+        let mut progress = |runs, least: &DrillSpec| {
+            (shrink.progress)(runs, Size { steps: least.steps.len(), hosts: least.hosts.len() })
+        };
+        let task = Task { known: None, options, limits, stop: shrink.stop, abort: shrink.abort };
+        let Some(mut shrunk) = search(&self.system, &self.scenario, &task, &mut progress)? else {
+            return Ok(None);
+        };
+        let ended = match (shrunk.finished, shrink.stop.is_due()) {
+            (true, _) => Ended::Minimal,
+            (false, true) => Ended::Stopped,
+            (false, false) => Ended::RunsMax,
+        };
+
+        let anchored =
+            shrink.anchor_until.and_then(|stop| anchor(&self.system, &shrunk.scenario, &self.scenario, stop));
+        if let Some(anchored) = anchored {
+            let record = self.system.judge(&anchored, Options::default(), shrink.abort)?;
+            if Wanted::of(&shrunk.scenario, &shrunk.record)
+                .is_some_and(|wanted| wanted.is_like(&anchored, &record))
+            {
+                shrunk.scenario = anchored;
+                shrunk.record = record;
+            }
+        }
+
+        let about = format!("Shrunk from {}.", shrink.origin);
+        let small = DrillSpec { name: shrink.name.to_owned(), about, ..shrunk.scenario };
+        let mut comment = shrunk.record.reported_violation().map_or_else(String::new, |broken| {
+            format!("Breaks {} at {} s.\n{}.\n", broken.oracle, seconds(broken.at_us), broken.headline())
+        });
+        if let Some(kinder) = with_kinder_setting(&self.system, &small, &shrunk.record, shrink.abort) {
+            comment.push_str(&format!("With {kinder}.\n"));
+        }
+        comment.push_str(&format!("Run: {}", shrink.command));
+
+        let text = small.to_finding(&comment);
+        let drill = Arc::new(Self::new(self.system.clone(), small));
+        Ok(Some(Shrunk { drill, text, flags: String::new(), runs: shrunk.runs, ended }))
+    }
+
+    fn inspected(&self) -> Option<&dyn Inspected> {
+        S::isolation().map(|_| self as _)
+    }
+}
+
+impl<S: Driver> Inspected for Loaded<S> {
+    fn has_secrets(&self) -> bool {
+        !self.scenario.secrets().is_empty()
+    }
+
+    fn step(&self, id: &str) -> Option<StepIx> {
+        self.scenario.steps.iter().position(|step| step.id.as_deref() == Some(id)).map(StepIx)
+    }
+
+    fn first_differing_call(&self, play: &Play) -> Option<[String; 2]> {
+        let options = Options { seed: play.seed, ..Options::default() };
+        let calls = S::compare_calls(&|| drop(self.system.judge(&self.scenario, options, &play.stop)));
+
+        // A run that was stopped lacks calls for that reason.
+        calls.filter(|_| !play.stop.is_due())
+    }
+
+    fn look(
+        &self,
+        play: &Play,
+        look: &Look,
+        out: &mut dyn Write,
+        err: &mut dyn Write,
+    ) -> Result<Evidence, Halt> {
+        let run = (play.seed.unwrap_or(self.scenario.seed), &play.stop);
+        self.system.inspect(&self.scenario, run, look, (out, err)).map_err(|unseen| match unseen {
+            Unseen::Unplayed(unplayed) => unplayed.into(),
+            Unseen::Refused(why) => why.into(),
+        })
+    }
+}
+
+/// A run that was traced.
+struct Seen<S> {
+    drill: Loaded<S>,
+    run: Record,
+
+    trace: Trace,
+    legend: Legend,
+}
+
+impl<S: Driver> Traced for Seen<S> {
+    fn lanes(&self) -> (&Trace, &Legend) {
+        (&self.trace, &self.legend)
+    }
+
+    fn page(&self, reproduce: &str, why: Option<Why>) -> String {
+        let (scenario, run) = (&*self.drill.scenario, &self.run);
+        let why = why.map(|why| story::explanation::<S>(scenario, run, why));
+        let cause = Diagnosis::of(&self.drill.system, scenario, run, &Stop::default());
+        let story = cause.as_ref().map(|cause| cause.story(run)).unwrap_or_default();
+        let programs = cause
+            .as_ref()
+            .map(|cause| story::page_of_programs(cause, scenario, &story, &run.history.entries));
+        page::of_system(scenario, run, reproduce, why.as_ref(), programs.as_ref())
+    }
+
+    fn draw(&self, drawing: Drawing) -> String {
+        page::drawn(drawing, &self.drill.scenario, &self.run)
+    }
+
+    fn futures(&self, stop: &Stop) -> (Box<dyn Replay + '_>, Run) {
+        let Loaded { system, scenario } = &self.drill;
+        let mut futures =
+            Futures { system, scenario, seed: self.run.seed, stop: stop.clone(), original: None };
+        // The moments of timers and disks are in the marks.
+        let marked =
+            system.judge(scenario, Options { seed: Some(self.run.seed), marks: true, ..Options::TOLD }, stop);
+        let original = futures.run(marked.as_ref().unwrap_or(&self.run), true);
+        futures.original = marked.ok();
+        (Box::new(futures), original)
+    }
+}
+
+/// A drill that fails, as the search for the deciding moment plays it.
+struct Futures<'a, S> {
+    system: &'a S,
+    scenario: &'a DrillSpec,
+    seed: u64,
+    stop: Stop,
+    original: Option<Record>,
+}
+
+impl<S: Driver> Futures<'_, S> {
+    fn step(&self, ix: usize) -> String {
+        format!("step {} ({})", ix + 1, describe::step(self.scenario, &self.scenario.steps[ix]))
+    }
+
+    fn run(&self, outcome: &Record, story: bool) -> Run {
+        let unfired: Vec<String> = outcome.unfired.iter().map(|ix| self.step(*ix)).collect();
+        let unfired = (&unfired[..], micros(self.scenario.time_limit));
+        let violation = outcome.reported_violation().as_deref().map(Violation::from);
+        let run = Run::new(
+            violation.as_ref(),
+            &crate::record::results(&outcome.expectations),
+            unfired,
+            &outcome.changes,
+        );
+        if !story {
+            return run;
+        }
+        let call = |Operation { client, host, call, asked, .. }: &Operation| {
+            let does = match call {
+                Call::Write(key, value) => format!("writes {value} to key {key}"),
+                Call::Read(key) => format!("reads key {key}"),
+            };
+            let text = format!("client {client} {does} on {}", self.scenario.name_of(*host));
+            Event { at_us: asked.as_micros(), kind: EventKind::Client, text }
+        };
+        let inputs = outcome.marks.iter().filter_map(|mark| mark.untold(self.scenario));
+        let inputs = inputs.map(|(at, text)| Event { at_us: at.as_micros(), kind: EventKind::Input, text });
+        run.with_story(
+            &outcome.firings,
+            &crate::record::entries(&outcome.story),
+            &page::trace_of(self.scenario, outcome),
+            clients::operations(&outcome.history).iter().map(call).chain(inputs).collect(),
+        )
+    }
+}
+
+impl<S: Driver> Replay for Futures<'_, S> {
+    fn steps(&self) -> Vec<String> {
+        (0..self.scenario.steps.len()).map(|ix| self.step(ix)).collect()
+    }
+
+    fn play(&self, branch: Branch, story: bool) -> Option<Run> {
+        self.play_all(&[branch], story, &self.stop, &|run| run).pop()?
+    }
+
+    fn play_all(
+        &self,
+        branches: &[Branch],
+        story: bool,
+        stop: &Stop,
+        trim: &dyn Fn(Run) -> Run,
+    ) -> Vec<Option<Run>> {
+        let mut player = Player::new(self.system);
+        let play = |branch: &Branch| {
+            let options = Options {
+                seed: Some(self.seed),
+                story,
+                trace: story,
+                branch: Some(*branch),
+                ..Options::default()
+            };
+            let keep = if branches.len() > 1 { branch.at.since(Instant::ZERO) } else { Duration::ZERO };
+            let tell = |record: Record| record.void.is_none().then(|| trim(self.run(&record, story)));
+            (!stop.is_due())
+                .then(|| player.play(self.scenario, (options, &self.stop.or_at(stop.decided)), keep, tell))?
+                .ok()?
+        };
+        branches.iter().map(play).collect()
+    }
+
+    fn needs(&self) -> Option<Needs> {
+        S::isolation().and_then(|_| {
+            crate::explain::needs(self.system, self.scenario, self.original.as_ref()?, &self.stop)
+        })
+    }
+
+    fn apart(&self) -> Option<Apart> {
+        S::isolation()
+    }
+}

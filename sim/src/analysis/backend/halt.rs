@@ -1,0 +1,90 @@
+//! Why a drill, a campaign or a command has no result.
+
+use std::io;
+
+use crate::artifact::ArtifactError;
+use crate::exit::Exit;
+use crate::file::Report;
+
+/// Why there is no result.
+#[derive(Debug)]
+pub enum Halt {
+    /// A file is not a valid scenario.
+    Invalid(Report),
+    /// It is valid, but cannot be played with these flags. A folder does without it.
+    Beyond(Report),
+    /// A file is not a usable artifact.
+    Artifact(Box<ArtifactError>),
+    /// Something else is wrong with what was asked for: what, where, and what to do.
+    Usage(String),
+    /// Two runs of one seed differ.
+    NotDeterministic(String),
+    /// Ctrl-C or a budget ended the run, so many microseconds into it.
+    Stopped(u64),
+    /// A bug in firedrill.
+    Internal(String),
+    /// The output cannot be written.
+    Output(io::Error),
+}
+
+impl Halt {
+    pub(crate) const fn exit(&self) -> Exit {
+        match self {
+            Self::Invalid(_) | Self::Beyond(_) | Self::Artifact(_) | Self::Usage(_) => Exit::Invalid,
+            Self::NotDeterministic(_) => Exit::NotDeterministic,
+            Self::Stopped(_) => Exit::Interrupted,
+            Self::Internal(_) | Self::Output(_) => Exit::Internal,
+        }
+    }
+
+    /// What is wrong in a sentence, and inside a scenario.
+    pub(crate) fn parts(&self) -> (Option<String>, Option<&Report>) {
+        match self {
+            Self::Invalid(report) | Self::Beyond(report) => (None, Some(report)),
+            Self::Artifact(error) => {
+                let report =
+                    if let ArtifactError::Scenario { report, .. } = &**error { Some(report) } else { None };
+                (Some(error.to_string()), report)
+            }
+            Self::Usage(why) | Self::NotDeterministic(why) | Self::Internal(why) => (Some(why.clone()), None),
+            Self::Stopped(at_us) => {
+                (Some(format!("interrupted at {} of the run", crate::say::moment(*at_us))), None)
+            }
+            Self::Output(error) => {
+                (Some(format!("the result cannot be written: {}", crate::file::refusal::using(error))), None)
+            }
+        }
+    }
+
+    /// Every problem, a line each.
+    pub(crate) fn reasons(&self) -> Vec<String> {
+        let (why, report) = self.parts();
+        why.into_iter()
+            .chain(report.into_iter().flat_map(Report::problems).map(ToString::to_string))
+            .collect()
+    }
+}
+
+impl From<Report> for Halt {
+    fn from(report: Report) -> Self {
+        Self::Invalid(report)
+    }
+}
+
+impl From<ArtifactError> for Halt {
+    fn from(error: ArtifactError) -> Self {
+        Self::Artifact(Box::new(error))
+    }
+}
+
+impl From<String> for Halt {
+    fn from(why: String) -> Self {
+        Self::Usage(why)
+    }
+}
+
+impl From<io::Error> for Halt {
+    fn from(error: io::Error) -> Self {
+        Self::Output(error)
+    }
+}

@@ -1,0 +1,68 @@
+//! One of several seeds of a drill, reduced to what decides whether to play the next.
+
+use serde::{Deserialize, Serialize};
+
+use super::outcome::Outcome;
+use crate::outcome::Failure;
+use crate::record::basis::Basis;
+use crate::scenario::Demands;
+use crate::verdict::Verdict;
+
+/// What a seed means for its drill.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum TrialResult {
+    /// It ran every check, and nothing failed.
+    Passed,
+    /// It failed as `fails` says.
+    Known,
+    /// A seed of a finding that says nothing either way. A campaign would pass over it too.
+    Inconclusive,
+    Failed,
+}
+
+/// A run of one seed. It can be sent from another process.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Trial {
+    pub(crate) result: TrialResult,
+    pub(crate) failure: Option<Failure>,
+    pub(crate) has_unfired_steps: bool,
+    pub(crate) effort: u64,
+    pub(crate) basis: Basis,
+}
+
+impl Trial {
+    /// Judges the outcome of a drill with these hosts and so many steps.
+    pub(crate) fn of(mut outcome: Outcome, hosts: &[String], steps: usize, demands: &Demands) -> Self {
+        let has_unfired_steps = !outcome.unfired.is_empty();
+        if let Some(finding) = &demands.finding {
+            outcome.judge_as_finding(finding, steps);
+        }
+
+        let verdict = |known: &[String], is_random| {
+            let waivers = outcome.waivers(hosts, known);
+            outcome.record.verdict(&waivers, is_random)
+        };
+        let other_known = demands.finding.as_ref().and_then(|finding| {
+            let known = outcome.record.known(&outcome.waivers(hosts, &finding.known));
+            known.filter(|_| verdict(&finding.known, true) == Verdict::Known).map(str::to_owned)
+        });
+
+        let result = if verdict(&[], false) == Verdict::Pass {
+            TrialResult::Passed
+        } else if verdict(demands.fails.as_slice(), false) == Verdict::Known {
+            TrialResult::Known
+        } else if other_known.is_some() || demands.finding.is_some() && verdict(&[], true) == Verdict::Pass {
+            TrialResult::Inconclusive
+        } else {
+            TrialResult::Failed
+        };
+
+        let Outcome { failure, record, numbers, .. } = outcome;
+        let mut basis = record.basis;
+        basis.judge_as_random();
+        if let Some(known) = other_known {
+            basis.warn("known", format!("a seed ended in `{known}`"));
+        }
+        Self { result, failure, has_unfired_steps, effort: numbers.effort(), basis }
+    }
+}

@@ -1,0 +1,144 @@
+//! The evidence of a campaign: that of all its runs, and what only their sum can lack.
+
+use super::report::{CRASH_POINT, Report};
+use super::unchecked::Gap;
+use crate::record::identity;
+use crate::scenario::CHECKED;
+use crate::verdict::{Breach, Evidence, Ruling, Waivers, judge};
+
+/// Something that a campaign as a whole has not tested.
+pub(crate) const fn untested(check: &str) -> Evidence<'_> {
+    Evidence::MissingCheck { check, cause: None, is_random: false }
+}
+
+impl Report {
+    /// Waivers have been applied to each run. Reports of early releases leave it to `is_liveness` to classify an invariant.
+    pub(crate) fn evidence(&self, is_liveness: impl Fn(&str) -> bool) -> Vec<Evidence<'_>> {
+        let mut evidence = Vec::new();
+        evidence.extend(self.has_complete_drill().then_some(Evidence::Completed));
+        evidence.extend(self.void.first().map(|_| Evidence::Unsupported));
+
+        for failed in &self.failures {
+            let rule = identity::rule(&failed.failure);
+            let liveness = failed.liveness || is_liveness(rule);
+            evidence.push(Evidence::Violation(Breach { rule, liveness, ..Breach::default() }));
+        }
+
+        evidence.extend(self.unchecked.0.values().map(Gap::evidence));
+        // A report of an earlier release counts such drills, and does not list their reasons.
+        evidence.extend((self.basis.unchecked() > 0).then_some(untested(CHECKED.name)));
+        evidence.extend(self.missed.iter().map(|goal| untested(goal)));
+        evidence.extend(self.lacks_crash_points().then_some(untested(CRASH_POINT)));
+        evidence
+    }
+
+    /// Names the drills that were cut off, if there are any.
+    pub(crate) fn describe_cut_off(&self) -> Option<String> {
+        let seeds: Vec<String> = self.cut_off.iter().map(u64::to_string).collect();
+        let s = if seeds.len() == 1 { "" } else { "s" };
+        (!seeds.is_empty())
+            .then(|| format!("seed{s} {} began, but the campaign ended before a verdict", seeds.join(", ")))
+    }
+
+    /// What a pass does not cover, beside the warnings of its drills.
+    pub(crate) fn caveats(&self) -> Vec<String> {
+        let left_out = self.left_out.iter().map(|expect| format!("random drills leave out the expectation `{expect}`; add in_fuzz = \"every\" or \"some\" to it"));
+        left_out.chain(self.describe_cut_off()).collect()
+    }
+
+    /// Whether some drill had a fault, and ran every check.
+    pub(crate) const fn has_complete_drill(&self) -> bool {
+        self.basis.incomplete < self.totals.seeds
+    }
+
+    pub(crate) fn lacks_crash_points(&self) -> bool {
+        let is_missed = self.basis.skipped.keys().any(|why| why.starts_with(CRASH_POINT));
+        self.crash_points().is_some() && (!self.complete || is_missed)
+    }
+
+    /// The gaps that keep it from passing, by their reasons.
+    pub(crate) fn gaps(&self) -> impl Iterator<Item = (&String, &Gap)> {
+        let counts = |gap: &Gap| matches!(judge(gap.evidence(), &Waivers::default()), Ruling::Counts(_));
+        self.unchecked.0.iter().filter(move |(_, gap)| counts(gap) || !self.has_complete_drill())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::campaign::{Coverage, Terms, Tested};
+    use crate::outcome::Failure;
+    use crate::seeds::Shard;
+    use crate::verdict::{Cause, Verdict, decide};
+
+    /// Results from this number on keep a campaign from passing.
+    const FIRST_BAD: usize = 5;
+
+    fn tested(seed: u64, result: usize) -> Tested {
+        let mut tested = Tested { seed, ..Tested::default() };
+        let why = format!("it cannot run in drill {seed}");
+
+        match result {
+            0 => {}
+            1 => tested.basis.known = Some("ready".to_owned()),
+            2 => tested.basis.miss_by("check", why, Some(Cause::BlockedCheck)),
+            3 => tested.basis.properties.note("a goal", None, true),
+            4 => tested.basis.properties.note("a goal", Some(true), true),
+            5 => tested.basis.miss("check", why),
+            6 => tested.void = Some(why),
+            _ => {
+                tested.failure = Some(Failure::Invariant(format!("rule_{result}")));
+                tested.liveness = result == 7;
+            }
+        }
+        tested.basis.judge_as_random();
+        tested
+    }
+
+    /// Plays the results on shards, merges those in this order, and judges.
+    fn merged(results: &[usize], order: &[u64]) -> (Verdict, Report) {
+        let of = order.len() as u64;
+        let shards = order.iter().map(|index| {
+            let mut report = Report::new("", "", Coverage::default());
+            report.shards = vec![Shard { index: index + 1, of }];
+            for (seed, result) in (0..).zip(results).filter(|(seed, _)| seed % of == *index) {
+                report.add(&tested(seed, *result));
+            }
+            report.judge(&Terms::default());
+            serde_json::from_str(&serde_json::to_string(&report).unwrap()).unwrap()
+        });
+
+        let mut report = Report::merge(shards).unwrap();
+        report.judge(&Terms::default());
+        (decide(report.evidence(|_| false), &Waivers::default()), report)
+    }
+
+    proptest! {
+        #[test]
+        fn sharding_never_changes_a_verdict(
+            results in proptest::collection::vec(0..9_usize, 0..6),
+            order in (1..5_u64).prop_flat_map(|of| Just(Vec::from_iter(0..of)).prop_shuffle()),
+        ) {
+            let (verdict, whole) = merged(&results, &[0]);
+            let (of_shards, sharded) = merged(&results, &order);
+            prop_assert_eq!(verdict, of_shards);
+            prop_assert_eq!(whole.unchecked, sharded.unchecked);
+            prop_assert_eq!(whole.basis, sharded.basis);
+        }
+
+        #[test]
+        fn one_bad_drill_is_enough(mut results in proptest::collection::vec(0..9_usize, 0..4), bad in FIRST_BAD..9) {
+            let (before, _) = merged(&results, &[0]);
+            results.push(bad);
+            prop_assert!(merged(&results, &[0]).0 >= before.max(Verdict::Incomplete));
+        }
+    }
+
+    #[test]
+    fn excused_and_known_drills_need_a_complete_one_beside_them() {
+        assert_eq!(merged(&[1, 2], &[0]).0, Verdict::Incomplete);
+        assert_eq!(merged(&[1, 2, 0], &[0]).0, Verdict::Pass);
+    }
+}

@@ -1,0 +1,36 @@
+//! Campaigns: the random drills of many seeds on several threads, and one report, whatever is drilled.
+//!
+//! A back end [draws](Draws) drills and tests them. `play` hands out the seeds and gathers a [`Report`]. Failed seeds are then
+//! grouped by cause, and one of each group is shrunk. Reports of shards merge.
+
+mod causes;
+mod evidence;
+mod exits;
+mod failed;
+mod finding;
+mod generator;
+mod kept;
+mod play;
+mod rate;
+mod report;
+mod storage;
+mod tested;
+mod unchecked;
+mod worker;
+
+pub(crate) use self::causes::{Causes, Suspect};
+pub(crate) use self::evidence::untested;
+pub(crate) use self::failed::CauseGroup;
+pub use self::failed::{Failed, Found};
+pub(crate) use self::finding::{Draft, name, origin};
+pub use self::finding::{RecordedFinding, look};
+pub use self::generator::{Draws, Generator, PlaysBatch, Prober, Steered, Stops, Tester};
+pub use self::kept::Kept;
+pub use self::play::{Job, Plan, Progress, Wish, play};
+pub(crate) use self::rate::{measure, seeds_unmeasured};
+pub(crate) use self::report::CRASH_POINT;
+pub use self::report::{FORMAT, GOALS_FROM_SEEDS, MergeError, Report, Terms, Totals};
+pub use self::storage::StorageFaults;
+pub use self::tested::{Coverage, Reach, Tested};
+pub(crate) use self::unchecked::{Gap, KeptDrill};
+pub use crate::page::campaign::page;

@@ -1,0 +1,166 @@
+//! The result of one seed, and what the drills of many reached.
+//!
+//! A name is counted once per drill, however often it occurred, so shards and threads add up in any order.
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+
+use firedrill_world::HostIx;
+use serde::{Deserialize, Serialize};
+
+use super::failed::Found;
+use super::storage::StorageFaults;
+use crate::outcome::Failure;
+use crate::record::basis::{Basis, count, merge};
+use crate::record::{ExpectationState, Record};
+use crate::scenario::{FaultSet, FuzzOptions};
+use crate::shrink::Symptoms;
+use crate::steer::Reached;
+use crate::verdict::Waivers;
+
+/// The result of one seed.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Tested {
+    /// The seed.
+    pub seed: u64,
+    /// Where it ran, in a word.
+    pub venue: Cow<'static, str>,
+    /// Why it failed, if it did.
+    pub failure: Option<Failure>,
+    /// The [identity](crate::record::identity) of that.
+    pub identity: String,
+    /// Whether that is about liveness.
+    pub liveness: bool,
+    /// Why the run says nothing of the system, if it does not.
+    pub void: Option<String>,
+    /// Inputs handled.
+    pub events: u64,
+    /// Inputs that a drill of this size is expected to handle; 0 if nobody knows.
+    pub expected: u64,
+    /// Virtual time, in microseconds.
+    pub simulated_us: u64,
+    /// What it reached.
+    pub reach: Reach,
+    /// The goals of the scenario that it reached.
+    pub goals: Vec<String>,
+    /// What a corpus keeps it for, if one asked and it passed.
+    pub reached: Option<Reached>,
+    /// What its verdict rests on.
+    pub basis: Basis,
+    pub(crate) facts: Option<Box<Found>>,
+    pub(crate) symptoms: Symptoms,
+    pub(crate) fate: Fate,
+    /// The identities of the exits that only a `restart` policy accepted.
+    pub(crate) supervised_exits: BTreeSet<String>,
+    /// The steps that never fired.
+    pub(crate) unfired: Vec<usize>,
+    /// The host whose own behaviour broke the rule.
+    pub(crate) culprit: Option<HostIx>,
+    /// Whether an expectation failed because its `from` never came. That has the identity of a real miss, but not its cause.
+    pub(crate) is_untriggered: bool,
+    /// The entries of `known` that name its failure if it needs their faults, by position.
+    pub(crate) suspected: Vec<usize>,
+    /// The faults of such entries without which it still fails.
+    pub(crate) left_out: FaultSet,
+    /// The storage faults without which it does not fail.
+    pub(crate) storage: Option<StorageFaults>,
+}
+
+/// What became of a seed that was handed to a thread.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Fate {
+    #[default]
+    Judged,
+    /// Its drill began, and was stopped.
+    CutOff,
+    /// The campaign was over before its drill began.
+    NotBegun,
+}
+
+/// What one drill reached, by the fields of [`Coverage`].
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "those of `Coverage`")]
+pub struct Reach {
+    pub events: Vec<Cow<'static, str>>,
+    pub verbs: Vec<Cow<'static, str>>,
+    pub effective: Vec<Cow<'static, str>>,
+    pub traces: Vec<Cow<'static, str>>,
+    pub pairs: Vec<Cow<'static, str>>,
+}
+
+/// Drills that reached something, by its name. What no drill reached is there with 0.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Coverage {
+    /// Events that nodes reported.
+    pub events: BTreeMap<String, u64>,
+    /// Verbs that fired.
+    pub verbs: BTreeMap<String, u64>,
+    /// Verbs that changed something.
+    pub effective: BTreeMap<String, u64>,
+    /// Traces that no event reports, but the state of nodes shows.
+    #[serde(default)]
+    pub traces: BTreeMap<String, u64>,
+    /// `kill, partition`: the second close upon the first.
+    pub pairs: BTreeMap<String, u64>,
+}
+
+impl Coverage {
+    /// Adds what one drill reached.
+    pub fn add(&mut self, Reach { events, verbs, effective, traces, pairs }: &Reach) {
+        for (counts, names) in self.all().into_iter().zip([events, verbs, effective, traces, pairs]) {
+            names.iter().for_each(|name| count(counts, name, 1));
+        }
+    }
+
+    /// Adds what other drills reached.
+    pub fn merge(&mut self, Self { events, verbs, effective, traces, pairs }: &Self) {
+        for (counts, others) in self.all().into_iter().zip([events, verbs, effective, traces, pairs]) {
+            merge(counts, others);
+        }
+    }
+
+    const fn all(&mut self) -> [&mut BTreeMap<String, u64>; 5] {
+        [&mut self.events, &mut self.verbs, &mut self.effective, &mut self.traces, &mut self.pairs]
+    }
+}
+
+impl Tested {
+    pub(super) fn unjudged(seed: u64, fate: Fate) -> Self {
+        Self { seed, fate, ..Self::default() }
+    }
+
+    /// Judges it as one drill of a campaign: `known` in `[fuzz]` may name its failure, and rules may excuse the checks that it missed.
+    pub fn judge<'a>(&mut self, options: &'a FuzzOptions, record: Record, mut waivers: Waivers<'a>) {
+        let unconditional = options.known.iter().filter(|known| known.needs.is_none());
+        waivers.known = unconditional.map(|known| known.pattern.as_str()).collect();
+        self.facts = self.failure.as_ref().and_then(|_| Found::facts(&record)).map(Box::new);
+        self.culprit = record.culprit;
+        self.liveness = record.violation.as_ref().is_some_and(|broken| broken.liveness);
+        self.is_untriggered = record.violation.is_none()
+            && record.unmet().next().is_some_and(|missed| missed.state == ExpectationState::NeverOpened);
+
+        let mut known = None;
+
+        if matches!(self.failure, Some(Failure::Invariant(_))) && self.void.is_none() {
+            let waivers = Waivers { names: record.basis.properties.names(), ..waivers.clone() };
+            let matches = |position: &usize| {
+                let known = vec![options.known[*position].pattern.as_str()];
+                record.known(&Waivers { known, ..waivers.clone() }).is_some()
+            };
+
+            self.suspected = (0..options.known.len()).filter(matches).collect();
+            known = record.known(&waivers).map(str::to_owned);
+            self.failure.take_if(|_| known.is_some());
+        }
+
+        self.supervised_exits = record.exits.into_iter().filter_map(|exit| exit.supervised).collect();
+        // The steps that a stopped run did not reach are needed once its cause is fixed.
+        self.unfired =
+            if record.is_abandoned && record.drill_end.is_none() { Vec::new() } else { record.unfired };
+        self.identity = record.identity.unwrap_or_default();
+        self.basis = Basis { known, ..record.basis };
+        self.basis.judge_missed(&waivers);
+        self.basis.judge_as_random();
+    }
+}

@@ -1,0 +1,11 @@
+//! Looks for the cause of a failure, by inspecting its run and by playing variations of it.
+
+mod cause;
+mod kinder;
+pub(crate) mod log;
+mod needs;
+mod suspects;
+
+pub(crate) use self::cause::Diagnosis;
+pub(crate) use self::kinder::with_kinder_setting;
+pub(crate) use self::needs::{Restarts, needs};

@@ -1,0 +1,211 @@
+//! Replays a recorded run and checks whether it is the same run.
+//!
+//! The drill of the [`Artifact`] runs as it is stored. First the schedule is compared (what was done to the cluster),
+//! then every event (the trail), then the results. If a run differs, it is run once more, to find out which of two
+//! very different things happened:
+//!
+//! - the two new runs are identical: the program behaves differently from the one that recorded, because its code
+//!   changed ([`Comparison::Changed`]). The recorded failure may be gone with it.
+//! - they differ too: the run is not deterministic ([`Comparison::NotDeterministic`]).
+//!
+//! An artifact of format 1 has digests of another function, so its events are compared by their hosts alone.
+//!
+//! The second run also shows what the first event that differs is. A scenario without a recording is compared with itself.
+
+use crate::artifact::{Artifact, FORMAT, Mark, Told, first_difference};
+use crate::backend::{Drill, Halt, Head, Outcome, Play};
+use crate::outcome::{Applied, Failure, Happening};
+
+/// Whether a run is the one that was recorded.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Comparison {
+    /// Fault for fault and event for event the same, with the same end.
+    Reproduced,
+    /// The program behaves differently now, the same every time.
+    Changed(Difference),
+    /// Two runs of now differ from each other.
+    NotDeterministic(Difference),
+}
+
+/// Where two runs part. What is `None` does not differ.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Difference {
+    /// The first fault that differs.
+    pub fault: Option<FaultDifference>,
+    /// The first event that differs.
+    pub event: Option<EventDifference>,
+    /// Why either run failed, where it did.
+    pub failures: (Option<Failure>, Option<Failure>),
+    /// The digest of either run.
+    pub digests: (String, String),
+}
+
+/// The first fault that differs, in either run; `None` where the run applied no more.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FaultDifference {
+    /// Which fault, counted from 0.
+    pub index: usize,
+    /// In the run that came first, the recording as a rule.
+    pub one: Option<Applied>,
+    /// In the run that is compared with it.
+    pub other: Option<Applied>,
+}
+
+/// The first event that differs.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct EventDifference {
+    /// Which event, counted from 0.
+    pub index: usize,
+    /// Events of either run.
+    pub events: (usize, usize),
+    /// The node of the run that came first, the recording as a rule; `None` where it was over by then.
+    pub one: Option<String>,
+    /// The node of the run that is compared with it; `None` where it was over by then.
+    pub other: Option<String>,
+    /// What the event was in a run of now, where there was one.
+    pub happening: Option<Happening>,
+}
+
+/// What a run is compared by.
+#[derive(Debug, Clone, Copy)]
+struct Run<'a> {
+    schedule: &'a [Applied],
+    trail: &'a [Mark],
+    digest: &'a str,
+    failure: &'a Option<Failure>,
+}
+
+impl<'a> Run<'a> {
+    fn of(Outcome { schedule, trail, digest, failure, .. }: &'a Outcome) -> Self {
+        Self { schedule, trail, digest, failure }
+    }
+}
+
+/// The artifact of a run that was [recorded](Play::record). `scenario` is the text of its drill.
+pub fn record(scenario: String, head: &Head, outcome: Outcome) -> Artifact {
+    let missed = outcome.expectations.iter().filter(|expectation| !expectation.held);
+    let missed = missed.map(|expectation| match &expectation.seen {
+        Some(seen) => format!("{} (seen: {seen})", expectation.text),
+        None => expectation.text.clone(),
+    });
+    Artifact {
+        format: FORMAT,
+        firedrill: env!("CARGO_PKG_VERSION").to_owned(),
+        missed: missed
+            .chain(outcome.unfired.iter().map(|(step, _)| format!("never fired: {step}")))
+            .collect(),
+        failure: outcome.failure,
+        violation: outcome.violation.as_ref().map(Told::from),
+        path: head.path().to_owned(),
+        seed: outcome.seed,
+        settings: outcome.settings,
+        digest: outcome.digest,
+        events: outcome.trail.len() as u64,
+        scenario,
+        files: outcome.files,
+        schedule: outcome.schedule,
+        trail: outcome.trail,
+    }
+}
+
+/// Plays a drill, and compares the run with its recording or, without one, with a second run.
+///
+/// # Errors
+/// Why a run has no outcome.
+pub fn replay(
+    drill: &dyn Drill,
+    recorded: Option<&Artifact>,
+    play: &Play,
+) -> Result<(Outcome, Comparison), Halt> {
+    let play =
+        Play { record: true, seed: play.seed.or(recorded.map(|recorded| recorded.seed)), ..play.clone() };
+    let (mut outcome, hosts) = (drill.play(&play)?, drill.head().hosts);
+    let changed = recorded.and_then(|recorded @ Artifact { schedule, trail, digest, failure, .. }| {
+        let compare = if recorded.has_comparable_digests() { compare } else { compare_without_digests };
+        compare(Run { schedule, trail, digest, failure }, Run::of(&outcome), &hosts)
+    });
+    // A run without a verdict may have been ended by a limit of real time, at another moment each time.
+    if changed.is_none() && (recorded.is_some() || outcome.record.void.is_some()) {
+        return Ok((outcome, Comparison::Reproduced));
+    }
+    let tell_event = changed.as_ref().and_then(|changed| Some(changed.event.as_ref()?.index));
+    let again = drill.play(&Play { tell_event, story: false, trace: false, ..play.clone() })?;
+    let told = |mut difference: Difference| {
+        difference.event.iter_mut().for_each(|event| event.happening = (again.happening)(event.index));
+        difference
+    };
+    let finding = match (compare(Run::of(&outcome), Run::of(&again), &hosts), changed) {
+        (Some(difference), _) => Comparison::NotDeterministic(told(difference)),
+        (None, Some(difference)) => Comparison::Changed(told(difference)),
+        (None, None) => Comparison::Reproduced,
+    };
+    if matches!(finding, Comparison::NotDeterministic(_)) {
+        outcome.differing_call = drill.inspected().and_then(|programs| programs.first_differing_call(&play));
+    }
+    Ok((outcome, finding))
+}
+
+/// As [`compare`], by faults, the host of each event, and the result.
+fn compare_without_digests(one: Run<'_>, other: Run<'_>, names: &[String]) -> Option<Difference> {
+    let hosts = |run: Run<'_>| -> Vec<Mark> {
+        run.trail.iter().map(|mark| Mark::from_bits(mark.host().0 as u64)).collect()
+    };
+    let difference = compare(
+        Run { trail: &hosts(one), digest: "", ..one },
+        Run { trail: &hosts(other), digest: "", ..other },
+        names,
+    )?;
+    Some(Difference { digests: (one.digest.to_owned(), other.digest.to_owned()), ..difference })
+}
+
+/// The artifacts of releases say "restart nobody" for a step that found no host.
+fn is_same_fault(recorded: Option<&Applied>, now: Option<&Applied>) -> bool {
+    let is_reworded = |(recorded, now): (&Applied, &Applied)| {
+        recorded.at_us == now.at_us
+            && recorded.fault.contains("nobody")
+            && now.fault.contains(crate::drill::NO_NODE)
+    };
+    recorded == now || recorded.zip(now).is_some_and(is_reworded)
+}
+
+/// Where two runs of one scenario part; `None` when they are one and the same.
+fn compare(one: Run<'_>, other: Run<'_>, names: &[String]) -> Option<Difference> {
+    let longer = one.schedule.len().max(other.schedule.len());
+    let fault = (0..longer).find(|&index| !is_same_fault(one.schedule.get(index), other.schedule.get(index)));
+    let fault = fault.map(|index| FaultDifference {
+        index,
+        one: one.schedule.get(index).cloned(),
+        other: other.schedule.get(index).cloned(),
+    });
+    let node = |trail: &[Mark], index: usize| names.get(trail.get(index)?.host().0).cloned();
+    let event = first_difference(one.trail, other.trail).map(|index| EventDifference {
+        index,
+        events: (one.trail.len(), other.trail.len()),
+        one: node(one.trail, index),
+        other: node(other.trail, index),
+        happening: None,
+    });
+    let differs =
+        fault.is_some() || event.is_some() || one.digest != other.digest || one.failure != other.failure;
+    differs.then(|| Difference {
+        fault,
+        event,
+        failures: (one.failure.clone(), other.failure.clone()),
+        digests: (one.digest.to_owned(), other.digest.to_owned()),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_released_artifact_may_say_restart_nobody() {
+        let applied = |fault: &str| Applied { at_us: 1, by: "the drill".to_owned(), fault: fault.to_owned() };
+        let is_same = |recorded, now| is_same_fault(Some(&applied(recorded)), Some(&applied(now)));
+
+        assert!(is_same("restart nobody", "restart (no node is down)"));
+        assert!(!is_same("restart a", "restart (no node is down)"));
+        assert!(!is_same("restart nobody", "restart a"));
+    }
+}

@@ -1,0 +1,309 @@
+//! Makes a shrunk drill fail with more seeds, so that it still fails once the system's timing has changed.
+//!
+//! Shrinking leaves every time at the edge of what still fails. This pass tries to tie each fault to the system call or event that
+//! came before it, and to give it more time. It keeps the edits with which more [variants](Variant) fail.
+//!
+//! No edit adds a fault or goes beyond the original time limit, so the result asks no more of a system than its campaign does.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::cause::Wanted;
+use super::plainer::{is_valid, shorter_wait};
+use crate::drill::{Driver, Options, Player, recovery};
+use crate::fuzz::{Recovery, shape};
+use crate::record::{Call, Record};
+use crate::scenario::{
+    Breakpoint, DrillSpec, JITTER, Pattern, Start, Step, StepIx, Subject, Target, Trigger, Variant,
+    earliest_with_breakpoints, without_steps,
+};
+use crate::stop::Stop;
+
+/// The variants that a drill is scored with, in each pass. The second is for failures that are too rare to show a gain in the first.
+const SAMPLES: [u64; 2] = [12, 36];
+/// A smaller gain may be chance.
+const GAIN_MIN: u64 = 3;
+/// The anchors that are tried for one step.
+const ANCHORS_MAX: usize = 12;
+/// A call that a run makes this rarely is counted from the start.
+const RARE_MAX: usize = 4;
+/// How much later than now the event of a step may come.
+const ROOM: Duration = Duration::from_secs(1);
+
+/// A drill that fails as `small` does, and more reliably; `None` if no edit helps. It was shrunk from `original`.
+pub(crate) fn anchor<S: Driver>(
+    system: &S,
+    small: &DrillSpec,
+    original: &DrillSpec,
+    stop: &Stop,
+) -> Option<DrillSpec> {
+    if small.steps.is_empty() {
+        return None;
+    }
+    let traced = system.judge(small, Options { trace: true, ..Options::default() }, stop).ok()?;
+
+    // The caller confirms the result with the whole time.
+    let settle_within = shorter_wait::<S>(small, &traced).or(small.settle_within);
+
+    let mut search = Search {
+        settle_within,
+        player: Player::new(system).with_slack(original.time_limit + JITTER * 4),
+        wanted: Wanted::of(small, &traced)?,
+        recovery: recovery(system, small),
+        time_limit_max: original.time_limit,
+        stop,
+        best: small.clone(),
+        samples: 0,
+        score: 0,
+    };
+
+    let plain = with_outages_as_one_step(small);
+    if search.fails(&search.finished(&plain)) {
+        search.best = plain;
+    }
+
+    for samples in SAMPLES {
+        search.samples = samples;
+        search.score = search.sample(&search.finished(&search.best), 0).0;
+
+        search.count_from_start();
+        search.lengthen_faults();
+        search.anchor_steps(small, &traced);
+        search.drop_steps();
+        if search.score * 4 >= samples {
+            break;
+        }
+    }
+    search.forget_file_names();
+
+    let best = search.finished(&search.best);
+    (best.to_toml("") != small.to_toml("")).then_some(best)
+}
+
+struct Search<'a, S> {
+    player: Player<'a, S>,
+    wanted: Wanted,
+    recovery: Recovery,
+    time_limit_max: Duration,
+    /// How long a sample may take to recover.
+    settle_within: Option<Duration>,
+    stop: &'a Stop,
+    /// It has yet to be [finished](Self::finished).
+    best: DrillSpec,
+    samples: u64,
+    /// How many of its samples fail.
+    score: u64,
+}
+
+impl<S: Driver> Search<'_, S> {
+    /// A call that comes once is missed by a breakpoint that begins to count too late.
+    fn count_from_start(&mut self) {
+        for index in 0..self.best.steps.len() {
+            if Breakpoint::of_step(&self.best.steps[index])
+                .is_some_and(|point| point.from > Some(Duration::ZERO))
+            {
+                let from_start = |point: &mut Breakpoint| point.from = Some(Duration::ZERO);
+                self.try_edit(self.score + GAIN_MIN, |drill| {
+                    Breakpoint::edit(&mut drill.steps[index], from_start)
+                });
+            }
+        }
+    }
+
+    /// A breakpoint without the name of a file survives a rename, which is worth some more seeds.
+    fn forget_file_names(&mut self) {
+        for index in 0..self.best.steps.len() {
+            if Breakpoint::of_step(&self.best.steps[index]).is_some_and(Breakpoint::names_file) {
+                let needed = self.score.min(self.samples / 3);
+                self.try_edit(needed, |drill| {
+                    Breakpoint::edit(&mut drill.steps[index], |it| it.object.clear())
+                });
+            }
+        }
+    }
+
+    /// Gives the system time to gather some state, and its timeouts time to expire.
+    fn lengthen_faults(&mut self) {
+        let left = self.time_limit_max.saturating_sub(self.best.time_limit);
+        let more = self.best.time_limit.min(left);
+        if more.is_zero() {
+            return;
+        }
+
+        self.try_edit(self.score + GAIN_MIN, |drill| {
+            drill.time_limit += more;
+            for lasts in drill.steps.iter_mut().filter_map(|step| step.lasts.as_mut()) {
+                *lasts += more.min(*lasts);
+            }
+        });
+    }
+
+    fn anchor_steps(&mut self, small: &DrillSpec, traced: &Record) {
+        for index in 0..self.best.steps.len() {
+            let step = self.best.steps[index].clone();
+            let is_repair = step.action.args.targets().any(|target| *target == Target::DOWN);
+            let mut firings = traced.firings.iter();
+            let Some(firing) = firings.find(|firing| small.steps[firing.step.0].action == step.action) else {
+                continue;
+            };
+            if is_repair {
+                continue;
+            }
+
+            let triggers = if self.recovery.dialect.capabilities.breakpoints {
+                calls_before(&traced.calls, firing.at.as_micros(), &step)
+            } else {
+                events(traced, &self.recovery, &step)
+            };
+            for trigger in triggers {
+                self.try_edit(self.score + GAIN_MIN, |drill| wait_for(drill, index, trigger));
+            }
+        }
+    }
+
+    /// Steps that only put a race in place are not needed once it has an anchor.
+    fn drop_steps(&mut self) {
+        for index in (0..self.best.steps.len()).rev() {
+            if self.best.steps.len() > 1 {
+                self.try_edit(self.score, |drill| *drill = without_steps(drill, |other| other != index));
+            }
+        }
+    }
+
+    /// Keeps an edit if at least `needed` samples fail with it.
+    fn try_edit(&mut self, needed: u64, edit: impl FnOnce(&mut DrillSpec)) {
+        let mut edited = self.best.clone();
+        edit(&mut edited);
+
+        let finished = self.finished(&edited);
+        let (score, Some(failing)) = self.sample(&finished, needed) else { return };
+        if score < needed {
+            return;
+        }
+
+        // The file has to fail with its own seed.
+        if !self.fails(&finished) {
+            edited = edited.variant(failing);
+            if !self.fails(&self.finished(&edited)) {
+                return;
+            }
+        }
+        self.best = edited;
+        self.score = score;
+    }
+
+    /// How many samples fail, and the first of them. Gives up once fewer than `needed` can.
+    fn sample(&mut self, drill: &DrillSpec, needed: u64) -> (u64, Option<Variant>) {
+        let mut failed = 0;
+        let mut first = None;
+
+        for played in 0..self.samples {
+            // If the first third all end alike, the others are assumed to.
+            let is_screened = played * 3 == self.samples;
+            if failed + (self.samples - played) < needed || is_screened && failed == 0 {
+                break;
+            }
+            if is_screened && failed == played {
+                return (self.samples, first);
+            }
+
+            let variant = Variant::new(drill.seed, played + 1, JITTER);
+            if self.fails(&drill.variant(variant)) {
+                failed += 1;
+                first.get_or_insert(variant);
+            }
+        }
+        (failed, first)
+    }
+
+    fn fails(&mut self, drill: &DrillSpec) -> bool {
+        if self.stop.is_due() || !is_valid(drill, &self.recovery.dialect) {
+            return false;
+        }
+
+        let drill = &DrillSpec { settle_within: self.settle_within, ..drill.clone() };
+        let is_wanted = |record: Record| self.wanted.is_like(drill, &record);
+        self.player.play(drill, (Options::default(), self.stop), Duration::ZERO, is_wanted).unwrap_or(false)
+    }
+
+    /// The drill with room for events that come later, and with the restart that it may need.
+    fn finished(&self, drill: &DrillSpec) -> DrillSpec {
+        let mut drill = drill.clone();
+        if drill.steps.iter().any(|step| matches!(step.start, Start::AfterEvent(..))) {
+            drill.time_limit = (drill.time_limit + ROOM).min(self.time_limit_max).max(drill.time_limit);
+        }
+        self.recovery.complete(&drill)
+    }
+}
+
+/// Writes a `kill` and its `restart` as one step with `for`, and leaves out a restart that only ends the drill.
+fn with_outages_as_one_step(drill: &DrillSpec) -> DrillSpec {
+    let moments = earliest_with_breakpoints(&drill.steps);
+    let mut merged = drill.clone();
+    let mut gone = BTreeSet::new();
+
+    for (index, pair) in drill.steps.windows(2).enumerate() {
+        let [fault, restart] = pair else { continue };
+        if !restart.action.is_plain_restart() || matches!(restart.start, Start::AfterEvent(..)) {
+            continue;
+        }
+
+        let is_for_down = restart.action.args.targets().any(|target| *target == Target::DOWN);
+        let ends_it = is_for_down || restart.action.args == fault.action.args;
+        let lasts = moments[index + 1].saturating_sub(moments[index]);
+
+        if fault.action.is("kill") && fault.lasts.is_none() && ends_it && !lasts.is_zero() {
+            merged.steps[index].lasts = Some(lasts);
+            gone.insert(index + 1);
+        } else if is_for_down && moments[index + 1] >= drill.end_of_breakpoints() {
+            gone.insert(index + 1);
+        }
+    }
+    without_steps(&merged, |index| !gone.contains(&index))
+}
+
+/// Has a step wait for a trigger. The timed steps after it keep their distance.
+fn wait_for(drill: &mut DrillSpec, index: usize, trigger: Trigger) {
+    let moments = earliest_with_breakpoints(&drill.steps);
+    drill.steps[index].start = Start::AfterEvent(trigger, Duration::ZERO);
+
+    for later in index + 1..drill.steps.len() {
+        if let Start::At(at) = drill.steps[later].start {
+            drill.steps[later].start =
+                Start::AfterStep(StepIx(later - 1), at.saturating_sub(moments[later - 1]));
+        }
+    }
+}
+
+/// A breakpoint for each kind of call that came shortly before a step.
+fn calls_before(calls: &[Call], at_us: u64, step: &Step<Trigger>) -> Vec<Trigger> {
+    let kind = |call: &Call| (call.host, call.operation, shape(call));
+    let mut seen = BTreeSet::new();
+    let before = calls.iter().rev().filter(|call| call.at_us <= at_us);
+    let mut recent: Vec<&Call> = before.filter(|call| seen.insert(kind(call))).take(ANCHORS_MAX).collect();
+    // The calls of the host that the step strikes come first.
+    recent.sort_by_key(|call| step.action.args.named().all(|host| host.0 != call.host));
+
+    let breakpoint = |call: &Call| {
+        let (host, operation, object) = kind(call);
+        let alike: Vec<&Call> = calls.iter().filter(|other| kind(other) == kind(call)).collect();
+
+        let from_us = if alike.len() <= RARE_MAX { 0 } else { call.at_us - call.at_us % 1_000 };
+        let nth = alike.iter().filter(|other| (from_us..=call.at_us).contains(&other.at_us)).count() as u64;
+        let from = Some(Duration::from_micros(from_us));
+        Trigger::Breakpoint(Breakpoint { operation, object, nth, from, on: vec![host] })
+    };
+    recent.into_iter().map(breakpoint).collect()
+}
+
+/// Each kind of event that the run had, on the host that the step strikes.
+fn events(traced: &Record, recovery: &Recovery, step: &Step<Trigger>) -> Vec<Trigger> {
+    let on = step.action.args.named().next();
+    let rows = traced.events.iter().filter_map(|name| recovery.dialect.event(name));
+
+    let patterns = rows.take(ANCHORS_MAX).map(|row| {
+        let about = if row.has_text { Subject::Text(String::new()) } else { Subject::Any };
+        Pattern { event: row.name, about, on }
+    });
+    patterns.map(Trigger::Event).collect()
+}

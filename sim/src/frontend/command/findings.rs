@@ -1,0 +1,361 @@
+//! Turns the failures of a campaign into files.
+//!
+//! The first seed of each identity is written as soon as it fails. After the campaign, seeds are grouped by cause, and one of each
+//! group is shrunk, anchored, measured and recorded. Ctrl-C or the budget may end that at any stage.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::Write;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use super::called::{self, is_test};
+use super::folder::Folder;
+use super::text;
+use crate::backend::{Backend, Halt};
+use crate::campaign::{
+    self, CauseGroup, Causes, Draft, Failed, Found, Generator, KeptDrill, Report, Suspect,
+};
+use crate::file::refusal;
+use crate::record::identity;
+use crate::scenario::{FaultSet, FindingOptions, with_backend};
+use crate::shrink::Symptoms;
+use crate::stop::{Stop, now};
+use crate::terminal::style::{FAINT, paint};
+
+/// The seeds of one rule whose causes are looked for. Each identity gets at least one.
+const SEEDS_PER_RULE: usize = 5;
+/// Without a budget: the runs that one cause of a foreign system may take, and the bounds on their time. A fixed time would leave
+/// the findings of a slow stack without an anchor.
+const RUNS_PER_CAUSE: u32 = 100;
+const CAUSE_TAKES_MIN: Duration = Duration::from_secs(90);
+const CAUSE_TAKES_MAX: Duration = Duration::from_secs(600);
+
+/// Real time that is shared out among the work that is left.
+#[derive(Clone, Copy)]
+struct Budget(Option<Instant>);
+
+impl Budget {
+    fn of(time: Option<Duration>) -> Self {
+        Self(time.and_then(|time| now().checked_add(time)))
+    }
+
+    fn share(self, parts: usize) -> Option<Duration> {
+        let left = self.0?.saturating_duration_since(now());
+        Some(left / u32::try_from(parts.max(1)).unwrap_or(u32::MAX))
+    }
+}
+
+/// The findings of one campaign.
+pub(super) struct Findings<'a> {
+    backend: &'a dyn Backend,
+    generator: &'a dyn Generator,
+    path: &'a Path,
+    folder: Folder<'a>,
+    /// The names of the files that were written during the campaign, by seed.
+    early: BTreeMap<u64, String>,
+    /// The real time of one drill of a foreign system.
+    drill_takes: Duration,
+    interrupt: Stop,
+}
+
+impl<'a> Findings<'a> {
+    pub(super) fn new(
+        backend: &'a dyn Backend,
+        generator: &'a dyn Generator,
+        path: &'a Path,
+        drill_takes: Duration,
+        interrupt: Stop,
+    ) -> Self {
+        let folder = Folder::new(path);
+        Self { backend, generator, path, folder, early: BTreeMap::new(), drill_takes, interrupt }
+    }
+
+    /// Writes the first seed of a failure as it was drawn. Returns its path, unless it has none.
+    pub(super) fn write_early(&mut self, report: &Report, failed: &Failed) -> Option<PathBuf> {
+        let name = self.first_draft(report, failed)?.found.name;
+        (!self.folder.lost.contains(&name)).then(|| self.folder.file(&name, "toml"))
+    }
+
+    /// Analyses all failures, within `budget` if there is one, and says on `progress` what it is at.
+    pub(super) fn analyse(
+        &mut self,
+        report: &mut Report,
+        budget: Option<Duration>,
+        progress: &mut dyn Write,
+    ) -> Result<(), Halt> {
+        for failed in &report.failures {
+            self.write_early(report, failed);
+        }
+
+        if !report.failures.is_empty() && !self.interrupt.within(budget).is_due() {
+            let line = "grouping and shrinking the failures; Ctrl-C keeps them as they are, and --shrink-for sets a limit";
+            writeln!(progress, "{}", paint(FAINT, line))?;
+        }
+
+        let budget = Budget::of(budget);
+        for index in 0..report.failures.len() {
+            let share = Budget::of(budget.share(report.failures.len() - index));
+            let failed = &report.failures[index];
+            let causes = self.causes(report, failed, share, progress)?;
+
+            let found = match causes.first() {
+                Some(group) => Some(group.found.clone()),
+                None => self.without_cause(report, failed, share)?,
+            };
+            report.failures[index].found = found;
+            report.failures[index].causes = causes;
+        }
+        Ok(())
+    }
+
+    fn causes(
+        &mut self,
+        report: &Report,
+        failed: &Failed,
+        budget: Budget,
+        progress: &mut dyn Write,
+    ) -> Result<Vec<CauseGroup>, Halt> {
+        let causes = Causes { generator: self.generator, report, failed };
+        let stop = self.interrupt.within(budget.share(3));
+        let seeds = causes.seeds(&stop);
+
+        let identities = report.failures.iter().filter(|other| other.failure == failed.failure).count();
+        let most = SEEDS_PER_RULE.div_ceil(identities);
+        let suspects = causes.group(seeds.clone(), most, &stop);
+
+        let mut groups: Vec<(CauseGroup, Symptoms)> = Vec::new();
+        for (done, suspect) in suspects.iter().enumerate() {
+            if let Some(group) = same_cause(&mut groups, &suspect.needs, suspect, suspect.is_minimal) {
+                group.seeds.extend(&suspect.seeds);
+                continue;
+            }
+
+            let seed = suspect.seeds[0];
+            let group_with = |found| {
+                (
+                    CauseGroup { seeds: suspect.seeds.clone(), likely: Vec::new(), found },
+                    suspect.symptoms.clone(),
+                )
+            };
+            if let Some(found) = in_other_words(report, failed, &suspect.needs) {
+                self.early.remove(&seed).iter().for_each(|name| self.folder.release(name));
+                groups.push(group_with(found));
+                continue;
+            }
+
+            let line = format!("shrinking seed {seed}: {} after {}", failed.failure, suspect.needs);
+            writeln!(progress, "{}", paint(FAINT, line))?;
+
+            let mut draft = self.draft(report, failed, seed, &suspect.left_out);
+            draft.set_facts(suspect.facts.clone());
+            let stop = self.shrink(&mut draft, budget.share(suspects.len() - done), suspect.run_takes)?;
+
+            // Shrinking may also replace a fault by a milder one, which other seeds of this cause do not have.
+            let left = draft.drill.faults();
+            let needs = if left.is_within(&suspect.needs) { left } else { suspect.needs.clone() };
+            if let Some(group) = same_cause(&mut groups, &needs, suspect, !draft.found.cut_short) {
+                group.seeds.extend(&suspect.seeds);
+                self.folder.release(&draft.found.name);
+                continue;
+            }
+
+            if let Some(found) = in_other_words(report, failed, &needs) {
+                self.folder.release(&draft.found.name);
+                groups.push(group_with(found));
+                continue;
+            }
+
+            draft.found.needs = Some(needs);
+            groups.push(group_with(self.finish(report, failed, draft, &stop)?));
+        }
+
+        let mut groups: Vec<CauseGroup> = groups.into_iter().map(|(group, _)| group).collect();
+        assign_others(&mut groups, seeds);
+        Ok(groups)
+    }
+
+    /// The first seed of a failure whose faults could not be tested, usually for lack of time.
+    fn without_cause(
+        &mut self,
+        report: &Report,
+        failed: &Failed,
+        budget: Budget,
+    ) -> Result<Option<Found>, Halt> {
+        let Some(mut draft) = self.first_draft(report, failed) else { return Ok(None) };
+        let stop = self.shrink(&mut draft, budget.share(1), Duration::ZERO)?;
+        self.finish(report, failed, draft, &stop).map(Some)
+    }
+
+    fn first_draft(&mut self, report: &Report, failed: &Failed) -> Option<Draft> {
+        let seed = failed.first_that_ends()?;
+        let mut draft =
+            self.draft(report, failed, seed, &failed.left_out.get(&seed).cloned().unwrap_or_default());
+
+        draft.set_facts(failed.first_facts.clone().unwrap_or_default());
+        self.early.insert(seed, draft.found.name.clone());
+        Some(draft)
+    }
+
+    /// Writes the drill of a seed.
+    fn draft(&mut self, report: &Report, failed: &Failed, seed: u64, left_out: &FaultSet) -> Draft {
+        let wanted = campaign::name(self.generator, report, seed, &failed.failure);
+        let name = self.early.get(&seed).cloned().unwrap_or_else(|| self.folder.reserve(&wanted));
+        let draft = Draft::new(self.generator, report, seed, left_out, name);
+
+        let text = draft.found.scenario.clone() + &self.options(report).to_toml("");
+        self.folder.write(&draft.found.name, "toml", &text);
+        draft
+    }
+
+    /// Shrinks and anchors a drill. Returns the end of its time, of which a part is left to measure it.
+    fn shrink(&self, draft: &mut Draft, budget: Option<Duration>, run_takes: Duration) -> Result<Stop, Halt> {
+        let usual = (run_takes * RUNS_PER_CAUSE).clamp(CAUSE_TAKES_MIN, CAUSE_TAKES_MAX);
+        let time = budget.or(self.backend.is_foreign().then_some(usual));
+        let [shrinking, anchoring, all] = stages(&self.interrupt, time);
+
+        if !shrinking.is_due() {
+            draft.shrink(&called::name(), &shrinking, Some(&anchoring), &self.interrupt)?;
+        }
+
+        // The slowest systems run out of time, and need the measurement most: it bounds what their findings cost to play.
+        Ok(if budget.is_some() { all } else { self.interrupt.clone() })
+    }
+
+    /// Measures and records a finding, and writes its files.
+    fn finish(
+        &mut self,
+        report: &Report,
+        failed: &Failed,
+        mut draft: Draft,
+        stop: &Stop,
+    ) -> Result<Found, Halt> {
+        let is_foreign = self.backend.is_foreign();
+        let (table, rate) =
+            campaign::measure(&*draft.drill, &failed.failure, &self.options(report), is_foreign, stop);
+        draft.found.scenario.push_str(&table);
+        draft.found.rate = rate;
+
+        let unrecorded = draft.found.clone();
+        let mut artifact = match (!self.interrupt.is_due()).then(|| draft.record(&self.interrupt)) {
+            None | Some(Err(Halt::Stopped(_))) => None,
+            Some(recorded) => Some(recorded?),
+        };
+        let mut found = draft.found;
+        if is_foreign && artifact.as_ref().is_some_and(|it| it.failure.as_ref() != Some(&failed.failure)) {
+            found = Found { unstable: true, ..unrecorded };
+            artifact = None;
+        }
+        // An artifact of the cluster is known by its settings.
+        if is_foreign && let Some(artifact) = &mut artifact {
+            artifact.scenario = with_backend(&artifact.scenario, self.backend.name());
+        }
+
+        let wanted = campaign::name(self.generator, report, found.seed, &failed.failure);
+        self.folder.finish(&wanted, &mut found, artifact);
+        Ok(found)
+    }
+
+    fn options(&self, report: &Report) -> FindingOptions {
+        // A test knows its own file.
+        let mut renew = Vec::from_iter(report.like.clone().filter(|_| !is_test()));
+        renew.extend(report.chosen_faults().map(|faults| format!("--faults={faults}")));
+        renew.extend(self.backend.terms(report).flags.split_whitespace().map(str::to_owned));
+
+        // A finding has been stripped of the faults of the other entries.
+        let known = self.generator.options().known.iter().filter(|known| known.needs.is_none());
+        let seeds = campaign::seeds_unmeasured(self.drill_takes);
+        let options =
+            FindingOptions::unmeasured(seeds, known.map(|known| known.text.clone()).collect(), renew);
+        let backend = Some(self.backend.name().to_owned());
+        FindingOptions { backend, ..options }
+    }
+
+    /// Keeps the first drill of each reason for a missed check. It is not shrunk: leaving out a restart would only give another reason.
+    pub(super) fn keep_unchecked(&mut self, report: &mut Report) {
+        let gaps: Vec<_> = report.gaps().map(|(reason, gap)| (reason.clone(), gap.clone())).collect();
+
+        for (reason, mut gap) in gaps {
+            let comment = format!("Not checked: {}: {}", gap.check, gap.why);
+            gap.kept = Some(self.keep_example(report, "incomplete", gap.first_seed, &comment));
+            report.unchecked.0.insert(reason, gap);
+        }
+    }
+
+    /// Keeps one drill for each distinct exit that a `restart` policy accepted.
+    pub(super) fn keep_exits(&mut self, report: &mut Report) {
+        let mut exits = std::mem::take(&mut report.supervised_exits);
+        for (exit, example) in &mut exits.0 {
+            example.kept =
+                Some(self.keep_example(report, "exit", example.seed, &format!("Supervised exit: {exit}")));
+        }
+        report.supervised_exits = exits;
+    }
+
+    fn keep_example(&mut self, report: &Report, prefix: &str, seed: u64, comment: &str) -> KeptDrill {
+        // `run` would fail for a step that waits in vain, and a campaign does not.
+        let (drawn, _) = self.generator.drill(report.shards[0].place(report.seeds, seed), seed);
+        let drill =
+            report.unfired.get(&seed).and_then(|unfired| drawn.without_steps(unfired)).unwrap_or(drawn);
+
+        let origin = campaign::origin(self.generator, report, seed);
+        let text = format!("# Drawn from {origin}.\n# {}\n{}", comment.replace('\n', " "), drill.finding());
+        let scenario = with_backend(&text, self.backend.name());
+        KeptDrill { name: self.folder.add(&format!("{prefix}-{seed}"), &scenario), scenario }
+    }
+
+    /// Reports why files could not be written, and returns their names.
+    pub(super) fn close(self, err: &mut dyn Write) -> Result<BTreeSet<String>, Halt> {
+        if let Some(error) = &self.folder.error {
+            let why = refusal::using(error);
+            let message = format!(
+                "findings cannot be kept in {}: {why}; choose another folder with --keep",
+                self.path.display()
+            );
+            write!(err, "{}", text::error(message))?;
+        }
+        Ok(self.folder.lost)
+    }
+}
+
+/// When the shrinking, the anchoring and the measuring of one finding end.
+pub(super) fn stages(interrupt: &Stop, time: Option<Duration>) -> [Stop; 3] {
+    [35, 80, 100].map(|percent| interrupt.within(time.map(|time| time / 100 * percent)))
+}
+
+/// The finding of another wrong history of the same service that needs these faults.
+fn in_other_words(report: &Report, failed: &Failed, needs: &FaultSet) -> Option<Found> {
+    let is_alike = |other: &&Failed| {
+        other.failure == failed.failure
+            && identity::is_of_history(&failed.failure)
+            && identity::parts(&other.identity).1 == identity::parts(&failed.identity).1
+    };
+
+    let mut groups = report.failures.iter().filter(is_alike).flat_map(|other| &other.causes);
+    groups.find(|group| group.found.needs.as_ref() == Some(needs)).map(|group| group.found.clone())
+}
+
+/// The group that needs these faults. Unless they are minimal, a part of them will do if the symptoms are the same.
+fn same_cause<'g>(
+    groups: &'g mut [(CauseGroup, Symptoms)],
+    needs: &FaultSet,
+    suspect: &Suspect,
+    is_minimal: bool,
+) -> Option<&'g mut CauseGroup> {
+    groups.iter_mut().find_map(|(group, symptoms)| {
+        let own = group.found.needs.as_ref()?;
+        let is_part = !is_minimal && own.is_within(needs) && *symptoms == suspect.symptoms;
+        (own == needs || is_part).then_some(group)
+    })
+}
+
+/// Gives each seed that was not analysed to the first group whose faults it has.
+fn assign_others(groups: &mut [CauseGroup], mut seeds: Vec<(u64, FaultSet)>) {
+    seeds.retain(|(seed, _)| groups.iter().all(|group| !group.seeds.contains(seed)));
+
+    for group in groups {
+        let has_them =
+            |faults: &FaultSet| group.found.needs.as_ref().is_some_and(|needs| needs.is_within(faults));
+        group.likely = seeds.extract_if(.., |(_, faults)| has_them(faults)).map(|(seed, _)| seed).collect();
+        group.seeds.sort_unstable();
+    }
+}

@@ -1,0 +1,270 @@
+//! `fuzz`: plays drills drawn from seeds, until one fails or there are enough.
+//!
+//! Findings go to standard output and are the same for the same seeds, whatever the threads. Progress and speed go to standard error. A
+//! failure is shrunk and kept as two files: a scenario to read and run, and an artifact to replay.
+
+use std::collections::BTreeSet;
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::called::name;
+use super::cases::{self, CampaignResult, Demand};
+use super::cli::FuzzArgs;
+use super::context::Context;
+use super::findings::Findings;
+use super::pace::{Hangs, Meter};
+use super::{files, text};
+use crate::backend::{Backend, Halt, Outcome, Play, Request, Source};
+use crate::campaign::{self, Failed, Generator, Plan, Progress, Report, Wish};
+use crate::exit::Exit;
+use crate::replay::{self, Comparison};
+use crate::scenario::KnownFailure;
+use crate::scenario::USUAL_SEEDS;
+use crate::scenario::stack::SETUP;
+use crate::seeds::Seeds;
+use crate::stop::now;
+use crate::terminal::style::{BAD, FAINT, paint};
+
+/// How long a test shrinks its findings.
+const TEST_SHRINKS_FOR: Duration = Duration::from_secs(60);
+
+/// How long the campaign of a test goes on once it has failed. A drill in which a client hangs can take seconds on turmoil.
+const FAILED_TEST_GOES_ON: Duration = Duration::from_secs(10);
+
+/// Plays the campaign that the arguments describe.
+pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, Halt> {
+    let options = &args.campaign;
+    options.check(args.file.as_deref())?;
+    args.report.iter().try_for_each(|to| files::writable(to))?;
+    let like = args.like.as_deref().or(args.file.as_deref()).or(context.default_backend().usual_file());
+    let like = like.map(|path| files::exists(path).and_then(|()| Ok(Source::read(path)?))).transpose()?;
+    let backend = like.as_ref().map_or(Ok(context.default_backend()), |like| context.choose(like))?;
+    let corpus: Vec<Source> =
+        options.corpus_files()?.iter().map(|file| Source::read(file)).collect::<Result<_, _>>()?;
+    for file in &corpus {
+        context.choose(file)?;
+    }
+    if like.is_none()
+        && !backend.is_foreign()
+        && let Some(command) = own_campaign(context)
+    {
+        writeln!(
+            context.err,
+            "note: without a file, this tests the built-in cluster, and none of your code; for that, run `{command}`"
+        )?;
+    }
+
+    let request = Request {
+        like: like.as_ref(),
+        settings: &context.settings,
+        steering: options.steering(),
+        corpus: &corpus,
+        crash_points: args.crash_points,
+        faults: &args.faults,
+    };
+    let generator = backend.generator(request, context.err)?;
+    let usual = generator.seeds_of_file().unwrap_or(if backend.is_foreign() { USUAL_SEEDS } else { 2_000 });
+    let seeds = match args.crash_points {
+        true => crash_points(generator.report().crash_points(), args.seeds)?,
+        false => options.seeds(args.seeds, Seeds { from: 0, to: usual })?,
+    };
+    let shard = options.shard()?;
+    usable(&options.keep)?;
+    generator.leaves_room(shard.count(seeds))?;
+    let began = now();
+    let mut plan = Plan {
+        seeds,
+        shard,
+        // A thread without a seed would be useless.
+        jobs: options.jobs().min(usize::try_from(shard.count(seeds)).unwrap_or(usize::MAX)),
+        // A sabotage only has to be noticed once.
+        fail_fast: options.fail_fast || generator.report().sabotage.is_some(),
+        budget: options.budget,
+        stop: context.stop.clone(),
+    };
+    let played = repeats(backend, &*generator, &plan).and_then(|drill_takes| {
+        plan.budget = plan.budget.map(|budget| budget.saturating_sub(began.elapsed()));
+        let mut findings =
+            Findings::new(backend, &*generator, &options.keep, drill_takes, context.stop.clone());
+        let mut report = play(context, backend, &generator, &plan, args, &mut findings)?;
+        let demand =
+            if context.stop.is_due() && !report.complete { Demand::Interrupted } else { Demand::ItsShards };
+        report.interrupted.extend((demand == Demand::Interrupted).then_some(shard));
+        if backend.is_foreign() || !report.follows_seeds() {
+            show_hung(&*generator, &report, context.err)?;
+        }
+
+        let budget =
+            args.shrink_for.or(options.budget).or(super::called::is_test().then_some(TEST_SHRINKS_FOR));
+        let progress: &mut dyn Write = if options.quiet { &mut io::sink() } else { context.err };
+        for KnownFailure { text, .. } in &generator.options().known {
+            if !report.basis.known.contains_key(text) {
+                writeln!(
+                    progress,
+                    "note: no drill ended in the known failure `{text}`; remove it if it is fixed"
+                )?;
+            }
+        }
+
+        findings.analyse(&mut report, budget, progress)?;
+        findings.keep_unchecked(&mut report);
+        findings.keep_exits(&mut report);
+        Ok((report, demand, findings.close(context.err)?))
+    });
+    if let Err(Halt::NotDeterministic(why)) = &played {
+        text::publish(args.format, &cases::parted(backend, why), context.out, context.err)?;
+    }
+    let (report, demand, lost) = played?;
+    let folder = options.keep.to_string_lossy();
+    let result = CampaignResult::new(backend, &report, demand, &folder, Some(&lost));
+    text::campaign::tell(&result, args.format, context.out, context.err)?;
+    args.report.iter().try_for_each(|to| files::put(to, &result.page()))?;
+    let hurry = context
+        .stop
+        .within(options.budget.map(|budget| budget.saturating_mul(2).saturating_sub(began.elapsed())));
+
+    for failed in report.failures.iter().flat_map(Failed::by_cause) {
+        if let Some(found) = failed.found.filter(|found| found.unstable) {
+            write!(context.err, "{}", text::error(text::failed_once(found.seed, &failed.failure)))?;
+        }
+    }
+
+    match generator.save(report.totals.seeds, &hurry) {
+        Ok(()) => Ok(result.exit()),
+        Err(why) => {
+            Ok(write!(context.err, "{}", text::error(why)).map(|()| result.exit().max(Exit::Invalid))?)
+        }
+    }
+}
+
+/// The command that fuzzes the project in the working directory, if that has a system of its own.
+fn own_campaign(context: &Context<'_>) -> Option<String> {
+    let entries = [".", "scenarios", "drills"].into_iter().flat_map(std::fs::read_dir).flatten().flatten();
+    let paths: BTreeSet<PathBuf> = entries
+        .map(|entry| entry.path())
+        .filter(|path| crate::file::has_extension(path, "toml") && path.is_file())
+        .collect();
+    let is_of_programs =
+        |path: &&PathBuf| Source::read(path).is_ok_and(|file| crate::backend::names_program(&file.table()));
+
+    if let Some(drill) = paths.iter().find(is_of_programs) {
+        Some(format!("{} fuzz {}", context.program, super::shell::quoted(&drill.to_string_lossy())))
+    } else {
+        let has_tests = Path::new("tests/drills.rs").exists()
+            || Path::new("Cargo.toml").exists() && !Path::new("scenarios").exists();
+        has_tests.then(|| "cargo test".to_owned())
+    }
+}
+
+/// The runs to play, for so many crash points.
+fn crash_points(all: Option<u64>, asked: Option<Seeds>) -> Result<Seeds, String> {
+    let all = all.ok_or("--crash-points is for drills of programs, and this file has none; leave it out")?;
+    let all = all * crate::fuzz::CrashPoints::RUNS_PER_POINT;
+    let Seeds { from, to } = asked.unwrap_or(Seeds::ENDLESS);
+    match all {
+        0 => Err("this drill has no crash point: no host that may lose power changes a file or sends anything; give it clients, or allow \
+                  \"power\" in `faults`"
+            .to_owned()),
+        _ if from >= all => Err(format!("there is no run {from}: for its crash points, this drill has 0..{all}")),
+        _ => Ok(Seeds { from, to: to.min(all) }),
+    }
+}
+
+/// A campaign proves nothing unless its drills repeat. Returns the time of one play, or zero if none was needed.
+fn repeats(backend: &dyn Backend, generator: &dyn Generator, plan: &Plan) -> Result<Duration, Halt> {
+    let Some(seed) = plan.shard.nth(plan.seeds, 0).filter(|_| backend.is_foreign()) else {
+        return Ok(Duration::ZERO);
+    };
+    let began = now();
+
+    // Most of a budget is for the campaign itself.
+    let play = Play { stop: plan.stop.within(plan.budget.map(|budget| budget / 4)), ..Play::default() };
+    match replay::replay(&*generator.drill(0, seed).0, None, &play) {
+        Ok((outcome, Comparison::NotDeterministic(difference))) => Err(text::parted(&outcome, &difference)),
+        // Every other seed would say the same.
+        Ok((Outcome { violation: Some(broken), .. }, _)) if broken.invariant == SETUP.demands => {
+            Err(format!("the stack does not come up: {}; `{} run` shows what it prints", broken.fact, name())
+                .into())
+        }
+        Ok(_) | Err(Halt::Stopped(_)) => Ok(began.elapsed() / 2),
+        Err(halt) => Err(halt),
+    }
+}
+
+/// Plays the seeds, and shows how it goes.
+fn play(
+    context: &mut Context<'_>,
+    backend: &dyn Backend,
+    generator: &Arc<dyn Generator>,
+    plan: &Plan,
+    args: &FuzzArgs,
+    findings: &mut Findings<'_>,
+) -> Result<Report, Halt> {
+    let (quiet, ends) =
+        (args.campaign.quiet, args.seeds.is_some() || args.crash_points || !args.campaign.is_open_ended());
+    let mut meter = Meter::new("seeds", plan.shard.count(plan.seeds), quiet, ends);
+    let (mut hangs, mut announced) = (Hangs::default(), BTreeSet::new());
+    let (is_in_a_hurry, mut failed_at) = (super::called::is_test() && plan.budget.is_none(), None);
+    let mut watch = |Progress { report, running }: &Progress<'_>| {
+        for failed in report.failures.iter().filter(|failed| announced.insert(failed.identity.clone())) {
+            let so_far = Report { faults: args.faults.iter().cloned().collect(), ..(*report).clone() };
+            let path = findings.write_early(&so_far, failed);
+
+            if !quiet {
+                let file = path.map(|path| format!(" ({})", path.display())).unwrap_or_default();
+                let line = format!(
+                    "  {} seed {} fails: {}{file}",
+                    paint(BAD, "✗"),
+                    failed.seeds[0],
+                    failed.identity
+                );
+                meter.say(&line, context.err);
+            }
+        }
+        meter.tell(
+            report.totals.seeds + report.storage.skipped,
+            report.failures.iter().map(|failed| failed.seeds.len()).sum(),
+            context.err,
+        );
+        // A foreign node that is stuck keeps its core for good, and so would the next one.
+        let has_lost_a_core =
+            backend.is_foreign() && report.failures.iter().any(|failed| !failed.hung.is_empty());
+        failed_at = failed_at.or_else(|| (is_in_a_hurry && !report.failures.is_empty()).then(now));
+        let has_enough = failed_at.is_some_and(|at| at.elapsed() > FAILED_TEST_GOES_ON);
+        match hangs.look(running, backend.is_foreign()) {
+            Some(seed) => Wish::Abandon { seed },
+            None if has_lost_a_core || has_enough => Wish::Finish,
+            None => Wish::GoOn,
+        }
+    };
+    let played = campaign::play(generator, plan, &mut |job| drop(std::thread::spawn(job)), &mut watch);
+    meter.clear();
+    let mut report = played?;
+    report.faults = args.faults.iter().cloned().collect();
+    report.judge(&backend.terms(&report));
+    if !quiet {
+        writeln!(context.err, "{}", paint(FAINT, meter.summary(report.totals.seeds)))?;
+    }
+    Ok(report)
+}
+
+/// Whether the folder for findings can be used: if a file is in its way, it is better to fail now than after an hour
+/// of playing. Anything else that prevents writing shows when there is something to write.
+fn usable(folder: &Path) -> Result<(), String> {
+    let there = folder.ancestors().find(|path| path.exists());
+    there.filter(|path| !path.is_dir()).map_or(Ok(()), |file| {
+        let (folder, file) = (folder.display(), file.display());
+        Err(format!("findings cannot be kept in {folder}: {file} is a file; choose a folder with --keep"))
+    })
+}
+
+/// A drill that never ended has no file, and with a corpus its seed alone would not bring it back.
+fn show_hung(generator: &dyn Generator, report: &Report, err: &mut dyn Write) -> io::Result<()> {
+    for seed in report.failures.iter().flat_map(|failed| &failed.hung) {
+        let (drill, _) = generator.drill(report.shards[0].place(report.seeds, *seed), *seed);
+        writeln!(err, "the drill of seed {seed}:\n{}", drill.text())?;
+    }
+    Ok(())
+}

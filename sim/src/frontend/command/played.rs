@@ -1,0 +1,165 @@
+//! A drill that ran, ready to print. All formats agree because they read this one value.
+
+use std::time::Duration;
+
+use crate::backend::{Head, Outcome};
+use crate::exit::Exit;
+use crate::outcome::Verdict;
+use crate::replay::{Comparison, Difference};
+use crate::results::{self, Case, Drill, Fact};
+use crate::say;
+use crate::scenario::CHECKED;
+use crate::verdict::{Evidence, Waivers, decide};
+
+/// One drill that ran.
+pub(super) struct Played {
+    pub(super) backend: &'static str,
+    pub(super) head: Head,
+    /// The known defect that its file names.
+    pub(super) fails: Option<String>,
+    pub(super) outcome: Outcome,
+    pub(super) real: Duration,
+    /// The comparison with a second run, if there was one.
+    pub(super) twice: Option<Comparison>,
+    /// The command that repeats the run, here and on another machine.
+    pub(super) reproduce: String,
+    pub(super) elsewhere: String,
+    /// The command that tells its story.
+    pub(super) explain: Option<String>,
+    /// For a finding: the command that looks for its failure again.
+    pub(super) renew: Option<String>,
+    /// How many seeds were played to choose this one.
+    pub(super) seeds: u64,
+    /// How many earlier seeds of `--seeds` showed the known defect.
+    pub(super) known_before: u64,
+}
+
+impl Played {
+    /// Where its two runs part, if they do.
+    pub(super) const fn parted(&self) -> Option<&Difference> {
+        if let Some(Comparison::NotDeterministic(difference)) = &self.twice { Some(difference) } else { None }
+    }
+
+    /// Whether it failed by the defect that its file names.
+    pub(super) fn is_known(&self) -> bool {
+        self.outcome.record.known(&self.waivers()).is_some()
+    }
+
+    fn waivers(&self) -> Waivers<'_> {
+        self.outcome.waivers(&self.head.hosts, self.fails.as_slice())
+    }
+
+    /// Whether it is a finding whose trigger did not come.
+    pub(super) fn is_stale(&self) -> bool {
+        self.outcome.record.is_stale() && self.exit() == Exit::NothingRan
+    }
+
+    /// ` with 20 seeds`, if there were several.
+    pub(super) fn with_seeds(&self) -> String {
+        if self.seeds > 1 { format!(" with {} seeds", self.seeds) } else { String::new() }
+    }
+
+    /// What is wrong if it passed although its file names a defect.
+    pub(super) fn fixed(&self) -> Option<String> {
+        let known = self
+            .fails
+            .as_ref()
+            .filter(|_| self.outcome.failure.is_none() && !self.outcome.record.is_stale())?;
+        if self.known_before > 0 {
+            return Some(format!(
+                "the file says that this drill breaks `{known}`. Earlier seeds do, but this one passes, and --seeds requires the defect \
+                 in every seed: leave out --seeds, or add an empty [finding] table to accept seeds that pass"
+            ));
+        }
+
+        let others = if self.seeds > 1 {
+            format!("; none of {} further seeds shows that", self.seeds - 1)
+        } else {
+            String::new()
+        };
+        Some(format!(
+            "the file says that this drill breaks `{known}`, and it passes{others}: if the defect is fixed, remove `fails`"
+        ))
+    }
+
+    pub(super) fn why_stale(&self) -> String {
+        format!("nothing failed, but the event that this finding waits for never came{}", self.with_seeds())
+    }
+
+    /// How the command ends if this is the only result.
+    pub(super) fn exit(&self) -> Exit {
+        let mut waivers = self.waivers();
+        // A stale run cannot tell whether its known defect is fixed.
+        waivers.known.retain(|_| !self.outcome.record.is_stale());
+
+        let verdict = self.outcome.record.verdict(&waivers, false);
+        let of_both_runs = self.parted().map(|_| decide([Evidence::Divergence], &waivers));
+        of_both_runs.unwrap_or(verdict).into()
+    }
+
+    /// The verdict in a word or two.
+    pub(super) fn verdict(&self) -> &'static str {
+        match (self.exit(), self.outcome.verdict) {
+            (Exit::NotDeterministic, _) => "not deterministic",
+            (Exit::Invalid, _) => "invalid",
+            (Exit::NothingRan, _) if self.is_stale() => "stale",
+            (Exit::NothingRan, _) => "incomplete",
+            (_, Verdict::Pass) => "pass",
+            (_, Verdict::Liveness) => "liveness",
+            (_, Verdict::Expectation) => "expectation",
+            (_, Verdict::Safety) => "safety",
+        }
+    }
+
+    /// The drill as CI reads it.
+    pub(super) fn case(&self) -> Case {
+        let Self { head, outcome, .. } = self;
+        if let Some(void) = outcome.record.void.as_ref().filter(|_| self.exit() == Exit::Invalid) {
+            return results::invalid(head.path().as_ref(), void);
+        }
+        // What a known defect breaks is nothing to look at.
+        let is_news = !self.is_known();
+        let drill = Drill {
+            name: &head.name,
+            path: head.path(),
+            files: &head.files,
+            passed: self.exit() == Exit::Pass,
+            violation: outcome.violation.as_ref().filter(|_| is_news),
+            expectations: if is_news { &outcome.expectations } else { &[] },
+            unfired: if is_news { &outcome.unfired } else { &[] },
+            ineffective: &outcome.ineffective,
+            reproduce: &self.reproduce,
+        };
+        let mut facts: Vec<Fact> = vec![("seed", outcome.seed.to_string())];
+        let setting = |name| Some((name, outcome.settings.get(name)?.as_str()?.to_owned()));
+        facts.extend(["engine", "wire"].into_iter().filter_map(setting));
+        facts.push(("system", say::system(self.backend).to_owned()));
+        facts.push(("digest", outcome.digest.clone()));
+        facts.extend(self.fails.clone().map(|known| ("known defect", known)));
+        facts.extend(outcome.record.basis.facts());
+        let mut case = drill.case(facts);
+        case.findings.extend(self.fixed().map(|message| drill.finding("expectation", message)));
+        if self.is_stale() {
+            let stale = drill.finding("nothing_ran", format!("stale: {}", self.why_stale()));
+            case.findings.insert(0, results::Finding { reproduce: self.renew.clone(), ..stale });
+        } else if let Some(missed) =
+            outcome.record.basis.missed().filter(|_| (!is_news || outcome.failure.is_none()) && !drill.passed)
+        {
+            case.findings.push(drill.finding(CHECKED.name, missed.text()));
+        }
+        let place = || Some(results::Place::top(head.path()));
+        let warnings = outcome.record.basis.warnings().map(results::Finding::warning);
+        case.findings.extend(warnings.map(|warning| results::Finding { place: place(), ..warning }));
+        if let Some(Difference { event, digests: (one, other), .. }) = self.parted() {
+            let message = match event {
+                Some(event) => format!("two runs of one seed differ, first in event {}", event.index),
+                None => "two runs of one seed differ in their results, not in their events".to_owned(),
+            };
+            let mut details = vec![("digests", format!("{one} and {other}"))];
+            details.extend(outcome.differing_call.iter().flatten().map(|call| ("call", call.clone())));
+            case.findings
+                .insert(0, results::Finding { details, ..drill.finding("not_deterministic", message) });
+        }
+        case
+    }
+}

@@ -1,0 +1,285 @@
+//! `run`: find, load, play, report.
+//!
+//! One scenario is reported in full. Several take a line each, with the failures in full and a summary; the most severe result decides
+//! the exit code. A scenario that cannot be played with the given flags is skipped when a folder was named, and refused when the file
+//! itself was.
+
+use std::collections::BTreeMap;
+
+use super::cli::RunArgs;
+use super::context::{Case, Context};
+use super::options::{RunFormat, StoryFormat};
+use super::played::Played;
+use super::text::{self, Detail, Line, Page, Summary};
+use super::{files, json, seeds};
+use crate::backend::{Backend, Halt, Play};
+use crate::clients;
+use crate::exit::Exit;
+use crate::file::{Found, has_extension};
+use crate::results::{self, Format, RULES};
+use crate::terminal::style::{FAINT, count, paint};
+use crate::terminal::timeline::Fold;
+use crate::terminal::{self, wrap::width};
+
+/// Runs everything that the arguments name.
+pub(super) fn run(context: &mut Context<'_>, args: &RunArgs) -> Result<Exit, Halt> {
+    let paths = files::or(&args.paths, context.folder);
+    let found = files::find(&paths)?;
+    if found.is_empty() {
+        writeln!(context.err, "nothing ran: {}", files::nothing_in(&paths))?;
+        return Ok(Exit::NothingRan);
+    }
+    let of_one_run =
+        [(args.watch, "--watch"), (args.report.is_some(), "--report"), (args.history.is_some(), "--history")];
+    let of_one_run =
+        args.format.drawn().or(of_one_run.iter().find(|(given, _)| *given).map(|(_, option)| *option));
+    if let Some(option) = of_one_run.filter(|_| found.len() > 1) {
+        return Err(format!(
+            "{option} shows one run: name one scenario, not the {} of these paths",
+            found.len()
+        )
+        .into());
+    }
+    if args.twice && args.format.drawn().is_some() {
+        return Err("--twice compares runs and draws none: leave out --twice or --format".to_owned().into());
+    }
+    args.report.iter().chain(&args.history).try_for_each(|file| files::writable(file))?;
+    let stems = found.iter().filter_map(|file| file.path.file_stem());
+    let mut teller = Teller {
+        args,
+        format: if let RunFormat::Told(format) = args.format { format } else { Format::Text },
+        alone: found.len() == 1 && (!found[0].from_folder || args.paths.is_empty()) || of_one_run.is_some(),
+        name_cells: stems.map(|stem| width(&stem.to_string_lossy())).max().unwrap_or(0),
+        summary: Summary::default(),
+        cases: Vec::new(),
+        played: BTreeMap::new(),
+    };
+    let mut gravest = None;
+    for (done, file) in found.iter().enumerate() {
+        let exit = match teller.drill(context, file) {
+            Ok(exit) => Some(exit),
+            Err(halt) => teller.halted(context, file, halt)?,
+        };
+        context.out.flush()?;
+        gravest = gravest.max(exit);
+        if exit == Some(Exit::Interrupted) {
+            teller.summary.not_judged = found.len() - done;
+            break;
+        }
+    }
+    teller.finish(context, gravest.unwrap_or(Exit::NothingRan))
+}
+
+/// Runs one drill after another and reports each as it ends.
+struct Teller<'a, 'b> {
+    args: &'a RunArgs,
+    format: Format,
+    /// Whether there is a single drill: it is reported in full.
+    alone: bool,
+    name_cells: usize,
+    summary: Summary,
+    /// For formats that need all results at once.
+    cases: Vec<results::Case>,
+    /// The back ends that have played a drill.
+    played: BTreeMap<&'static str, &'b dyn Backend>,
+}
+
+impl<'b> Teller<'_, 'b> {
+    fn drill(
+        &mut self,
+        context: &mut Context<'b>,
+        Found { path, from_folder, .. }: &Found,
+    ) -> Result<Exit, Halt> {
+        let (args, case) = (self.args, context.found_scenario(path, *from_folder)?);
+        // One run of a seed is worth nothing if the next one differs. That is a property of the system, not of the file.
+        let is_first = self.played.insert(case.backend.name(), case.backend).is_none();
+        let twice = args.twice || is_first && case.backend.is_foreign();
+        let trace = args.report.is_some() || args.watch || args.format.drawn().is_some();
+        let mut played = self.play(context, &case, trace, twice)?;
+        if args.twice {
+            played.reproduce.push_str(" --twice");
+        }
+        if let (Some(to), Some(traced)) = (&args.report, &played.outcome.traced) {
+            files::put(to, &traced.page(&played.elsewhere, None))?;
+        }
+        if let Some(to) = &args.history {
+            if played.outcome.record.history.entries.is_empty() && played.outcome.violation.is_none() {
+                return Err(format!(
+                    "{} has no clients that write and read: leave out --history",
+                    path.display()
+                )
+                .into());
+            }
+            if played.outcome.record.history.entries.is_empty() {
+                writeln!(context.err, "warning: --history has no operation to write to {}", to.display())?;
+            }
+            let text = if has_extension(to, "edn") { clients::edn } else { clients::json };
+            files::put(to, &text(&played.outcome.record.history))?;
+        }
+        self.tell(context, &played)?;
+        self.summary.add(&played);
+        self.cases.push(played.case());
+        Ok(played.exit())
+    }
+
+    /// Plays the seeds of a drill. Returns the run to report.
+    fn play(
+        &self,
+        context: &mut Context<'_>,
+        case: &Case<'_>,
+        trace: bool,
+        twice: bool,
+    ) -> Result<Played, Halt> {
+        let RunArgs { seed, seeds, .. } = *self.args;
+        let play = |context: &mut Context<'_>, seed| {
+            let case = case.clone().with_seed(seed);
+            context.play(&case, "run", &Play { trace, ..context.how(&case, seed) }, twice)
+        };
+
+        let how = context.how(case, seeds.map(|seeds| seeds.from));
+        let choice = match (&case.demands.finding, seeds) {
+            _ if seed.is_some() => return play(context, seed),
+            (Some(finding), _) => context
+                .guarded(case, "run", &how, || seeds::of_finding(case, finding.seeds, seeds, &how.stop))?,
+            (None, Some(seeds)) => {
+                context.guarded(case, "run", &how, || seeds::in_range(case, seeds, &how.stop))?
+            }
+            (None, None) => {
+                let played = play(context, None)?;
+                if played.fixed().is_none() || played.parted().is_some() {
+                    return Ok(played);
+                }
+                context.guarded(case, "run", &how, || seeds::with_known_defect(case, &how.stop))?
+            }
+        };
+
+        let mut played = play(context, Some(choice.seed))?;
+        played.seeds = choice.played;
+        played.known_before = choice.known_before;
+        if played.exit() == Exit::Pass {
+            // Only a system that is not deterministic fails a seed and then passes it.
+            if let Some(failure) = choice.failure {
+                return Err(Halt::NotDeterministic(text::failed_once(choice.seed, &failure)));
+            }
+            played.outcome.record.basis.take_warnings(choice.warnings);
+        }
+        Ok(played)
+    }
+
+    fn tell(&self, context: &mut Context<'_>, played: &Played) -> Result<(), Halt> {
+        let (args, cells, passed) = (self.args, terminal::cells(), played.exit() == Exit::Pass);
+        let Context { out, err, stop, .. } = context;
+        let page = |detail| Page { played, detail, cells };
+        match (args.format, &played.outcome.traced) {
+            (RunFormat::Drawn(drawing), Some(traced)) => {
+                out.write_all(traced.draw(drawing).as_bytes())?;
+                let said = format!("{}: {}; {}", played.head.name, played.verdict(), drawing.advice());
+                writeln!(err, "{}", paint(FAINT, said))?;
+            }
+            (RunFormat::Told(_), Some(traced)) if args.watch => {
+                writeln!(out, "{}", text::header(played, cells))?;
+                let ((trace, legend), timeline) = (traced.lanes(), &played.outcome.timeline);
+                let fold = if args.verbose { Fold::Never } else { Fold::But(played.outcome.landmarks) };
+                let run = terminal::Run { trace, legend, timeline, fold, cells };
+                if let Some(at_us) = terminal::play(&run, args.speed, &stop.flag(), *out, *err)? {
+                    return Err(Halt::Stopped(at_us));
+                }
+                write!(out, "{}", page(Detail::Seen))?;
+            }
+            (RunFormat::Told(Format::Json), _) => writeln!(out, "{}", json::run(played))?,
+            (RunFormat::Told(Format::Text), _) => {
+                // When all of many seeds pass, there is nothing else to say.
+                let all_pass = args.seeds.filter(|_| passed);
+                let in_full = (self.alone || args.verbose) && !args.quiet && all_pass.is_none();
+                if let Some(seeds) = args.seeds.filter(|_| !passed && !played.is_stale()) {
+                    writeln!(out, "  {} is the first of the seeds {seeds} that fails", played.outcome.seed)?;
+                }
+                if in_full {
+                    write!(out, "{}", page(if args.verbose { Detail::Whole } else { Detail::Folded }))?;
+                } else if !(passed && args.quiet && !self.alone) {
+                    write!(out, "{}", Line { played, name_cells: self.name_cells })?;
+                    if let Some(seeds) = all_pass {
+                        let result = if played.is_known() { "no other failure" } else { "all pass" };
+                        writeln!(
+                            out,
+                            "    {} seed{} played, from {} on: {result}",
+                            count(played.seeds),
+                            if played.seeds == 1 { "" } else { "s" },
+                            seeds.from
+                        )?;
+                    }
+                    // A mistyped name would pass for ever.
+                    for (fault, _) in played.outcome.ineffective.iter().filter(|_| passed) {
+                        let seed = all_pass
+                            .map_or_else(String::new, |_| format!(" with seed {}", played.outcome.seed));
+                        writeln!(out, "    {} had no effect{seed}: {fault}", paint(FAINT, "!"))?;
+                    }
+                    if !passed || self.alone {
+                        write!(out, "{}", page(if passed { Detail::Basis } else { Detail::Verdict }))?;
+                    }
+                }
+                if !self.alone && (in_full || !passed) {
+                    writeln!(out)?;
+                }
+            }
+            (RunFormat::Told(Format::Junit | Format::Sarif | Format::Github) | RunFormat::Drawn(_), _) => {}
+        }
+        Ok(text::void(played).map_or(Ok(()), |void| write!(err, "{void}"))?)
+    }
+
+    /// Reports a file that has no result. It has no exit code if it was skipped.
+    fn halted(&mut self, context: &mut Context<'_>, file: &Found, halt: Halt) -> Result<Option<Exit>, Halt> {
+        let (path, reasons) = (&file.path, halt.reasons());
+        let (counted, case) = match &halt {
+            Halt::Beyond(problems) if file.from_folder => {
+                self.summary.skipped += 1;
+                self.cases.push(results::skipped(path, problems));
+                if self.format == Format::Json {
+                    context.not_run(path, "skipped", Exit::Pass, &reasons)?;
+                } else if self.format == Format::Text && !self.args.quiet {
+                    let text = format!("  - {}  skipped: {}", path.display(), reasons[0]);
+                    writeln!(context.out, "{}", paint(FAINT, text))?;
+                }
+                return Ok(None);
+            }
+            Halt::Beyond(problems) | Halt::Invalid(problems) => {
+                (&mut self.summary.invalid, results::invalid(path, problems))
+            }
+            Halt::Stopped(_) => {
+                (&mut self.summary.not_judged, results::broke(path, "interrupted", reasons.join("; "), None))
+            }
+            Halt::Usage(_) | Halt::Artifact(_) => (
+                &mut self.summary.invalid,
+                results::broke(path, "invalid_scenario", reasons.join("; "), None),
+            ),
+            Halt::NotDeterministic(_) | Halt::Internal(_) | Halt::Output(_) => {
+                (&mut self.summary.failed, results::broke(path, "internal", reasons.join("; "), None))
+            }
+        };
+        *counted += 1;
+        self.cases.push(case);
+        match self.args.format {
+            RunFormat::Told(Format::Json) => context.halted(path, halt, StoryFormat::Json).map(Some),
+            RunFormat::Told(Format::Text) => context.halted(path, halt, StoryFormat::Text).map(Some),
+            // Standard output is for the format alone.
+            RunFormat::Told(Format::Junit | Format::Sarif | Format::Github) | RunFormat::Drawn(_) => {
+                write!(context.err, "{}", text::halted(&halt))?;
+                Ok(Some(halt.exit()))
+            }
+        }
+    }
+
+    fn finish(mut self, context: &mut Context<'b>, exit: Exit) -> Result<Exit, Halt> {
+        if !self.alone && self.format == Format::Text {
+            write!(context.out, "{}{}", if self.args.quiet { "" } else { "\n" }, self.summary)?;
+        }
+        if self.played.is_empty() {
+            self.played.insert("", context.default_backend());
+        }
+        let rules = results::distinct(
+            self.played.values().flat_map(|backend| backend.rules()).chain(RULES).chain([results::WARNING]),
+        );
+        text::publish(self.format, &results::of_run(exit, rules, self.cases), context.out, context.err)?;
+        Ok(exit)
+    }
+}

@@ -1,0 +1,130 @@
+//! Which seed `run` reports, if it plays several: those of `--seeds`, those of a finding, or further ones for `fails`.
+
+use std::path::Path;
+
+use super::context::{Case, Context};
+use crate::backend::{Halt, TrialResult};
+use crate::outcome::Failure;
+use crate::record::basis::Basis;
+use crate::scenario::SEEDS_UNMEASURED;
+use crate::seeds::Seeds;
+use crate::stop::Stop;
+
+/// A finding gets this many seeds before it is called stale, and `fails` before its defect is called fixed.
+const TRIES_MIN: u64 = SEEDS_UNMEASURED;
+
+/// The seed to report in full.
+#[derive(Default)]
+pub(super) struct Choice {
+    pub(super) seed: u64,
+    /// How it failed, unless that is known.
+    pub(super) failure: Option<Failure>,
+    /// How many were played.
+    pub(super) played: u64,
+    /// How many earlier seeds of a range showed the known defect.
+    pub(super) known_before: u64,
+    /// The warnings of the others.
+    pub(super) warnings: Basis,
+}
+
+/// Of a range of seeds: the first that does not go as its file says, or the last.
+pub(super) fn in_range(case: &Case<'_>, seeds: Seeds, stop: &Stop) -> Result<Choice, Halt> {
+    let wanted = if case.demands.fails.is_some() { TrialResult::Known } else { TrialResult::Passed };
+    let mut play = case.drill.trials(stop);
+    let mut choice = Choice { seed: seeds.from, played: 1, ..Choice::default() };
+
+    while choice.seed + 1 < seeds.to {
+        let trial = play(case.variant(choice.seed))?;
+        if trial.result != wanted {
+            return Ok(Choice { failure: trial.failure, ..choice });
+        }
+
+        choice.warnings.take_warnings(trial.basis);
+        choice.known_before += u64::from(wanted == TrialResult::Known);
+        choice.seed += 1;
+        choice.played += 1;
+    }
+    Ok(choice)
+}
+
+/// Of a finding: the first seed that fails, else the first that shows its known defect, else the first that tested something, else
+/// the first of all.
+pub(super) fn of_finding(
+    case: &Case<'_>,
+    planned: u64,
+    asked: Option<Seeds>,
+    stop: &Stop,
+) -> Result<Choice, Halt> {
+    let first = asked.map_or(case.drill.head().seed, |seeds| seeds.from);
+    let least = asked.map_or(planned, |seeds| seeds.count());
+    let most = if asked.is_some() { least } else { least.max(TRIES_MIN) };
+
+    let mut play = case.drill.trials(stop);
+    let mut choice = Choice { seed: first, ..Choice::default() };
+    let mut has_passed = false;
+    let mut is_known = false;
+
+    while choice.played < most {
+        // Seeing the known defect does not end the search: a later seed may fail for another reason.
+        let is_decided = if case.demands.fails.is_some() { is_known } else { has_passed };
+        if is_decided && choice.played >= least {
+            break;
+        }
+
+        let seed = first.wrapping_add(choice.played);
+        let trial = play(case.variant(seed))?;
+        choice.played += 1;
+
+        match trial.result {
+            TrialResult::Failed => return Ok(Choice { seed, failure: trial.failure, ..choice }),
+            TrialResult::Known if !is_known => {
+                is_known = true;
+                choice.seed = seed;
+            }
+            TrialResult::Passed if !has_passed && !is_known => {
+                has_passed = true;
+                choice.seed = seed;
+            }
+            TrialResult::Passed | TrialResult::Known | TrialResult::Inconclusive => {
+                choice.warnings.take_warnings(trial.basis);
+            }
+        }
+    }
+    Ok(choice)
+}
+
+/// Of a file whose own seed does not show the defect of `fails`: a seed that does, or its own.
+pub(super) fn with_known_defect(case: &Case<'_>, stop: &Stop) -> Result<Choice, Halt> {
+    let own = case.drill.head().seed;
+    let mut play = case.drill.trials(stop);
+
+    for offset in 1..TRIES_MIN {
+        let seed = own.wrapping_add(offset);
+        if play(case.variant(seed))?.result == TrialResult::Known {
+            return Ok(Choice { seed, played: offset + 1, ..Choice::default() });
+        }
+    }
+    Ok(Choice { seed: own, played: TRIES_MIN, ..Choice::default() })
+}
+
+/// Reads a file for a command that looks into one run. Without a `seed`, that of a finding is the one in which `run` fails.
+pub(super) fn single_run<'a>(
+    context: &mut Context<'a>,
+    path: &Path,
+    seed: Option<u64>,
+) -> Result<Case<'a>, Halt> {
+    let case = context.case(path)?;
+    let is_open = seed.is_none() && case.recorded.is_none();
+    let Some(finding) = case.demands.finding.as_ref().filter(|_| is_open) else {
+        return Ok(case.with_seed(seed));
+    };
+
+    let how = context.how(&case, None);
+    let choice = context.guarded(&case, "run", &how, || of_finding(&case, finding.seeds, None, &how.stop))?;
+    if choice.seed == case.drill.head().seed {
+        return Ok(case);
+    }
+
+    writeln!(context.err, "note: this is seed {}, which decides the verdict of the finding", choice.seed)?;
+    Ok(case.with_seed(Some(choice.seed)))
+}

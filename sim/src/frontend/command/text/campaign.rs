@@ -1,0 +1,406 @@
+//! A campaign for people: what was played and reached, every kind of failure with its smallest drill, the verdict.
+
+use std::fmt::{self, Display};
+use std::io::{self, Write};
+use std::time::Duration;
+
+use super::page::publish;
+use crate::campaign::{Failed, Found, Gap, Report};
+use crate::command::called::{is_test, name};
+use crate::command::cases::{CampaignResult, first_and_more, noun, reached};
+use crate::command::json;
+use crate::command::shell::quoted;
+use crate::exit::Exit;
+use crate::results::Format;
+use crate::say;
+use crate::terminal::style::{BAD, FAINT, GOOD, STRONG, count, paint, plural, span};
+use crate::terminal::{
+    self,
+    wrap::{INDENT, hanging, labelled, width},
+};
+
+/// Writes a campaign in any format.
+pub(in crate::frontend::command) fn tell(
+    result: &CampaignResult<'_>,
+    format: Format,
+    out: &mut dyn Write,
+    err: &mut dyn Write,
+) -> io::Result<()> {
+    let report = result.report;
+    match format {
+        Format::Text => write!(out, "{}", Page { result, cells: terminal::cells() })?,
+        Format::Json if result.is_foreign => {
+            writeln!(out, "{}", json::with_second_spellings(report, result.exit(), result.folder))?
+        }
+        Format::Json => writeln!(out, "{}", serde_json::to_string(report)?)?,
+        Format::Junit | Format::Sarif | Format::Github => {}
+    }
+    report.refused.iter().try_for_each(|why| write!(err, "{why}"))?;
+    publish(format, &result.results(), out, err)
+}
+
+/// A campaign, reported in full.
+#[derive(Clone, Copy)]
+struct Page<'a> {
+    result: &'a CampaignResult<'a>,
+    cells: usize,
+}
+
+impl Display for Page<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (Self { result, cells }, report) = (*self, self.result.report);
+        writeln!(f, "{}", paint(STRONG, format!("fuzz {}", report.profile).trim_end()))?;
+        writeln!(f)?;
+        let mut line = |label: &str, value: &str| labelled(f, label, value, cells);
+        match report.crash_points() {
+            Some(points) => line(
+                "crashes",
+                &format!(
+                    "the drill has {}, which take {} runs; played are {}",
+                    plural_count(points, "crash point"),
+                    points.saturating_mul(crate::fuzz::CrashPoints::RUNS_PER_POINT),
+                    seeds(report)
+                ),
+            )?,
+            None => line("seeds", &seeds(report))?,
+        }
+        if let Some(faults) = report.chosen_faults() {
+            line("faults", &faults)?;
+        }
+        if let Some(guard) = &report.sabotage {
+            line("sabotage", &format!("the guard {guard} is off"))?;
+        }
+        line("played", &played(result))?;
+        if report.storage.skipped > 0 {
+            line(
+                "not played",
+                &format!(
+                    "{} with storage faults that had already failed; --faults plays them",
+                    plural_count(report.storage.skipped, "drill")
+                ),
+            )?;
+        }
+        line("simulated", &simulated(report))?;
+        line("reached", &coverage(report))?;
+        report.basis.facts(report.totals.seeds).iter().try_for_each(|(label, value)| line(label, value))?;
+        report.describe_cut_off().iter().try_for_each(|seeds| line("cut off", seeds))?;
+        report.left_out.iter().try_for_each(|expect| line("left out", expect))?;
+        if !report.left_out.is_empty() {
+            line("", "to keep an expectation that names no step, add in_fuzz = \"every\" or \"some\" to it")?;
+        }
+        // Of several shards, the one that is furthest from quiet.
+        if let Some(summary) = report.corpora.iter().min_by_key(|summary| summary.quiet_for) {
+            let of = if report.corpora.len() > 1 { "in the least quiet shard, " } else { "" };
+            line("corpus", &format!("{of}{}", summary.corpus()))?;
+            line("quiet", &summary.quiet())?;
+        }
+        if let Some(busiest) = report.busiest.first().filter(|_| report.follows_seeds()) {
+            let times = format!("{}.{} times", busiest.tenths / 10, busiest.tenths % 10);
+            line("busiest", &format!("seed {}: {times} the events of an idle cluster", busiest.seed))?;
+        }
+        report.findings().iter().try_for_each(|failed| self.failed(f, failed))?;
+        report.failures.iter().try_for_each(|failed| self.unexplained(f, failed))?;
+        report.gaps().try_for_each(|(_, gap)| self.gap(f, gap))?;
+        for (exit, example) in &report.supervised_exits.0 {
+            writeln!(f, "\n  {} {}", paint(FAINT, "!"), hanging(&example.describe(exit), 4, cells))?;
+            result
+                .command_of_example(example.kept.as_ref(), example.seed)
+                .iter()
+                .try_for_each(|command| writeln!(f, "    {command}"))?;
+        }
+        if !report.missed.is_empty() {
+            writeln!(f)?;
+            for goal in &report.missed {
+                writeln!(f, "  {} never reached: {goal}", paint(BAD, "✗"))?;
+            }
+        }
+        for (service, failures) in report.storage.fragile() {
+            let advice = format!(
+                "{failures} drills failed on the storage of {service}. If {service} is not under test, add \
+                 `dependency = true` to [service.{service}]."
+            );
+            writeln!(f, "\n  {}", hanging(&advice, 2, cells))?;
+        }
+        self.verdict(f)
+    }
+}
+
+impl Page<'_> {
+    /// One cause: the violation, the evidence, the faults that it needs, and what to do next.
+    fn failed(&self, f: &mut fmt::Formatter<'_>, failed: &Failed) -> fmt::Result {
+        let cells = self.cells;
+        let headline =
+            failed.found.as_ref().map_or(failed.failure.to_string(), |found| found.headline(&failed.failure));
+        writeln!(f, "\n  {}", paint(BAD, format!("✗ {}", hanging(&headline, 4, cells))))?;
+
+        let mut line = |label: &str, value: &str| {
+            let label = paint(FAINT, format!("{label:<width$}", width = INDENT - 4));
+            writeln!(f, "    {label}{}", hanging(value, INDENT, cells))
+        };
+        if let Some(found) = &failed.found
+            && let Some(needs) = &found.needs
+        {
+            let caveat = if found.cut_short { " (or fewer faults: shrinking did not finish)" } else { "" };
+            line("needs", &format!("{needs}{caveat}"))?;
+        }
+        let unit = if self.result.report.crash_points().is_some() { "runs" } else { "seeds" };
+        line(unit, &failed_seeds(failed))?;
+        failed.paths().into_iter().try_for_each(|path| line("corpus", path))?;
+        if !failed.hung.is_empty() {
+            let hung = first_and_more(&failed.hung);
+            line("hangs", &format!("the drill of seed {hung} never ended: play it alone, under a debugger"))?;
+        }
+        if let Some(found) = &failed.found {
+            let venue = Some(self.result.venue(&found.venue).0).filter(|_| !self.result.is_foreign);
+            line("drill", &shrunk(found, venue))?;
+        }
+
+        // It is there to be copied into `known`, so it stays on one line.
+        if !failed.identity.is_empty() {
+            writeln!(f, "    {}{}", paint(FAINT, "identity  "), failed.identity)?;
+        }
+        self.next_commands(f, failed)
+    }
+
+    fn next_commands(&self, f: &mut fmt::Formatter<'_>, failed: &Failed) -> fmt::Result {
+        let Some(found) = &failed.found else { return self.again(f, failed) };
+        let path = |extension| self.result.lost.and_then(|_| self.result.path(found, extension));
+        let (Some(drill), Some(artifact)) = (path("toml"), path("json")) else {
+            return self.again(f, failed);
+        };
+
+        let mut flags = self.result.venue(&found.venue).1.to_owned();
+        flags.extend(self.result.report.sabotage.as_ref().map(|guard| format!(" --sabotage {guard}")));
+        let name = name();
+        let drill = quoted(&drill);
+
+        if found.cut_short {
+            writeln!(f, "    {name} shrink {drill}{flags}")?;
+        }
+        writeln!(f, "    {name} explain {drill}{flags}")?;
+        if !found.unrecorded {
+            writeln!(f, "    {name} replay {}", quoted(&artifact))?;
+        }
+        // A test says below where its findings belong.
+        if !is_test() {
+            writeln!(f, "    {name} keep {drill}")?;
+        }
+        Ok(())
+    }
+
+    fn unexplained(&self, f: &mut fmt::Formatter<'_>, failed: &Failed) -> fmt::Result {
+        let seeds = failed.unexplained();
+        let Some(first) = seeds.first() else { return Ok(()) };
+
+        let text = format!(
+            "Not analysed, and perhaps of another cause: {} in {} {}",
+            failed.failure,
+            noun(seeds.len(), "seed"),
+            first_and_more(&seeds)
+        );
+        writeln!(f, "\n  {} {}", paint(BAD, "✗"), hanging(&text, 4, self.cells))?;
+        self.result.command_of_seed(*first).iter().try_for_each(|command| writeln!(f, "    {command}"))
+    }
+
+    fn gap(&self, f: &mut fmt::Formatter<'_>, gap: &Gap) -> fmt::Result {
+        let title = paint(BAD, format!("? not checked: {}", gap.check));
+        writeln!(f, "\n  {title}  {}", paint(FAINT, plural_count(gap.drills, "drill")))?;
+        writeln!(f, "    {}", hanging(&format!("seed {}: {}", gap.first_seed, gap.why), 4, self.cells))?;
+        self.result.command_of_gap(gap).iter().try_for_each(|command| writeln!(f, "    {command}"))
+    }
+
+    /// The command that plays a seed again, when there is no file for it.
+    fn again(&self, f: &mut fmt::Formatter<'_>, failed: &Failed) -> fmt::Result {
+        match self.result.command(failed) {
+            Some(command) => writeln!(f, "    {command}"),
+            None => Ok(()),
+        }
+    }
+
+    fn verdict(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (mark, why) = self.verdict_in_words();
+        let why = format!("{why} ({})", say::system(&self.result.report.backend));
+        let style = if mark == "PASS" { GOOD } else { BAD };
+        writeln!(f)?;
+        writeln!(f, "  {}  {}", paint(style, mark), hanging(&why, width(mark) + 4, self.cells))
+    }
+
+    /// One word, and what it is about.
+    fn verdict_in_words(&self) -> (&'static str, String) {
+        let (result, report) = (self.result, self.result.report);
+        let drills = plural_count(report.totals.seeds, "drill");
+        match result.exit() {
+            Exit::Pass => {
+                let cut_off = if report.cut_off.is_empty() {
+                    String::new()
+                } else {
+                    format!("; {} more cut off", report.cut_off.len())
+                };
+                (
+                    "PASS",
+                    format!("{drills}, {}{}{}{cut_off}", report.basis.held(), goals(result), known(result)),
+                )
+            }
+            Exit::NothingRan => {
+                if let Some(guard) = result.unnoticed() {
+                    return ("FAIL", format!("{drills}, and nothing noticed that the guard {guard} is off"));
+                }
+                let why = if let Some(missing) = result.missing() {
+                    missing
+                } else if report.totals.seeds == 0 && report.complete {
+                    format!(
+                        "this shard has none of the seeds {}: play more seeds, or fewer shards",
+                        report.seeds
+                    )
+                } else if report.totals.seeds == 0 {
+                    "no drill was played to its end".to_owned()
+                } else if report.lacks_crash_points() {
+                    format!("nothing failed in {drills}, but not every crash point was tried")
+                } else if report.missed.is_empty() && report.has_complete_drill() {
+                    let some =
+                        report.gaps().map(|(_, gap)| gap.drills).fold(report.basis.unchecked(), u64::max);
+                    format!(
+                        "nothing failed, but {} of {drills} missed a check that the file asks for",
+                        count(some)
+                    )
+                } else if report.missed.is_empty() && !report.basis.known.is_empty() {
+                    format!(
+                        "nothing new failed in {drills}, but known failures kept all from running every check"
+                    )
+                } else if report.missed.is_empty() {
+                    format!(
+                        "nothing failed in {drills}, but none had a fault and ran every check that the file asks for"
+                    )
+                } else {
+                    format!("{drills} passed, but never reached {}", plural(report.missed.len(), "goal"))
+                };
+                ("INCOMPLETE", why)
+            }
+            Exit::Interrupted => {
+                let played = result.played();
+                ("INTERRUPTED", format!("{played} drills played, and none of them failed"))
+            }
+            Exit::Invalid => {
+                let (seeds, s) = (first_and_more(&report.void), noun(report.void.len(), "seed"));
+                (
+                    "NO VERDICT",
+                    format!(
+                        "nothing else failed in {drills}, but the simulation lacks something that {s} {seeds} needed"
+                    ),
+                )
+            }
+            Exit::Liveness | Exit::Violated | Exit::NotDeterministic | Exit::Internal => {
+                let failing: usize = report.failures.iter().map(|failed| failed.seeds.len()).sum();
+                let findings = plural(report.findings().len(), "finding");
+                ("FAIL", format!("{} of {drills} failed: {findings}", count(failing as u64)))
+            }
+        }
+    }
+}
+
+/// `0..20000, shard 1/4`.
+fn seeds(report: &Report) -> String {
+    let mut text = report.seeds.to_string();
+    match report.shards.as_slice() {
+        [whole] if whole.of == 1 => {}
+        [one] => text.push_str(&format!(", shard {one}")),
+        [one, ..] if report.is_whole() => text.push_str(&format!(", all {} shards", count(one.of))),
+        [one, ..] => {
+            let there = count(report.shards.len() as u64);
+            text.push_str(&format!(", {there} of {} shards", count(one.of)));
+        }
+        [] => {}
+    }
+    if report.corpora.iter().any(|summary| summary.steered) {
+        text.push_str(", steered");
+    }
+    if !report.corpora.is_empty() && report.corpora.iter().all(|summary| summary.is_quiet) {
+        text.push_str(", until quiet");
+    } else if !report.complete && !report.seeds.is_endless() {
+        text.push_str(", stopped before the end");
+    }
+    text
+}
+
+fn played(result: &CampaignResult<'_>) -> String {
+    let report = result.report;
+    let venues: Vec<String> = report
+        .venues
+        .iter()
+        .map(|(venue, seeds)| format!("{} on {}", count(*seeds), result.venue(venue).0))
+        .collect();
+    let drills = plural_count(report.totals.seeds, "drill");
+    match report.venues.keys().next().filter(|_| !result.is_foreign) {
+        None => drills,
+        Some(only) if venues.len() == 1 => format!("{drills} on {}", result.venue(only).0),
+        Some(_) => format!("{drills}: {}", venues.join("; ")),
+    }
+}
+
+fn simulated(report: &Report) -> String {
+    let simulated = Duration::from_micros(report.totals.simulated_us);
+    format!("{}, {} events", span(simulated), count(report.totals.events))
+}
+
+fn coverage(report: &Report) -> String {
+    let coverage = &report.coverage;
+    format!(
+        "{} step types with an effect, {} event types, {} of faults close together",
+        reached(&coverage.effective),
+        reached(&coverage.events),
+        plural(coverage.pairs.len(), "pair")
+    )
+}
+
+/// Why it is no problem that nobody noticed that a guard is off.
+fn known(result: &CampaignResult<'_>) -> String {
+    let why = result.terms.beyond_any_drill;
+    why.map_or_else(String::new, |why| format!("; no drill can notice that this guard is missing: {why}"))
+}
+
+fn goals(CampaignResult { report, terms, .. }: &CampaignResult<'_>) -> &'static str {
+    let are_demanded = if terms.goals.is_empty() {
+        report.is_whole() && !report.goals.is_empty()
+    } else {
+        report.demands_goals()
+    };
+    if are_demanded { ", every goal was reached" } else { "" }
+}
+
+fn failed_seeds(failed: &Failed) -> String {
+    match failed.causes.first().filter(|group| !group.likely.is_empty()) {
+        Some(group) => {
+            format!("{}; probably also {}", first_and_more(&group.seeds), first_and_more(&group.likely))
+        }
+        None => first_and_more(&failed.seeds),
+    }
+}
+
+fn shrunk(found: &Found, venue: Option<&str>) -> String {
+    let mut text = format!("seed {}", found.seed);
+    text.extend(venue.map(|venue| format!(" on {venue}")));
+
+    if found.steps.1 < found.steps.0 {
+        text.push_str(&format!(", {} shrunk to {}", plural(found.steps.0, "step"), found.steps.1));
+    } else {
+        text.push_str(&format!(", {}", plural(found.steps.1, "step")));
+    }
+    if found.hosts.1 < found.hosts.0 {
+        text.push_str(&format!(", on {} of its {} hosts", found.hosts.1, found.hosts.0));
+    }
+    if found.cut_short {
+        text.push_str("; the search was cut short");
+    }
+    if found.unstable {
+        text.push_str("; unstable: the failure does not repeat");
+    }
+
+    text.extend(
+        found.rate.map(|rate| format!("; it fails with {} of {} other seeds", rate.failed, rate.played)),
+    );
+    text
+}
+
+fn plural_count(number: u64, thing: &str) -> String {
+    format!("{} {}", count(number), noun(number, thing))
+}

@@ -1,0 +1,118 @@
+//! Plays, shrinks and shows one drill.
+
+use std::collections::BTreeSet;
+
+use super::outcome::Outcome;
+use crate::drill::{Driver as _, Options, Parting, Unplayed, parting};
+use crate::file::Report;
+use crate::outcome::Failure;
+use crate::record::{Drawing, Record};
+use crate::scenario::{CHECKED, DrillSpec};
+use crate::shrink::{ShrinkLimits, Smallest, Task, search};
+use crate::stop::Stop;
+use crate::system::System;
+use crate::{command, page, shrink};
+
+/// Plays a scenario.
+///
+/// # Errors
+/// A [`Report`] when the system cannot read its configuration, or when the run fails after the simulation could not do something.
+pub fn run_drill<S: System>(system: &S, scenario: &DrillSpec, options: Options) -> Result<Outcome, Report> {
+    play(system, scenario, options).map(Outcome::from)
+}
+
+fn play<S: System>(system: &S, scenario: &DrillSpec, options: Options) -> Result<Record, Report> {
+    match system.judge(scenario, options, &Stop::default()) {
+        Ok(Record { void: Some(report), .. }) | Err(Unplayed::Invalid(report)) => Err(report),
+        Ok(record) => Ok(record),
+        Err(Unplayed::Stopped(_)) => unreachable!("nothing stops this run"),
+    }
+}
+
+/// Plays a scenario twice. The outcome, or where the two runs part.
+///
+/// # Errors
+/// A [`Report`] when the system cannot read its configuration.
+pub fn run_drill_twice<S: System>(
+    system: &S,
+    scenario: &DrillSpec,
+    options: Options,
+) -> Result<Result<Outcome, Parting>, Report> {
+    let marked = Options { marks: true, ..options };
+    let one = play(system, scenario, marked)?;
+    let other = play(system, scenario, marked)?;
+    Ok(parting(scenario, &one, &other).map_or(Ok(one.into()), Err))
+}
+
+/// The smallest drill that was found.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct ShrunkDrill {
+    /// The drill; its seed is the one it fails under.
+    pub scenario: DrillSpec,
+    /// How it fails.
+    pub outcome: Outcome,
+    /// Runs that it took.
+    pub runs: u64,
+    /// Whether the search came to its end, and no limit cut it short.
+    pub finished: bool,
+}
+
+/// Makes a drill that fails with `failure` smaller, within these limits, and keeps the identity of that failure. None when it does not fail so.
+///
+/// # Errors
+/// A [`Report`] when the system cannot read its configuration.
+pub fn shrink_drill<S: System>(
+    system: &S,
+    scenario: &DrillSpec,
+    failure: &Failure,
+    options: Options,
+    limits: ShrinkLimits,
+) -> Result<Option<ShrunkDrill>, Report> {
+    let stop = Stop::default().within(limits.budget);
+    let task = Task { known: Some(failure), options, limits, stop: &stop, abort: &Stop::default() };
+    match search(system, scenario, &task, &mut |_, _| ()) {
+        Ok(smallest) => Ok(smallest.map(|Smallest { scenario, record, runs, finished }| ShrunkDrill {
+            scenario,
+            outcome: record.into(),
+            runs,
+            finished,
+        })),
+        Err(Unplayed::Invalid(report)) => Err(report),
+        Err(Unplayed::Stopped(_)) => unreachable!("the first run of a known failure is not stopped"),
+    }
+}
+
+/// Which expectations were missed that had begun to count, by what they are about.
+pub fn missed_expectations(scenario: &DrillSpec, outcome: &Outcome) -> BTreeSet<String> {
+    shrink::missed_subjects(scenario, &outcome.checks())
+}
+
+/// Whether a drill fails for the same reason as another did, which missed these expectations.
+pub fn is_same_failure(
+    scenario: &DrillSpec,
+    outcome: &Outcome,
+    failure: &Failure,
+    before: &BTreeSet<String>,
+) -> bool {
+    shrink::has_failure(scenario, &outcome.checks(), failure, before)
+}
+
+/// The page of a run that was played with [`Options::story`] and [`Options::trace`]. `reproduce` is the command that shows it again.
+pub fn of_drill(scenario: &DrillSpec, outcome: &Outcome, reproduce: &str) -> String {
+    page::of_system(scenario, &outcome.record(&scenario.host_names()), reproduce, None, None)
+}
+
+/// Such a run for another tool.
+pub fn export(drawing: Drawing, scenario: &DrillSpec, outcome: &Outcome) -> String {
+    page::drawn(drawing, scenario, &outcome.record(&scenario.host_names()))
+}
+
+/// The story of a run and its verdict. Long ones are shortened unless `is_verbose`.
+pub fn story(scenario: &DrillSpec, outcome: &Outcome, is_verbose: bool) -> String {
+    let mut record = outcome.record(&scenario.host_names());
+    if let Some(gap) = record.violation.take_if(|broken| broken.oracle == CHECKED.name) {
+        record.basis.miss(CHECKED.name, gap.fact);
+    }
+    command::story_of(scenario, record, is_verbose)
+}

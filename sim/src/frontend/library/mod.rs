@@ -1,0 +1,13 @@
+//! The functions for tests that play drills themselves. They take and return [`Outcome`], where the stages below use a record.
+//!
+//! Each is exported at the path of the stage that does its work, such as `firedrill::drill::run_drill`.
+
+pub(crate) mod campaign;
+mod functions;
+mod outcome;
+
+pub use self::functions::{
+    ShrunkDrill, export, is_same_failure, missed_expectations, of_drill, run_drill, run_drill_twice,
+    shrink_drill, story,
+};
+pub use self::outcome::Outcome;

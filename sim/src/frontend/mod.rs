@@ -1,0 +1,10 @@
+//! The ways in: the command line, `#[test]`, and the functions of the library.
+
+pub mod command;
+pub(crate) mod compat;
+pub(crate) mod harness;
+#[doc(hidden)]
+pub mod in_test;
+pub(crate) mod library;
+#[doc(hidden)]
+pub mod starter;

@@ -1,0 +1,348 @@
+//! What a verdict rests on: the operations that were acknowledged, the checks that ran, and those that did not.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::record::property::Properties;
+use crate::say::Fact;
+use crate::say::count as grouped;
+use crate::text::Secrets;
+use crate::verdict::{Cause, Evidence, Ruling, Waivers, judge};
+
+/// The label of a warning.
+pub(crate) const WARNING: &str = "warning";
+/// More checks are counted.
+const NAMED_MAX: usize = 12;
+
+/// What the verdict of one run rests on.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Basis {
+    /// Operations of clients that a node acknowledged.
+    pub acknowledged: u64,
+    /// The checks that ran, by name.
+    pub checked: Vec<Cow<'static, str>>,
+    /// The checks that did not.
+    pub skipped: Vec<Skipped>,
+    /// What programs asked of the simulated machine in vain.
+    pub refused_calls: Vec<String>,
+    /// How a failed run ends with a kinder setting, such as the file system ext4, where that may matter.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub with_setting: Option<String>,
+    #[serde(default, skip_serializing_if = "Properties::is_empty")]
+    pub(crate) properties: Properties,
+    /// The failure of `known` in `[fuzz]` that ended the run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) known: Option<String>,
+}
+
+/// A check that did not run.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Skipped {
+    /// Its name.
+    pub check: String,
+    /// The reason, and what to do.
+    pub why: String,
+    /// Whether the file asks for it. The run does not pass then.
+    pub required: bool,
+    /// Whether it was required before the waivers were applied.
+    #[serde(skip)]
+    pub(crate) is_asked_for: bool,
+    /// Whether it is shown as a warning: something looked wrong, and did not fail the run.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) warning: bool,
+    /// What the drill did to bring it about. In a warning, the rule of this cause excuses it.
+    #[serde(default, rename = "rule", skip_serializing_if = "Option::is_none")]
+    pub(crate) cause: Option<Cause>,
+    /// How often it happened.
+    #[serde(default = "once")]
+    pub(crate) times: u64,
+}
+
+const fn once() -> u64 {
+    1
+}
+
+impl Skipped {
+    fn new(check: &str, why: String) -> Self {
+        Self {
+            check: check.to_owned(),
+            why,
+            required: false,
+            is_asked_for: false,
+            warning: false,
+            cause: None,
+            times: 1,
+        }
+    }
+
+    /// For people, without its count.
+    pub(crate) fn text(&self) -> String {
+        let Self { check, why, .. } = self;
+        match self.cause.filter(|_| self.warning) {
+            Some(cause) => format!("{check}: {why}; the rule `{}` excuses that", cause.rule().name),
+            None => format!("{check}: {why}"),
+        }
+    }
+
+    pub(crate) fn evidence(&self, is_random: bool) -> Evidence<'_> {
+        Evidence::MissingCheck { check: &self.check, cause: self.cause, is_random }
+    }
+}
+
+impl Basis {
+    /// Notes a check that the file does not ask for, or turns off.
+    pub fn skip(&mut self, check: &str, why: impl Into<String>) {
+        self.add(Skipped::new(check, why.into()));
+    }
+
+    /// Notes something that looks wrong, and is no evidence against the system.
+    pub fn warn(&mut self, check: &str, why: String) {
+        self.add(Skipped { warning: true, ..Skipped::new(check, why) });
+    }
+
+    /// Notes evidence that the rule of this cause has excused.
+    pub(crate) fn excused(&mut self, check: &str, why: String, cause: Cause) {
+        self.add(Skipped { warning: true, cause: Some(cause), ..Skipped::new(check, why) });
+    }
+
+    /// Notes what could not be checked on nodes that a step has taken away.
+    pub fn excuse_for_outage(&mut self, check: &str, why: String) {
+        self.excused(check, why, Cause::NodeDown);
+    }
+
+    /// Notes a check that the file asks for, and that did not run.
+    pub fn miss(&mut self, check: &str, why: String) {
+        self.miss_by(check, why, None);
+    }
+
+    /// The same, with what the drill did to prevent it.
+    pub(crate) fn miss_by(&mut self, check: &str, why: String, cause: Option<Cause>) {
+        self.add(Skipped { required: true, cause, ..Skipped::new(check, why) });
+    }
+
+    /// Notes that a random drill has tested no fault.
+    pub fn miss_faults(&mut self) {
+        self.miss_by("faults", "none that the file allows had an effect".to_owned(), Some(Cause::IdleFaults));
+    }
+
+    /// Notes that a step was aimed at a role that no host had.
+    #[doc(hidden)]
+    pub fn miss_role(&mut self, role: &str) {
+        self.miss_by("role", format!("no host was `{role}` when a step asked"), Some(Cause::VacantRole));
+    }
+
+    /// Notes whether an assertion held in this run, if it was reached. A campaign has to reach one that is a goal.
+    #[doc(hidden)]
+    pub fn note_assertion(&mut self, name: &str, holds: Option<bool>, is_goal: bool) {
+        self.properties.note(name, holds, is_goal);
+    }
+
+    /// Adds the warnings of another seed of the same drill.
+    pub(crate) fn take_warnings(&mut self, other: Self) {
+        for warning in other.skipped.into_iter().filter(|skipped| skipped.warning) {
+            self.add(Skipped { required: false, is_asked_for: false, ..warning });
+        }
+    }
+
+    /// `checks` are the names that the file itself gives.
+    pub(super) fn mask(&mut self, secrets: &Secrets, checks: &[&str]) {
+        secrets.mask_all(&mut self.refused_calls);
+        self.properties.mask(secrets, checks);
+        for mut skipped in std::mem::take(&mut self.skipped) {
+            secrets.mask_all([&mut skipped.why]);
+            self.add(skipped);
+        }
+    }
+
+    fn add(&mut self, new: Skipped) {
+        let is_same = |old: &&mut Skipped| {
+            old.why == new.why
+                && old.check == new.check
+                && old.cause == new.cause
+                && old.required == new.required
+        };
+        match self.skipped.iter_mut().find(is_same) {
+            Some(old) => old.times += new.times,
+            None => self.skipped.push(new),
+        }
+    }
+
+    /// Has each missed check judged. Those that are neither waived nor excused stay required.
+    pub(crate) fn judge_missed(&mut self, waivers: &Waivers<'_>) {
+        for skipped in self.skipped.iter_mut().filter(|skipped| skipped.required) {
+            let ruling = judge(skipped.evidence(false), waivers);
+            skipped.is_asked_for = true;
+            skipped.required = matches!(ruling, Ruling::Counts(_));
+            skipped.warning = matches!(ruling, Ruling::Excused(_));
+
+            if !skipped.warning {
+                self.checked.retain(|checked| *checked != skipped.check);
+            }
+        }
+    }
+
+    /// The run is one of a campaign, in which more is excused. It is still no complete drill then.
+    pub(crate) fn judge_as_random(&mut self) {
+        for skipped in self.skipped.iter_mut().filter(|skipped| skipped.required) {
+            skipped.warning =
+                matches!(judge(skipped.evidence(true), &Waivers::default()), Ruling::Excused(_));
+        }
+    }
+
+    /// Each warning, with its count.
+    pub(crate) fn warnings(&self) -> impl Iterator<Item = String> {
+        self.skipped.iter().filter(|skipped| skipped.warning).map(|skipped| match skipped.times {
+            1 if skipped.cause.is_none() => skipped.text(),
+            number => format!("{} ({})", skipped.text(), times(number)),
+        })
+    }
+
+    /// All of it for people, each line with its label.
+    pub(crate) fn facts(&self) -> Vec<Fact> {
+        let checked = checked(self.acknowledged, self.checked.iter().map(|check| &**check).collect());
+        let skipped = self.skipped.iter().filter(|it| !it.warning).map(|it| ("skipped", it.text()));
+        let skipped = skipped.chain(self.warnings().map(|warning| (WARNING, warning)));
+        let refused = self.refused_calls.iter().map(|call| ("refused", call.clone()));
+        let with = self.with_setting.clone().map(|with| ("with", with));
+        checked
+            .into_iter()
+            .chain(self.properties.facts(1))
+            .chain(skipped)
+            .chain(refused)
+            .chain(with)
+            .collect()
+    }
+
+    /// The first such check.
+    pub(crate) fn missed(&self) -> Option<&Skipped> {
+        self.skipped.iter().find(|skipped| skipped.required)
+    }
+}
+
+/// The same for many runs: each check, reason and call with the number of runs.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Tally {
+    pub(crate) acknowledged: u64,
+    pub(crate) checked: BTreeMap<String, u64>,
+    pub(crate) skipped: BTreeMap<String, u64>,
+    pub(crate) refused_calls: BTreeMap<String, u64>,
+    /// Runs that missed a check that their file asks for.
+    pub(crate) incomplete: u64,
+    /// Those of them for which a rule excuses that.
+    #[serde(default)]
+    pub(crate) excused: u64,
+    /// The keys of `skipped` that are warnings, each with its count in all runs.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    warnings: BTreeMap<String, u64>,
+    #[serde(default, skip_serializing_if = "Properties::is_empty")]
+    pub(crate) properties: Properties,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) known: BTreeMap<String, u64>,
+}
+
+impl Tally {
+    pub(crate) fn add(&mut self, basis: &Basis) {
+        self.acknowledged += basis.acknowledged;
+        self.properties.merge(&basis.properties);
+        self.incomplete += u64::from(basis.missed().is_some() || basis.known.is_some());
+        basis.known.iter().for_each(|failure| count(&mut self.known, failure, 1));
+        basis.checked.iter().for_each(|check| count(&mut self.checked, check, 1));
+        let is_excused = basis.skipped.iter().all(|skipped| skipped.warning || !skipped.required);
+        self.excused += u64::from(basis.missed().is_some() && basis.known.is_none() && is_excused);
+        for skipped in &basis.skipped {
+            count(&mut self.skipped, &skipped.text(), 1);
+            if skipped.warning {
+                count(&mut self.warnings, &skipped.text(), skipped.times);
+            }
+        }
+        basis.refused_calls.iter().for_each(|call| count(&mut self.refused_calls, call, 1));
+    }
+
+    /// All of it for people, of so many runs.
+    pub(crate) fn facts(&self, runs: u64) -> Vec<Fact> {
+        let line = |label| {
+            move |(what, some): (&String, &u64)| match *some < runs {
+                true => (label, format!("{what} (in {} of {} drills)", grouped(*some), grouped(runs))),
+                false => (label, what.clone()),
+            }
+        };
+        let checked = checked(self.acknowledged, self.checked.keys().map(String::as_str).collect());
+        let skipped = self.skipped.iter().filter(|(text, _)| !self.warnings.contains_key(*text));
+        let warnings = self.warnings(runs).map(|warning| (WARNING, warning));
+        let rest = skipped
+            .map(line("skipped"))
+            .chain(warnings)
+            .chain(self.refused_calls.iter().map(line("refused")));
+        let known = self.known.iter().map(line("known"));
+        checked.into_iter().chain(self.properties.facts(runs)).chain(known).chain(rest).collect()
+    }
+
+    /// Each warning of so many runs, with its counts.
+    pub(crate) fn warnings(&self, runs: u64) -> impl Iterator<Item = String> {
+        self.warnings.iter().map(move |(text, number)| {
+            let drills = self.skipped.get(text).copied().unwrap_or_default();
+            format!("{text} ({}, in {} of {} drills)", times(*number), grouped(drills), grouped(runs))
+        })
+    }
+
+    /// How many runs missed a check without an excuse or a known failure.
+    pub(crate) fn unchecked(&self) -> u64 {
+        self.incomplete.saturating_sub(self.excused).saturating_sub(self.known.values().sum())
+    }
+
+    /// What a campaign without findings has shown.
+    pub(crate) fn held(&self) -> String {
+        match self.known.values().sum() {
+            0 => "every invariant held".to_owned(),
+            known => format!("no new failure; {} failed in a known way", grouped(known)),
+        }
+    }
+
+    pub(crate) fn merge(&mut self, other: &Self) {
+        self.acknowledged += other.acknowledged;
+        self.incomplete += other.incomplete;
+        self.excused += other.excused;
+        merge(&mut self.warnings, &other.warnings);
+        self.properties.merge(&other.properties);
+        merge(&mut self.known, &other.known);
+        merge(&mut self.checked, &other.checked);
+        merge(&mut self.skipped, &other.skipped);
+        merge(&mut self.refused_calls, &other.refused_calls);
+    }
+}
+
+fn times(number: u64) -> String {
+    if number == 1 { "once".to_owned() } else { format!("{} times", grouped(number)) }
+}
+
+/// The checks by name if they are few, and the operations that they were made on.
+fn checked(acknowledged: u64, names: Vec<&str>) -> Option<Fact> {
+    let checks = match names.len() {
+        0 => return None,
+        1..=NAMED_MAX => names.join(", "),
+        many => format!("{many} invariants"),
+    };
+    // A workload without any is reported as a missed check.
+    if acknowledged == 0 {
+        return Some(("checked", checks));
+    }
+    let s = if acknowledged == 1 { "" } else { "s" };
+    Some(("checked", format!("{checks}; {} operation{s} acknowledged", grouped(acknowledged))))
+}
+
+/// Counts a name without copying one that is known: a campaign does this a hundred times a drill.
+pub(crate) fn count(counts: &mut BTreeMap<String, u64>, name: &str, more: u64) {
+    match counts.get_mut(name) {
+        Some(count) => *count += more,
+        None => drop(counts.insert(name.to_owned(), more)),
+    }
+}
+
+/// Adds counts to others.
+pub(crate) fn merge(counts: &mut BTreeMap<String, u64>, others: &BTreeMap<String, u64>) {
+    others.iter().for_each(|(name, more)| count(counts, name, *more));
+}

@@ -1,0 +1,166 @@
+//! The invariant that a run broke.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+use std::sync::{Mutex, PoisonError};
+
+use firedrill_world::{HostIx, Instant};
+use serde::{Deserialize, Deserializer, Serialize};
+
+use crate::clients::{Anomaly, OperationId};
+use crate::scenario::stack::{ASSERTION, CHECK};
+use crate::scenario::{DrillSpec, InvariantRow};
+use crate::text::Secrets;
+use crate::verdict::Breach;
+
+/// The alias keeps serde from borrowing such a field from its input.
+type Interned = &'static str;
+
+/// A broken invariant, with the hosts and operations that it is about.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BrokenRule {
+    /// The name of the rule.
+    #[serde(deserialize_with = "interned")]
+    pub oracle: Interned,
+    /// What the rule demands. For a check or an assertion, its name.
+    #[serde(deserialize_with = "interned")]
+    pub invariant: Interned,
+    /// The page that specifies the rule, or nothing.
+    #[serde(deserialize_with = "interned")]
+    pub source: Interned,
+    /// The time, in microseconds of the drill.
+    pub at_us: u64,
+    /// The names of the hosts concerned.
+    pub nodes: Vec<String>,
+    /// The host whose own behaviour broke the rule, if there is a single one.
+    pub culprit: Option<HostIx>,
+    /// The operations of the history that contradict each other.
+    pub operations: Vec<OperationId>,
+    /// What was seen.
+    pub fact: String,
+    /// What speaks against it.
+    pub contradiction: String,
+    /// Whether the rule is about liveness.
+    pub liveness: bool,
+    /// What only some failures have.
+    pub detail: Detail,
+    /// The function in which a process crashed, if a crash caused the failure.
+    pub site: Option<String>,
+    /// The real message, if masking has changed it. Only the verdict reads this.
+    #[serde(skip)]
+    pub unmasked: Option<String>,
+}
+
+/// See [`BrokenRule::detail`].
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Detail {
+    /// There is nothing beyond the fact.
+    #[default]
+    None,
+
+    /// A command failed.
+    Command {
+        /// Its first line.
+        command: String,
+        /// How it ended, with its last words.
+        how: String,
+        /// Whether it ran into its timeout.
+        is_late: bool,
+    },
+}
+
+impl InvariantRow {
+    /// Its violation, by this fact.
+    #[doc(hidden)]
+    pub fn broken(self, at: Instant, fact: String) -> BrokenRule {
+        BrokenRule {
+            oracle: self.name,
+            invariant: self.demands,
+            at_us: at.as_micros(),
+            fact,
+            contradiction: self.demands.to_owned(),
+            ..BrokenRule::default()
+        }
+    }
+}
+
+impl BrokenRule {
+    pub(crate) fn of_history(rule: InvariantRow, found: Anomaly, scenario: &DrillSpec) -> Self {
+        Self {
+            nodes: found.hosts.iter().map(|host| scenario.name_of(*host).to_owned()).collect(),
+            operations: found.operations,
+            contradiction: found.but,
+            ..rule.broken(found.at, found.fact)
+        }
+    }
+
+    /// Names the culprit.
+    #[must_use]
+    pub fn by(self, host: HostIx) -> Self {
+        Self { culprit: Some(host), ..self }
+    }
+
+    /// What went wrong, in one sentence.
+    pub(crate) fn headline(&self) -> String {
+        crate::outcome::headline(self.oracle, self.invariant, &self.fact, &self.contradiction)
+    }
+
+    /// A check or an assertion is known by its name, whatever its details are.
+    pub(crate) fn is_named_by_user(&self) -> bool {
+        [CHECK.name, ASSERTION.name].contains(&self.oracle)
+    }
+
+    fn message(&self) -> &str {
+        if self.is_named_by_user() { self.invariant } else { &self.fact }
+    }
+
+    /// The terms by which a file can name it. `kind` is that of its nodes.
+    pub(crate) fn breach<'a>(&'a self, kind: &'a str) -> Breach<'a> {
+        Breach {
+            rule: self.oracle,
+            kind,
+            message: self.unmasked.as_deref().unwrap_or(self.message()),
+            masked: self.unmasked.is_some().then(|| self.message()),
+            site: self.site.as_deref().unwrap_or_default(),
+            has_ended_run: true,
+            is_name: self.is_named_by_user(),
+            liveness: self.liveness,
+        }
+    }
+
+    pub(crate) fn mask(&mut self, secrets: &Secrets) {
+        let real = self.message().to_owned();
+
+        // The name of an assertion comes from a program, and that of any other rule from firedrill or the file.
+        if self.oracle == ASSERTION.name
+            && let Cow::Owned(name) = secrets.mask(self.invariant)
+        {
+            self.invariant = intern(&name);
+        }
+        secrets.mask_all([&mut self.fact]);
+        if self.contradiction != self.invariant {
+            secrets.mask_all([&mut self.contradiction]);
+        }
+        if let Detail::Command { command, how, .. } = &mut self.detail {
+            secrets.mask_all([command, how]);
+        }
+
+        if real != self.message() {
+            self.unmasked.get_or_insert(real);
+        }
+    }
+}
+
+/// A name as a `'static` string. Each is leaked once.
+pub fn intern(name: &str) -> &'static str {
+    static NAMES: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
+    let mut names = NAMES.lock().unwrap_or_else(PoisonError::into_inner);
+
+    let interned = names.get(name).copied().unwrap_or_else(|| name.to_owned().leak());
+    names.insert(interned);
+    interned
+}
+
+fn interned<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Interned, D::Error> {
+    String::deserialize(deserializer).map(|name| intern(&name))
+}

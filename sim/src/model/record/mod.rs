@@ -1,0 +1,27 @@
+//! The typed facts of one run. Back ends append them, and verdicts, identities, causes and pages read their fields.
+//!
+//! Texts in a record are there to be shown, or compared with a user's pattern. No code decides what a fact is by reading its text,
+//! except for `released`, which has only the text when it converts the released types.
+
+pub mod basis;
+mod broken;
+mod event;
+mod expectation;
+pub mod identity;
+mod judgement;
+pub(crate) mod legend;
+mod property;
+mod released;
+mod run;
+pub mod trace;
+pub(crate) mod trail;
+
+pub use self::broken::{BrokenRule, Detail, intern};
+pub(crate) use self::event::Call;
+pub use self::event::{Event, EventKind, KernelNote, NoteKind};
+pub use self::expectation::{Expectation, ExpectationState};
+pub use self::legend::Drawing;
+pub(crate) use self::released::{entries, results};
+pub use self::run::{Beliefs, Change, Firing, Record};
+pub(crate) use self::run::{ProcessExit, mask_events};
+pub use self::trail::Mark;

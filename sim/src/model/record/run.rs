@@ -1,0 +1,167 @@
+//! The record of one run.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use firedrill_world::{HostIx, Instant, Passage, Stats};
+use serde::{Deserialize, Serialize};
+
+use super::basis::Basis;
+use super::broken::BrokenRule;
+use super::event::{Call, Event, EventKind};
+use super::expectation::Expectation;
+use super::trail::Mark;
+use crate::clients::History;
+use crate::file::Report;
+use crate::scenario::{DrillSpec, StepIx};
+use crate::text::Secrets;
+use crate::verdict::Termination;
+
+/// Everything that is known of a run. The back end fills it, and then [closes](Self::close) it.
+#[derive(Debug, Clone, Default)]
+#[non_exhaustive]
+pub struct Record {
+    /// The seed of the run.
+    pub seed: u64,
+    /// The invariant that broke. A check that did not run is in `basis`.
+    pub violation: Option<BrokenRule>,
+    /// The expectations, in the order of the file.
+    pub expectations: Vec<Expectation>,
+    /// The checks that ran, and those that did not.
+    pub basis: Basis,
+    /// The exits and crashes after which the run went on.
+    pub(crate) exits: Vec<ProcessExit>,
+    /// Why a failure says nothing of the system: the simulation could not do something.
+    pub void: Option<Report>,
+    /// Whether the run was given up without a failure. `basis` has the reason.
+    pub is_abandoned: bool,
+    /// The node whose last lines may explain the failure.
+    pub culprit: Option<HostIx>,
+    /// The kind of the nodes that failed, or nothing if all nodes are alike.
+    pub kind: String,
+    /// See [`identity`](super::identity). `None` if the run passed.
+    pub identity: Option<String>,
+
+    /// Every step that fired, in that order.
+    pub firings: Vec<Firing>,
+    /// The positions of the steps that never fired.
+    pub unfired: Vec<usize>,
+    /// The positions of the steps that fired and changed nothing.
+    pub idle: Vec<usize>,
+    /// What a branch did to the steps.
+    pub changes: Vec<(StepIx, Change)>,
+
+    /// What clients asked and were told.
+    pub history: History,
+    /// The names of the events that occurred, as files write them.
+    pub events: BTreeSet<&'static str>,
+    /// When faults ended, if the run got that far.
+    pub drill_end: Option<Instant>,
+    /// When the run ended.
+    pub end: Instant,
+    /// How long the system took to recover after the last fault, in microseconds.
+    pub recovered_us: Option<u64>,
+    /// How long it was allowed to take, in microseconds.
+    pub recovers_within_us: u64,
+    /// How many nodes are down at the end.
+    pub(crate) down: usize,
+    /// See [`Note::Strict`](crate::Note::Strict).
+    pub(crate) kinder: Option<&'static str>,
+    /// Counts of inputs and frames.
+    pub stats: Stats,
+    /// A hash of everything that happened.
+    pub digest: u64,
+
+    /// The timeline. This and the following fields are filled only on request, which campaigns do not make.
+    pub story: Vec<Event>,
+    /// Every input.
+    pub marks: Vec<Mark>,
+    /// What each mark was, where the back end knows more than its trigger.
+    pub labels: Vec<String>,
+    /// Every frame.
+    pub passages: Vec<Passage>,
+    /// The state of each host over time.
+    pub beliefs: Vec<Beliefs>,
+    /// What programs did to files, and what they sent.
+    pub(crate) calls: Vec<Call>,
+}
+
+/// An unexpected end of a process.
+#[derive(Debug, Clone)]
+pub(crate) struct ProcessExit {
+    pub(crate) termination: Termination,
+    /// Its identity, if only the `restart` policy kept it from failing the run.
+    pub(crate) supervised: Option<String>,
+}
+
+/// A step that fired.
+#[derive(Debug, Clone, Copy)]
+pub struct Firing {
+    /// Which.
+    pub step: StepIx,
+    /// When.
+    pub at: Instant,
+    /// Whether it changed anything so far.
+    pub acted: bool,
+}
+
+/// What a future did to a step.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Change {
+    /// It did nothing when it fired.
+    LeftOut,
+    /// It fired earlier.
+    Earlier,
+    /// It fired later.
+    Later,
+    /// Its fault ended sooner.
+    Shortened,
+}
+
+/// The beliefs of one host over time.
+pub type Beliefs = BTreeMap<&'static str, Vec<(u64, String)>>;
+
+impl Record {
+    /// A run in which nothing has happened.
+    pub fn new(seed: u64) -> Self {
+        Self { seed, ..Self::default() }
+    }
+
+    /// Completes the record when its run is over.
+    ///
+    /// Secrets are masked here, after expectations and triggers have seen the real text. Any later place would be too late, because
+    /// identities, findings and corpora are made of pieces of these texts.
+    #[must_use]
+    pub fn close(mut self, scenario: &DrillSpec) -> Self {
+        if !scenario.secrets().is_empty() {
+            self.mask(scenario);
+        }
+        self.basis.judge_missed(&scenario.waivers());
+
+        // A missed check is no node's fault.
+        if self.failure().is_none() {
+            self.kind.clear();
+        }
+        self.identity = self.identify(&scenario.host_names());
+        self
+    }
+
+    fn mask(&mut self, scenario: &DrillSpec) {
+        let secrets = scenario.secrets();
+        if let Some(broken) = &mut self.violation {
+            broken.mask(secrets);
+        }
+        self.basis.mask(secrets, &scenario.waivers().names);
+        mask_events(&mut self.story, secrets);
+
+        let beliefs = self.beliefs.iter_mut().flat_map(Beliefs::values_mut).flatten();
+        secrets.mask_all(beliefs.map(|(_, belief)| belief));
+        secrets.mask_all(self.expectations.iter_mut().filter_map(|expectation| expectation.seen.as_mut()));
+        secrets.mask_all(self.calls.iter_mut().map(|call| &mut call.object));
+    }
+}
+
+/// Steps are left alone: they come from the file, and `replay` compares their text.
+pub(crate) fn mask_events(events: &mut [Event], secrets: &Secrets) {
+    let quoted = events.iter_mut().filter(|event| !event.kind.is_fault() && event.kind != EventKind::Phase);
+    secrets.mask_all(quoted.map(|event| &mut event.text));
+}

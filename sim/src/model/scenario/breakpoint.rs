@@ -1,0 +1,286 @@
+//! Breakpoints: a step of a drill of programs waits for a system call, or for the nth line of a log.
+
+use std::time::Duration;
+
+use firedrill_world::HostIx;
+use serde::{Deserialize, Serialize};
+
+use super::model::{Pattern, Start, Step};
+use super::scene::{Scene, within_limit};
+use crate::file::{Fields, Key, Kind, Problems, Span, Table, Value, Written, key};
+use crate::say;
+
+const CALL: &str = "call";
+pub(crate) const LOG: &str = "log";
+
+/// `when = { … }` of a breakpoint.
+pub(crate) const BREAKPOINT: &[Key] = &[
+    key(
+        CALL,
+        Kind::choice(&["any", "write", "sync", "create", "rename", "remove", "truncate", "answer", "send"]),
+        "Suspends a program right after a system call of this kind, or during a sync. `answer` is a send on \
+         a connection that the program accepted.",
+    ),
+    key(LOG, Kind::TEXT, "Instead of `call`: waits for a program to print a line that contains this text."),
+    key(
+        "file",
+        Kind::TEXT,
+        "Part of the file's path, with `*` as a wildcard. For a rename, the new path is matched.",
+    ),
+    key("port", Kind::count(1, 65_535), "The port of the server, for `answer` and `send`."),
+    key(
+        "nth",
+        Kind::count(1, 1 << 40),
+        "Which matching call or line to stop at, counted across all hosts in `on` [default: 1].",
+    ),
+    key("from", Kind::DURATION, "The time at which counting starts [default: when the previous step fires]."),
+    key("on", Kind::HOSTS, "Only on these hosts [default: all]."),
+];
+
+/// What a program does. The calls are in the order of the words of `call`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[non_exhaustive]
+#[expect(missing_docs, reason = "the words of `call`")]
+pub enum Operation {
+    Any,
+    Write,
+    Sync,
+    Create,
+    Rename,
+    Remove,
+    Truncate,
+    Answer,
+    Send,
+    Log,
+}
+
+impl Operation {
+    const CALLS: [Self; 9] = [
+        Self::Any,
+        Self::Write,
+        Self::Sync,
+        Self::Create,
+        Self::Rename,
+        Self::Remove,
+        Self::Truncate,
+        Self::Answer,
+        Self::Send,
+    ];
+
+    pub(crate) fn name(self) -> &'static str {
+        BREAKPOINT[0].kind.words().get(self as usize).unwrap_or(&LOG)
+    }
+
+    pub(crate) const fn is_on_network(self) -> bool {
+        matches!(self, Self::Answer | Self::Send)
+    }
+
+    /// The key that narrows it down.
+    const fn key(self) -> &'static str {
+        match self {
+            Self::Log => LOG,
+            Self::Answer | Self::Send => "port",
+            Self::Any
+            | Self::Write
+            | Self::Sync
+            | Self::Create
+            | Self::Rename
+            | Self::Remove
+            | Self::Truncate => "file",
+        }
+    }
+
+    /// What a story says once a program has done it.
+    pub(crate) fn done(self, object: &str) -> String {
+        match self {
+            Self::Write => format!("has written to {object}"),
+            Self::Sync => format!("is syncing {object}"),
+            Self::Create => format!("has created {object}"),
+            Self::Rename => format!("has renamed a file to {object}"),
+            Self::Remove => format!("has removed {object}"),
+            Self::Truncate => format!("has set the length of {object}"),
+            Self::Answer => format!("has answered on port {object}"),
+            Self::Send => format!("has sent to port {object}"),
+            Self::Any | Self::Log => object.to_owned(),
+        }
+    }
+}
+
+/// What a step waits for.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Trigger {
+    /// An event that a node reports.
+    Event(Pattern),
+    /// A system call of a program, or the nth line of its log.
+    Breakpoint(Breakpoint),
+}
+
+impl Trigger {
+    pub(crate) const fn breakpoint(&self) -> Option<&Breakpoint> {
+        if let Self::Breakpoint(breakpoint) = self { Some(breakpoint) } else { None }
+    }
+
+    /// The hosts that it watches. Empty if it watches all.
+    pub(crate) fn hosts(&self) -> Vec<HostIx> {
+        match self {
+            Self::Event(pattern) => Vec::from_iter(pattern.on),
+            Self::Breakpoint(breakpoint) => breakpoint.on.iter().copied().map(HostIx).collect(),
+        }
+    }
+
+    pub(crate) fn watch_only(&mut self, host: HostIx) {
+        match self {
+            Self::Event(pattern) => pattern.on = Some(host),
+            Self::Breakpoint(breakpoint) => breakpoint.on = vec![host.0],
+        }
+    }
+}
+
+/// A point in the execution of a program, such as `when = { call = "sync", file = "wal", nth = 3 }`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Breakpoint {
+    pub(crate) operation: Operation,
+    /// The `file`, `port` or `log`; empty for any.
+    pub(crate) object: String,
+    pub(crate) nth: u64,
+    /// Without it, calls count once the step before has fired.
+    pub(crate) from: Option<Duration>,
+    /// Empty for any host.
+    pub(crate) on: Vec<usize>,
+}
+
+impl Breakpoint {
+    pub(crate) const fn of_step(step: &Step<Trigger>) -> Option<&Self> {
+        if let Start::AfterEvent(trigger, _) = &step.start { trigger.breakpoint() } else { None }
+    }
+
+    /// Changes the breakpoint of a step, if it has one.
+    pub(crate) fn edit(step: &mut Step<Trigger>, change: impl FnOnce(&mut Self)) {
+        if let Start::AfterEvent(Trigger::Breakpoint(breakpoint), _) = &mut step.start {
+            change(breakpoint);
+        }
+    }
+
+    /// Whether it waits for a system call, and not for a line.
+    #[doc(hidden)]
+    pub fn is_call(&self) -> bool {
+        self.operation != Operation::Log
+    }
+
+    pub(crate) fn names_file(&self) -> bool {
+        self.operation.key() == "file" && !self.object.is_empty()
+    }
+
+    /// Whether it is about such operations of this host.
+    pub(crate) fn watches(&self, host: HostIx, operation: Operation) -> bool {
+        let is_any = self.operation == Operation::Any
+            && operation != Operation::Log
+            && (self.object.is_empty() || !operation.is_on_network());
+        (self.operation == operation || is_any) && (self.on.is_empty() || self.on.contains(&host.0))
+    }
+
+    /// Whether it is about this path, port or line.
+    pub(crate) fn matches(&self, object: &str) -> bool {
+        if self.operation.is_on_network() {
+            return self.object.is_empty() || self.object == object;
+        }
+        let mut parts = self.object.trim_start_matches("./").split('*');
+        parts.try_fold(object, |rest, part| Some(rest.split_once(part)?.1)).is_some()
+    }
+
+    /// Whether an event of a file says more than a [`Pattern`] can.
+    pub(super) fn is_in(table: &Table) -> bool {
+        let has = |key| table.get(key).is_some();
+        let is_on_several = table.get("on").is_some_and(|on| matches!(on.node.value, Value::List(_)));
+        has(CALL) || has(LOG) && (has("nth") || has("from") || is_on_several)
+    }
+
+    pub(super) fn read(
+        table: &Table,
+        place: Span,
+        scope: &impl Scene,
+        problems: &mut Problems,
+    ) -> Option<Self> {
+        let fields = Fields::open(table, BREAKPOINT, "a breakpoint", place, problems);
+        let operation = match fields.entry(CALL) {
+            Some(_) => Operation::CALLS[fields.choice(CALL, problems)?],
+            None => Operation::Log,
+        };
+        let own = operation.key();
+        for other in
+            [LOG, "file", "port"].into_iter().filter(|key| *key != own).filter_map(|key| fields.entry(key))
+        {
+            problems
+                .add(
+                    other.key_span,
+                    format!("`{}` does not go with `{}`", other.key, operation.name()),
+                    "one too many",
+                )
+                .help(format!("narrow it down with `{own}`"));
+        }
+        let object = match own {
+            "port" => fields.count(own, problems).map(|port| port.to_string()),
+            _ => fields.text(own, problems).map(str::to_owned),
+        };
+        let from = fields.duration("from", problems);
+        fields
+            .entry("from")
+            .iter()
+            .for_each(|entry| within_limit(scope, from, entry.node.span, "`from`", problems));
+        let on =
+            fields.entry("on").filter(|on| !matches!(&on.node.value, Value::Text(name) if name == "any"));
+        let hosts = on.map_or(Some(Vec::new()), |on| scope.named(on, problems))?;
+        if let Some(on) = on.filter(|_| hosts.is_empty() && problems.is_empty()) {
+            problems.add(on.node.span, "`on` names no host", "empty");
+        }
+        Some(Self {
+            operation,
+            object: object.unwrap_or_default(),
+            nth: fields.count("nth", problems).unwrap_or(1),
+            from,
+            on: hosts.iter().map(|host| host.0).collect(),
+        })
+    }
+
+    pub(super) fn written<'n>(&self, name: impl Fn(HostIx) -> &'n str) -> Written {
+        let Self { operation, object, nth, from, on } = self;
+        let object = match operation.is_on_network() {
+            true => Written::Atom(object.clone()),
+            false => Written::text(object),
+        };
+        let on = match on[..] {
+            [only] => Written::text(name(HostIx(only))),
+            _ => Written::texts(on.iter().map(|host| name(HostIx(*host)))),
+        };
+        let keys = [
+            (*operation != Operation::Log).then(|| (CALL, Written::text(operation.name()))),
+            (!self.object.is_empty()).then_some((operation.key(), object)),
+            (*nth > 1).then(|| ("nth", Written::number(*nth))),
+            from.map(|from| ("from", Written::duration(from))),
+            (!self.on.is_empty()).then_some(("on", on)),
+        ];
+        Written::table(keys.into_iter().flatten())
+    }
+
+    /// `sync number 3 of wal on a from 2 s on`
+    pub(crate) fn say<'n>(&self, name: impl Fn(HostIx) -> &'n str) -> String {
+        let value = |key: &str| match key {
+            "what" if self.operation == Operation::Any => Some(CALL.to_owned()),
+            "what" => Some(self.operation.name().to_owned()),
+            "nth" => (self.nth > 1).then(|| self.nth.to_string()),
+            "on" => (!self.on.is_empty()).then(|| say::names(self.on.iter().map(|host| name(HostIx(*host))))),
+            "from" => self.from.map(say::time),
+            key => (key == self.operation.key() && !self.object.is_empty()).then(|| self.object.clone()),
+        };
+        say::phrase(
+            "{what}[ \"{log}\"][ number {nth}][ of {file}][ at port {port}][ on {on}][ from {from} on]",
+            value,
+        )
+    }
+}
+
+/// As [`earliest`](super::earliest), where a breakpoint may count from a moment of its own.
+pub(crate) fn earliest_with_breakpoints(steps: &[Step<Trigger>]) -> Vec<Duration> {
+    super::steps::earliest_from(steps, |step| Breakpoint::of_step(step)?.from)
+}

@@ -1,0 +1,139 @@
+//! `[compose]`: the services of a Compose file, as a front end of a stack.
+//!
+//! Compose itself resolves the file. Its output becomes `[service.NAME]` tables, below those of the drill. They hold values of `.env`,
+//! so they exist only in memory: a drill that is written again has `[compose]` in their place.
+
+mod model;
+mod project;
+mod secrets;
+mod service;
+mod sharing;
+mod variables;
+
+use serde_json::Value as Json;
+
+pub(crate) use self::model::{Choices, Obstacle, Translation};
+pub use self::model::{Composed, VolumeCopy};
+pub(crate) use self::project::Project;
+use crate::file::{
+    Entry, Fields, Key, Kind, Node, Problems, Span, Table, Value, key, need, suggestion, texts,
+};
+use crate::text::Secrets;
+
+pub(super) const KEYS: &[Key] = &[
+    need("file", Kind::TEXT, "A Compose file, or the saved output of `docker compose config --format json`."),
+    key(
+        "omit",
+        Kind::TEXTS,
+        "Services to leave out. To replace one, define a [service.NAME] with the same name.",
+    ),
+    key(
+        "ignore",
+        Kind::TEXTS,
+        "Compose keys to ignore because they are not simulated, each written as \"SERVICE.KEY\".",
+    ),
+    key(
+        "separate",
+        Kind::TEXTS,
+        "Shared volumes, or targets of shared bind mounts, that may be replaced by a separate copy on each \
+         host.",
+    ),
+];
+
+pub(crate) fn translate(project: &Project, choices: &Choices<'_>) -> Translation {
+    let mut translation = Translation::default();
+    for (name, definition) in project.services().filter(|(name, _)| !choices.omit.contains(name)) {
+        service::translate(name, definition, project, choices, &mut translation);
+    }
+
+    let unset = project
+        .unset
+        .iter()
+        .map(|name| format!("the variable {name} is not set, so Compose has left it blank"));
+    translation.composed.warnings.extend(unset);
+
+    sharing::resolve(project, choices, &mut translation);
+    translation.composed.secrets = Secrets::new(secrets::find(project));
+    translation
+}
+
+/// Lays the services of a stack's sections over those of its Compose file, if it has one.
+pub(super) fn expand(sections: &mut Table, problems: &mut Problems) -> Option<Composed> {
+    let Some(entry) = sections.get("compose") else { return Some(Composed::default()) };
+    let Value::Table(table) = &entry.node.value else {
+        problems
+            .add(entry.node.span, "`compose` is a table", "here")
+            .help("write [compose], and below it file = \"compose.yaml\"");
+        return None;
+    };
+
+    let fields = Fields::open(table, KEYS, "[compose]", entry.key_span, problems);
+    let file = fields.text("file", problems)?;
+    let span = fields.entry("file")?.node.span;
+    let project = Project::load(file).map_err(|why| _ = problems.add(span, why, "this Compose file")).ok()?;
+
+    let lists = ["omit", "ignore", "separate"].map(|key| {
+        fields.entry(key).and_then(|list| texts(list, Kind::TEXTS, false, problems)).unwrap_or_default()
+    });
+    let known = || project.services().map(|(name, _)| name);
+    for (name, span) in lists[0].iter().filter(|(name, _)| known().all(|known| known != *name)) {
+        problems.add(*span, format!("{file} has no service `{name}`"), "here").help(suggestion(
+            name,
+            known,
+            "its services",
+        ));
+    }
+
+    let [omit, ignore, separate] = lists.map(|list| list.into_iter().map(|(name, _)| name).collect());
+    let overrides = sections
+        .get("service")
+        .and_then(|entry| if let Value::Table(all) = &entry.node.value { Some(all) } else { None });
+    for entry in overrides.iter().flat_map(|all| &all.entries).filter(|entry| !says_what_to_run(entry)) {
+        if known().map(|known| strsim::osa_distance(known, &entry.key)).min() == Some(1) {
+            problems
+                .add(
+                    entry.key_span,
+                    format!("{file} has no service `{}`", entry.key),
+                    "has no `program` either",
+                )
+                .help(suggestion(&entry.key, known, "its services"));
+        }
+    }
+
+    let translation = translate(&project, &Choices { omit, ignore, separate, overrides });
+    for Obstacle { what, help } in translation.obstacles {
+        problems.add(span, what, "in this Compose file").help(help);
+    }
+
+    let services = node(&serde_json::json!(translation.services), span);
+    let mut expanded =
+        Table { span, entries: vec![Entry { key: "service".to_owned(), key_span: span, node: services }] };
+    expanded.merge(std::mem::take(sections));
+    *sections = expanded;
+    Some(translation.composed)
+}
+
+fn says_what_to_run(entry: &Entry) -> bool {
+    let Value::Table(keys) = &entry.node.value else { return false };
+    ["program", "image", "use"].iter().any(|key| keys.get(key).is_some())
+}
+
+/// A value that stands in no file. Messages about it point to `span`.
+pub(super) fn node(json: &Json, span: Span) -> Node {
+    let value = match json {
+        Json::Null => Value::Text(String::new()),
+        Json::Bool(truth) => Value::Bool(*truth),
+        Json::Number(number) => Value::Int(number.as_i128()),
+        Json::String(text) => Value::Text(text.clone()),
+        Json::Array(items) => Value::List(items.iter().map(|item| node(item, span)).collect()),
+        Json::Object(fields) => {
+            let entries = fields.iter().map(|(key, value)| Entry {
+                key: key.clone(),
+                key_span: span,
+                node: node(value, span),
+            });
+            Value::Table(Table { span, entries: entries.collect() })
+        }
+    };
+    Node { span, value }
+}

@@ -1,0 +1,46 @@
+//! Finds the values that Compose took from `.env`, an `env_file` or the shell.
+//!
+//! Compose does not say which those are. They are the ones that its output has and the Compose file lacks.
+
+use std::collections::BTreeSet;
+
+use super::project::{Origin, Project, fields, items, text};
+
+/// Shorter values are ports, flags and counts. Hiding them would garble every log.
+const CHARS_MIN: usize = 6;
+
+pub(super) fn find(project: &Project) -> Vec<String> {
+    let mut values = project.variables.clone();
+    for (_, service) in project.services() {
+        values.extend(fields(&service["environment"]).map(|(_, value)| text(value).to_owned()));
+        for words in [&service["command"], &service["entrypoint"], &service["healthcheck"]["test"]] {
+            values.extend(items(words).iter().map(|word| text(word).to_owned()));
+        }
+    }
+    values.extend(fields(&project.json["configs"]).map(|(_, config)| text(&config["content"]).to_owned()));
+
+    // A password may be a part of a URL or of a script.
+    let lines = values.iter().flat_map(|value| value.lines());
+    let words = lines
+        .clone()
+        .flat_map(|line| line.split(|char: char| char.is_whitespace() || ":/@=&?;,'\"".contains(char)));
+    let is_private = |part: &&str| match &project.origin {
+        Origin::Resolved { public } => {
+            !public.contains(part) && !public.contains(&part.replace('$', "$$")) && *part != "CMD-SHELL"
+        }
+        Origin::Saved => {
+            project.variables.iter().any(|value| value.contains(part))
+                && project.services().all(|(name, _)| name != *part)
+        }
+    };
+    let mut secrets: BTreeSet<String> = lines.chain(words).filter(is_private).map(str::to_owned).collect();
+
+    for (_, secret) in fields(&project.json["secrets"]) {
+        let content = std::fs::read_to_string(text(&secret["file"]))
+            .ok()
+            .or_else(|| std::env::var(secret["environment"].as_str()?).ok());
+        secrets.extend(content.iter().flat_map(|content| content.lines()).map(str::to_owned));
+    }
+
+    secrets.into_iter().filter(|secret| secret.trim().len() >= CHARS_MIN).collect()
+}

@@ -1,0 +1,162 @@
+//! `[finding]`: how `run` plays a file that `fuzz` has written.
+//!
+//! Any change of a system moves its timing, so one seed with fixed times would soon miss its bug. A finding is played with several
+//! seeds, and each of them delays the steps by another amount.
+
+use std::time::Duration;
+
+use crate::file::{Fields, Key, Kind, Page, Problems, Span, Table, Value, Written, key, texts};
+use crate::verdict;
+
+pub(super) const FINDING: Key = key(
+    "finding",
+    Kind::table(KEYS),
+    "Written by `fuzz`. Controls how `run` uses this file as a regression test.",
+);
+
+const KEYS: &[Key] = &[
+    key(
+        "seeds",
+        Kind::count(1, 100_000),
+        "The number of seeds that `run` tries, starting at the file's own. The drill fails if any of them \
+         fails [default: 20].",
+    ),
+    key(
+        "jitter",
+        Kind::DURATION,
+        "The maximum delay added to the steps, for seeds other than the file's own.",
+    ),
+    key(
+        "all_steps",
+        Kind::BOOL,
+        "Whether a seed counts only if every step fires. Otherwise, one step that has an effect is enough.",
+    ),
+    key(
+        "known",
+        Kind::TEXTS,
+        "Unrelated failures, written as in `fails`. A seed that ends in one of them does not count.",
+    ),
+    key("renew", Kind::TEXTS, "The arguments for `fuzz` to search for this failure again."),
+    key(
+        "backend",
+        Kind::TEXT,
+        "The kind of system that failed. The built-in cluster refuses the findings of other systems.",
+    ),
+];
+
+/// The seeds of a finding whose failure rate is unknown.
+pub(crate) const SEEDS_UNMEASURED: u64 = 20;
+/// The jitter of the findings that `fuzz` writes.
+pub(crate) const JITTER: Duration = Duration::from_millis(500);
+
+/// The values of `[finding]`.
+#[derive(Debug, Clone)]
+pub(crate) struct FindingOptions {
+    pub(crate) seeds: u64,
+    pub(crate) jitter: Duration,
+    pub(crate) all_steps: bool,
+    pub(crate) known: Vec<String>,
+    pub(crate) renew: Vec<String>,
+    pub(crate) backend: Option<String>,
+}
+
+impl FindingOptions {
+    pub(crate) const fn unmeasured(seeds: u64, known: Vec<String>, renew: Vec<String>) -> Self {
+        Self { seeds, jitter: JITTER, all_steps: false, known, renew, backend: None }
+    }
+
+    /// Reads `backend` alone, before any back end has parsed the file.
+    pub(crate) fn backend_in(file: &Table) -> Option<&str> {
+        let in_finding = || {
+            if let Value::Table(finding) = &file.get("finding")?.node.value {
+                finding.get("backend")
+            } else {
+                None
+            }
+        };
+        let Value::Text(name) = &file.get("backend").or_else(in_finding)?.node.value else { return None };
+        Some(name)
+    }
+
+    pub(super) fn read(
+        fields: &Fields<'_>,
+        check_rule: impl Fn(&str, Span, &mut Problems),
+        problems: &mut Problems,
+    ) -> Self {
+        let [known, renew] = ["known", "renew"].map(|name| {
+            fields
+                .entry(name)
+                .and_then(|entry| texts(entry, Kind::TEXTS, false, problems))
+                .unwrap_or_default()
+        });
+        for (text, span) in &known {
+            check_rule(verdict::parts(text).0, *span, problems);
+        }
+
+        Self {
+            known: known.into_iter().map(|(text, _)| text.to_owned()).collect(),
+            renew: renew.into_iter().map(|(text, _)| text.to_owned()).collect(),
+            backend: fields.text("backend", problems).map(str::to_owned),
+            seeds: fields.count("seeds", problems).unwrap_or(SEEDS_UNMEASURED),
+            jitter: fields.duration("jitter", problems).unwrap_or_default(),
+            all_steps: fields.bool("all_steps", problems).unwrap_or_default(),
+        }
+    }
+
+    /// The table, to be appended to a scenario file.
+    pub(crate) fn to_toml(&self, comment: &str) -> String {
+        let mut page = Page::default();
+        page.section("[finding]");
+        page.comment(comment);
+        page.entry("seeds", &Written::number(self.seeds));
+        page.entry("jitter", &Written::duration(self.jitter));
+
+        if self.all_steps {
+            page.entry("all_steps", &Written::Atom(true.to_string()));
+        }
+        for (name, items) in [("known", &self.known), ("renew", &self.renew)] {
+            if !items.is_empty() {
+                page.entry(name, &Written::texts(items.iter().map(String::as_str)));
+            }
+        }
+        if let Some(backend) = &self.backend {
+            page.entry("backend", &Written::text(backend));
+        }
+        page.finish()
+    }
+}
+
+/// A seed of a drill, and how much later its steps come.
+#[derive(Debug, Clone, Copy)]
+#[non_exhaustive]
+pub struct Variant {
+    /// The seed.
+    pub seed: u64,
+    /// The delay of every step, and of the time limit.
+    pub delay: Duration,
+}
+
+impl Variant {
+    /// The variant that is `offset` seeds after the drill's own.
+    pub(crate) fn new(own_seed: u64, offset: u64, jitter: Duration) -> Self {
+        // Multiples of the golden ratio leave no large gap, however many are played. The cube favours short delays, since a test may
+        // be over in milliseconds.
+        const GOLDEN_RATIO: u64 = 0x9e37_79b9_7f4a_7c15;
+        let fraction = u128::from(offset.wrapping_mul(GOLDEN_RATIO) >> 48);
+        let delay_ms = (jitter.as_millis() * fraction.pow(3)) >> 48;
+
+        let delay = Duration::from_millis(u64::try_from(delay_ms).unwrap_or_default());
+        Self { seed: own_seed.wrapping_add(offset), delay }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn stored_findings_keep_their_delays() {
+        let delay_ms = |offset| Variant::new(u64::MAX, offset, JITTER).delay.as_millis();
+        assert_eq!([0, 1, 2, 3, 4, 5].map(delay_ms), [0, 118, 6, 311, 52, 0]);
+    }
+}

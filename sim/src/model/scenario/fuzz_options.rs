@@ -1,0 +1,126 @@
+//! The keys of `[fuzz]` that say which drills a campaign draws, and which failures it passes over.
+
+use firedrill_world::HostIx;
+
+use super::demands::{FINDS, SEEDS, check_invariant};
+use super::known::KnownFailure;
+use super::stack::{FaultVerb, Faults};
+use super::values::Names;
+use crate::file::{Fields, Key, Kind, Page, Problems, Written, key, texts};
+use crate::verdict;
+
+pub(super) const TUNED_FUZZ: Key = key(
+    "fuzz",
+    Kind::table(KEYS),
+    "Settings for the random drills that `fuzz FILE` generates from this file.",
+);
+
+const KEYS: &[Key] = &[
+    Key { required: false, doc: "The number of random drills to run [default: 1000].", ..SEEDS },
+    FINDS,
+    key(
+        "faults",
+        Kind::TEXTS,
+        "The faults to inject: \"network\", \"power\", \"process\", \"disk\", \"clock\" or individual verbs. \
+         [\"-clock\"] means all except clock faults.",
+    ),
+    key("targets", Kind::HOSTS, "The hosts or services to inject faults into [default: all]."),
+    key(
+        "intensity",
+        Kind::count(1, 50),
+        "The maximum number of faults in a drill, not counting the restarts that end them.",
+    ),
+    key(
+        "aim",
+        Kind::BOOL,
+        "`false` disables the faults that are triggered by a program's system calls or rare log lines.",
+    ),
+    key(
+        "known",
+        Kind::TEXTS,
+        "Known failures, which are counted but do not fail the campaign. Each is written as in `fails`, \
+         optionally with the faults that it needs, as in \"check after kill db\".",
+    ),
+];
+
+/// What `[fuzz]` says of the drills of a campaign.
+#[derive(Debug, Clone, Default)]
+pub struct FuzzOptions {
+    pub(crate) faults: Option<Faults>,
+    /// The hosts that faults strike, if not all.
+    pub targets: Option<Vec<HostIx>>,
+    /// The most faults of a drill.
+    pub intensity: Option<u64>,
+    pub(crate) aim: Option<bool>,
+    pub(crate) known: Vec<KnownFailure>,
+}
+
+impl FuzzOptions {
+    /// Whether the file has chosen its faults or their targets.
+    pub const fn is_confined(&self) -> bool {
+        self.faults.is_some() || self.targets.is_some()
+    }
+
+    /// Reads them from the keys of `[fuzz]`.
+    pub(super) fn read(
+        fields: &Fields<'_>,
+        names: &dyn Names,
+        own_faults: &[FaultVerb],
+        invariants: &[&str],
+        problems: &mut Problems,
+    ) -> Self {
+        let listed = fields.entry("known").and_then(|entry| texts(entry, Kind::TEXTS, false, problems));
+        let mut known = Vec::new();
+        for (text, span) in listed.unwrap_or_default() {
+            let failure = KnownFailure::parse(text);
+            check_invariant(verdict::parts(&failure.pattern).0, span, invariants, problems);
+            failure.check(span, &names.hosts(), own_faults, problems);
+            known.push(failure);
+        }
+
+        Self {
+            faults: fields.entry("faults").map(|entry| Faults::read_with(entry, own_faults, problems)),
+            targets: fields.entry("targets").and_then(|entry| names.named(entry, problems)),
+            intensity: fields.count("intensity", problems),
+            aim: fields.bool("aim", problems),
+            known,
+        }
+    }
+
+    /// Writes the keys that differ from their defaults.
+    pub(super) fn write<'n>(&self, name_of: impl Fn(HostIx) -> &'n str, page: &mut Page) {
+        if let Some(faults) = &self.faults {
+            page.entry("faults", &Written::texts(faults.names()));
+        }
+        if let Some(targets) = &self.targets {
+            page.entry("targets", &Written::texts(targets.iter().copied().map(name_of)));
+        }
+        if let Some(intensity) = self.intensity {
+            page.entry("intensity", &Written::number(intensity));
+        }
+        if let Some(aim) = self.aim {
+            page.entry("aim", &Written::Atom(aim.to_string()));
+        }
+        if !self.known.is_empty() {
+            page.entry("known", &Written::texts(self.known.iter().map(|known| known.text.as_str())));
+        }
+    }
+
+    /// Whether `faults` or `--faults` is given.
+    pub const fn names_faults(&self) -> bool {
+        self.faults.is_some()
+    }
+
+    /// Whether random drills may have this fault.
+    pub fn selects(&self, fault: FaultVerb) -> bool {
+        self.faults.as_ref().is_none_or(|faults| faults.selects(fault))
+    }
+
+    pub(crate) fn draws(&self, verb: &str) -> bool {
+        self.faults.as_ref().is_none_or(|faults| faults.has(verb))
+    }
+
+    pub(crate) fn admits(&self, verb: &str, host: HostIx) -> bool {
+        self.draws(verb) && self.targets.as_ref().is_none_or(|targets| targets.contains(&host))
+    }
+}

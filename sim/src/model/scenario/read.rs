@@ -1,0 +1,202 @@
+//! From the merged tables to a checked scenario.
+
+use std::collections::BTreeMap;
+
+use super::clients::{CLIENTS, clients};
+use super::demands::FAILS;
+use super::dialect::Dialect;
+use super::expects::{EXPECT, expects};
+use super::fuzz_options::FuzzOptions;
+use super::header::{Header, HeaderScope};
+use super::hosts::{NODES, hosts};
+use super::model::Host;
+use super::net::{NET, net};
+use super::scope::Scope;
+use super::spec::DrillSpec;
+use super::stack::{self, Surroundings};
+use super::steps::{STEP, Steps, ids, steps_with};
+use super::words::{NO_PANIC, TIME_GOES_ON};
+use crate::file::{
+    Entry, Fields, Files, Form, Key, Kind, Problems, Table, entry_table, key, need, suggestion,
+};
+
+/// The top of a scenario file.
+pub const TOP: &[Key] = &[
+    Header::NAME,
+    Header::ABOUT,
+    Header::SEED,
+    Header::TIME_LIMIT,
+    Header::INCLUDE,
+    need("nodes", Kind::table(NODES), "The hosts of the run."),
+    key("config", Kind::CONFIG, "How every node is configured."),
+    key(
+        "config_for",
+        Kind::new(Form::Named(&Kind::CONFIG), "a table", "hosts and tables"),
+        "Configuration of individual hosts, which overrides `config` key by key.",
+    ),
+    key("net", Kind::table(NET), "The behaviour of the network when no fault is active."),
+    key(
+        "clients",
+        Kind::table(CLIENTS),
+        "The workload: the number of clients, their request rate, and the share of reads.",
+    ),
+    key(
+        "step",
+        Kind::tables(STEP),
+        "The faults and other actions of the drill. Each step has one verb and a time or trigger.",
+    ),
+    key("expect", Kind::tables(EXPECT), "What must hold, and when."),
+    Header::ORACLES,
+    Header::LIVENESS,
+    FAILS,
+    Header::FUZZ,
+    Header::FINDING,
+    Header::BACKEND,
+];
+
+/// The top of a file with these words.
+pub(crate) fn top(words: &Dialect) -> &'static [Key] {
+    if words.capabilities.programs { &stack::TOP_OF_PROGRAMS } else { TOP }
+}
+
+/// Reads and checks everything.
+pub(super) fn scenario(files: &Files, words: &Dialect, problems: &mut Problems) -> Option<DrillSpec> {
+    let mut merged = files.merge(&files.documents());
+    refuse_engine(&mut merged, problems);
+    let top = Fields::open(&merged, top(words), "a scenario", merged.span, problems);
+
+    let (mut hosts, later) = hosts(&top, words, problems);
+    let mut config = top.table("config", problems).map(|(_, table)| table.clone()).unwrap_or_default();
+    let overrides = top.table("config_for", problems).map_or(&[][..], |(_, tables)| &tables.entries);
+    let config_for = config_for(overrides, problems);
+
+    let sections = stack::sections(&merged, &config).filter(|_| words.capabilities.programs);
+    let file = Surroundings { nodes: &hosts, config: &config, config_for: &config_for };
+    let stack = sections.as_ref().map(|sections| stack::read(sections, file, problems)).unwrap_or_default();
+    if let Some(nodes) = top.entry("nodes").filter(|_| !stack.hosts.is_empty() && stack.shorthand().is_none())
+    {
+        problems
+            .add(nodes.key_span, "[nodes] and the services both say which hosts there are", "one too many")
+            .help("leave out [nodes]; a service has `replicas`");
+    } else if words.capabilities.programs && sections.is_none() && top.entry("nodes").is_none() {
+        problems
+            .add(merged.span, "a scenario needs `nodes`", "`nodes` is missing")
+            .help("write [nodes] with count = 3, or a [service.NAME] for each part of a stack");
+    }
+
+    let listed = stack.shorthand().map_or(0, |nodes| nodes.hosts.len());
+    let others = stack.hosts[listed..].iter().map(|(name, _)| Host {
+        name: name.clone(),
+        from_start: true,
+        wall_offset_us: 0,
+    });
+    hosts.splice(listed..listed, others);
+    check_overridden_hosts(overrides, &hosts, problems);
+
+    let tables = top.tables("step", problems);
+    let names = hosts.iter().map(|host| host.name.clone()).collect();
+    let mut scope =
+        Scope { words, hosts: names, stack, later, steps: ids(&tables, problems), time_limit: None };
+    let header = header(&top, files, &scope, problems);
+    scope.time_limit = header.time_limit;
+    scope.stack.may_run_longer = top.entry("time_limit").is_none();
+
+    let Steps { steps, earliest, .. } = steps_with(&tables, &scope, &Scope::TRIGGERS, problems);
+    let expects = expects(&top, &scope, &earliest, problems);
+
+    if words.capabilities.programs {
+        let of_steps = steps.iter().filter_map(|step| step.action.args.config("config"));
+        stack::refuse_misplaced_setup(config_for.values().chain(of_steps), problems);
+    }
+    if let Some(sections) = &sections {
+        if let Some(faults) = config.get("faults") {
+            problems.add(faults.key_span, "`faults` is no key of [config]", "write it for each service");
+        }
+        // Messages about the configuration as a whole point here, and a stack may have no [config].
+        if scope.stack.shorthand().is_none() {
+            config.span = sections.span;
+        }
+    }
+
+    Some(DrillSpec {
+        net: net(&top, problems),
+        clients: clients(&top, words.clients, problems),
+        name: header.name,
+        about: header.about,
+        seed: header.seed,
+        time_limit: header.time_limit?,
+        hosts,
+        stack: sections.map(|_| scope.stack),
+        config,
+        config_for,
+        steps,
+        expects,
+        off: header.off,
+        settle_within: header.settle_within,
+        fails: header.demands.fails,
+        campaign: header.demands.campaign,
+        finding: header.demands.finding,
+        fuzz: header.fuzz,
+        in_fuzz: header.demands.in_fuzz,
+        files: files.files.clone(),
+    })
+}
+
+/// Reports and removes the keys that choose an engine: these back ends have one each.
+fn refuse_engine(file: &mut Table, problems: &mut Problems) {
+    for entry in file.entries.extract_if(.., |entry| ["engine", "tick"].contains(&entry.key.as_str())) {
+        let message = format!("`{}` is for the cluster that comes with firedrill", entry.key);
+        problems
+            .add(entry.key_span, message, "not for this system")
+            .help("remove it; programs, state machines and turmoil tests each run on one engine");
+    }
+}
+
+fn header(top: &Fields<'_>, files: &Files, scope: &Scope<'_>, problems: &mut Problems) -> Header {
+    let invariants: Vec<&str> = scope.words.all_invariants().map(|invariant| invariant.name).collect();
+    let mut fatal = vec![TIME_GOES_ON.name];
+    fatal.extend((!scope.words.capabilities.catches_panics).then_some(NO_PANIC.name));
+    fatal.extend(scope.words.capabilities.programs.then_some(stack::SETUP.name));
+
+    let scope = HeaderScope {
+        names: scope,
+        verbs: &scope.words.verbs,
+        admits: &|verb, host| scope.stack.hosts.is_empty() || scope.stack.admits(verb, host),
+        invariants: &invariants,
+        fatal: &fatal,
+        own_faults: &[],
+        liveness: Header::LIVENESS,
+    };
+    Header::read(top, files, &scope, problems)
+}
+
+/// The fuzz options that accepted files give to the hosts of a drill, which may have been edited since.
+pub(crate) fn fuzz_options(files: &Files, drill: &DrillSpec) -> FuzzOptions {
+    let scope = Scope {
+        words: &Dialect::default(),
+        hosts: drill.hosts.iter().map(|host| host.name.clone()).collect(),
+        stack: drill.stack.clone().unwrap_or_default(),
+        later: Vec::new(),
+        steps: BTreeMap::new(),
+        time_limit: None,
+    };
+
+    let ignored = &mut Problems::default();
+    let merged = files.merge(&files.documents());
+    let top = Fields::open(&merged, TOP, "", merged.span, ignored);
+    header(&top, files, &scope, ignored).fuzz
+}
+
+fn config_for(overrides: &[Entry], problems: &mut Problems) -> BTreeMap<String, Table> {
+    let read = |entry: &Entry| Some((entry.key.clone(), entry_table(entry, Kind::CONFIG, problems)?.clone()));
+    overrides.iter().filter_map(read).collect()
+}
+
+fn check_overridden_hosts(overrides: &[Entry], hosts: &[Host], problems: &mut Problems) {
+    let known = || hosts.iter().map(|host| host.name.as_str());
+    for entry in overrides.iter().filter(|entry| known().all(|name| name != entry.key)) {
+        problems
+            .add(entry.key_span, format!("unknown host `{}`", entry.key), "no host of this name")
+            .help(suggestion(&entry.key, known, "the hosts"));
+    }
+}

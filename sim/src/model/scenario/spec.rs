@@ -1,0 +1,166 @@
+//! The model of a scenario. The reader builds it once, and generators, back ends and the shrinker work on it.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use firedrill_world::{HostIx, LinkSpec};
+
+use super::breakpoint::{Breakpoint, Trigger};
+use super::clients::ClientLoad;
+use super::demands::{Demands, InFuzz};
+use super::finding::{FindingOptions, Variant};
+use super::fuzz_options::FuzzOptions;
+use super::model::{Campaign, Expect, Host, Start, Step};
+use super::stack::Stack;
+use crate::file::{SourceFile, Table};
+use crate::text::Secrets;
+use crate::verdict::Waivers;
+
+/// Everything that a scenario file specifies, parsed and checked.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct DrillSpec {
+    /// Short name, unique in a folder.
+    pub name: String,
+    /// The story in a sentence or two.
+    pub about: String,
+    /// The seed to use unless the command names one.
+    pub seed: u64,
+    /// When faults are over and the cluster has to recover.
+    pub time_limit: Duration,
+    /// The hosts, in the order of the file.
+    pub hosts: Vec<Host>,
+    /// The services, clients, roles and checks, if the file has any.
+    #[doc(hidden)]
+    pub stack: Option<Stack>,
+    /// The network when no fault acts on it.
+    pub net: LinkSpec,
+    /// Who asks the cluster, where the system says how.
+    pub clients: ClientLoad,
+    /// `[config]`: what every node is configured with.
+    pub config: Table,
+    /// `[config_for.X]`: what single hosts have instead.
+    pub config_for: BTreeMap<String, Table>,
+    /// The drill, in the order of the file.
+    pub steps: Vec<Step<Trigger>>,
+    /// What must hold.
+    pub expects: Vec<Expect>,
+    /// Invariants turned off, each with the reason.
+    pub off: BTreeMap<String, String>,
+    /// How long the cluster may take to recover; as long as the system says when `None`.
+    pub settle_within: Option<Duration>,
+    /// The invariant that a defect breaks which is known and not fixed yet.
+    pub fails: Option<String>,
+    /// Random drills like this one that belong to its test.
+    pub campaign: Option<Campaign>,
+    /// Which faults those drills draw, and which failures they pass over.
+    #[doc(hidden)]
+    pub fuzz: FuzzOptions,
+    /// What they do with each expectation of the file.
+    pub(crate) in_fuzz: Vec<InFuzz>,
+    pub(crate) finding: Option<FindingOptions>,
+    /// What was read.
+    pub files: Vec<SourceFile>,
+}
+
+impl DrillSpec {
+    /// How long a slow recovery is waited for, in a stack that has a dependency and no `settle_within`.
+    #[doc(hidden)]
+    pub fn slow_recovery_limit(&self) -> Option<Duration> {
+        // Enough for the retransmission timeout of TCP, and for the 15 minutes after which several job queues deliver a job again.
+        const LIMIT: Duration = Duration::from_secs(20 * 60);
+
+        let has_dependency = self.stack.as_ref()?.services.iter().any(|service| service.is_dependency);
+        (has_dependency && self.settle_within.is_none()).then_some(LIMIT)
+    }
+
+    /// The same drill with another seed.
+    #[must_use]
+    pub fn with_seed(self, seed: u64) -> Self {
+        Self { seed, ..self }
+    }
+
+    #[doc(hidden)]
+    pub const fn is_stack(&self) -> bool {
+        self.stack.is_some()
+    }
+
+    /// Whether a set-up phase comes before the first moment of the drill.
+    #[doc(hidden)]
+    pub fn has_setup(&self) -> bool {
+        self.stack.as_ref().is_some_and(|stack| stack.has_setup)
+    }
+
+    /// The values that no output may show.
+    #[doc(hidden)]
+    pub fn secrets(&self) -> &Secrets {
+        self.stack.as_ref().map_or(Secrets::NONE, |stack| &stack.composed.secrets)
+    }
+
+    pub(crate) fn demands(&self) -> Demands {
+        Demands {
+            fails: self.fails.clone(),
+            campaign: self.campaign.clone(),
+            in_fuzz: self.in_fuzz.clone(),
+            finding: self.finding.clone(),
+        }
+    }
+
+    pub(crate) fn variant(&self, Variant { seed, delay }: Variant) -> Self {
+        let mut drill = self.clone().with_seed(seed);
+        let postpone = |moment: &mut Duration| *moment = moment.saturating_add(delay);
+
+        for step in &mut drill.steps {
+            if let Start::At(at) = &mut step.start {
+                postpone(at);
+            }
+            step.until.iter_mut().for_each(postpone);
+            // One that counts from the start waits for a call of the boot.
+            Breakpoint::edit(step, |point| {
+                point.from.iter_mut().filter(|from| !from.is_zero()).for_each(postpone)
+            });
+        }
+        postpone(&mut drill.time_limit);
+        drill
+    }
+
+    /// No step fires at a breakpoint from this moment on. Random drills restart whoever is down a millisecond before their end, and
+    /// a fault at the first call of that boot would leave it down.
+    pub(crate) const fn end_of_breakpoints(&self) -> Duration {
+        self.time_limit.saturating_sub(Duration::from_millis(1))
+    }
+
+    /// Whether it does anything to the system, by a step or by a network that loses packets.
+    #[doc(hidden)]
+    pub const fn has_faults(&self) -> bool {
+        !self.steps.is_empty() || self.net.loss_ppm > 0
+    }
+
+    /// The invariants that it turns off, and the defect that `fails` names.
+    pub(crate) fn waivers(&self) -> Waivers<'_> {
+        Waivers {
+            off: Some(&self.off),
+            known: Vec::from_iter(self.fails.as_deref()),
+            hosts: self.host_names(),
+            names: self.stack.iter().flat_map(|stack| &stack.checks).map(|check| &*check.name).collect(),
+        }
+    }
+
+    /// The name of a host.
+    pub fn name_of(&self, host: HostIx) -> &str {
+        self.hosts.get(host.0).map_or("?", |host| host.name.as_str())
+    }
+
+    /// The names of all hosts.
+    pub(crate) fn host_names(&self) -> Vec<&str> {
+        self.hosts.iter().map(|host| host.name.as_str()).collect()
+    }
+
+    /// The names of hosts, for people.
+    pub fn names_of(&self, hosts: &[HostIx]) -> String {
+        if hosts.is_empty() {
+            return "nobody".to_owned();
+        }
+        hosts.iter().map(|host| self.name_of(*host)).collect::<Vec<_>>().join(", ")
+    }
+}

@@ -1,0 +1,262 @@
+//! Stacks: services, clients, a driver and checks. `[nodes]` is shorthand for one service, whose keys are those of `[config]`.
+//!
+//! Absent: what a node runs. Those keys are the configuration of the system that plays programs.
+
+mod defaults;
+mod faults;
+mod keys;
+mod nodes;
+mod read;
+mod write;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use firedrill_world::HostIx;
+
+pub(crate) use self::defaults::list_ready_made;
+pub use self::faults::{FaultVerb, Faults};
+#[doc(hidden)]
+pub use self::keys::START_WITHIN;
+pub(crate) use self::keys::{TOP_OF_PROGRAMS, WORKLOADS};
+pub(crate) use self::nodes::{Surroundings, refuse_misplaced_setup};
+pub(crate) use self::read::{read, sections};
+pub(super) use self::write::{source, write_sections};
+pub use super::compose::{Composed, VolumeCopy};
+use super::words::InvariantRow;
+use crate::file::{Entry, Node, Span, Table, Value};
+use crate::scenario::workload::Workload;
+
+/// Begins a target that means one replica of a service: `any web`.
+pub(crate) const ANY_OF: &str = "any ";
+
+/// The stack comes up.
+pub const SETUP: InvariantRow =
+    InvariantRow { name: "setup", demands: "every service starts and gets ready before the first fault" };
+/// A `[[check]]` of the file. Its violation has the check's own name for what it demands.
+pub const CHECK: InvariantRow = InvariantRow { name: "check", demands: "every [[check]] succeeds" };
+/// An assertion of a program, likewise.
+pub const ASSERTION: InvariantRow =
+    InvariantRow { name: "assertion", demands: "no assertion of a program fails" };
+/// The invariant of steps with `run`.
+pub const COMMAND: InvariantRow =
+    InvariantRow { name: "command", demands: "the command of a step succeeds, unless it `may_fail`" };
+
+/// The services of a file, and what uses and checks them.
+#[derive(Debug, Clone, Default)]
+#[non_exhaustive]
+pub struct Stack {
+    /// Services, then clients, then the driver.
+    pub services: Vec<Service>,
+    /// The name of each host, and the faults that may be drawn for it.
+    pub hosts: Vec<(String, Faults)>,
+    /// Further names that programs can resolve, each with its service.
+    pub aliases: Vec<(String, String)>,
+    /// `[driver]`
+    pub driver: Option<Driver>,
+    /// `[role.NAME]`
+    pub roles: Vec<Role>,
+    /// `[[check]]`
+    pub checks: Vec<Check>,
+    /// `[[command]]`
+    pub(crate) commands: Vec<Offered>,
+    /// Whether the drill waits until all services are ready. Otherwise it begins while they boot.
+    pub has_setup: bool,
+    /// Whether the file leaves the length of a random drill open.
+    pub(crate) may_run_longer: bool,
+    /// For the drill of an artifact: the recorded digest of each image that is still in the cache.
+    pub(crate) pinned_images: BTreeMap<String, String>,
+    /// `[compose]`
+    pub composed: Composed,
+    /// The sections as they were written, to write them again.
+    pub(crate) sections: Table,
+}
+
+/// Which section describes a [`Service`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names of the sections")]
+pub enum Section {
+    Service,
+    Client,
+    Driver,
+}
+
+/// Hosts that run the same program.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Service {
+    /// Its name.
+    pub name: String,
+    /// Its section.
+    pub section: Section,
+    /// Its replicas.
+    pub hosts: Vec<HostIx>,
+    /// The services that are set up before it, by their places.
+    pub depends_on: Vec<usize>,
+    /// Runs once, on its first replica, when all are ready.
+    pub bootstrap: Option<String>,
+    /// How long its set-up may take.
+    pub start_within: Duration,
+    /// Whether it is something that the application relies on, and is not under test itself.
+    pub is_dependency: bool,
+    /// Whether it comes from `use`.
+    pub(crate) is_ready_made: bool,
+    /// Whether it is written as `[nodes]`, which has defaults of its own.
+    pub is_shorthand: bool,
+    pub(crate) table: Table,
+}
+
+/// The program through which the testbed's clients speak.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Driver {
+    /// Where it runs.
+    pub host: HostIx,
+    /// What it is asked.
+    pub workload: Workload,
+    /// The hosts that it asks.
+    pub servers: Vec<HostIx>,
+}
+
+/// A target that the nodes are asked for.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Role {
+    /// Its name.
+    pub name: String,
+    /// Who may have it.
+    pub hosts: Vec<HostIx>,
+    /// What the answer or the output has in it.
+    pub contains: String,
+    faults: Option<Faults>,
+    /// How a host is asked whether it has the role.
+    pub probe: RoleProbe,
+}
+
+/// How a host is asked for a [`Role`].
+#[derive(Debug, Clone)]
+pub enum RoleProbe {
+    /// A shell command.
+    Run(String),
+    /// A request, which the back end parses, and its position for error messages.
+    Request(String, Span),
+}
+
+impl Role {
+    /// Whether it may have a fault that these hosts may have.
+    pub(crate) fn admits(&self, verb: &str, hosts: &[HostIx]) -> bool {
+        match &self.faults {
+            Some(faults) => faults.has(verb),
+            None => self.hosts.iter().all(|host| hosts.contains(host)),
+        }
+    }
+}
+
+/// A command whose exit code says whether a rule holds.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Check {
+    /// The rule.
+    pub name: String,
+    /// The command.
+    pub command: String,
+    /// Where it runs.
+    pub host: HostIx,
+    /// The pause between two runs, if it runs during the drill too.
+    pub every: Option<Duration>,
+}
+
+/// A command that random drills draw.
+#[derive(Debug, Clone)]
+pub(crate) struct Offered {
+    pub(crate) command: String,
+    pub(crate) on: super::Target,
+}
+
+impl Stack {
+    /// The service, client or driver that a host belongs to.
+    pub fn service_of(&self, host: HostIx) -> Option<&Service> {
+        self.services.iter().find(|service| service.hosts.contains(&host))
+    }
+
+    pub(crate) fn service(&self, name: &str) -> Option<&Service> {
+        self.services.iter().find(|service| service.name == name)
+    }
+
+    /// The service that `[nodes]` stands for, if the file has that.
+    pub(crate) fn shorthand(&self) -> Option<&Service> {
+        self.services.first().filter(|service| service.is_shorthand)
+    }
+
+    /// The role of this name.
+    pub fn role(&self, name: &str) -> Option<&Role> {
+        self.roles.iter().find(|role| role.name == name)
+    }
+
+    /// The targets that it adds to those of every system.
+    pub(crate) fn symbols(&self) -> Vec<String> {
+        let any = self.services.iter().map(|service| format!("{ANY_OF}{}", service.name));
+        self.roles.iter().map(|role| role.name.clone()).chain(any).collect()
+    }
+
+    /// Whether a draw may choose this host for this verb.
+    pub(crate) fn admits(&self, verb: &str, host: HostIx) -> bool {
+        if verb == "run" {
+            return self.service_of(host).is_some_and(|service| service.section == Section::Service);
+        }
+        self.hosts.get(host.0).is_some_and(|(_, faults)| faults.has(verb))
+    }
+
+    /// Whether a host keeps its links unless a step names it.
+    pub(crate) fn keeps_links(&self, verb: &str, host: HostIx) -> bool {
+        self.service_of(host).is_some_and(|service| service.section != Section::Service)
+            && !self.admits(verb, host)
+    }
+
+    /// Lays the keys of a host's service over `[config]`.
+    pub(crate) fn configure(&self, host: HostIx, config: &mut Table) {
+        let Some(service) = self.service_of(host) else { return };
+        if service.is_shorthand {
+            return;
+        }
+        if self.shorthand().is_some() {
+            // [config] describes the nodes. A client must not inherit their `program`, `setup` or `ready`.
+            config.entries.clear();
+        }
+
+        let span = service.table.span;
+        if service.section == Section::Client {
+            let program =
+                service.table.get("image").is_none().then(|| ("program", Value::Text("true".to_owned())));
+            config.merge(table(span, [("ends", Value::Bool(true))].into_iter().chain(program)));
+        }
+        let mut own = service.table.clone();
+        own.entries.retain(|entry| keys::of(service.section).iter().all(|key| key.name != entry.key));
+        config.merge(own);
+    }
+
+    /// A host's configuration as the system reads it.
+    pub(crate) fn complete(&self, host: HostIx, mut config: Table) -> Table {
+        if self.service_of(host).is_some() {
+            config.entries.retain(|entry| entry.key != keys::FAULTS.name);
+        }
+
+        for entry in config.entries.iter_mut().filter(|entry| entry.key == "image") {
+            if let Value::Text(image) = &mut entry.node.value
+                && let Some(digest) = self.pinned_images.get(image)
+            {
+                image.clone_from(digest);
+            }
+        }
+        config
+    }
+}
+
+pub(crate) fn table<'k>(span: Span, entries: impl IntoIterator<Item = (&'k str, Value)>) -> Table {
+    let entry = |(key, value): (&str, Value)| Entry {
+        key: key.to_owned(),
+        key_span: span,
+        node: Node { span, value },
+    };
+    Table { span, entries: entries.into_iter().map(entry).collect() }
+}

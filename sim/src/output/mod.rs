@@ -1,0 +1,8 @@
+//! Lays out records and reports as text, pages and the formats of CI.
+
+pub mod page;
+#[doc(hidden)]
+pub mod results;
+pub(crate) mod story;
+#[doc(hidden)]
+pub mod terminal;

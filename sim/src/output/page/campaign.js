@@ -1,0 +1,124 @@
+// The page of a campaign: what failed, grouped by cause; what was reached, and what never was; who was busiest.
+
+const { report, findings, endless, goals, folder, program, passed, system, caveats } = data;
+const played = report.totals.seeds;
+const failing = report.failures.reduce((sum, failed) => sum + failed.seeds.length, 0);
+
+/** The name of a cause. */
+const causeOf = (failure) => (typeof failure === "string" ? failure.replaceAll("_", " ") : failure.invariant);
+
+/** A bar as long as its share, with a number behind it; a second share stands inside the first. */
+function bar(share, inner = null, ink = "--accent") {
+  const part = (value, name) => make("i", { style: `width:${Math.max(value > 0 ? 0.6 : 0, value * 100)}%;background:var(${name})` });
+  return make("span", { class: "meter" }, part(share, inner === null ? ink : "--calm"), inner === null ? null : part(inner, ink));
+}
+
+/** Every seed in a row; those that failed stand out. */
+function seedRow() {
+  const { from } = report.seeds;
+  // Without an end, the row is as long as the shards have come.
+  const reached = from + Math.ceil(played / report.shards.length) * report.shards[0].of;
+  const to = endless ? Math.max(reached, ...report.failures.map((failed) => failed.seeds.at(-1) + 1)) : report.seeds.to;
+  const ticks = findings.flatMap(({ failed }, index) => failed.seeds.map((seed) =>
+    make("i", { style: `left:${((seed - from) / Math.max(1, to - from)) * 100}%;background:var(--hue${(index * 3 + 1) % 8})`, title: `seed ${seed}: ${causeOf(failed.failure)}` })));
+  const share = report.complete ? 100 : (played / Math.max(1, to - from)) * 100;
+  return make("div", { class: "seeds" }, make("div", { class: "row" }, make("b", { style: `width:${share}%`, title: many(played, "seed") }), ticks), make("small", {}, `seed ${from}`), make("small", {}, `${to - 1}`));
+}
+
+function failureCard({ failed, headline, needs }, index) {
+  const { found } = failed;
+  const name = make("h3", {}, make("i", { class: "key", style: `background:var(--hue${(index * 3 + 1) % 8})` }), causeOf(failed.failure), make("small", {}, many(failed.seeds.length, "seed")));
+  const seeds = failed.seeds.slice(0, 14).join(", ") + (failed.seeds.length > 14 ? " …" : "");
+  const files = [...new Set(Object.values(failed.files ?? {}))].map((file) => make("p", {}, "in the corpus: ", make("code", {}, file)));
+  if (!found) return make("section", { class: "broken" }, name, files, make("small", {}, `seeds ${seeds}`));
+  const path = `${folder}/${found.name}.toml`;
+  const guard = report.sabotage ? ` --sabotage ${report.sabotage}` : "";
+  return make("section", { class: "broken" }, name, statement(headline), needs ? make("p", {}, `Needs: ${needs}`) : null,
+    failed.identity ? make("p", {}, make("small", {}, failed.identity)) : null,
+    make("small", {}, `at ${moment(found.at_us)} of seed ${found.seed} · ${many(found.steps[0], "step")} shrunk to ${found.steps[1]}, ${many(found.hosts[0], "host")} to ${found.hosts[1]} · ${found.source ? `${found.source} · ` : ""}seeds ${seeds}`),
+    files, make("details", {}, make("summary", {}, "The smallest drill that shows it"), make("pre", {}, found.scenario)),
+    make("p", { class: "again" }, make("code", {}, `${program} report ${path}${guard}`)));
+}
+
+/** Bars by name, the most frequent first; what never happened is folded away. */
+function coverage(title, about, counts, inner = null) {
+  const all = Object.entries(counts).sort((one, other) => other[1] - one[1] || one[0].localeCompare(other[0]));
+  if (all.length === 0) return null;
+  const reached = all.filter(([, drills]) => drills > 0);
+  const never = all.filter(([, drills]) => drills === 0).map(([name]) => name);
+  const row = ([name, drills]) => make("li", {}, make("span", {}, name), bar(drills / played, inner && inner[name] / played), make("b", {}, count(drills)));
+  return make("section", { class: "cover" }, make("h2", {}, title, make("small", {}, about)), make("ul", {}, reached.map(row)),
+    never.length ? make("details", { class: "never" }, make("summary", {}, `${count(never.length)} others never`), never.join(", ")) : null);
+}
+
+/** Which verb came close upon which: rows are first, columns second. */
+function pairs() {
+  const entries = Object.entries(report.coverage.pairs).map(([pair, drills]) => [...pair.split(", "), drills]);
+  if (entries.length === 0) return null;
+  const verbs = [...new Set(entries.flatMap(([first, second]) => [first, second]))].sort();
+  const most = Math.max(...entries.map(([, , drills]) => drills));
+  const drillsOf = new Map(entries.map(([first, second, drills]) => [`${first}, ${second}`, drills]));
+  const cell = (first, second) => {
+    const drills = drillsOf.get(`${first}, ${second}`) ?? 0;
+    const strength = drills ? 12 + 88 * Math.sqrt(drills / most) : 0;
+    return make("td", { style: `background:color-mix(in oklab, var(--accent) ${strength.toFixed(0)}%, var(--paper))`, title: `${second} close upon ${first}: ${many(drills, "drill")}` });
+  };
+  return make("section", { class: "cover pairs" }, make("h2", {}, "One fault close upon another", make("small", {}, "rows come first, columns second")),
+    make("table", {}, make("thead", {}, make("tr", {}, make("th"), verbs.map((verb) => make("th", {}, make("span", {}, verb))))),
+      make("tbody", {}, verbs.map((first) => make("tr", {}, make("th", {}, first), verbs.map((second) => cell(first, second)))))));
+}
+
+function goalList() {
+  if (goals.length === 0) return null;
+  // A few seeds cannot reach everything, and are not asked to.
+  const sorted = [...goals].sort((one, other) => one[1] - other[1]);
+  const isMissed = (name) => report.missed.includes(name);
+  return make("section", { class: "cover" }, make("h2", {}, "Goals", make("small", {}, "what a campaign has to have reached")),
+    make("ul", { class: "goals" }, sorted.map(([name, drills]) =>
+      make("li", { class: isMissed(name) ? "bad" : drills ? null : "open" }, make("em", {}, drills ? "✓" : isMissed(name) ? "✗" : "·"), make("span", {}, name), make("b", {}, count(drills))))));
+}
+
+/** The checks and assertions under their own names: what broke first, then what was never reached. */
+function properties() {
+  const rank = ([, { held, broken }]) => (broken ? 0 : held ? 2 : 1);
+  const all = Object.entries(report.basis.properties ?? {}).sort((one, other) => rank(one) - rank(other));
+  if (all.length === 0) return null;
+  const row = ([name, { held, broken }]) => make("li", { class: broken ? "bad" : held ? null : "open" }, make("em", {}, broken ? "✗" : held ? "✓" : "·"),
+    make("span", {}, name), make("b", {}, broken ? `broken in ${count(broken)}` : held ? `held in ${count(held)}` : "never reached"));
+  return make("section", { class: "cover", id: "properties" }, make("h2", {}, "Properties", make("small", {}, "checks and assertions, by drills")),
+    make("ul", { class: "goals" }, all.map(row)));
+}
+
+/** Who handled most for the size of its drill, and how all were spread. */
+function busiest() {
+  if (report.busiest.length === 0) return null;
+  const tenths = Object.entries(report.pace).map(([at, seeds]) => [Number(at), seeds]);
+  const last = Math.min(40, Math.max(1, ...tenths.map(([at]) => at)));
+  const bins = Array.from({ length: last + 1 }, (_, at) => tenths.filter(([other]) => Math.min(other, last) === at).reduce((sum, [, seeds]) => sum + seeds, 0));
+  const most = Math.max(1, ...bins);
+  const top = Math.max(1, ...report.busiest.map((busy) => busy.tenths));
+  return make("section", { class: "cover" }, make("h2", {}, "Busiest seeds", make("small", {}, "inputs handled, against what a drill of that size is expected to")),
+    make("div", { class: "spread" }, bins.map((seeds, at) => make("i", { style: `height:${(seeds / most) * 100}%`, title: `${(at / 10).toFixed(1)} times the expected: ${many(seeds, "seed")}` }))),
+    make("div", { class: "ends" }, make("small", {}, "0 ×"), make("small", {}, `${(last / 10).toFixed(1)} ×${last === 40 ? " and more" : ""}`)),
+    make("ul", {}, report.busiest.map((busy) => make("li", {}, make("span", {}, `seed ${busy.seed}, ${busy.venue}`), bar(busy.tenths / top), make("b", {}, `${(busy.tenths / 10).toFixed(1)} ×`)))));
+}
+
+const kinds = findings.length;
+const unchecked = !passed;
+const facts = [["system", system], ["seeds", count(played)], ["simulated", span(report.totals.simulated_us)], ["events", count(report.totals.events)],
+  ...Object.entries(report.backend === "cluster" ? report.venues : {}).map(([venue, seeds]) => [venue, count(seeds)]), ...(report.sabotage ? [["guard off", report.sabotage]] : []),
+  ...(report.complete || endless ? [] : [["stopped", "before all seeds were played"]])];
+document.body.append(make("main", {},
+  make("header", {},
+    make("span", { class: kinds || unchecked ? "verdict bad" : "verdict" }, kinds ? `✗ ${many(kinds, "CAUSE")}` : unchecked ? "✗ INCOMPLETE" : "✓ NOTHING FAILED"),
+    make("h1", {}, `fuzz ${report.profile}`),
+    make("div", { class: "tools" }, themeSwitch()),
+    make("p", { class: "about" }, kinds ? `${many(failing, "seed")} of ${count(played)} failed.` : unchecked ? "Nothing failed, but not every check ran." : `Every invariant held in ${many(played, "drill")} drawn from seeds.`)),
+  make("div", { class: "facts" }, facts.map(([name, value]) => make("span", {}, `${name} `, make("b", {}, value)))),
+  caveats.map((caveat) => make("p", { class: "about" }, `Warning: ${caveat}`)),
+  seedRow(), findings.map(failureCard), properties(),
+  make("div", { class: "columns" },
+    coverage("Faults", "drills in which one fired, and in which it changed something", report.coverage.verbs, report.coverage.effective),
+    coverage("Events", "drills in which a node reported one", report.coverage.events), goalList(),
+    coverage("Skipped checks", "drills in which one did not run", report.basis.skipped),
+    coverage("Traces", "what no event tells", report.coverage.traces), busiest(), pairs())));

@@ -1,0 +1,37 @@
+//! The page of a campaign: what failed and why, what was reached and what was not.
+
+use serde_json::json;
+
+use crate::campaign::{Report, Terms};
+use crate::page::{COMMON, html};
+use crate::verdict::{Verdict, Waivers, decide};
+
+/// The page of one campaign, or of all its shards merged. `folder` has its findings, and `program` is the command.
+pub fn page(report: &Report, terms: &Terms, folder: &str, program: &str) -> String {
+    let has_passed = decide(report.evidence(|_| false), &Waivers::default()) == Verdict::Pass;
+    page_with_verdict(report, terms, folder, program, has_passed)
+}
+
+/// The same for a caller that knows more than the report does, such as that a shard is missing.
+pub(crate) fn page_with_verdict(
+    report: &Report,
+    terms: &Terms,
+    folder: &str,
+    program: &str,
+    has_passed: bool,
+) -> String {
+    let of_file = report.goals.iter().map(|(goal, drills)| (goal.as_str(), *drills));
+    let goals: Vec<_> = terms.goals.iter().copied().chain(of_file).collect();
+    let endless = report.seeds.is_endless();
+
+    let mut findings = Vec::new();
+    for failed in report.findings() {
+        let found = failed.found.as_ref();
+        let headline = found.map(|found| found.headline(&failed.failure));
+        let needs = found.and_then(|found| found.needs.as_ref()).map(ToString::to_string);
+        findings.push(json!({ "failed": failed, "headline": headline, "needs": needs }));
+    }
+
+    let data = json!({ "report": report, "findings": findings, "endless": endless, "goals": goals, "folder": folder, "passed": has_passed, "system": crate::say::system(&report.backend), "caveats": report.caveats(), "program": program });
+    html(format!("fuzz {}", report.profile).trim_end(), &data, &[COMMON, include_str!("campaign.js")])
+}

@@ -1,0 +1,184 @@
+//! The part of a run after its time limit: recovery, the final reads, and the checks.
+
+use std::time::Duration;
+
+use firedrill_world::Instant;
+
+use super::conductor::Conductor;
+use super::levers::{Levers as _, Run};
+use super::options::Phases;
+use super::simulated::Simulated;
+use crate::orchestrator::Phase;
+use crate::record::EventKind;
+use crate::scenario::Trigger;
+use crate::system::{System, When};
+
+/// How long a recovered cluster has to stay so.
+const STAYS_FOR: Duration = Duration::from_secs(1);
+
+/// How often a cluster that recovers is looked at.
+const LOOK_EVERY: Duration = Duration::from_millis(100);
+
+/// The pause between attempts once a recovery has taken its usual time.
+const SLOW_RECOVERY_PAUSE: Duration = Duration::from_secs(15);
+
+/// How long clients try to read from a cluster that owes them no answer.
+const WITHOUT_QUORUM: Duration = Duration::from_secs(10);
+
+/// The recovery. Breaks when an invariant does.
+pub(super) fn after_the_drill<'s, S: System>(
+    conductor: &mut Conductor<'s, Simulated<'s, S>, Trigger>,
+    phases: &mut Phases,
+) -> Run {
+    conductor.end_drill();
+    conductor.levers.admit_clients(&mut conductor.agenda);
+    let cluster = &mut conductor.levers;
+    let now = cluster.now();
+    cluster.end_drill();
+    phases.drill_end = Some(now);
+    cluster.tell(None, EventKind::Phase, || {
+        "the drill is over: faults end, and the cluster has to recover".to_owned()
+    });
+    wait_for_commands(conductor)?;
+    recover(conductor, phases)?;
+    conductor.pass_deadlines()?;
+    read_back(conductor, phases.within)?;
+    conductor.levers.enter(Phase::Checks);
+    wait_for_commands(conductor)?;
+    conductor.levers.end_run();
+    Run::Continue(())
+}
+
+fn wait_for_commands<'s, S: System>(conductor: &mut Conductor<'s, Simulated<'s, S>, Trigger>) -> Run {
+    while !conductor.levers.advance() {
+        conductor.run_to(conductor.levers.now().after(LOOK_EVERY))?;
+    }
+    Run::Continue(())
+}
+
+/// What was acknowledged has to be there: clients read it once more.
+fn read_back<'s, S: System>(
+    conductor: &mut Conductor<'s, Simulated<'s, S>, Trigger>,
+    within: Duration,
+) -> Run {
+    let within = if conductor.levers.has_quorum() { within } else { within.min(WITHOUT_QUORUM) };
+    let until = conductor.levers.now().after(within);
+    let mut differs = None;
+    while conductor.levers.read_back() {
+        conductor.levers.admit_clients(&mut conductor.agenda);
+        // Many keys on many shards take long, so the time counts from the last key that was read.
+        let (mut left, mut deadline) = (conductor.levers.keys_unread(), until);
+        while !conductor.levers.is_read_back() && conductor.levers.now() < deadline {
+            conductor.run_to(conductor.levers.now().after(LOOK_EVERY))?;
+            if std::mem::replace(&mut left, conductor.levers.keys_unread()) > left {
+                deadline = conductor.levers.now().after(within);
+            }
+        }
+        if let Err(violation) = conductor.levers.check_read_back() {
+            conductor.levers.break_off(*differs.unwrap_or(violation));
+            return Run::Break(());
+        }
+        let Err(found) = conductor.levers.check_convergence() else { break };
+        if conductor.levers.now() >= until {
+            // The last round may have been cut short, and says less than the one before.
+            conductor.levers.break_off(*differs.unwrap_or(found));
+            return Run::Break(());
+        }
+        differs = Some(found);
+    }
+    conductor.levers.judge_history();
+    Run::Continue(())
+}
+
+/// After the last fault: clients are answered again. Then they pause, and everything that has to hold again does, and goes on to.
+fn recover<'s, S: System>(
+    conductor: &mut Conductor<'s, Simulated<'s, S>, Trigger>,
+    phases: &mut Phases,
+) -> Run {
+    let began = conductor.levers.now();
+    let mut watched_until = None;
+    let limit = conductor.levers.slow_recovery_limit();
+    let mut is_slow = false;
+    let mut since = None;
+
+    loop {
+        let cluster = &mut conductor.levers;
+        let now = cluster.now();
+        let until = watched_until.unwrap_or(began).after(phases.within);
+        let clients = cluster.check_clients();
+        if clients.is_ok() && cluster.has_traffic() {
+            cluster.rest_clients();
+        }
+        match if cluster.has_traffic() { clients } else { cluster.check(When::Settled) } {
+            Ok(()) => {
+                let since = *since.get_or_insert(now);
+                if now.since(since) >= STAYS_FOR
+                    && watched_until.is_none()
+                    && !cluster.on_probation().is_empty()
+                {
+                    watch_restarts(conductor, began, phases.within)?;
+
+                    // A program that has left its loop at the last moment still has to get ready.
+                    watched_until = Some(conductor.levers.now());
+                } else if now.since(since) >= STAYS_FOR {
+                    phases.recovered = cluster.has_quorum().then(|| since.since(cluster.last_fault));
+                    phases.has_settled = true;
+                    cluster.tell_recovery();
+                    if is_slow {
+                        cluster.back_off(Duration::ZERO);
+                        cluster.warn_of_slow_recovery(since.since(began));
+                    }
+                    return Run::Continue(());
+                }
+            }
+            Err(violation) if now >= until && cluster.excuse(&violation) => since = None,
+            Err(_) if now >= until && phases.within < limit => {
+                cluster.back_off(SLOW_RECOVERY_PAUSE);
+                phases.within = limit;
+                is_slow = true;
+                since = None;
+            }
+            Err(violation) if now >= until => {
+                // A service that is not ready says more than the clients that it does not serve.
+                let cause = cluster.is_stack().then(|| cluster.check(When::Settled).err()).flatten();
+                cluster.break_off(*cause.unwrap_or(violation));
+                return Run::Break(());
+            }
+            Err(_) => since = None,
+        }
+        conductor.run_to(conductor.levers.now().after(LOOK_EVERY))?;
+    }
+}
+
+/// Goes on until each program that has failed lately has either stayed up, or is still failing after the time for recovery.
+fn watch_restarts<'s, S: System>(
+    conductor: &mut Conductor<'s, Simulated<'s, S>, Trigger>,
+    began: Instant,
+    within: Duration,
+) -> Run {
+    let deadline = began.after(within.max(conductor.levers.slow_recovery_limit()));
+    let mut is_slow = false;
+    loop {
+        let cluster = &mut conductor.levers;
+        let now = cluster.now();
+        let suspects = cluster.on_probation();
+        if suspects.is_empty() {
+            break;
+        }
+        if let Some(violation) = suspects.iter().find_map(|host| cluster.crash_loop(*host, deadline)) {
+            cluster.break_off(violation);
+            return Run::Break(());
+        }
+
+        if !is_slow && (began.after(within)..deadline).contains(&now) {
+            cluster.back_off(SLOW_RECOVERY_PAUSE);
+            is_slow = true;
+        }
+        conductor.run_to(now.after(LOOK_EVERY))?;
+    }
+
+    if is_slow {
+        conductor.levers.back_off(Duration::ZERO);
+    }
+    Run::Continue(())
+}

@@ -1,0 +1,258 @@
+//! What plays the scenarios of this crate. Campaigns, shrinking, `explain` and `why` need no more than this.
+//!
+//! Every [`System`] is a driver. So is an engine that owns its hosts and its network, such as turmoil.
+
+use std::collections::BTreeMap;
+use std::io::Write;
+use std::path::Path;
+use std::time::Duration;
+
+use firedrill_world::HostIx;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use super::options::Options;
+use super::play::{Unplayed, Unseen, check_drill, inspect, judge, play_repaired, roles};
+use super::snapshot::{self, Snapshot};
+use crate::file::{Report, Resolver};
+use crate::fuzz::{Recovery, Survey, drawn, possible_faults, spare};
+use crate::inspect::{Evidence, Look, Repair};
+use crate::record::Record;
+use crate::scenario::stack::FaultVerb;
+use crate::scenario::{Dialect, DrillSpec, FuzzOptions};
+use crate::stop::Stop;
+use crate::system::{Apart, System, Words};
+
+/// The random drill of each seed.
+pub type Random = Box<dyn Fn(u64) -> DrillSpec + Send + Sync>;
+
+/// Reads, draws and plays scenarios.
+pub trait Driver: Clone + Send + Sync + 'static {
+    /// The engine that reports name.
+    const ENGINE: &'static str = "event";
+    /// Whether code, and not the file, says which hosts there are. Shrinking then neither removes nor renames one.
+    const HAS_FIXED_HOSTS: bool = false;
+
+    /// The words that its scenarios have, and its capabilities.
+    fn dialect() -> Dialect;
+
+    /// The same with the words that only this driver has, such as the roles of one test.
+    fn own_dialect(&self) -> Dialect {
+        Self::dialect()
+    }
+
+    /// The keys of `[config]`, with what they mean.
+    fn settings() -> &'static [(&'static str, &'static str)] {
+        &[]
+    }
+
+    /// As [`System::apart`].
+    fn isolation() -> Option<Apart> {
+        None
+    }
+
+    /// As [`Linux::first_differing_call`](crate::system::Linux::first_differing_call).
+    fn compare_calls(_play: &dyn Fn()) -> Option<[String; 2]> {
+        None
+    }
+
+    /// As [`System::files_read`].
+    fn files_of_last_run() -> BTreeMap<String, String> {
+        BTreeMap::new()
+    }
+
+    /// Reads a scenario, and checks that it can be played.
+    ///
+    /// # Errors
+    /// Everything that is wrong with it.
+    fn read(&self, text: &str, path: &Path, resolver: &Resolver<'_>) -> Result<DrillSpec, Report>;
+
+    /// Reads the scenario of an artifact, which has the hashes of these `files`.
+    ///
+    /// # Errors
+    /// Everything that is wrong with it.
+    fn read_recorded(
+        &self,
+        text: &str,
+        path: &Path,
+        resolver: &Resolver<'_>,
+        _files: BTreeMap<String, String>,
+    ) -> Result<DrillSpec, Report> {
+        self.read(text, path, resolver)
+    }
+
+    /// Plays a scenario to its end, unless `stop` is due before.
+    ///
+    /// # Errors
+    /// Why there is no outcome. A drill that fails has one.
+    fn judge(&self, scenario: &DrillSpec, options: Options, stop: &Stop) -> Result<Record, Unplayed>;
+
+    /// Plays a scenario up to a moment, if runs can go on from copies of that.
+    fn snapshot(
+        &self,
+        _scenario: &DrillSpec,
+        _options: Options,
+        _at: Duration,
+        _stop: &Stop,
+    ) -> Option<Box<dyn Snapshot>> {
+        None
+    }
+
+    /// Plays a scenario with a seed up to the moment of a look. What a command prints goes to the two streams.
+    ///
+    /// # Errors
+    /// Why there is nothing to see.
+    fn inspect(
+        &self,
+        _scenario: &DrillSpec,
+        _run: (u64, &Stop),
+        _look: &Look,
+        _streams: (&mut dyn Write, &mut dyn Write),
+    ) -> Result<Evidence, Unseen> {
+        Err(Unseen::Refused("only programs can be looked into".to_owned()))
+    }
+
+    /// Plays a scenario with a seed, and with a suspected cause repaired. `None` if that gives no verdict.
+    fn play_repaired(&self, _scenario: &DrillSpec, _run: (u64, &Stop), _repair: Repair) -> Option<Record> {
+        None
+    }
+
+    /// The hosts whose program starts again by itself after a `crash`.
+    fn supervised(_scenario: &DrillSpec) -> Vec<HostIx> {
+        Vec::new()
+    }
+
+    /// The hosts that random drills must not end.
+    fn spared(&self, scenario: &DrillSpec) -> Vec<HostIx>;
+
+    /// Random drills, with the hosts and settings of `like`.
+    fn random(&self, like: Option<&DrillSpec>) -> Random {
+        self.random_with(like, like.map(|like| like.fuzz.clone()).unwrap_or_default())
+    }
+
+    /// The faults that such drills can have.
+    fn possible_faults(&self, like: Option<&DrillSpec>) -> Vec<FaultVerb> {
+        possible_faults(&Self::dialect(), like)
+    }
+
+    /// As [`Self::random`], with these options in place of those of `like`.
+    fn random_with(&self, like: Option<&DrillSpec>, tuning: FuzzOptions) -> Random {
+        let spared = like.map(|like| self.spared(like)).unwrap_or_default();
+        let words = Self::dialect();
+        let like = like.cloned();
+        let survey = like
+            .as_ref()
+            .filter(|_| words.capabilities.breakpoints && tuning.aim != Some(false))
+            .map(|like| {
+                // If it cannot be played, the first drill says why.
+                observe(self, &Survey::drill(like, &spared, &words), |record| Survey::of(like, &record))
+                    .unwrap_or_default()
+            });
+        Box::new(move |seed| {
+            let mut drill = drawn(seed, &words, like.as_ref(), &tuning, survey.as_ref());
+            spare(&mut drill, &spared, &words);
+            drill
+        })
+    }
+}
+
+/// What the drills like this one have to restart.
+pub(crate) fn recovery<S: Driver>(system: &S, like: &DrillSpec) -> Recovery {
+    Recovery {
+        dialect: system.own_dialect(),
+        has_clients: S::HAS_FIXED_HOSTS || !system.spared(like).is_empty(),
+    }
+}
+
+/// What `tell` makes of a run with its story and its calls. It has a process of its own, as that of a campaign has to stay small.
+pub(crate) fn observe<S: Driver, T: Serialize + DeserializeOwned>(
+    system: &S,
+    scenario: &DrillSpec,
+    tell: impl Fn(Record) -> T + Sync,
+) -> Option<T> {
+    let play = || system.judge(scenario, Options::TOLD, &Stop::default()).ok().map(&tell);
+    let Some(apart) = S::isolation() else { return play() };
+    serde_json::from_slice(&apart(&mut || serde_json::to_vec(&play()).unwrap_or_default())).ok()?
+}
+
+impl<S: System> Driver for S {
+    fn dialect() -> Dialect {
+        Words::<S>::of_system().dialect
+    }
+
+    fn settings() -> &'static [(&'static str, &'static str)] {
+        S::config_keys()
+    }
+
+    fn isolation() -> Option<Apart> {
+        S::apart()
+    }
+
+    fn files_of_last_run() -> BTreeMap<String, String> {
+        S::files_read()
+    }
+
+    fn compare_calls(play: &dyn Fn()) -> Option<[String; 2]> {
+        S::linux()?.first_differing_call(play)
+    }
+
+    fn read(&self, text: &str, path: &Path, resolver: &Resolver<'_>) -> Result<DrillSpec, Report> {
+        self.read_recorded(text, path, resolver, BTreeMap::new())
+    }
+
+    fn read_recorded(
+        &self,
+        text: &str,
+        path: &Path,
+        resolver: &Resolver<'_>,
+        mut files: BTreeMap<String, String>,
+    ) -> Result<DrillSpec, Report> {
+        let mut scenario = DrillSpec::parse(text, path, resolver, &Self::dialect())?;
+        if let Some(stack) = &mut scenario.stack {
+            files.retain(|_, hash| S::linux().is_some_and(|linux| linux.has_image(hash)));
+            stack.pinned_images = files;
+        }
+
+        check_drill::<S>(&scenario).map(|()| scenario)
+    }
+
+    fn judge(&self, scenario: &DrillSpec, options: Options, stop: &Stop) -> Result<Record, Unplayed> {
+        judge(self, scenario, options, stop)
+    }
+
+    fn snapshot(
+        &self,
+        scenario: &DrillSpec,
+        options: Options,
+        at: Duration,
+        stop: &Stop,
+    ) -> Option<Box<dyn Snapshot>> {
+        snapshot::take(self, scenario, options, at, stop)
+    }
+
+    fn inspect(
+        &self,
+        scenario: &DrillSpec,
+        run: (u64, &Stop),
+        look: &Look,
+        streams: (&mut dyn Write, &mut dyn Write),
+    ) -> Result<Evidence, Unseen> {
+        inspect(self, scenario, run, look, streams)
+    }
+
+    fn play_repaired(&self, scenario: &DrillSpec, run: (u64, &Stop), repair: Repair) -> Option<Record> {
+        play_repaired(self, scenario, run, repair)
+    }
+
+    fn supervised(scenario: &DrillSpec) -> Vec<HostIx> {
+        roles::<S>(scenario)
+            .into_iter()
+            .filter(|(_, role)| role.is_supervised)
+            .map(|(host, _)| host)
+            .collect()
+    }
+
+    fn spared(&self, scenario: &DrillSpec) -> Vec<HostIx> {
+        roles::<S>(scenario).into_iter().filter(|(_, role)| role.ends).map(|(host, _)| host).collect()
+    }
+}

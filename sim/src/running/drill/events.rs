@@ -1,0 +1,201 @@
+//! Where the events of a run go: to its story, to expectations, and to the steps that wait for them.
+
+use std::collections::BTreeSet;
+
+use firedrill_world::{HostIx, Instant};
+
+use super::expect::{Decision, Expectations};
+use crate::record::{BrokenRule, Event, EventKind, Expectation, KernelNote};
+use crate::say::{line_has, untimed};
+use crate::scenario::{
+    self, Action, Breakpoint, DrillSpec, Fact, Pattern, Start, StepIx, Subject, Trigger, describe,
+};
+use crate::system::About;
+use crate::system::Calls;
+use crate::text::inert;
+
+/// The events of one run.
+#[non_exhaustive]
+pub struct Events<'s> {
+    pub(super) scenario: &'s DrillSpec,
+    keeps_story: bool,
+    /// The steps that count the lines of [`Self::logged`].
+    counting: Calls,
+    /// The steps that wait for an event.
+    pub armed: Vec<StepIx>,
+    /// Those whose event came, when and where.
+    pub triggered: Vec<(StepIx, Instant, HostIx)>,
+    /// What the file demands.
+    pub expectations: Expectations<'s, Fact>,
+    /// What happened, if that is kept.
+    pub story: Vec<Event>,
+    /// The kinds of event that happened.
+    pub kinds: BTreeSet<&'static str>,
+    /// The first invariant that broke.
+    pub violation: Option<BrokenRule>,
+}
+
+impl<'s> Events<'s> {
+    /// Before the first event.
+    pub fn new(scenario: &'s DrillSpec, keeps_story: bool) -> Self {
+        Self {
+            scenario,
+            keeps_story,
+            counting: Calls::default(),
+            armed: Vec::new(),
+            triggered: Vec::new(),
+            expectations: Expectations::new(&scenario.expects),
+            story: Vec::new(),
+            kinds: BTreeSet::new(),
+            violation: None,
+        }
+    }
+
+    /// Adds a line to the story.
+    pub fn tell(
+        &mut self,
+        at: Instant,
+        node: Option<HostIx>,
+        kind: EventKind,
+        text: impl FnOnce() -> String,
+    ) {
+        if self.keeps_story {
+            let node = node.map(|host| self.scenario.name_of(host).to_owned());
+            self.story.push(Event { at_us: at.as_micros(), node, kind, text: text() });
+        }
+    }
+
+    /// A step fires on the hosts that `action` names.
+    pub fn fired(&mut self, at: Instant, step: StepIx, action: &Action, text: &dyn Fn() -> String) {
+        if self.keeps_story {
+            self.tell(at, None, EventKind::FaultStart(step, action.args.named().collect()), text);
+        }
+    }
+
+    fn tell_life(&mut self, at: Instant, host: HostIx, kind: EventKind) {
+        let text = kind.fixed_text().unwrap_or_default();
+        self.tell(at, Some(host), kind, || text.to_owned());
+    }
+
+    /// The kernel of a host has made a note.
+    pub(super) fn noted(&mut self, at: Instant, host: HostIx, note: &KernelNote) {
+        self.tell(at, Some(host), EventKind::Kernel(note.kind), || inert::line(&note.line()));
+        self.notify(
+            at,
+            scenario::LOG,
+            host,
+            |wanted| matches!(wanted, Subject::Text(text) if note.matches(text)),
+        );
+    }
+
+    /// A process has started.
+    pub fn booted(&mut self, at: Instant, host: HostIx) {
+        self.tell_life(at, host, EventKind::Boot);
+        self.happened(at, scenario::BOOTS.name, host, &About::Itself);
+    }
+
+    /// A process is gone.
+    pub fn ended(&mut self, at: Instant, host: HostIx, by_itself: bool) {
+        self.tell_life(at, host, if by_itself { EventKind::Left } else { EventKind::Down });
+        self.happened(at, scenario::EXITS.name, host, &About::Itself);
+    }
+
+    /// A node has reported something.
+    pub(super) fn reported(
+        &mut self,
+        at: Instant,
+        name: &'static str,
+        on: HostIx,
+        kind: EventKind,
+        about: &About,
+    ) {
+        let scenario = self.scenario;
+        self.tell(at, Some(on), kind, || match about {
+            About::Itself => name.to_owned(),
+            About::Host(host) => format!("{name} {}", scenario.name_of(*host)),
+            // The story has a time of its own.
+            About::Line(line) => untimed(&inert::line(line)).to_owned(),
+        });
+        self.happened(at, name, on, about);
+    }
+
+    /// A step waits for its event, or for its line of [`Self::logged`].
+    pub fn arm(&mut self, index: StepIx) {
+        let step = &self.scenario.steps[index.0];
+        match Breakpoint::of_step(step) {
+            Some(breakpoint) => self.counting.arm(index, breakpoint.clone(), step.each_time),
+            None => self.armed.push(index),
+        }
+    }
+
+    /// See [`Levers::waits_alone`](super::Levers::waits_alone).
+    pub fn waits_alone(&self, step: StepIx) -> bool {
+        Breakpoint::of_step(&self.scenario.steps[step.0]).is_some_and(|breakpoint| breakpoint.from.is_some())
+    }
+
+    /// A node without system calls has logged a line.
+    pub fn logged(&mut self, at: Instant, name: &'static str, on: HostIx, line: String) {
+        if at < Instant::ZERO.after(self.scenario.end_of_breakpoints()) {
+            self.counting.advance(at);
+            self.counting.printed(on, |text| line_has(&line, text));
+            let hits = self.counting.take().into_iter().flat_map(|(_, hits)| hits);
+            self.triggered.extend(hits.map(|(step, host, _)| (step, at, host)));
+        }
+
+        self.reported(at, name, on, EventKind::Output, &About::Line(line));
+    }
+
+    /// Something happened that steps and expectations can name.
+    pub(super) fn happened(&mut self, at: Instant, name: &'static str, on: HostIx, subject: &About) {
+        let secrets = self.scenario.secrets();
+        let is_meant = |wanted: &Subject| match (wanted, subject) {
+            (Subject::Any, _) => true,
+            (Subject::Host(wanted), About::Itself) => *wanted == on,
+            (Subject::Host(wanted), About::Host(host)) => wanted == host,
+            (Subject::Text(part), About::Line(line)) => secrets.line_has(line, part),
+            (Subject::Host(_), About::Line(_)) | (Subject::Text(_), About::Itself | About::Host(_)) => false,
+        };
+        self.notify(at, name, on, is_meant);
+    }
+
+    fn notify(&mut self, at: Instant, name: &'static str, on: HostIx, is_meant: impl Fn(&Subject) -> bool) {
+        self.kinds.insert(name);
+        let is = |wanted: &Pattern| {
+            wanted.event == name && wanted.on.is_none_or(|host| host == on) && is_meant(&wanted.about)
+        };
+        let Self { scenario, armed, triggered, expectations, .. } = self;
+        expectations.event(at, is, || format!("it happened on {}", scenario.name_of(on)));
+        armed.retain(|ix| {
+            let step = &scenario.steps[ix.0];
+            let comes = matches!(&step.start, Start::AfterEvent(Trigger::Event(wanted), _) if is(wanted));
+            triggered.extend(comes.then_some((*ix, at, on)));
+            !comes || step.each_time
+        });
+    }
+
+    /// An invariant broke. Only the first one counts.
+    pub fn violated(&mut self, at: Instant, mut violation: BrokenRule) {
+        if self.violation.is_none() {
+            violation.fact = inert::lines(&violation.fact);
+            self.tell(at, None, EventKind::Violation, || format!("{}: {}", violation.oracle, violation.fact));
+            self.violation = Some(violation);
+        }
+    }
+
+    /// Adds the expectations that were decided since the last call to the story.
+    pub fn tell_decisions(&mut self, at: Instant) {
+        let scenario = self.scenario;
+        for (ix, Decision { held, seen, .. }) in self.expectations.take_news() {
+            self.tell(at, None, EventKind::Expectation, || {
+                let expect = describe::expect(scenario, &scenario.expects[ix]);
+                let seen = seen.map_or_else(String::new, |seen| format!(", {seen}"));
+                format!("{expect}: {}{seen}", if held { "holds" } else { "does not hold" })
+            });
+        }
+    }
+
+    /// Each expectation, and whether it held.
+    pub fn results(&self) -> Vec<Expectation> {
+        self.expectations.recorded(|expect| describe::expect(self.scenario, expect))
+    }
+}

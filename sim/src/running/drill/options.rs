@@ -1,0 +1,43 @@
+//! How a scenario is played, and how far its run has come.
+
+use std::time::Duration;
+
+use firedrill_world::Instant;
+
+use super::branch::Branch;
+
+/// How to play a scenario.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Options {
+    /// The seed; the scenario's own when `None`.
+    pub seed: Option<u64>,
+    /// Keep what happened, in words.
+    pub story: bool,
+    /// Keep every frame, and what nodes held for true.
+    pub trace: bool,
+    /// Keep every input, to compare two runs.
+    pub marks: bool,
+    /// The run fails after so many inputs: a cluster that talks itself to death never ends by itself.
+    pub inputs_max: Option<u64>,
+    /// Gives the run another future from a moment on.
+    pub branch: Option<Branch>,
+}
+
+impl Options {
+    /// Keeps everything that people are shown of a run.
+    pub const TOLD: Self =
+        Self { seed: None, story: true, trace: true, marks: false, inputs_max: None, branch: None };
+}
+
+/// How far a run has come.
+#[derive(Debug, Default)]
+pub(super) struct Phases {
+    /// When the drill was over.
+    pub(super) drill_end: Option<Instant>,
+    /// How long the cluster may take to recover after the last fault.
+    pub(super) within: Duration,
+    /// Whether the invariants of a recovered cluster held.
+    pub(super) has_settled: bool,
+    /// How long it took.
+    pub(super) recovered: Option<Duration>,
+}

@@ -1,0 +1,101 @@
+//! How the nodes of a drill are configured: what is a host's own, laid over what all have; over that, what restarts brought.
+
+use std::sync::{Arc, Mutex, PoisonError};
+
+use firedrill_world::HostIx;
+
+use crate::file::{Problems, Report, Table};
+use crate::scenario::stack::Stack;
+use crate::scenario::{Args, DrillSpec};
+use crate::system::System;
+
+/// The configuration of every host, as of now.
+pub(super) struct Settings<S: System> {
+    tables: Vec<Table>,
+    /// Empty unless the file has services.
+    pub(super) stack: Stack,
+    /// What nodes are given when they boot.
+    pub(super) configs: Arc<Mutex<Vec<S::Config>>>,
+    /// Every configuration that a host has from the start, or that a step may give it.
+    pub(super) all: Vec<(HostIx, S::Config)>,
+    /// What could not be read on the way.
+    pub(super) problems: Problems,
+}
+
+impl<S: System> Settings<S> {
+    /// As nodes begin. Whatever a step lays over that is checked too, as if every step before it had fired.
+    ///
+    /// # Errors
+    /// A [`Report`] with everything that is wrong.
+    pub(super) fn new(scenario: &DrillSpec) -> Result<Self, Report> {
+        let mut problems = Problems::default();
+        let mut tables = Vec::with_capacity(scenario.hosts.len());
+        let stack = scenario.stack.clone().unwrap_or_default();
+        for (ix, host) in scenario.hosts.iter().enumerate() {
+            let mut table = scenario.config.clone();
+            stack.configure(HostIx(ix), &mut table);
+            if let Some(own) = scenario.config_for.get(&host.name) {
+                table.merge(own.clone());
+            }
+            tables.push(table);
+        }
+        let read = |(host, table): (usize, &Table)| {
+            configure::<S>(&stack.complete(HostIx(host), table.clone()), HostIx(host), &stack, &mut problems)
+        };
+        let configs: Vec<S::Config> = tables.iter().enumerate().filter_map(read).collect();
+        let mut all: Vec<_> = (0..).map(HostIx).zip(configs.iter().cloned()).collect();
+        if problems.is_empty() {
+            let mut laid = tables.clone();
+            for step in &scenario.steps {
+                let Some(over) = step.action.args.config("config") else { continue };
+                let named = step.action.args.hosts("target");
+                // A symbol may mean anybody.
+                let hosts = laid
+                    .iter_mut()
+                    .enumerate()
+                    .filter(|(host, _)| named.is_empty() || named.iter().any(|named| named.0 == *host));
+                for (host, table) in hosts {
+                    table.merge(over.clone());
+                    let config = configure::<S>(
+                        &stack.complete(HostIx(host), table.clone()),
+                        HostIx(host),
+                        &stack,
+                        &mut problems,
+                    );
+                    all.extend(config.map(|config| (HostIx(host), config)));
+                }
+            }
+        }
+        let configs = problems.finish(&scenario.files, Some(configs))?;
+        Ok(Self { tables, stack, all, configs: Arc::new(Mutex::new(configs)), problems: Problems::default() })
+    }
+
+    /// What a step brings its hosts, from their next boot on.
+    pub(super) fn lay_over(&mut self, args: &Args) {
+        let Some(over) = args.config("config") else { return };
+        for host in args.hosts("target") {
+            let table = &mut self.tables[host.0];
+            table.merge(over.clone());
+            if let Some(config) = configure::<S>(
+                &self.stack.complete(*host, table.clone()),
+                *host,
+                &self.stack,
+                &mut self.problems,
+            ) {
+                self.configs.lock().unwrap_or_else(PoisonError::into_inner)[host.0] = config;
+            }
+        }
+    }
+}
+
+fn configure<S: System>(
+    table: &Table,
+    host: HostIx,
+    stack: &Stack,
+    problems: &mut Problems,
+) -> Option<S::Config> {
+    match S::linux() {
+        Some(linux) => linux.configure(table, host, stack, problems),
+        None => crate::file::configured(table, problems),
+    }
+}

@@ -1,0 +1,32 @@
+//! Faults that live inside nodes. They outlast a boot, and those that find a host down wait for its next one.
+
+use super::Simulated;
+use super::at_boot::Inside;
+use super::at_boot::inject_fault;
+use crate::drill::levers::{Levers, Trace};
+use crate::drill::standing::Token;
+use crate::scenario::Action;
+use crate::system::System;
+
+impl<S: System> Simulated<'_, S> {
+    pub(super) fn begin_inside(&mut self, action: &Action, token: Token) -> Vec<Trace> {
+        let begin = |host| {
+            let id = self.sim.new_fault();
+            let is_up = self.sim.change_machine(host, |node| inject_fault::<S>(node, id, Some(action)));
+            if !is_up || action.verb.lasts() {
+                self.at_boot.faults().push(Inside { token, host, id, action: action.clone() });
+            }
+            Trace::Fault(id)
+        };
+        action.args.named().map(begin).collect()
+    }
+
+    pub(super) fn end_inside(&mut self, token: Token) {
+        let ends = |fault: &mut Inside| fault.token == token && fault.action.verb.lasts();
+        let ended: Vec<Inside> = self.at_boot.faults().extract_if(.., ends).collect();
+        for Inside { host, id, .. } in ended {
+            self.sim.change_machine(host, |node| inject_fault::<S>(node, id, None));
+            self.last_fault = self.now();
+        }
+    }
+}

@@ -1,0 +1,65 @@
+//! Gathers the record of a run that is over.
+
+use crate::record::Record;
+use crate::scenario::Trigger;
+use firedrill_world::{Instant, micros};
+
+use super::Simulated;
+use crate::drill::conductor::Conductor;
+use crate::drill::options::Phases;
+use crate::drill::traffic::Traffic;
+use crate::system::System;
+
+/// What came of a run.
+pub(in crate::running::drill) fn record<S: System>(
+    conductor: Conductor<'_, Simulated<'_, S>, Trigger>,
+    phases: &Phases,
+) -> Record {
+    let scenario = conductor.levers.scenario;
+    let steps = conductor.record(conductor.levers.options.seed.unwrap_or(scenario.seed));
+    let mut cluster = conductor.levers;
+    cluster.judge_history_so_far();
+    cluster.warn_of_partial_name();
+    cluster.miss_commands(&steps.firings);
+    cluster.close_basis(phases.has_settled);
+    let blamed = cluster.events.violation.as_ref().or(cluster.unsupported.as_deref());
+    let culprit = blamed.and_then(|broken| broken.culprit);
+    let kind = blamed.map(|broken| cluster.kind_of(broken)).unwrap_or_default();
+    if let Some((broken, host)) = cluster.events.violation.as_mut().zip(culprit) {
+        broken.nodes = vec![scenario.name_of(host).to_owned()];
+    }
+    let history = cluster.traffic.as_mut().map(Traffic::take_history).unwrap_or_default();
+    let down = cluster.missing().len();
+    let mut passages = cluster.sim.take_traffic(Instant::FAR_FUTURE);
+    passages.retain(|passage| passage.sent >= cluster.origin);
+    for passage in &mut passages {
+        (passage.sent, passage.ended) = (cluster.in_drill(passage.sent), cluster.in_drill(passage.ended));
+    }
+    let mut marks = std::mem::take(&mut cluster.watch.trail).into_marks();
+    marks.iter_mut().for_each(|mark| mark.at = cluster.in_drill(mark.at));
+    let record = Record {
+        expectations: cluster.events.results(),
+        violation: cluster.events.violation,
+        basis: cluster.basis,
+        exits: cluster.exits,
+        is_abandoned: cluster.is_abandoned,
+        culprit,
+        kind,
+        history,
+        down,
+        passages,
+        marks,
+        events: cluster.events.kinds,
+        kinder: cluster.kinder,
+        recovered_us: phases.recovered.map(micros),
+        recovers_within_us: micros(phases.within),
+        drill_end: phases.drill_end,
+        stats: cluster.sim.stats(),
+        digest: cluster.watch.digest(),
+        story: cluster.events.story,
+        beliefs: cluster.beliefs,
+        calls: cluster.made,
+        ..steps
+    };
+    record.close(scenario)
+}

@@ -1,0 +1,149 @@
+//! Snapshots: what several runs have in common is played once, and each goes on in a copy of this process.
+//!
+//! They only save time. A run from a snapshot is the run that its scenario gives from the start, with the same digest.
+
+use std::time::Duration;
+
+use firedrill_world::Instant;
+
+use super::options::Options;
+use super::play::{Playing, Purpose};
+use crate::record::Record;
+use crate::scenario::{
+    Breakpoint, DrillSpec, Start, Step, Trigger, Window, earliest_with_breakpoints, shared_boot, shared_luck,
+};
+use crate::stop::Stop;
+use crate::system::{Linux, System, Words};
+
+/// A run that is held at a moment. No other simulation can run in this process while it exists.
+pub trait Snapshot {
+    /// Whether a run would be the same up to that moment.
+    fn fits(&self, scenario: &DrillSpec, options: Options) -> bool;
+
+    /// Plays such a run to its end. Gives what `tell` makes of it; nothing if it has no outcome.
+    fn play(
+        &mut self,
+        scenario: &DrillSpec,
+        options: Options,
+        stop: &Stop,
+        tell: &dyn Fn(Record) -> Vec<u8>,
+    ) -> Vec<u8>;
+}
+
+struct Held<S: System> {
+    scenario: &'static DrillSpec,
+    options: Options,
+    at: Duration,
+    /// Only a copy takes it.
+    playing: Option<Playing<'static, S>>,
+    linux: &'static dyn Linux<S::Node, S::Config>,
+}
+
+/// Plays a scenario up to a moment. `None` if the system cannot be copied, or if the run ends before.
+pub(super) fn take<S: System>(
+    system: &S,
+    scenario: &DrillSpec,
+    options: Options,
+    at: Duration,
+    stop: &Stop,
+) -> Option<Box<dyn Snapshot>> {
+    let linux = S::linux()?;
+    // A run borrows these. They are a few kilobytes, and campaigns take their snapshots in processes that soon end.
+    let (scenario, words, stop) = &*Box::leak(Box::new((scenario.clone(), Words::of_system(), stop.clone())));
+    let mut playing =
+        Playing::begin(system, scenario, words, Options { branch: None, ..options }, stop, Purpose::Snapshot)
+            .ok()?
+            .ok()?;
+    let is_held = playing.hold_at(Instant::ZERO.after(at));
+    is_held.then(|| Box::new(Held { scenario, options, at, playing: Some(playing), linux }) as _)
+}
+
+impl<S: System> Snapshot for Held<S> {
+    fn fits(&self, scenario: &DrillSpec, options: Options) -> bool {
+        let kept = |options: Options| (options.story, options.trace, options.marks, options.inputs_max);
+        let seed = |scenario: &DrillSpec, options: Options| {
+            let seed = options.seed.unwrap_or(scenario.seed);
+            shared_luck(scenario, seed)
+                .filter(|(until, _)| *until >= self.at)
+                .map_or(seed, |(_, first)| first)
+        };
+        alike_until(self.scenario, scenario) >= Some(self.at)
+            // What would come after the time limit was not put on the agenda.
+            && scenario.time_limit <= self.scenario.time_limit
+            && kept(options) == kept(self.options)
+            && seed(scenario, options) == seed(self.scenario, self.options)
+            && options.branch.is_none_or(|branch| branch.at >= Instant::ZERO.after(self.at))
+    }
+
+    fn play(
+        &mut self,
+        scenario: &DrillSpec,
+        options: Options,
+        stop: &Stop,
+        tell: &dyn Fn(Record) -> Vec<u8>,
+    ) -> Vec<u8> {
+        let common = common_steps(self.scenario, scenario);
+        self.linux.in_a_copy(&mut || {
+            let Some(mut playing) = self.playing.take() else { return Vec::new() };
+            let (scenario, stop) = &*Box::leak(Box::new((scenario.clone(), stop.clone())));
+            playing.adopt(scenario, common, options, stop);
+            playing.finish().map(tell).unwrap_or_default()
+        })
+    }
+}
+
+/// How many steps two scenarios begin with alike.
+fn common_steps(one: &DrillSpec, other: &DrillSpec) -> usize {
+    let said = |Step { id, start, action, lasts, each_time, every, until, span: _ }: &Step<Trigger>| {
+        (id.clone(), start.clone(), action.clone(), *lasts, *each_time, *every, *until)
+    };
+    one.steps.iter().zip(&other.steps).take_while(|(one, other)| said(one) == said(other)).count()
+}
+
+/// Before which moment the steps behind the `common` ones make no difference. `None` if a run prepares for one.
+pub(crate) fn first_influence(scenario: &DrillSpec, common: usize) -> Option<Duration> {
+    let moments = earliest_with_breakpoints(&scenario.steps);
+    let influence = |(ix, step): (usize, &Step<Trigger>)| match step.start {
+        _ if step.action.reconfigures() || step.action.is("replay_frames") => None,
+        Start::At(at) => Some(at),
+        Start::AfterStep(before, _) => Some(moments[before.0]),
+        Start::AfterEvent(..) => {
+            let from = Breakpoint::of_step(step).and_then(|breakpoint| breakpoint.from);
+            Some(from.or(ix.checked_sub(1).map(|before| moments[before])).unwrap_or_default())
+        }
+    };
+    scenario.steps.iter().enumerate().skip(common).map(influence).fold(Some(scenario.time_limit), Option::min)
+}
+
+/// Before which moment two scenarios run alike, given the same luck. `None` if they do not even begin alike.
+pub(crate) fn alike_until(one: &DrillSpec, other: &DrillSpec) -> Option<Duration> {
+    let setting = |it: &DrillSpec| {
+        // The deadlines of these expectations end with the time limit.
+        let limit = it
+            .expects
+            .iter()
+            .any(|expect| matches!(expect.window, Window::Every(_)))
+            .then_some(it.time_limit);
+        format!(
+            "{:?}",
+            (
+                &it.hosts,
+                &it.stack,
+                it.net,
+                it.clients,
+                &it.config,
+                &it.config_for,
+                &it.off,
+                &it.expects,
+                limit,
+                shared_boot(it)
+            )
+        )
+    };
+    let common = common_steps(one, other);
+    if setting(one) == setting(other) {
+        first_influence(one, common).min(first_influence(other, common))
+    } else {
+        None
+    }
+}

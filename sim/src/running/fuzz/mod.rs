@@ -1,0 +1,36 @@
+//! Fuzzing: drills drawn from seeds, and campaigns of many of them.
+
+mod aimed;
+mod aims;
+mod confine;
+mod crash_points;
+mod draw;
+mod drill;
+mod outage;
+mod possible;
+mod programs;
+mod recovery;
+mod settings;
+mod spare;
+mod stack;
+mod survey;
+mod timed;
+
+pub(crate) use self::aims::Aims;
+pub(crate) use self::confine::confine;
+pub(crate) use self::crash_points::CrashPoints;
+pub use self::draw::faults;
+pub(crate) use self::draw::{GOES_DOWN, may_end_below_quorum};
+pub use self::drill::draw_drill;
+pub(crate) use self::drill::drawn;
+pub(crate) use self::possible::possible_faults;
+pub(crate) use self::recovery::Recovery;
+pub(crate) use self::spare::spare;
+pub(crate) use self::stack::fit_to_stack;
+pub(crate) use self::survey::{Survey, shape};
+pub(crate) use self::timed::Timed;
+#[expect(deprecated, reason = "released items keep their paths")]
+pub use crate::compat::functions::{campaign, campaign_with, draw};
+pub use crate::library::campaign::{
+    Found, Limits, Pace, Played, Progress, aimed_campaign, run_campaign, run_campaign_with,
+};

@@ -1,0 +1,45 @@
+//! The settings of each host that decide which faults it can get.
+
+use firedrill_world::HostIx;
+
+use crate::file::Value;
+use crate::scenario::{Action, DrillSpec};
+
+/// What `[config]` and `[config_for]` say about one host.
+pub(super) struct HostSettings<'a> {
+    /// Whether its program has to finish, as a test does.
+    pub(super) ends: bool,
+    /// The severe faults that it claims to survive.
+    survives: Vec<&'a str>,
+}
+
+impl<'a> HostSettings<'a> {
+    pub(super) fn of_all(scenario: &'a DrillSpec) -> impl Iterator<Item = Self> {
+        scenario.hosts.iter().map(|host| {
+            let value = |key| {
+                let own = scenario.config_for.get(&host.name).and_then(|config| config.get(key));
+                own.or(scenario.config.get(key)).map(|entry| &entry.node.value)
+            };
+
+            let listed = if let Some(Value::List(faults)) = value("survives") { &faults[..] } else { &[] };
+            let survives = listed.iter().filter_map(|node| {
+                if let Value::Text(name) = &node.value { Some(name.as_str()) } else { None }
+            });
+            Self { ends: value("ends") == Some(&Value::Bool(true)), survives: survives.collect() }
+        })
+    }
+}
+
+/// Whether any host claims to survive a severe fault.
+pub(super) fn survives(scenario: &DrillSpec, fault: &str) -> bool {
+    HostSettings::of_all(scenario).any(|host| host.survives.contains(&fault))
+}
+
+/// The hosts that may get this action, if it is a severe fault that only some of them claim to survive.
+pub(super) fn sole_survivors(scenario: &DrillSpec, action: &Action) -> Option<Vec<HostIx>> {
+    let fault = if action.is("disk") { action.args.text("state")? } else { action.verb.name };
+    let hosts = (0..).map(HostIx).zip(HostSettings::of_all(scenario));
+    let survivors: Vec<HostIx> =
+        hosts.filter(|(_, settings)| settings.survives.contains(&fault)).map(|(host, _)| host).collect();
+    (1..scenario.hosts.len()).contains(&survivors.len()).then_some(survivors)
+}

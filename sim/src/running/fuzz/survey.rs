@@ -1,0 +1,185 @@
+//! Where random drills of programs can aim: the calls and rare lines of a run without faults, and of the restart that ends it.
+//!
+//! Absent: any knowledge of a server. A point is known by its operation and by the shape of its path, port or line.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use firedrill_world::{HostIx, micros};
+use serde::{Deserialize, Serialize};
+
+use super::draw::{at, calm_ms};
+use super::stack::offered;
+use crate::record::{Call, EventKind, Record};
+use crate::scenario::{Action, Dialect, DrillSpec, Operation, Target};
+
+/// How long the programs are watched after their restart.
+const RECOVERY: Duration = Duration::from_secs(5);
+/// No budget ends the survey, so it sees only the beginning of a long drill.
+const OBSERVED_MAX: Duration = Duration::from_secs(60);
+/// What a host does more often than this is routine.
+const RARE_MAX: usize = 4;
+/// How many of a point's moments are kept for each host.
+const MOMENTS_MAX: usize = 16;
+
+/// The fewest and most characters by which a line is known.
+const PHRASE: (usize, usize) = (8, 48);
+
+/// When in the life of a process something happens.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) enum Phase {
+    Boot,
+    Service,
+    Recovery,
+}
+
+/// Calls or lines that are alike.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct Point {
+    pub(super) phase: Phase,
+    pub(super) operation: Operation,
+    /// As a breakpoint has it.
+    pub(super) object: String,
+    /// The first moments at which each host came by, in microseconds.
+    pub(super) seen: Vec<(usize, Vec<u64>)>,
+}
+
+impl Point {
+    pub(super) fn is_rare(&self) -> bool {
+        self.seen.iter().all(|(_, moments)| moments.len() <= RARE_MAX)
+    }
+}
+
+/// What a run without faults has shown.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(crate) struct Survey {
+    pub(super) points: Vec<Point>,
+}
+
+impl Survey {
+    /// The drill to learn from. It runs each command that the file offers.
+    pub(crate) fn drill(like: &DrillSpec, spared: &[HostIx], words: &Dialect) -> DrillSpec {
+        let stack = &like.stack;
+        let limit = like.time_limit.min(OBSERVED_MAX);
+        let commands = stack.iter().flat_map(|stack| offered(stack, words));
+        let mut steps: Vec<_> = commands.map(|command| at(limit / 2, command)).collect();
+        let may_restart = |host: &HostIx| {
+            like.hosts[host.0].from_start
+                && stack.as_ref().map_or(!spared.contains(host), |stack| {
+                    stack.admits("kill", *host) || stack.admits("crash", *host)
+                })
+        };
+        let hosts: Vec<HostIx> = (0..like.hosts.len()).map(HostIx).filter(may_restart).collect();
+        if let Some(restart) = words.verb("restart").filter(|_| !hosts.is_empty()) {
+            steps.push(at(limit, Action::new(restart).with("target", Target::Hosts(hosts))));
+        }
+        DrillSpec {
+            time_limit: limit.saturating_add(RECOVERY),
+            // Nobody asks for its verdict.
+            settle_within: Some(Duration::from_millis(1)),
+            steps,
+            expects: Vec::new(),
+            ..like.clone()
+        }
+    }
+
+    /// Of the run of [`Survey::drill`], with its story and its calls.
+    pub(crate) fn of(like: &DrillSpec, record: &Record) -> Self {
+        let (limit_us, names) = (micros(like.time_limit.min(OBSERVED_MAX)), like.host_names());
+        let booted_us = if like.has_setup() { 1 } else { calm_ms(limit_us / 1_000) * 1_000 };
+        let lines = record.story.iter().filter(|entry| entry.kind == EventKind::Output);
+        let lines = lines.filter_map(|entry| {
+            let host = names.iter().position(|name| Some(*name) == entry.node.as_deref())?;
+            Some((entry.at_us, host, Operation::Log, phrase(&entry.text, &names)?))
+        });
+        let calls = record.calls.iter().map(|call| (call.at_us, call.host, call.operation, shape(call)));
+        let mut points: BTreeMap<_, BTreeMap<usize, Vec<u64>>> = BTreeMap::new();
+        for (at_us, host, operation, object) in calls.chain(lines) {
+            let phase = match at_us {
+                _ if at_us >= limit_us => Phase::Recovery,
+                _ if at_us >= booted_us => Phase::Service,
+                _ => Phase::Boot,
+            };
+            let moments = points.entry((phase, operation, object)).or_default().entry(host).or_default();
+            if moments.len() < MOMENTS_MAX {
+                moments.push(at_us);
+            }
+        }
+        let point = |((phase, operation, object), seen): (_, BTreeMap<_, _>)| Point {
+            phase,
+            operation,
+            object,
+            seen: seen.into_iter().collect(),
+        };
+        let mut points: Vec<Point> = points.into_iter().map(point).collect();
+        // A line that every start prints, or that comes all the time, marks no moment.
+        let at_boot = points.iter().filter(|point| point.phase == Phase::Boot);
+        let at_boot: BTreeSet<_> = at_boot.map(|point| (point.object.clone(), hosts(point))).collect();
+        let stack = &like.stack;
+        let replicas = |host| {
+            let service = stack.as_ref().and_then(|stack| stack.service_of(HostIx(host)));
+            service.map_or(names.len(), |service| service.hosts.len())
+        };
+        points.retain(|point| {
+            let is_of_a_role = point.seen.len() < replicas(point.seen[0].0);
+            let is_news = !at_boot.contains(&(point.object.clone(), hosts(point)));
+            point.operation != Operation::Log || point.is_rare() && (is_of_a_role || is_news)
+        });
+        Self { points }
+    }
+}
+
+fn hosts(point: &Point) -> Vec<usize> {
+    point.seen.iter().map(|(host, _)| *host).collect()
+}
+
+/// The port of a call, or the end of its path with `*` for each number or id.
+pub(crate) fn shape(Call { operation, object, .. }: &Call) -> String {
+    if operation.is_on_network() {
+        return object.clone();
+    }
+    let tail = object.rmatch_indices('/').nth(1).map_or(&**object, |(slash, _)| &object[slash + 1..]);
+    let mut shape = String::new();
+    for part in tail.split_inclusive(|char: char| !char.is_alphanumeric()) {
+        let word = part.trim_end_matches(|char: char| !char.is_alphanumeric());
+        let varies = word.contains(char::is_numeric);
+        shape.push_str(if varies { "*" } else { word });
+        shape.push_str(&part[word.len()..]);
+    }
+    shape
+}
+
+/// The longest run of words in a line that has no number and no host in it.
+pub(super) fn phrase(line: &str, hosts: &[&str]) -> Option<String> {
+    let is_plain = |char: char| char.is_ascii_alphanumeric() || [' ', '_', '-'].contains(&char);
+    let varies = |word: &&str| word.contains(char::is_numeric) || word.len() > 1 && hosts.contains(word);
+    let runs = line.split(|char| !is_plain(char)).flat_map(|clause| {
+        clause.split(' ').collect::<Vec<_>>().split(varies).map(|run| run.join(" ")).collect::<Vec<_>>()
+    });
+    // A single word is more often the name of a logger than a message.
+    let longest = runs.max_by_key(|run| (run.trim().contains(' '), run.trim().len()))?;
+    let longest = longest.trim();
+    (longest.len() >= PHRASE.0).then(|| longest[..longest.len().min(PHRASE.1)].to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_point_is_known_by_what_does_not_vary() {
+        let call = |path: &str| Call {
+            at_us: 0,
+            host: 0,
+            operation: Operation::Sync,
+            object: path.to_owned(),
+            site: String::new(),
+        };
+        assert_eq!(shape(&call("db-1.data/member/wal/00af-0001.wal")), "wal/*-*.wal");
+        assert_eq!(shape(&call("journal")), "journal");
+        let phrase = |line| phrase(line, &["db-1", "web"]);
+        assert_eq!(phrase("[raft] 8e9e05 became leader at term 2").as_deref(), Some("became leader at term"));
+        assert_eq!(phrase("org.LongNameOfALogger: web lost its peer").as_deref(), Some("lost its peer"));
+        assert_eq!(phrase("17 ms, größer"), None);
+    }
+}

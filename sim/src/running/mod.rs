@@ -1,0 +1,13 @@
+//! Turns a scenario and a seed into a record.
+
+pub mod drill;
+pub mod fuzz;
+#[doc(hidden)]
+pub mod inspect;
+#[doc(hidden)]
+pub mod orchestrator;
+#[doc(hidden)]
+pub mod stall;
+#[doc(hidden)]
+pub mod stop;
+pub mod system;

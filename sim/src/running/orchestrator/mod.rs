@@ -1,0 +1,120 @@
+//! What acts across the nodes of a drill of programs: it sets a stack up, finds roles, runs checks and reads assertions.
+//!
+//! This serves the package that plays programs, and may change.
+
+mod report;
+
+use firedrill_world::{HostIx, Machine, RequestId, Sim};
+
+pub use self::report::{
+    ASSERTS, Assertion, BlindSpot, Delay, DelayCause, Ending, Fragment, NodeReport, RAN, Task, Terminated,
+    WORK_SAMPLE,
+};
+use crate::clients::{Op, Reply};
+use crate::record::BrokenRule;
+use crate::scenario::stack::Role;
+use crate::verdict::{Cause, Strike, Termination};
+
+/// The parts of a run, in their order. Only a stack has the first and the last.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Phase {
+    /// Services start. The time of the drill has not begun.
+    Setup,
+    /// Clients run, and steps fire.
+    Drill,
+    /// Faults are over.
+    Recovery,
+    /// The stack has recovered.
+    Checks,
+}
+
+/// What bears on the verdict.
+#[derive(Debug)]
+pub enum Observation {
+    /// The run fails, at the present moment.
+    Broken(BrokenRule),
+    /// A process has ended.
+    Terminated {
+        /// The host on which it ran.
+        host: HostIx,
+        /// The evidence.
+        termination: Termination,
+        /// What the run fails with, if the verdict says so.
+        violation: BrokenRule,
+        /// Its exit code, if it has one.
+        code: Option<i32>,
+        /// How it ended, in words that follow the name of the host.
+        how: String,
+        /// The line of its output that gives the reason.
+        last_words: Option<String>,
+    },
+    /// The command of a check has failed before the recovery.
+    FailedCheck {
+        /// The name of the check.
+        name: String,
+        /// Whether its programs started.
+        has_answered: bool,
+        /// The fault that struck it.
+        strike: Option<Strike>,
+        /// What the run fails with, if the verdict says so.
+        violation: BrokenRule,
+    },
+    /// A property exists, and may have been evaluated.
+    Property {
+        /// Its name.
+        name: String,
+        /// What came of it.
+        holds: Option<bool>,
+        /// Whether a campaign has to reach it.
+        required: bool,
+    },
+    /// This invariant was checked.
+    Checked(&'static str),
+    /// It was not, for this reason.
+    Missed(&'static str, String),
+    /// The same, because a host is down.
+    Unreachable(&'static str, String),
+    /// One of its runs has timed out.
+    Stalled(&'static str, String),
+    /// It was not checked, for another cause of the drill's own.
+    Prevented(&'static str, String, Cause),
+    /// Something about this invariant looks wrong, and is no evidence against the system.
+    Warning(&'static str, String),
+    /// The driver has a reply.
+    Reply {
+        /// The host that it asked.
+        server: HostIx,
+        /// The request.
+        id: RequestId,
+        /// What it says.
+        reply: Reply,
+        /// Whether that can have come from the program, and not only from its kernel.
+        is_taken: bool,
+    },
+}
+
+/// One run's orchestrator.
+pub trait Orchestrator<M: Machine> {
+    /// A phase begins.
+    fn enter(&mut self, phase: Phase, sim: &mut Sim<M>);
+
+    /// Sets the least pause before a failed probe or program is tried again.
+    fn back_off(&mut self, _pause: std::time::Duration, _sim: &mut Sim<M>) {}
+
+    /// Moves the phase on. Returns whether nothing is left to wait for.
+    fn advance(&mut self, sim: &mut Sim<M>) -> bool;
+
+    /// Hears what nodes have reported, each with the number of `events` before it. Returns what it has found since the last call.
+    fn look(
+        &mut self,
+        events: &[(HostIx, M::Event)],
+        reports: Vec<(usize, HostIx, NodeReport)>,
+        sim: &mut Sim<M>,
+    ) -> Vec<Observation>;
+
+    /// Who has a role now. `None` until the nodes have answered.
+    fn find(&mut self, role: &Role, sim: &mut Sim<M>) -> Option<Vec<HostIx>>;
+
+    /// Hands the driver a client's operation for a host. `None` if one of them is down.
+    fn request(&mut self, client: usize, host: HostIx, op: &Op, sim: &mut Sim<M>) -> Option<RequestId>;
+}
