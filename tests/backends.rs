@@ -271,7 +271,7 @@ fn a_folder_may_mix_back_ends_in_any_depth_and_case() {
     let text = fs::read_to_string(programs.folder.join("passes.toml")).unwrap().replace(PROGRAMS.1, each);
     fs::write(mixed.join("deep/down/B.TOML"), text).unwrap();
     cluster.says("run @mixed", 0, "2 drills: 2 passed");
-    cluster.says("run @mixed --wire full", 0, "1 passed, 1 skipped");
+    cluster.says("run @mixed --wire full", 0, "2 drills: 2 passed");
     cluster.call("run @mixed/deep/down/B.TOML --wire full", 2);
 }
 

@@ -403,11 +403,12 @@ fn several_drills_take_a_line_each_and_the_gravest_decides() {
 }
 
 #[test]
-fn quiet_says_one_line_about_a_pass_and_one_about_what_it_rests_on() {
+fn quiet_gives_a_line_each_to_the_pass_the_system_and_what_the_pass_rests_on() {
     let output = firedrill(&["run", "--quiet", DRILL]);
     ended(&output, 0);
     let text = out(&output);
-    assert!(text.lines().count() == 2 && text.contains("operations acknowledged"), "{text}");
+    assert!(text.lines().count() == 3 && text.contains("operations acknowledged"), "{text}");
+    assert!(text.contains("built-in cluster"), "{text}");
 }
 
 #[test]

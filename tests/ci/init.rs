@@ -78,7 +78,10 @@ fn init_makes_a_package_ready_for_drills_of_its_own_system() {
     let starter = root().join("sim/examples/starter");
     let ours = |path: &str| fs::read_to_string(starter.join(path)).expect("the starter is there");
     assert_eq!(read("tests/drills.rs"), ours("drills.rs").replace("examples/starter/", ""));
-    assert_eq!(read("scenarios/power-loss.toml"), ours("scenarios/power-loss.toml"));
+    assert_eq!(
+        read("scenarios/power-loss.toml"),
+        format!("backend = \"system\"\n{}", ours("scenarios/power-loss.toml"))
+    );
     let changed = read("Cargo.toml");
     let parsed: toml::Table = changed.parse().expect("the manifest is still valid");
     assert_eq!(parsed["test"][0]["name"].as_str(), Some("drills"));

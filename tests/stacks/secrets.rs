@@ -79,7 +79,7 @@ fn no_command_format_or_file_shows_a_secret() {
         ("run stack.toml", "json junit sarif github perfetto mermaid"),
         ("merge out/report --kept out", "text json junit sarif github"),
         ("explain stack.toml", "text json"),
-        ("why stack.toml --budget 1s --out out/why.html", "text json"),
+        ("why stack.toml --budget 1s --report out/why.html", "text json"),
         (&format!("replay {artifact}"), "text json"),
     ] {
         commands.extend(formats.split(' ').map(|format| format!("{command} --format {format}")));
@@ -119,13 +119,14 @@ fn patterns_match_the_real_text_and_the_masked_one() {
         let services = json!({ "web": service(&format!("sleep 2; echo error: level CRITICAL reached; {exit} sleep 99"), json!({})) });
         let stack = stack(&services, "").with(".env", "LEVEL=CRITICAL");
         let file = format!("{top}\n{}", stack.read("stack.toml"));
-        stack.with("stack.toml", &file).run(code);
+        stack.with("stack.toml", &file).run(code)
     };
 
     for (text, matches) in
         [("level CRITICAL reached", true), ("level *** reached", true), ("level WARNING reached", false)]
     {
-        play(&format!("expect = [{{ never.event.log = '{text}' }}]"), "", i32::from(matches));
+        let run = play(&format!("expect = [{{ never.event.log = '{text}' }}]"), "", i32::from(matches));
+        assert_has(&run["warnings"], if text.contains('*') { "only through firedrill's mask" } else { "[]" });
         play(
             &format!("step = [{{ when = {{ log = '{text}', nth = 1 }}, pause = 'web' }}]"),
             "",
@@ -134,4 +135,17 @@ fn patterns_match_the_real_text_and_the_masked_one() {
         play(&format!("fails = 'stays_up: {text}'"), "exit 1;", i32::from(!matches));
     }
     play("fails = 'stays_up on web: exits with code _ error level reached'", "exit 1;", 0);
+}
+
+#[test]
+fn saved_output_is_masked_by_the_files_and_names_that_can_be_found() {
+    if !has_busybox() {
+        return;
+    }
+    let environment = json!({ "environment": { "A": "zqx-of-a-file", "API_TOKEN": "zqx-by-name", "MODE": "public-value" } });
+    let stack = stack(&json!({ "web": service("echo $A $API_TOKEN $MODE; sleep 99", environment) }), "")
+        .with("compose.yaml", "services:\n  web:\n    env_file: app.vars")
+        .with("app.vars", "A=zqx-of-a-file");
+
+    assert_has(&stack.run(0)["timeline"], "*** *** public-value");
 }

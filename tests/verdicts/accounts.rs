@@ -131,9 +131,11 @@ fn a_severe_fault_is_drawn_for_the_host_that_survives_it_and_for_no_other() {
 fn a_goal_that_a_drill_of_the_cluster_misses_hides_no_violation() {
     let goal = "expect = [{ sometimes.view = { on = 'a', members = ['b'] }, in_fuzz = 'some' }]";
     let fuzz = |more: &str| {
-        let stack = Stack::new(&format!("nodes.count = 3\nliveness.settle_within = '1ms'\n{more}"));
-        stack.json("fuzz stack.toml --seeds 0..8 --engine event --shrink-for 0s", 3)["failures"][0]["seeds"]
-            .clone()
+        let stack =
+            Stack::new("").with("cluster.toml", &format!("time_limit = '30s'\nnodes.count = 3\n{more}"));
+        let flags =
+            "--seeds 0..30 --engine event --shrink-for 0s --sabotage refutation --faults kill,clock_step";
+        stack.json(&format!("fuzz cluster.toml {flags}"), 3)["failures"][0]["seeds"].clone()
     };
 
     assert_eq!(fuzz(goal), fuzz(""));

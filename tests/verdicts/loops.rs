@@ -52,15 +52,29 @@ fn a_drill_with_far_too_much_work_is_stopped_and_saved() {
 #[test]
 #[ignore = "runs in .ci/run"]
 fn a_service_that_keeps_failing_has_not_recovered_however_long_it_lives() {
-    for (life, exit, failing_starts, code) in
-        [(2, 1, 999, 3), (4, 1, 999, 3), (2, 1, 1, 0), (2, 1, 5, 0), (2, 0, 999, 0)]
-    {
+    for (life, exit, failing_starts, code) in [
+        ("2", 1, 999, 3),
+        ("4", 1, 999, 3),
+        ("$((n < 4 ? 1 : 14))", 1, 999, 3),
+        ("2", 1, 1, 0),
+        ("2", 1, 5, 0),
+        ("2", 0, 999, 0),
+    ] {
         let script = format!(
             "echo >>starts; n=$(wc -l <starts); if [ $n -gt 1 -a $n -le $((1 + {failing_starts})) ]; then sleep {life}; exit {exit}; fi"
         );
         let run = service(&script, "config.restart = 'always'\nstep = [{ at = '500ms', restart = 'db' }]")
             .run(code);
 
-        assert_has(&run["identity"], if code == 0 { "null" } else { "stays_up on db: is in _ crash loop" });
+        assert_has(&run["identity"], if code == 0 { "null" } else { "stays_up on db: is crash-looping" });
     }
+}
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn an_unrelated_fault_in_each_life_of_the_drill_hides_no_crash_loop() {
+    let rest = "config.restart = 'always'\nstep = [{ at = '500ms', dns_failure = 'db' }]";
+
+    assert_has(&service("sleep 2.5; exit 1", rest).run(3)["identity"], "is crash-looping");
+    service("test -e failed || { touch failed; sleep 2.5; exit 1; }", rest).run(0);
 }

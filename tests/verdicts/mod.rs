@@ -117,8 +117,8 @@ fn a_crash_is_a_fatal_signal_that_a_process_brings_on_itself() {
 #[test]
 #[ignore = "slow"]
 fn waived_crashes_and_supervised_exits_are_listed_by_cause() {
-    let script =
-        "sleep 1.5; sh -c 'kill -BUS $$' 2>/dev/null; sleep 0.1; echo error: job $$ is stuck; exit 7";
+    let script = "echo >>starts; test $(wc -l <starts) -le 3 || exec sleep 1000
+        sleep 1.5; sh -c 'kill -BUS $$' 2>/dev/null; sleep 0.1; echo error: job $$ is stuck; exit 7";
     let stack = service(script, "config.restart = 'always'\noracles.off.no_crash = 'on purpose'");
 
     let warnings = &stack.run(0)["warnings"];

@@ -89,7 +89,7 @@ impl Page<'_> {
             ),
             None => String::new(),
         };
-        let text = format!("{held}.{agreed}{lost} There is no failure to explain.");
+        let text = format!("{held} (built-in cluster).{agreed}{lost} There is no failure to explain.");
         writeln!(f, "  {}  {}", paint(GOOD.bold(), "PASS"), hanging(&text, 8, self.cells))
     }
 }

@@ -55,6 +55,8 @@ pub(super) struct BusyLoop {
     /// The number and the first argument of the call that begins each round.
     first: (u64, u64),
     calls_in_round: u32,
+    /// The number of its last hopeless call, which says more than the `poll` before it.
+    hopeless: Option<u64>,
     /// The rounds since the last pause.
     rounds: u32,
 }
@@ -115,8 +117,9 @@ fn classify(request: &Request, result: Result<u64, Errno>) -> CallResult {
         (
             SYS_socket | SYS_close | SYS_getsockopt | SYS_setsockopt | SYS_getsockname | SYS_getpeername
             | SYS_fcntl | SYS_ioctl | SYS_epoll_ctl | SYS_lseek | SYS_fstat | SYS_newfstatat | SYS_statx
-            | SYS_getpid | SYS_getppid | SYS_gettid | SYS_rt_sigprocmask | SYS_rt_sigaction | SYS_brk
-            | SYS_mmap | SYS_munmap | SYS_mremap | SYS_mprotect | SYS_madvise | SYS_nanosleep
+            | SYS_stat | SYS_lstat | SYS_access | SYS_faccessat | SYS_faccessat2 | SYS_getuid | SYS_geteuid
+            | SYS_getrandom | SYS_getpid | SYS_getppid | SYS_gettid | SYS_rt_sigprocmask | SYS_rt_sigaction
+            | SYS_brk | SYS_mmap | SYS_munmap | SYS_mremap | SYS_mprotect | SYS_madvise | SYS_nanosleep
             | SYS_clock_nanosleep,
             _,
         ) => CallResult::Neutral,
@@ -132,7 +135,10 @@ impl Kernel {
         let busy = &mut self.thread_mut().slice.busy;
         match classify(&request, result) {
             CallResult::Futile => busy.count(&request, 1),
-            CallResult::Hopeless => busy.count(&request, HOPELESS_WEIGHT),
+            CallResult::Hopeless => {
+                busy.count(&request, HOPELESS_WEIGHT);
+                busy.hopeless = Some(request.number);
+            }
             CallResult::Neutral => {}
             CallResult::Progress => *busy = BusyLoop::default(),
         }
@@ -155,7 +161,8 @@ impl Kernel {
         if !self.scheduler.busy_programs.contains(&self.process().name) {
             let name = self.process().name.clone();
             let program = String::from_utf8_lossy(&name).into_owned();
-            let call = syscall::name(self.thread().slice.busy.first.0);
+            let busy = self.thread().slice.busy;
+            let call = syscall::name(busy.hopeless.unwrap_or(busy.first.0));
             self.scheduler.busy_programs.push(name);
             self.outbox.captured.push(Captured::BlindSpot(BlindSpot::BusyLoop { program, call }));
         }

@@ -4,11 +4,11 @@
 
 use super::broken::{BrokenRule, Detail};
 use super::run::Record;
-use crate::outcome::{Failure, Violation};
+use crate::outcome::Failure;
 use crate::scenario::stack::CHECK;
 use crate::scenario::{CONVERGES, LINEARIZABLE, WORKLOAD};
 pub(crate) use crate::verdict::parts;
-use crate::verdict::{self, Breach, WILDCARD, varies};
+use crate::verdict::{self, WILDCARD, varies};
 
 /// The end of a long message is detail.
 const WORDS_MAX: usize = 24;
@@ -110,7 +110,7 @@ mod tests {
             let pattern = format!("rule: {part}");
             let waivers = verdict::Waivers { known: vec![&pattern], hosts: vec!["db"], ..Default::default() };
 
-            let breach = Breach { rule: "rule", message: &message, is_name, ..Breach::default() };
+            let breach = verdict::Breach { rule: "rule", message: &message, is_name, ..verdict::Breach::default() };
             assert_eq!(verdict::judge(verdict::Evidence::Violation(breach), &waivers), verdict::Ruling::Known(0), "{part}");
         }
     }

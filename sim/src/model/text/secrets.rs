@@ -19,6 +19,8 @@ const CUT_IN_TRACE: &str = "\"...";
 /// A shorter part of a secret beside an ellipsis is more likely a coincidence.
 const FRAGMENT_BYTES_MIN: usize = 3;
 
+const THREAD_NAME_BYTES: usize = 15;
+
 /// The secrets of a drill, in each spelling that firedrill's own quoting can give them.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct Secrets(Vec<String>);
@@ -36,6 +38,9 @@ impl Secrets {
             spellings.insert(value.split_whitespace().collect::<Vec<_>>().join(" "));
             spellings.insert(inert::line(value));
             spellings.insert(value.as_bytes().escape_ascii().to_string());
+
+            // Linux cuts the name of a thread without a mark.
+            spellings.insert(value[..value.floor_char_boundary(THREAD_NAME_BYTES)].to_owned());
 
             // Quotations of network traffic keep only what is ASCII.
             let words = value.split(|char: char| !char.is_ascii_graphic()).filter(|word| !word.is_empty());

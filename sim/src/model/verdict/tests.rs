@@ -272,3 +272,27 @@ proptest! {
         prop_assert!(pattern::matches(&pattern, &breach, &[]));
     }
 }
+
+#[test]
+fn a_pattern_may_name_the_function_of_a_crash_and_may_be_masked() {
+    let breach = Breach {
+        rule: "stays_up",
+        kind: "db",
+        site: "flush1",
+        message: "bad key secret here",
+        masked: Some("bad key *** here"),
+        has_ended_run: true,
+        ..Breach::default()
+    };
+    for (pattern, expected) in [
+        ("stays_up on db: key secret", Ruling::Known(0)),
+        ("stays_up on db in flush1: key *** here", Ruling::Known(0)),
+        ("stays_up in flush1", Ruling::Known(0)),
+        ("stays_up on db in flush", FAILS),
+        ("stays_up: key other", FAILS),
+    ] {
+        let waivers = Waivers { known: vec![pattern], ..Waivers::default() };
+        assert_eq!(judge(Evidence::Violation(breach), &waivers), expected, "{pattern}");
+    }
+    assert_eq!(ruling(Evidence::Violation(breach), "stays_up"), FAILS, "the rest of the run was not checked");
+}

@@ -111,8 +111,8 @@ fn recover<'s, S: System>(
         }
         match if cluster.has_traffic() { clients } else { cluster.check(When::Settled) } {
             Ok(()) => {
-                let since = *since.get_or_insert(now);
-                if now.since(since) >= STAYS_FOR
+                let settled_at = *since.get_or_insert(now);
+                if now.since(settled_at) >= STAYS_FOR
                     && watched_until.is_none()
                     && !cluster.on_probation().is_empty()
                 {
@@ -120,13 +120,14 @@ fn recover<'s, S: System>(
 
                     // A program that has left its loop at the last moment still has to get ready.
                     watched_until = Some(conductor.levers.now());
-                } else if now.since(since) >= STAYS_FOR {
-                    phases.recovered = cluster.has_quorum().then(|| since.since(cluster.last_fault));
+                    since = since.max(conductor.levers.last_start());
+                } else if now.since(settled_at) >= STAYS_FOR {
+                    phases.recovered = cluster.has_quorum().then(|| settled_at.since(cluster.last_fault));
                     phases.has_settled = true;
                     cluster.tell_recovery();
                     if is_slow {
                         cluster.back_off(Duration::ZERO);
-                        cluster.warn_of_slow_recovery(since.since(began));
+                        cluster.warn_of_slow_recovery(settled_at.since(began));
                     }
                     return Run::Continue(());
                 }

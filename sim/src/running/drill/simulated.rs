@@ -342,6 +342,7 @@ impl<'s, S: System> Simulated<'s, S> {
                     self.events.reported(now, row.name, *on, kind, &about);
                     if let (LOG, About::Line(line)) = (row.name, &about) {
                         self.calls.printed(*on, |text| self.scenario.secrets().line_has(line, text));
+                        Self::warn_of_masked_matches(&mut self.basis, self.scenario, line);
                     }
                 }
             }

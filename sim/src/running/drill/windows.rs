@@ -6,7 +6,6 @@ use std::time::Duration;
 use firedrill_world::{Effects, Input, Instant, Machine, Now};
 
 use super::{Options, Outcome, run_drill};
-use crate::record::EventKind;
 use crate::scenario::{Belief, DrillSpec, Sort};
 use crate::shrink::{ShrinkLimits, shrink_drill};
 use crate::system::{About, Boot, System, Words};

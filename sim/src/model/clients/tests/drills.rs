@@ -166,9 +166,10 @@ fn a_broken_server_fails_with_the_operations_that_contradict_each_other() {
     for (workload, defect) in [&WORKLOADS.map(|it| (it, Defect::Forgets))[..], &repeats, &others].concat() {
         let [strict, eventual] =
             [false, true].map(|it| drill(workload, defect, &format!("eventual = {it}, reads = \"30%\""), 1));
-        let broken = strict.violation.unwrap_or_else(|| panic!("{workload:?} passes with {defect:?}"));
+        let broken =
+            strict.reported_violation().unwrap_or_else(|| panic!("{workload:?} passes with {defect:?}"));
         let [strict, eventual] =
-            [strict.identity, eventual.identity].map(|it| it.unwrap_or("passes".to_owned()));
+            [strict.identity.clone(), eventual.identity].map(|it| it.unwrap_or("passes".to_owned()));
         text += &format!(
             "{workload:?}, {defect:?}: {strict}\n  fact: {}\n  but: {}\n  eventual: {eventual}\n",
             broken.fact, broken.contradiction

@@ -10,7 +10,10 @@ use super::project::{Origin, Project, fields, items, text};
 const CHARS_MIN: usize = 6;
 
 pub(super) fn find(project: &Project) -> Vec<String> {
-    let mut values = project.variables.clone();
+    let mut variables = project.variables.clone();
+    variables.extend(named_like_secrets(project));
+
+    let mut values = variables.clone();
     for (_, service) in project.services() {
         values.extend(fields(&service["environment"]).map(|(_, value)| text(value).to_owned()));
         for words in [&service["command"], &service["entrypoint"], &service["healthcheck"]["test"]] {
@@ -29,7 +32,7 @@ pub(super) fn find(project: &Project) -> Vec<String> {
             !public.contains(part) && !public.contains(&part.replace('$', "$$")) && *part != "CMD-SHELL"
         }
         Origin::Saved => {
-            project.variables.iter().any(|value| value.contains(part))
+            variables.iter().any(|value| value.contains(part))
                 && project.services().all(|(name, _)| name != *part)
         }
     };
@@ -43,4 +46,12 @@ pub(super) fn find(project: &Project) -> Vec<String> {
     }
 
     secrets.into_iter().filter(|secret| secret.trim().len() >= CHARS_MIN).collect()
+}
+
+/// Saved output does not say which variable files it came from, and those may be elsewhere.
+fn named_like_secrets(project: &Project) -> impl Iterator<Item = String> {
+    let variables = project.services().flat_map(|(_, service)| fields(&service["environment"]));
+    let is_secret =
+        |name: &str| ["PASS", "SECRET", "TOKEN", "KEY"].iter().any(|word| name.to_uppercase().contains(word));
+    variables.filter(move |(name, _)| is_secret(name)).map(|(_, value)| text(value).to_owned())
 }

@@ -1,5 +1,6 @@
 //! What a run of programs watches beside its invariants: work, crash loops, pauses, hanging handlers and the kernel's notes.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use firedrill_world::{Fault, HostIx, HostState, Instant};
@@ -9,7 +10,9 @@ use super::restarts::Lives;
 use super::work::Work;
 use crate::drill::levers::Levers as _;
 use crate::orchestrator::{BlindSpot, NodeReport};
+use crate::record::basis::Basis;
 use crate::record::{BrokenRule, KernelNote, NoteKind};
+use crate::say::line_has;
 use crate::scenario::{
     Breakpoint, CHECKED, DrillSpec, Fact, LOG, Moment, Operation, STAYS_UP, Start, Subject, Trigger,
     WORK_LIMIT,
@@ -74,6 +77,21 @@ impl<S: System> Simulated<'_, S> {
                 );
             }
         }
+    }
+
+    /// Programs redact their logs with `***` too, and a drill may be there to test that.
+    pub(super) fn warn_of_masked_matches(basis: &mut Basis, scenario: &DrillSpec, line: &str) {
+        let Cow::Owned(masked) = scenario.secrets().mask(line) else { return };
+        for text in log_patterns(scenario) {
+            if line_has(&masked, text) && !line_has(line, text) {
+                basis.warn(LOG, format!("{text:?} matches only through firedrill's mask; the program printed the secret itself"));
+            }
+        }
+    }
+
+    /// When a program last started.
+    pub(in crate::running::drill) fn last_start(&self) -> Option<Instant> {
+        self.tracked.iter().filter_map(|tracked| tracked.lives.started).max()
     }
 
     /// A fault is about to be applied.

@@ -13,12 +13,22 @@ const EXITS_IN_A_LOOP: u32 = 3;
 /// A program has left its loop when it has run this many times as long as in any life of the loop.
 const OUTLIVES: u32 = 2;
 
+/// A program that waits for another service exits at once. If one fails repeatedly after it has started, its lives may differ widely.
+const STARTED_AFTER: Duration = Duration::from_secs(1);
+const SLOW_LOOP_PROBATION: Duration = Duration::from_secs(30);
+
+/// Bounds on how long the next life is watched after an exit that a fault may explain. The life before may have lasted the whole drill.
+const FOLLOW_UP_MIN: Duration = Duration::from_secs(5);
+const FOLLOW_UP_MAX: Duration = Duration::from_secs(20);
+
 /// The lives of one host's program.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Lives {
     /// When the present life began. `None` while the program waits for its restart.
     pub(super) started: Option<Instant>,
     streak: Option<Streak>,
+    /// How long to watch the present life, if the last one failed around a fault. That fault may have been a coincidence.
+    follow_up: Option<Duration>,
 }
 
 /// Failing exits in a row, each of a life that no fault began or ended in.
@@ -34,17 +44,19 @@ struct Streak {
 impl Lives {
     /// The program has failed, and its supervisor will start it again.
     pub(super) fn fail(&mut self, now: Instant, last_fault: Instant, how: &str) {
-        let earlier = if self.is_on_probation(now) { self.streak.take() } else { None };
-        let Some(started) = self.started.take().filter(|started| *started >= last_fault) else {
+        let life = self.started.map_or(Duration::ZERO, |started| now.since(started));
+        let earlier = if self.may_continue_streak(now) { self.streak.take() } else { None };
+        if self.started.take().is_none_or(|started| started < last_fault) {
             self.streak = earlier;
+            self.follow_up = Some((life * OUTLIVES).clamp(FOLLOW_UP_MIN, FOLLOW_UP_MAX));
             return;
-        };
+        }
 
-        let longest_life =
-            earlier.as_ref().map_or(Duration::ZERO, |streak| streak.longest_life).max(now.since(started));
+        let longest_life = earlier.as_ref().map_or(Duration::ZERO, |streak| streak.longest_life).max(life);
         let exits =
             earlier.filter(|streak| streak.last_exit >= last_fault).map_or(0, |streak| streak.exits) + 1;
         self.streak = Some(Streak { exits, longest_life, last_exit: now, how: how.to_owned() });
+        self.follow_up = None;
     }
 
     /// The program has ended with success, or for good.
@@ -54,13 +66,23 @@ impl Lives {
 
     /// Time counts from zero again, and the exits of the set-up are forgotten.
     pub(super) fn begin_drill(&mut self) {
-        *self = Self { started: self.started.map(|_| Instant::ZERO), streak: None };
+        *self = Self { started: self.started.map(|_| Instant::ZERO), ..Self::default() };
     }
 
     /// Whether it is too early to say that the program stays up.
     pub(super) fn is_on_probation(&self, now: Instant) -> bool {
+        self.may_continue_streak(now) || self.follow_up.is_some_and(|time| !self.has_outlived(time, now))
+    }
+
+    fn has_outlived(&self, time: Duration, now: Instant) -> bool {
+        self.started.is_some_and(|started| now.since(started) > time)
+    }
+
+    fn may_continue_streak(&self, now: Instant) -> bool {
         let Some(streak) = &self.streak else { return false };
-        self.started.is_none_or(|started| now.since(started) <= streak.longest_life * OUTLIVES)
+        let is_slow_loop = streak.exits > 1 && streak.longest_life >= STARTED_AFTER;
+        let at_least = if is_slow_loop { SLOW_LOOP_PROBATION } else { Duration::ZERO };
+        !self.has_outlived((streak.longest_life * OUTLIVES).max(at_least), now)
     }
 
     /// The violation, if the loop has outlasted the time for recovery. Until then the program may be waiting for another service.
@@ -71,7 +93,7 @@ impl Lives {
         }
 
         let fact = format!(
-            "{name} is in a crash loop, and {how}; it has failed {exits} times in a row without a fault"
+            "{name} is crash-looping, and {how}; it has failed {exits} times in a row without a fault"
         );
         let contradiction = "a service has to stay up once faults are over".to_owned();
         Some(BrokenRule { liveness: true, contradiction, ..STAYS_UP.broken(*last_exit, fact).by(host) })
