@@ -18,10 +18,11 @@ from typing import Any
 
 ROOT = Path(__file__).resolve().parents[2]
 
-# These tests of 0.1.2 pass a `Scenario` to `drill::Driver` or `fuzz::aimed_campaign`, which take a `DrillSpec` now. Both items were
-# hidden in every release, so they may change. Only type errors are expected: after any other, rustc may not check the other files.
+# These tests pass a `Scenario` to `drill::Driver` or `fuzz::aimed_campaign`, which take a `DrillSpec` now, or read `outcome` of what the
+# driver returns. Both items were hidden in every release, so they may change. Only type errors are expected: after any other, rustc may
+# not check the other files.
 USES_HIDDEN_ITEMS = re.compile(
-    r"sim/host/tests/(snapshots|faults/(mod|aimed|random_drills))\.rs:\d+:\d+: error\[E0(271|277|308|599|631)\]"
+    r"sim/host/tests/(snapshots|faults/(mod|aimed|random_drills))\.rs:\d+:\d+: error\[E0(271|277|308|599|609|631)\]"
 )
 
 
