@@ -59,7 +59,8 @@ def dependencies(package: Any, ours: dict[str, Path]) -> list[str]:
 def manifest(package: Any, targets: list[Any], ours: dict[str, Path]) -> str:
     lines = ["[package]", f'name = "user-of-{package["name"]}"']
     for key in ["version", "edition", "license", "rust-version"]:
-        lines.append(f"{key} = {json.dumps(package[key.replace('-', '_')])}")
+        if value := package[key.replace("-", "_")]:
+            lines.append(f"{key} = {json.dumps(value)}")
     lines += ["[dependencies]", *dependencies(package, ours)]
     for target in targets:
         lines += [f"[[{target['kind'][0]}]]", f'name = "{target["name"]}"', f"path = {json.dumps(target['src_path'])}"]

@@ -72,7 +72,7 @@ fn compiled(source: &str, script: &str, rest: &str) -> Stack {
             .args(["-w", "app.c", "-o", "app"])
             .current_dir(&stack.0)
             .status()
-            .unwrap()
+            .expect("cc is installed")
             .success()
     );
     stack

@@ -41,8 +41,9 @@ fn play(lines: &[String]) -> Record {
         step = [{{ at = "1s", kill = "a", for = "1s" }}]"#,
         lines.join("\n")
     );
-    let drill = Programs.read(&text, "output.toml".as_ref(), &firedrill::file::read).unwrap();
-    Programs.judge(&drill, Options::TOLD, &Stop::default()).unwrap()
+    let drill =
+        Programs.read(&text, "output.toml".as_ref(), &firedrill::file::read).expect("the file is valid");
+    Programs.judge(&drill, Options::TOLD, &Stop::default()).expect("the drill can be played")
 }
 
 proptest! {

@@ -57,7 +57,7 @@ impl Wanted {
         Some(Self {
             failure: record.reported_failure()?,
             identity: record.identity.clone(),
-            missed: missed_subjects(scenario, &record),
+            missed: missed_subjects(scenario, record),
             down: record.down,
             symptoms: symptoms(scenario, record),
         })
@@ -78,7 +78,7 @@ impl Wanted {
         let has_same_cause = record.down <= self.down && reason(scenario, record) == self.symptoms.reason;
         record.void.is_none()
             && (has_same_cause || !scenario.is_stack())
-            && has_failure(scenario, &record, &self.failure, &self.missed)
+            && has_failure(scenario, record, &self.failure, &self.missed)
             && (self.failure == Failure::Expectation || record.identity == self.identity)
     }
 
