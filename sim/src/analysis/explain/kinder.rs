@@ -20,7 +20,8 @@ pub(crate) fn with_kinder_setting<S: Driver>(
     if record.gap().is_some() {
         return None;
     }
-    let (setting, wanted) = (record.kinder?, Wanted::of(scenario, record).filter(|_| record.void.is_none())?);
+    let setting = record.kinder?;
+    let wanted = Wanted::of(scenario, record).filter(|_| record.void.is_none())?;
     let (mut kinder, line) = (scenario.clone(), Table::parse(setting).ok()?);
     let stack = &scenario.stack;
     let has_it = |host: HostIx| {

@@ -90,7 +90,8 @@ impl<'b> Teller<'_, 'b> {
         context: &mut Context<'b>,
         Found { path, from_folder, .. }: &Found,
     ) -> Result<Exit, Halt> {
-        let (args, case) = (self.args, context.found_scenario(path, *from_folder)?);
+        let args = self.args;
+        let case = context.found_scenario(path, *from_folder)?;
         // One run of a seed is worth nothing if the next one differs. That is a property of the system, not of the file.
         let is_first = self.played.insert(case.backend.name(), case.backend).is_none();
         let twice = args.twice || is_first && case.backend.is_foreign();

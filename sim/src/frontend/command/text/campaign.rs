@@ -227,7 +227,8 @@ impl Page<'_> {
 
     /// One word, and what it is about.
     fn verdict_in_words(&self) -> (&'static str, String) {
-        let (result, report) = (self.result, self.result.report);
+        let result = self.result;
+        let report = self.result.report;
         let drills = plural_count(report.totals.seeds, "drill");
         match result.exit() {
             Exit::Pass => {
