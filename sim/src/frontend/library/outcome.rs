@@ -35,7 +35,7 @@ pub struct Outcome {
     pub end: Instant,
     /// When the drill was over.
     pub drill_end: Option<Instant>,
-    /// Counts.
+    /// The counters of the run.
     pub stats: Stats,
     /// A fingerprint of everything that happened.
     pub digest: u64,

@@ -96,9 +96,9 @@ pub(crate) struct ProcessExit {
 /// A step that fired.
 #[derive(Debug, Clone, Copy)]
 pub struct Firing {
-    /// Which.
+    /// The index of the step in the scenario.
     pub step: StepIx,
-    /// When.
+    /// The simulated time at which the step ran.
     pub at: Instant,
     /// Whether it changed anything so far.
     pub acted: bool,

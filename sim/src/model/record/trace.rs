@@ -47,7 +47,7 @@ pub struct Trace {
 /// A request to a shared store leaves its host, or is carried out.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct Request {
-    /// When.
+    /// The simulated time, in microseconds.
     pub at_us: u64,
     /// The lane that asks.
     pub from: usize,
@@ -153,7 +153,7 @@ pub struct Span {
 /// Something that happened at one moment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Mark {
-    /// When.
+    /// The simulated time, in microseconds.
     pub at_us: u64,
     /// On which lane.
     pub lane: usize,
