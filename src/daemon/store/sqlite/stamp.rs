@@ -17,7 +17,7 @@ use sqlx::Connection as _;
 use sqlx::sqlite::{SqliteConnectOptions, SqliteConnection};
 use tokio::sync::Mutex;
 
-use super::wal::{Stamp, TAG, Tail};
+use super::wal::{self, Stamp, TAG, Tail};
 use crate::store::sql::Sql;
 
 /// Begins a transaction that writes.
@@ -39,6 +39,7 @@ pub(super) async fn begin_run(transaction: &mut SqliteConnection) -> Result<i64,
 struct Content {
     ledger: Option<i64>,
     has_money: bool,
+    has_stamp_table: bool,
     stamp: Option<StampRow>,
 }
 
@@ -66,8 +67,10 @@ impl Content {
                 .fetch_one(&mut *connection)
                 .await?;
         }
-        if has_table("file_stamp") {
-            let row = sqlx::query_as("SELECT run, commits, latest FROM file_stamp")
+        content.has_stamp_table = has_table("file_stamp");
+        if content.has_stamp_table {
+            let row = sqlx::query_as("SELECT run, commits, latest FROM file_stamp WHERE tag = $1")
+                .bind(&TAG[..])
                 .fetch_optional(connection)
                 .await?;
             content.stamp = row.map(|(run, commits, latest)| StampRow { run, commits, latest });
@@ -126,15 +129,41 @@ impl MainFile {
         })
     }
 
-    /// None if the file cannot be read without its log, as in the middle of a checkpoint.
-    async fn content(&self) -> Option<Content> {
+    async fn connect(&self) -> Option<SqliteConnection> {
         // An immutable database is read without its log, and without locks.
         let options = SqliteConnectOptions::new().filename(&self.path).read_only(true).immutable(true);
-        let mut connection = SqliteConnection::connect_with(&options).await.ok()?;
+        SqliteConnection::connect_with(&options).await.ok()
+    }
+
+    /// None if the file cannot be read without its log, as in the middle of a checkpoint.
+    async fn content(&self) -> Option<Content> {
+        let mut connection = self.connect().await?;
 
         let content = Content::read(&mut connection).await;
         let _nothing_was_written = connection.close().await;
         content.ok()
+    }
+
+    /// Whether the file passes SQLite's check without its log. This reads the whole file, so it is done only before a refusal.
+    async fn is_intact(&self) -> bool {
+        let Some(mut connection) = self.connect().await else { return false };
+
+        let health =
+            sqlx::query_scalar::<_, String>("PRAGMA quick_check(1)").fetch_one(&mut connection).await;
+        let _nothing_was_written = connection.close().await;
+        health.is_ok_and(|health| health == "ok")
+    }
+
+    /// `VACUUM` moves tables to other pages. A checkpoint that a reader or a crash cuts short then leaves a file whose schema points
+    /// to the wrong pages, and which can still be read without an error.
+    fn may_be_partly_vacuumed(&self) -> bool {
+        fs::File::open(&self.log).and_then(wal::has_every_page).unwrap_or(false)
+    }
+
+    /// Whether such a checkpoint explains a wrong stamp.
+    async fn is_stamp_displaced(&self, content: &Content) -> bool {
+        let lacks_row = content.has_stamp_table && content.stamp.is_none();
+        self.may_be_partly_vacuumed() && (lacks_row || !self.is_intact().await)
     }
 
     /// Whether a log with these stamps was written for another file. `with_log` is a read-only connection, if one could be opened.
@@ -147,17 +176,18 @@ impl MainFile {
         let Some(alone) = self.content().await else { return false };
 
         let stamp = alone.stamp.as_ref().map_or(&UNSTAMPED[..], |row| &row.latest);
-        let lacks_stamp = !log.is_empty() && !log.contains(stamp);
+        let lacks_stamp = !log.is_empty() && !log.contains(stamp) && !self.is_stamp_displaced(&alone).await;
         if lacks_stamp || !self.seen.lock().await.is_in_wal_mode() {
             return true;
         }
 
         // Earlier releases and other programs write no stamps. Their logs must at least not replace the ledger.
         let Some(with_log) = with_log else { return false };
-        Content::read(with_log).await.is_ok_and(|combined| match alone.ledger {
+        let replaces_ledger = Content::read(with_log).await.is_ok_and(|combined| match alone.ledger {
             Some(id) => combined.ledger != Some(id),
             None => alone.has_money && !combined.has_money,
-        })
+        });
+        replaces_ledger && (!self.may_be_partly_vacuumed() || self.is_intact().await)
     }
 
     /// From now on, only checkpoints of this run may change the file.
@@ -185,7 +215,12 @@ impl MainFile {
         }
         let Some(content) = self.content().await else { return };
 
-        let commits = content.stamp.filter(|row| Some(row.run) == seen.run).map(|row| row.commits);
+        let mut commits =
+            content.stamp.as_ref().filter(|row| Some(row.run) == seen.run).map(|row| row.commits);
+        if commits < seen.commits && self.is_stamp_displaced(&content).await {
+            commits = seen.commits;
+        }
+
         let is_overwritten = commits < seen.commits || !seen.is_in_wal_mode();
         self.is_overwritten.store(is_overwritten, Ordering::SeqCst);
         if is_overwritten {

@@ -11,12 +11,29 @@ pub(super) const TAG: &[u8; 8] = b"\xffstamp\xff\xfe";
 
 const MAGIC_LITTLE_ENDIAN: u32 = 0x377f_0682;
 const MAGIC_BIG_ENDIAN: u32 = 0x377f_0683;
+const LOCK_BYTE_OFFSET: u32 = 1 << 30;
 
 /// A random value that identifies the state of a file after one transaction.
 pub(super) type Stamp = [u8; 8];
 
+/// The committed transactions of a log.
+#[derive(Default)]
+struct Committed {
+    stamps: BTreeSet<Stamp>,
+    has_every_page: bool,
+}
+
 /// The stamps before and after each committed transaction. None if the log has no such transaction.
-pub(super) fn stamps(mut log: impl Read) -> io::Result<Option<BTreeSet<Stamp>>> {
+pub(super) fn stamps(log: impl Read) -> io::Result<Option<BTreeSet<Stamp>>> {
+    Ok(read(log)?.map(|committed| committed.stamps))
+}
+
+/// Whether the log rewrites the whole database, as `VACUUM` does.
+pub(super) fn has_every_page(log: impl Read) -> io::Result<bool> {
+    Ok(read(log)?.is_some_and(|committed| committed.has_every_page))
+}
+
+fn read(mut log: impl Read) -> io::Result<Option<Committed>> {
     let mut header = [[0; 4]; 8];
     if !fill(&mut log, header.as_flattened_mut())? {
         return Ok(None);
@@ -34,12 +51,15 @@ pub(super) fn stamps(mut log: impl Read) -> io::Result<Option<BTreeSet<Stamp>>> 
         return Ok(None);
     }
 
-    let mut committed = None::<BTreeSet<Stamp>>;
+    let mut committed = None::<Committed>;
+    // SQLite never writes the page with its lock bytes.
+    let mut pages = BTreeSet::from([LOCK_BYTE_OFFSET / page_size + 1]);
+    let mut first_missing_page = 1;
     let mut pending = BTreeSet::new();
     let mut frame = [[0; 4]; 6];
     let mut page = vec![[0; 4]; page_size as usize / 4];
     while fill(&mut log, frame.as_flattened_mut())? && fill(&mut log, page.as_flattened_mut())? {
-        let [_page_number, pages_after_commit, salts_and_sums @ ..] = frame.map(u32::from_be_bytes);
+        let [page_number, pages_after_commit, salts_and_sums @ ..] = frame.map(u32::from_be_bytes);
         sums = checksum(checksum(sums, &frame[..2], word), &page, word);
         if salts_and_sums != [salt_1, salt_2, sums[0], sums[1]] {
             // A torn write, or a frame from before the last checkpoint.
@@ -52,8 +72,16 @@ pub(super) fn stamps(mut log: impl Read) -> io::Result<Option<BTreeSet<Stamp>>> 
         {
             pending.extend([*previous, *latest]);
         }
+
+        pages.insert(page_number);
+        while pages.remove(&first_missing_page) {
+            first_missing_page += 1;
+        }
+
         if pages_after_commit > 0 {
-            committed.get_or_insert_default().extend(std::mem::take(&mut pending));
+            let committed = committed.get_or_insert_default();
+            committed.stamps.extend(std::mem::take(&mut pending));
+            committed.has_every_page |= first_missing_page > pages_after_commit;
         }
     }
     Ok(committed)

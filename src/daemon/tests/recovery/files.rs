@@ -99,7 +99,7 @@ impl Operator {
 
     fn work(&mut self, daemon: &Daemon) {
         for _ in 0..self.pick(5) {
-            assert_eq!(deposit(daemon, &self.rng.u64().to_string(), "wallet:ann"), 200);
+            assert_eq!(deposit(daemon, &self.rng.u64().to_string(), "wallet:ann"), 200, "{}", daemon.log());
             self.served += 1;
 
             match self.pick(8) {
@@ -302,4 +302,22 @@ fn no_payment_is_acknowledged_while_the_index_of_the_log_is_gone() {
     assert_eq!(deposit(&daemon, "refused", "wallet:ann"), 503);
     daemon.stop();
     assert_eq!(balance(&node.start(), "wallet:ann"), 1);
+}
+
+#[test]
+fn a_partial_checkpoint_after_a_vacuum_is_not_taken_for_another_file() {
+    let node = Node::netting("files-vacuum", None);
+    let daemon = node.start();
+    assert_eq!(deposit(&daemon, "before", "wallet:ann"), 200);
+    sql(&node.url, "VACUUM");
+
+    // The checkpoint skips every page that has changed since this reader began.
+    super::in_transaction(&node.url, "BEGIN; SELECT * FROM sealed", || {
+        assert_eq!(deposit(&daemon, "during", "wallet:ann"), 200);
+        super::in_transaction(&node.url, "PRAGMA wal_checkpoint", || {});
+    });
+    assert_eq!(deposit(&daemon, "after", "wallet:ann"), 200, "{}", daemon.log());
+
+    drop(daemon);
+    assert_eq!(balance(&node.start(), "wallet:ann"), 3);
 }
