@@ -1,7 +1,10 @@
 #!/bin/sh
 # Removes the files that a power loss can leave behind, and that keep PostgreSQL from starting.
 
-[ -s data/postmaster.pid ] || rm -f data/postmaster.pid
+# A lock file without a process id is empty, or filled with zeros.
+for lock in data/postmaster.pid /tmp/.s.PGSQL.5432.lock; do
+  grep -qas '^-\?[0-9]' "$lock" || rm -f "$lock"
+done
 
 # The first WAL segment of a timeline repeats that of its parent up to the switch point. If a standby's copy still has zeros there, it holds
 # nothing newer, and PostgreSQL streams it again once it is gone. See ../defects/postgresql-timeline-switch.toml.
