@@ -4,5 +4,6 @@ pub mod page;
 #[doc(hidden)]
 pub mod results;
 pub(crate) mod story;
+pub(crate) mod survival;
 #[doc(hidden)]
 pub mod terminal;

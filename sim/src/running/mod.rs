@@ -6,6 +6,7 @@ pub mod fuzz;
 pub mod inspect;
 #[doc(hidden)]
 pub mod orchestrator;
+pub(crate) mod progress;
 #[doc(hidden)]
 pub mod stall;
 #[doc(hidden)]

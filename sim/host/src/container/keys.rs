@@ -15,13 +15,12 @@ use crate::kernel::credentials::Credentials;
 use crate::stack::program::Words;
 
 /// The keys that mean nothing without an image.
-pub(crate) const NAMES: [&str; 12] = [
+pub(crate) const NAMES: [&str; 11] = [
     "image",
     "entrypoint",
     "user",
     "working_dir",
     "hostname",
-    "stop_signal",
     "init",
     "mounts",
     "volumes",
@@ -180,7 +179,7 @@ fn mount_point(written: &str) -> Result<PathBuf, String> {
     Ok(path.to_owned())
 }
 
-fn signal(written: &str) -> Result<i32, String> {
+pub(crate) fn signal(written: &str) -> Result<i32, String> {
     const RTMIN: u8 = 34;
     let upper = written.to_ascii_uppercase();
     let name = upper.strip_prefix("SIG").unwrap_or(&upper);

@@ -112,6 +112,8 @@ pub(crate) struct FileSystem {
     pub(crate) is_damage_seen: bool,
     /// Whether `setup` has succeeded on this disk.
     pub(crate) is_set_up: bool,
+    /// Whether a database may have stored that it is read-only, so that a later boot has to undo that.
+    pub(crate) may_be_read_only: bool,
     /// `Some` while somebody watches.
     pub(crate) events: Option<Vec<Event>>,
     last_cookie: u32,

@@ -100,7 +100,7 @@ impl Kernel {
     fn terminate(&mut self, pid: Pid) {
         // As systemd does, for a process that is stopped.
         let is_stopped = self.processes.get(&pid).is_some_and(|process| process.life == Life::Stopped);
-        let stop_signal = self.container.as_ref().map_or(libc::SIGTERM, |container| container.stop_signal);
+        let stop_signal = self.init.node.stop_signal;
         if stop_signal == libc::SIGKILL {
             return self.kill(pid, Death::Signal(stop_signal, None));
         }

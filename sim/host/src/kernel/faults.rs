@@ -252,7 +252,7 @@ impl Kernel {
     }
 
     /// Writes `/etc/hosts`. Resolvers that keep it in memory look at its time.
-    pub(super) fn install_names(&mut self) {
+    pub(crate) fn install_names(&mut self) {
         self.net.resolves_names = self.faults.of(Ailment::NoNames).is_none();
         let mut text = self.net.hosts.names(self.net.resolves_names);
         if let Some(hostname) = self.container.as_ref().and_then(|container| container.hostname.as_ref()) {

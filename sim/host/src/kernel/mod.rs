@@ -188,6 +188,7 @@ pub(crate) struct Node {
     /// What the power loss before this boot did, unless the seed decides.
     pub(crate) power_loss: Option<Fate>,
     pub(crate) preempts: bool,
+    pub(crate) stop_signal: i32,
 }
 
 pub(crate) struct Kernel {

@@ -19,6 +19,8 @@ const NAME_ERROR: u16 = 3;
 /// A compressed name that points to the question.
 const QUESTION_NAME: u16 = 0xc000 | HEADER_BYTES as u16;
 const TTL_SECONDS: u16 = 600;
+/// A name that fails over has a short TTL, or no correct client could follow it.
+const FAILOVER_TTL_SECONDS: u16 = 5;
 
 struct Question<'q> {
     name: String,
@@ -46,7 +48,7 @@ impl<'q> Question<'q> {
 }
 
 /// The response to a datagram, unless that is no query.
-pub(super) fn answer(query: &[u8], names: &[(&str, Ipv4Addr)]) -> Option<Vec<u8>> {
+pub(super) fn answer(query: &[u8], names: &[(&str, Ipv4Addr)], may_move: bool) -> Option<Vec<u8>> {
     let (header, rest) = query.split_at_checked(HEADER_BYTES)?;
     let [id, flags, questions] = [0, 2, 4].map(|at| u16::from_be_bytes([header[at], header[at + 1]]));
     let question = Question::parse(rest).filter(|_| flags & RESPONSE == 0 && questions == 1)?;
@@ -67,8 +69,9 @@ pub(super) fn answer(query: &[u8], names: &[(&str, Ipv4Addr)]) -> Option<Vec<u8>
     response.extend(question.bytes);
 
     if let Some(data) = data {
+        let ttl = if may_move { FAILOVER_TTL_SECONDS } else { TTL_SECONDS };
         response.extend(
-            [QUESTION_NAME, question.kind, CLASS_IN, 0, TTL_SECONDS, data.len() as u16]
+            [QUESTION_NAME, question.kind, CLASS_IN, 0, ttl, data.len() as u16]
                 .map(u16::to_be_bytes)
                 .concat(),
         );
@@ -102,7 +105,7 @@ mod tests {
             edits.iter().for_each(|(at, byte)| query[*at] = *byte);
             query.truncate(length);
 
-            let response = answer(&query, &[("db", Ipv4Addr::new(10, 0, 0, 7))]);
+            let response = answer(&query, &[("db", Ipv4Addr::new(10, 0, 0, 7))], false);
             prop_assert!(response.iter().all(|response| response[..2] == query[..2]));
             if edits.is_empty() {
                 prop_assert_eq!(response.is_some_and(|response| response.ends_with(&[10, 0, 0, 7])), length >= 20);

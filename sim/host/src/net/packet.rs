@@ -77,6 +77,11 @@ impl Packet {
         }
     }
 
+    /// Whether it carries data, or opens a connection.
+    pub(crate) fn is_request(&self) -> bool {
+        self.bytes() > 0 || matches!(&self.body, Body::Segment(segment) if segment.flag == Flag::Open)
+    }
+
     /// What the machine answers for a program that does not run.
     #[must_use]
     pub fn refusal(&self) -> Option<Self> {
@@ -106,17 +111,43 @@ pub struct Hosts {
     balanced: Vec<(String, Vec<usize>)>,
     /// Further names, each with the service that it stands for.
     pub(crate) aliases: Vec<(String, String)>,
+    /// Whether random drills may give a name another address.
+    pub(crate) may_move: bool,
 }
 
 impl Hosts {
     /// Names and addresses, and which of them is its own.
     pub const fn new(names: Arc<[(String, Ipv4Addr)]>, own: HostIx) -> Self {
-        Self { names, own, balanced: Vec::new(), aliases: Vec::new() }
+        Self { names, own, balanced: Vec::new(), aliases: Vec::new(), may_move: false }
     }
 
     /// Gives each of these services an address of its own, as a load balancer has.
     pub(crate) fn balance(&mut self, services: impl Iterator<Item = (String, Vec<usize>)>) {
         self.balanced = services.filter(|(_, replicas)| replicas.len() > 1).collect();
+    }
+
+    /// A load balancer's health checks take lost replicas out.
+    pub(crate) fn stop_balancing(&mut self, lost: &[HostIx]) {
+        for (_, replicas) in &mut self.balanced {
+            replicas.retain(|replica| !lost.contains(&HostIx(*replica)));
+            assert!(!replicas.is_empty(), "`may_lose` is less than `replicas`");
+        }
+    }
+
+    pub(crate) fn move_host(&mut self, host: HostIx, to: Ipv4Addr) {
+        Arc::make_mut(&mut self.names)[host.0].1 = to;
+    }
+
+    /// Whether a host had this address before a failover. Each failover raises the second byte.
+    pub(crate) fn is_former(&self, address: IpAddr) -> bool {
+        const GENERATION: u32 = 0x00ff_0000;
+
+        let IpAddr::V4(address) = address else { return false };
+        let old = address.to_bits();
+        self.names
+            .iter()
+            .map(|(_, current)| current.to_bits())
+            .any(|new| old < new && old & !GENERATION == new & !GENERATION)
     }
 
     fn balancers(&self) -> impl Iterator<Item = (Ipv4Addr, &(String, Vec<usize>))> {
@@ -171,7 +202,9 @@ impl Hosts {
     }
 
     pub(crate) fn is_known(&self, address: IpAddr) -> bool {
-        self.is_own(address) || self.names.iter().any(|(_, known)| *known == address)
+        self.is_own(address)
+            || self.names.iter().any(|(_, known)| *known == address)
+            || self.is_former(address)
     }
 
     /// Those of hosts, then of services with several, then aliases.

@@ -44,6 +44,8 @@ pub struct Config {
     default_env: Option<bool>,
     stop_grace: Option<Grace>,
     keep_host_up: Option<bool>,
+    stop_signal: Option<Signal>,
+    pub(crate) read_only_mode: Option<ReadOnlyMode>,
     /// Its place in the stack, if the file has one.
     #[serde(skip)]
     pub(crate) member: Option<Member>,
@@ -127,7 +129,8 @@ impl Config {
         }
 
         let mut rest = table.clone();
-        let is_own = |key: &str| key == "program" || container::keys::NAMES.contains(&key);
+        let is_own =
+            |key: &str| ["program", "stop_signal"].contains(&key) || container::keys::NAMES.contains(&key);
         let entries = rest.entries.extract_if(.., |entry| is_own(&entry.key)).collect();
         let config: Self = configured(&rest, problems)?;
         let keys: container::keys::Keys = configured(&Table { span: table.span, entries }, problems)?;
@@ -226,6 +229,11 @@ impl Config {
         }
     }
 
+    pub(crate) fn stop_signal(&self) -> i32 {
+        let of_container = self.container().map(|container| container.stop_signal);
+        of_container.or(self.stop_signal.map(|Signal(number)| number)).unwrap_or(libc::SIGTERM)
+    }
+
     /// Whether the host stays up once its program has finished.
     pub(crate) fn keeps_host_up(&self) -> bool {
         let runs_checks = self.member.as_ref().is_some_and(|member| member.runs_checks);
@@ -263,6 +271,7 @@ pub(crate) struct Member {
     pub(crate) service: String,
     pub(crate) section: Section,
     pub(crate) has_driver: bool,
+    pub(crate) has_failover: bool,
     has_setup: bool,
     is_shorthand: bool,
     runs_checks: bool,
@@ -287,6 +296,7 @@ impl Member {
             service: service.name.clone(),
             section: service.section,
             has_driver: stack.driver.is_some(),
+            has_failover: stack.services.iter().any(|service| service.fails_over),
             has_setup: stack.has_setup,
             is_shorthand: service.is_shorthand,
             runs_checks: stack.checks.iter().any(|check| check.host == host),
@@ -385,6 +395,26 @@ impl TryFrom<String> for Period {
 enum Lookup {
     Host,
     Caller,
+}
+
+/// The shell commands behind the verb `read_only`.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ReadOnlyMode {
+    pub(crate) enter: String,
+    pub(crate) leave: String,
+}
+
+#[derive(Debug, Clone, Copy, Deserialize)]
+#[serde(try_from = "String")]
+struct Signal(i32);
+
+impl TryFrom<String> for Signal {
+    type Error = String;
+
+    fn try_from(name: String) -> Result<Self, String> {
+        container::keys::signal(&name).map(Self)
+    }
 }
 
 /// A grace period; `None` if it is unlimited.

@@ -154,6 +154,23 @@ pub(super) const VERBS: &[Verb] = &[
         ..Verb::PLAIN
     },
     Verb {
+        name: "failover",
+        keys: &[WHO],
+        example: "failover = \"b\"",
+        doc: "Cuts a host's power, and starts it from the same disk at a new address, to which its name then \
+              resolves. The old address stays silent.",
+        need: Need::Booted,
+        ..Verb::PLAIN
+    },
+    Verb {
+        name: "read_only",
+        keys: &[WHO],
+        example: "read_only = \"b\"",
+        doc: "Makes a database refuse writes, by the commands in its `read_only_mode`.",
+        ends: Some("makes it writable again"),
+        ..Verb::PLAIN
+    },
+    Verb {
         name: "run",
         keys: &[
             need(
@@ -185,6 +202,7 @@ pub(super) enum Order {
     Begin(Ailment),
     End,
     Run(Command),
+    ReadOnly,
 }
 
 impl Order {
@@ -211,6 +229,7 @@ impl Order {
             "delay_connection" => {
                 Self::Begin(Ailment::Delays { port, by: args.duration("by").unwrap_or_default() })
             }
+            "read_only" => Self::ReadOnly,
             "short_reads" => Self::Begin(Ailment::Pieces),
             "dns_failure" => Self::Begin(Ailment::NoNames),
             "run" => {

@@ -2,6 +2,7 @@
 
 mod ending;
 mod guest;
+mod read_only;
 mod state;
 mod supervisor;
 
@@ -79,6 +80,7 @@ pub struct Host {
     supervisor: Supervisor,
     commands: Commands,
     guest: Option<Guest>,
+    read_only: read_only::ReadOnly,
     /// What the last power loss took back, until the boot has told it.
     lost: Option<Loss>,
     /// What the drill has done to it since it last ran.
@@ -116,6 +118,7 @@ impl Host {
             promises: config.file_system,
             power_loss: config.power_loss,
             preempts,
+            stop_signal: config.stop_signal(),
         };
         let (mut kernel, lost) = Kernel::boot(&launch, node, rng, now);
         kernel.secrets = config.secrets();
@@ -142,6 +145,7 @@ impl Host {
             supervisor,
             commands: Commands::default(),
             guest: None,
+            read_only: read_only::ReadOnly::default(),
             lost: Some(lost),
             orders: Vec::new(),
             addresses,
@@ -215,7 +219,11 @@ impl Host {
             match order {
                 Order::Strike(blow) => self.kernel.strike(id, &blow),
                 Order::Begin(ailment) => self.kernel.begin_ailment(id, ailment, lost.is_some()),
-                Order::End => self.kernel.end_ailment(id),
+                Order::ReadOnly => self.begin_read_only(id, effects),
+                Order::End => {
+                    self.read_only.faults.remove(&id);
+                    self.kernel.end_ailment(id);
+                }
                 Order::Run(command) if lost.is_some() => {
                     self.supervisor.prelude.push_back(Command { step: Some(id), ..command })
                 }
@@ -307,6 +315,11 @@ impl Host {
     fn run(&mut self, now: Now, effects: &mut Effects<Self>) {
         loop {
             self.kernel.run();
+            if self.is_test() && self.is_running() && self.kernel.net.outgoing.iter().any(Packet::is_request)
+            {
+                self.report(NodeReport::Requested, effects);
+            }
+
             let mut to_clients = Vec::new();
             self.record_answers();
             for packet in self.kernel.net.outgoing.drain(..) {
@@ -551,7 +564,14 @@ impl Machine for Host {
         match input {
             // Whoever boots next finds the same disk, unless it is lost.
             Input::Boot => effects.persist(WriteId(0), Arc::clone(&self.launch.disk)),
-            Input::Deliver { message, .. } => self.kernel.deliver(&message),
+            // It was under way during a failover.
+            Input::Deliver { message, .. } if self.kernel.net.hosts.is_former(message.to.ip()) => {}
+            Input::Deliver { message, .. } => {
+                if message.bytes() > 0 && self.is_test() && self.is_running() {
+                    self.report(NodeReport::Served, effects);
+                }
+                self.kernel.deliver(&message);
+            }
             Input::Request { id, request } => self.ask(now, id, request, effects),
             Input::Persisted(WriteId(number), _) => self.kernel.synced(number),
             Input::Wake => self.kill_if_overdue(now.instant, effects),

@@ -38,6 +38,15 @@ pub(crate) const KEYS: &[(&str, &str)] = &[
         "How long `stop` waits after SIGTERM before it kills the program [default: 30s; with [nodes], \"unlimited\"].",
     ),
     (
+        "stop_signal",
+        "The signal that `stop` sends, such as \"SIGINT\" [default: that of the image, or SIGTERM].",
+    ),
+    (
+        "read_only_mode",
+        "The shell commands `enter` and `leave`, by which the verb `read_only` switches a database. Both must be safe \
+         to repeat.",
+    ),
+    (
         "keep_host_up",
         "Whether the host stays up when a program that `ends` has finished [default: true; with [nodes], only if a check runs there].",
     ),
@@ -116,7 +125,6 @@ pub(crate) const KEYS: &[(&str, &str)] = &[
     ("user", "Replaces the user of the image: \"postgres\" or \"1000:1000\"."),
     ("working_dir", "Replaces the working directory of the image."),
     ("hostname", "The container's host name [default: the name of its host]."),
-    ("stop_signal", "The signal that `stop` sends instead of the image's stop signal."),
     ("init", "Whether an init process runs as PID 1 instead of the program."),
     (
         "mounts",

@@ -1,5 +1,6 @@
 //! The simulated kernel, as the testbed reaches it.
 
+use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use firedrill::file::{Problems, Table};
@@ -12,6 +13,7 @@ use firedrill::system::{CallWatch, Linux};
 use firedrill_world::{FaultId, HostIx};
 
 use super::config::Config;
+use super::host::Instruction;
 use super::host::{Host, Seen};
 use super::orchestrator::Orchestration;
 use crate::inspect::Inspection;
@@ -60,6 +62,10 @@ impl Linux<Host, Config> for SimulatedKernel {
 
     fn resume(&self, host: &mut Host, paused_for: Duration) {
         host.kernel().note_pause(paused_for);
+    }
+
+    fn move_host(&self, node: &mut Host, host: HostIx, to: Ipv4Addr) {
+        node.instruct(Instruction::Moved(host, to));
     }
 
     fn kind_of(&self, seen: &Seen) -> EventKind {

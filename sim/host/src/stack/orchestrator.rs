@@ -127,6 +127,18 @@ impl Orchestration {
         Instruction::Start { clients: self.clients, keeps_probing: self.keeps_probing }
     }
 
+    fn lost_members(&self, sim: &Sim) -> Vec<HostIx> {
+        self.stack.lost_members(|host| sim.state(host) == HostState::Down && !sim.is_vacant(host))
+    }
+
+    fn end_faults_on(&self, host: HostIx, sim: &mut Sim) {
+        let lost = self.lost_members(sim);
+        sim.change_machine(host, |node| {
+            node.instruct(Instruction::Lost(lost));
+            node.instruct(Instruction::EndFaults);
+        });
+    }
+
     /// The fact follows the name of the host.
     fn violation(&self, row: InvariantRow, host: HostIx, fact: &str) -> BrokenRule {
         row.broken(Instant::ZERO, format!("{} {fact}", self.names[host.0])).by(host)
@@ -172,11 +184,16 @@ impl Orchestration {
             NodeReport::Booted => {
                 instruct(sim, host, self.start());
                 if self.phase > Phase::Drill {
-                    instruct(sim, host, Instruction::EndFaults);
+                    self.end_faults_on(host, sim);
                 }
                 self.begin_checks_on(host, sim);
             }
-            NodeReport::Restarts | NodeReport::Kernel(_) | NodeReport::Started | NodeReport::Worked(_) => {}
+            NodeReport::Restarts
+            | NodeReport::Kernel(_)
+            | NodeReport::Started
+            | NodeReport::Worked(_)
+            | NodeReport::Requested
+            | NodeReport::Served => {}
             NodeReport::Terminated(terminated) => self.hear_termination(host, terminated, sim),
             NodeReport::Hidden(path) => {
                 let why = format!(
@@ -252,6 +269,9 @@ impl Orchestration {
         let failure = ending.failure();
         match task {
             Task::Check(place, is_last) => self.hear_check(place, is_last, ending, sim),
+            Task::ReadOnly(_) => self
+                .observations
+                .push(Observation::Missed("read_only", format!("{} {}", self.names[host.0], ending.how))),
             Task::Role(number) => {
                 let question = self.questions.iter_mut().find(|(_, question)| question.number == number);
                 let Some((role, question)) = question else { return };
@@ -346,7 +366,7 @@ impl Orchestrator<Host> for Orchestration {
                     instruct(sim, host, self.start());
                     self.begin_checks_on(host, sim);
                 }
-                Phase::Recovery => _ = instruct(sim, host, Instruction::EndFaults),
+                Phase::Recovery => self.end_faults_on(host, sim),
                 Phase::Checks if is_client => _ = instruct(sim, host, Instruction::StopProgram),
                 Phase::Checks | Phase::Setup => {}
             }

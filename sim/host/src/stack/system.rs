@@ -39,6 +39,7 @@ impl System for Programs {
         let (mut hosts, config) = (Hosts::new(names, boot.host), boot.config.clone());
         hosts.balance(config.member.iter().flat_map(|member| member.services.clone()));
         hosts.aliases = config.member.iter().flat_map(|member| member.aliases.clone()).collect();
+        hosts.may_move = config.member.as_ref().is_some_and(|member| member.has_failover);
         let place = Place::of(&hosts, &config);
         let of_image = config.container().into_iter().flat_map(|container| container.args.clone());
         let disk = boot.recovered.last().cloned().unwrap_or_else(|| new_disk(&config, &place));

@@ -2,17 +2,22 @@
 
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use firedrill_world::HostIx;
 
 use super::drill::Loaded;
 use super::faults::{classifier, storage_faults};
 use crate::backend::{Drill, Halt};
+use crate::campaign::{Attempt, Survival};
 use crate::campaign::{CRASH_POINT, Coverage, Draws, Kept, Reach, Report, StorageFaults, Tested, Tester};
 use crate::drill::{Driver, Options, Player, Random, first_influence, observe, recovery};
+use crate::drill::{random_drills, survey};
 use crate::fuzz::{CrashPoints, confine, draw_drill, fit_to_stack, may_end_below_quorum, spare};
+use crate::fuzz::{EXTENSION_MAX, Rota};
 use crate::outcome::Failure;
 use crate::record::{Expectation, Record};
+use crate::scenario::MEETS_WORK;
 use crate::scenario::{
     Demands, Dialect, DrillSpec, Fact, FaultSet, FuzzOptions, Pattern, Start, Trigger, describe,
     earliest_with_breakpoints, shared_boot, with_backend, without_steps,
@@ -35,6 +40,8 @@ pub(crate) struct RandomDrills<S: Driver> {
     random: Random,
     /// How many there are, if the seeds number the runs at those.
     crash_points: Option<u64>,
+    /// The table of situations before any drill.
+    survival: Survival,
 }
 
 impl<S: Driver> RandomDrills<S> {
@@ -45,8 +52,19 @@ impl<S: Driver> RandomDrills<S> {
         demands: Demands,
         tuning: FuzzOptions,
     ) -> Self {
-        let random = system.random_with(like.as_ref(), tuning.clone());
-        Self { tuning, ..Self::of(system, backend, like, &demands, random) }
+        let words = S::dialect();
+        let mut survival = Survival::default();
+        let random = match &like {
+            Some(like) if words.capabilities.programs => {
+                let survey = survey(&system, like, &tuning);
+                survival = Survival::new(
+                    &Rota { like, words: &words, tuning: &tuning, survey: survey.as_ref() }.pairs(),
+                );
+                random_drills(&system, Some(like), tuning.clone(), survey)
+            }
+            like => system.random_with(like.as_ref(), tuning.clone()),
+        };
+        Self { tuning, survival, ..Self::of(system, backend, like, &demands, random) }
     }
 
     /// Those of [`draw_drill`], which the seed and the file alone decide.
@@ -92,7 +110,18 @@ impl<S: Driver> RandomDrills<S> {
         let spared = like.as_ref().map(|like| system.spared(like)).unwrap_or_default();
         let words = system.own_dialect();
         let tuning = like.as_ref().map(|like| like.fuzz.clone()).unwrap_or_default();
-        Self { system, backend, like, kept, spared, words, tuning, random, crash_points: None }
+        Self {
+            system,
+            backend,
+            like,
+            kept,
+            spared,
+            words,
+            tuning,
+            random,
+            crash_points: None,
+            survival: Survival::default(),
+        }
     }
 
     fn prepared(&self, drill: &DrillSpec, for_corpus: bool) -> (DrillSpec, Options) {
@@ -130,7 +159,23 @@ impl<S: Driver> RandomDrills<S> {
             } else {
                 record.basis.miss_faults();
             }
+        } else if let Some(work) = record.work
+            && record.violation.is_none()
+            && !record.is_abandoned
+            && !drill.off.contains_key(MEETS_WORK.name)
+        {
+            if work.is_met {
+                record.basis.checked.push(MEETS_WORK.name.into());
+            } else {
+                record.basis.miss_work(Cause::IdleFaults);
+            }
         }
+
+        let attempt = drill.purpose.as_ref().and_then(|purpose| {
+            let cell = self.survival.position(&purpose.service, purpose.situation)?;
+            Some(Attempt { cell, has_struck: acted.iter().any(|firing| verb(firing) == purpose.verb) })
+        });
+
         let pairs = steer::pairs(&drill.steps, &acted, steer::NEAR);
         let mut tested = Tested {
             seed,
@@ -151,6 +196,7 @@ impl<S: Driver> RandomDrills<S> {
             reached: (for_corpus && has_passed && self.can_be_a_file(drill)).then(|| reached(drill, &record)),
             failure,
             symptoms: symptoms(drill, &record),
+            attempt,
             ..Tested::default()
         };
         tested.judge(&self.tuning, record, drill.waivers());
@@ -196,6 +242,7 @@ impl<S: Driver> Drills for RandomDrills<S> {
             expects: self.kept.every(),
             fails: None,
             campaign: None,
+            purpose: None,
             ..drill.clone()
         };
         if drill.is_stack() {
@@ -227,6 +274,7 @@ impl<S: Driver> Draws for RandomDrills<S> {
         let coverage = Coverage { events, verbs: verbs(), effective: verbs(), ..Coverage::default() };
         let mut report =
             Report::new(self.backend, self.like.as_ref().map_or("", |like| &like.name), coverage);
+        report.survival = self.survival.clone();
         if let Some(points) = self.crash_points {
             report.mix = serde_json::json!({ CRASH_POINT: points });
         }
@@ -240,7 +288,10 @@ impl<S: Driver> Draws for RandomDrills<S> {
     }
 
     fn tester(&self) -> Tester<'_, DrillSpec> {
-        let mut player = Player::new(&self.system);
+        // An extended drill must not repeat the set-up.
+        let may_run_longer = self.like.as_ref().is_some_and(|like| like.may_run_longer);
+        let mut player =
+            Player::new(&self.system).with_slack(if may_run_longer { EXTENSION_MAX } else { Duration::ZERO });
         Box::new(move |seed, drill, for_corpus, stop| {
             let (with_goals, options) = self.prepared(drill, for_corpus);
             let booted = match self.crash_points {

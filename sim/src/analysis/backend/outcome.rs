@@ -10,6 +10,7 @@ use crate::record::Record;
 use crate::record::legend::{Drawing, Legend};
 use crate::record::trace::Trace;
 use crate::say::Fact;
+use crate::scenario::MEETS_WORK;
 use crate::scenario::{FindingOptions, STAYS_UP};
 use crate::stop::Stop;
 use crate::verdict::{Cause, Waivers};
@@ -108,8 +109,20 @@ impl Outcome {
         }
     }
 
-    /// Nobody has promised the events that the steps of a finding wait for. One that does not come is a gap, and no failure.
+    /// Applies the rules of `[finding]` to a drill with this many steps.
     pub(crate) fn judge_as_finding(&mut self, finding: &FindingOptions, steps: usize) {
+        self.judge_triggers(finding, steps);
+
+        let lacks_work = finding.meets_work
+            && !self.record.work.is_some_and(|work| work.is_met)
+            && !self.off.contains_key(MEETS_WORK.name);
+        if lacks_work && self.failure.is_none() && !self.record.is_stale() {
+            self.record.basis.miss_work(Cause::MissedTrigger);
+        }
+    }
+
+    /// Nobody has promised the events that the steps of a finding wait for. One that does not come is a gap, and no failure.
+    fn judge_triggers(&mut self, finding: &FindingOptions, steps: usize) {
         if self.failure.take_if(|failure| *failure == Failure::StepNeverFired).is_none() {
             self.record.unfired.clear();
             return self.unfired.clear();

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::outcome::{self, Failure};
+use crate::record::ClientWork;
 use crate::record::{Record, identity};
 use crate::scenario::{FaultSet, KnownFailure};
 
@@ -99,11 +100,15 @@ pub struct Found {
     /// Whether the failure did not come again when its drill was recorded.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) unstable: bool,
+    /// Whether a fault of its run met the work of client programs.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) meets_work: bool,
 }
 
 impl Found {
     /// The facts of a run that broke an invariant or missed an expectation.
     pub(super) fn facts(record: &Record) -> Option<Self> {
+        let meets_work = record.work.is_some_and(ClientWork::binds_finding);
         if let Some(broken) = &record.violation {
             return Some(Self {
                 fact: broken.fact.clone(),
@@ -112,6 +117,7 @@ impl Found {
                 source: broken.source.to_owned(),
                 nodes: broken.nodes.clone(),
                 at_us: broken.at_us,
+                meets_work,
                 ..Self::default()
             });
         }
@@ -122,6 +128,7 @@ impl Found {
             contradiction: format!("the file expects {}", missed.text),
             invariant: "a drill goes as its file demands".to_owned(),
             at_us: missed.at_us,
+            meets_work,
             ..Self::default()
         })
     }

@@ -155,9 +155,10 @@ impl Draft {
 
     pub(crate) fn set_facts(
         &mut self,
-        Found { fact, contradiction, invariant, source, at_us, nodes, .. }: Found,
+        Found { fact, contradiction, invariant, source, at_us, nodes, meets_work, .. }: Found,
     ) {
-        self.found = Found { fact, contradiction, invariant, source, at_us, nodes, ..self.found.clone() };
+        self.found =
+            Found { fact, contradiction, invariant, source, at_us, nodes, meets_work, ..self.found.clone() };
     }
 }
 

@@ -13,6 +13,7 @@ use serde_json::Value;
 use super::exits::SupervisedExits;
 use super::failed::{Failed, include};
 use super::storage::Storage;
+use super::survival::Survival;
 use super::tested::{Coverage, Tested};
 use super::unchecked::Unchecked;
 use crate::outcome::Failure;
@@ -112,6 +113,8 @@ pub struct Report {
     pub(crate) interrupted: Vec<Shard>,
     #[serde(default, skip_serializing_if = "SupervisedExits::is_empty")]
     pub(crate) supervised_exits: SupervisedExits,
+    #[serde(default, skip_serializing_if = "Survival::is_empty")]
+    pub(crate) survival: Survival,
     /// The steps that waited in vain in the drills that are to be saved as examples, by seed.
     #[serde(skip)]
     pub(crate) unfired: BTreeMap<u64, Vec<usize>>,
@@ -216,6 +219,7 @@ impl Report {
             cut_off: Vec::new(),
             interrupted: Vec::new(),
             supervised_exits: SupervisedExits::default(),
+            survival: Survival::default(),
             unfired: BTreeMap::new(),
         }
     }
@@ -234,6 +238,7 @@ impl Report {
             self.unchecked.add(seed, &tested.basis);
         }
         self.supervised_exits.add(tested);
+        self.survival.add(tested);
 
         let gaps = self.unchecked.0.values().map(|gap| gap.first_seed);
         let mut examples = gaps.chain(self.supervised_exits.0.values().map(|exit| exit.seed));
@@ -349,6 +354,7 @@ impl Report {
         self.unchecked.merge(other.unchecked);
         self.storage.merge(&other.storage);
         self.supervised_exits.merge(other.supervised_exits);
+        self.survival.merge(other.survival);
         self.interrupted.extend(other.interrupted);
         self.interrupted.sort_unstable();
         include(&mut self.cut_off, &other.cut_off);

@@ -65,6 +65,17 @@ pub struct Tested {
     pub(crate) left_out: FaultSet,
     /// The storage faults without which it does not fail.
     pub(crate) storage: Option<StorageFaults>,
+    /// `None` unless its drill tried one situation.
+    pub(crate) attempt: Option<Attempt>,
+}
+
+/// A drill's attempt at one cell of the table of situations.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub(crate) struct Attempt {
+    /// The index of the cell.
+    pub(crate) cell: usize,
+    /// Whether the fault of the situation had an effect.
+    pub(crate) has_struck: bool,
 }
 
 /// What became of a seed that was handed to a thread.

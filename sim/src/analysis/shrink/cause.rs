@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::drill::Firing;
 use crate::outcome::Failure;
+use crate::record::ClientWork;
 use crate::record::{Expectation, ExpectationState, Record, identity};
 use crate::scenario::{Action, CONVERGES, DrillSpec, Expect, Fact, LINEARIZABLE};
 
@@ -48,6 +49,7 @@ pub(crate) struct Wanted {
     identity: Option<String>,
     missed: BTreeSet<String>,
     down: usize,
+    work: ClientWork,
     symptoms: Symptoms,
 }
 
@@ -59,6 +61,7 @@ impl Wanted {
             identity: record.identity.clone(),
             missed: missed_subjects(scenario, record),
             down: record.down,
+            work: record.work.unwrap_or_default(),
             symptoms: symptoms(scenario, record),
         })
     }
@@ -77,6 +80,7 @@ impl Wanted {
         // Most checks fail under the same name if a service is left down.
         let has_same_cause = record.down <= self.down && reason(scenario, record) == self.symptoms.reason;
         record.void.is_none()
+            && self.work.is_kept_in(record.work.unwrap_or_default(), scenario.has_faults())
             && (has_same_cause || !scenario.is_stack())
             && has_failure(scenario, record, &self.failure, &self.missed)
             && (self.failure == Failure::Expectation || record.identity == self.identity)

@@ -12,6 +12,7 @@ use super::shell::quoted;
 use crate::backend::Backend;
 use crate::campaign::{Failed, Found, GOALS_FROM_SEEDS, Gap, KeptDrill, Report, Terms, untested};
 use crate::exit::Exit;
+use crate::output::survival::SurvivalTable;
 use crate::record::identity;
 use crate::results::{Case, Fact, Finding, Place, RULES, Results, Rule, Verdict, WARNING, from_root};
 use crate::say;
@@ -102,6 +103,10 @@ impl<'a> CampaignResult<'a> {
             &name(),
             self.exit() == Exit::Pass,
         )
+    }
+
+    pub(super) fn survival(&self) -> Option<SurvivalTable> {
+        SurvivalTable::new(&self.report.survival, |kept, seed| self.command_of_example(kept, seed))
     }
 
     fn series(&self) -> String {

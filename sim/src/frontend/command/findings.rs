@@ -24,6 +24,8 @@ use crate::terminal::style::{FAINT, paint};
 
 /// The seeds of one rule whose causes are looked for. Each identity gets at least one.
 const SEEDS_PER_RULE: usize = 5;
+/// The seeds that `run` plays for the drill of a failing cell. That drill is long, and strikes several times.
+const CELL_SEEDS: u64 = 3;
 /// Without a budget: the runs that one cause of a foreign system may take, and the bounds on their time. A fixed time would leave
 /// the findings of a slow stack without an anchor.
 const RUNS_PER_CAUSE: u32 = 100;
@@ -230,8 +232,11 @@ impl<'a> Findings<'a> {
         stop: &Stop,
     ) -> Result<Found, Halt> {
         let is_foreign = self.backend.is_foreign();
-        let (table, rate) =
-            campaign::measure(&*draft.drill, &failed.failure, &self.options(report), is_foreign, stop);
+
+        // Shrinking keeps the work that faults have met, unless no fault is left.
+        let meets_work = draft.found.meets_work && !draft.drill.faults().is_empty();
+        let options = FindingOptions { meets_work, ..self.options(report) };
+        let (table, rate) = campaign::measure(&*draft.drill, &failed.failure, &options, is_foreign, stop);
         draft.found.scenario.push_str(&table);
         draft.found.rate = rate;
 
@@ -289,6 +294,40 @@ impl<'a> Findings<'a> {
                 Some(self.keep_example(report, "exit", example.seed, &format!("Supervised exit: {exit}")));
         }
         report.supervised_exits = exits;
+    }
+
+    /// Keeps one drill for each failing cell of the table. Two bugs often fail the same check, and only the commoner one is shrunk.
+    pub(super) fn keep_failing_cells(&mut self, report: &mut Report) {
+        let findings: Vec<Found> = report.findings().into_iter().filter_map(|failed| failed.found).collect();
+
+        let mut survival = std::mem::take(&mut report.survival);
+        for cell in &mut survival.cells {
+            let Some(example) = &mut cell.example else { continue };
+            if let Some(found) = findings.iter().find(|found| found.seed == example.seed) {
+                example.kept = Some(KeptDrill { name: found.name.clone(), scenario: found.scenario.clone() });
+                continue;
+            }
+
+            let name = format!(
+                "{}-{}-{}",
+                cell.service,
+                cell.situation.to_lowercase().replace(' ', "-"),
+                example.seed
+            );
+            let left_out = report
+                .failures
+                .iter()
+                .find_map(|failed| failed.left_out.get(&example.seed))
+                .cloned()
+                .unwrap_or_default();
+            let draft = Draft::new(self.generator, report, example.seed, &left_out, name);
+
+            let options =
+                FindingOptions { meets_work: example.meets_work, seeds: CELL_SEEDS, ..self.options(report) };
+            let scenario = draft.found.scenario + &options.to_toml("");
+            example.kept = Some(KeptDrill { name: self.folder.add(&draft.found.name, &scenario), scenario });
+        }
+        report.survival = survival;
     }
 
     fn keep_example(&mut self, report: &Report, prefix: &str, seed: u64, comment: &str) -> KeptDrill {

@@ -20,6 +20,7 @@ use crate::backend::{Backend, Halt, Outcome, Play, Request, Source};
 use crate::campaign::{self, Failed, Generator, Plan, Progress, Report, Wish};
 use crate::exit::Exit;
 use crate::replay::{self, Comparison};
+use crate::running::progress;
 use crate::scenario::KnownFailure;
 use crate::scenario::USUAL_SEEDS;
 use crate::scenario::stack::SETUP;
@@ -64,7 +65,11 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
         crash_points: args.crash_points,
         faults: &args.faults,
     };
-    let generator = backend.generator(request, context.err)?;
+    let shows_progress =
+        !options.quiet && like.as_ref().is_some_and(|like| crate::backend::names_program(&like.table()));
+    let generator = progress::shown(shows_progress.then_some("survey without faults"), || {
+        backend.generator(request, context.err)
+    })?;
     let usual = generator.seeds_of_file().unwrap_or(if backend.is_foreign() { USUAL_SEEDS } else { 2_000 });
     let seeds = match args.crash_points {
         true => crash_points(generator.report().crash_points(), args.seeds)?,
@@ -84,7 +89,10 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
         budget: options.budget,
         stop: context.stop.clone(),
     };
-    let played = repeats(backend, &*generator, &plan).and_then(|drill_takes| {
+    let repeated = progress::shown(shows_progress.then_some("determinism check"), || {
+        repeats(backend, &*generator, &plan)
+    });
+    let played = repeated.and_then(|drill_takes| {
         plan.budget = plan.budget.map(|budget| budget.saturating_sub(began.elapsed()));
         let mut findings =
             Findings::new(backend, &*generator, &options.keep, drill_takes, context.stop.clone());
@@ -111,6 +119,7 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
         findings.analyse(&mut report, budget, progress)?;
         findings.keep_unchecked(&mut report);
         findings.keep_exits(&mut report);
+        findings.keep_failing_cells(&mut report);
         Ok((report, demand, findings.close(context.err)?))
     });
     if let Err(Halt::NotDeterministic(why)) = &played {

@@ -43,7 +43,7 @@ pub struct CampaignArgs {
     #[arg(long, short)]
     pub quiet: bool,
     /// Make every second drill a mutation of one that added coverage
-    #[arg(long, help_heading = STEERING)]
+    #[arg(long, hide = true)]
     pub steer: bool,
     /// Save drills that add coverage in this folder. Its existing drills run first, regardless of the budget
     #[arg(long, help_heading = STEERING, value_name = "FOLDER")]

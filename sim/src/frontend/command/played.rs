@@ -9,6 +9,7 @@ use crate::replay::{Comparison, Difference};
 use crate::results::{self, Case, Drill, Fact};
 use crate::say;
 use crate::scenario::CHECKED;
+use crate::scenario::MEETS_WORK;
 use crate::verdict::{Evidence, Waivers, decide};
 
 /// One drill that ran.
@@ -83,6 +84,12 @@ impl Played {
     }
 
     pub(super) fn why_stale(&self) -> String {
+        if self.outcome.record.basis.missed().is_some_and(|missed| missed.check == MEETS_WORK.name) {
+            return format!(
+                "nothing failed, but the faults of this finding no longer meet any work of the clients{}",
+                self.with_seeds()
+            );
+        }
         format!("nothing failed, but the event that this finding waits for never came{}", self.with_seeds())
     }
 

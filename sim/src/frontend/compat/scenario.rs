@@ -138,6 +138,8 @@ impl From<&Scenario> for DrillSpec {
             fuzz: FuzzOptions::default(),
             in_fuzz: Vec::new(),
             finding: None,
+            may_run_longer: false,
+            purpose: None,
             name: scenario.name.clone(),
             about: scenario.about.clone(),
             seed: scenario.seed,

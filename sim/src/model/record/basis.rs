@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::record::property::Properties;
 use crate::say::Fact;
 use crate::say::count as grouped;
+use crate::scenario::MEETS_WORK;
 use crate::text::Secrets;
 use crate::verdict::{Cause, Evidence, Ruling, Waivers, judge};
 
@@ -127,6 +128,12 @@ impl Basis {
     /// Notes that a random drill has tested no fault.
     pub fn miss_faults(&mut self) {
         self.miss_by("faults", "none that the file allows had an effect".to_owned(), Some(Cause::IdleFaults));
+    }
+
+    /// Notes that the faults of a run struck only while its clients had nothing at stake.
+    pub(crate) fn miss_work(&mut self, cause: Cause) {
+        let why = "no fault met a client's requests, or data that is checked later; clients have to send requests before `time_limit`";
+        self.miss_by(MEETS_WORK.name, why.to_owned(), Some(cause));
     }
 
     /// Notes that a step was aimed at a role that no host had.

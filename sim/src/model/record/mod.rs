@@ -5,6 +5,7 @@
 
 pub mod basis;
 mod broken;
+mod client_work;
 mod event;
 mod expectation;
 pub mod identity;
@@ -17,6 +18,7 @@ pub mod trace;
 pub(crate) mod trail;
 
 pub use self::broken::{BrokenRule, Detail, intern};
+pub(crate) use self::client_work::ClientWork;
 pub(crate) use self::event::Call;
 pub use self::event::{Event, EventKind, KernelNote, NoteKind};
 pub use self::expectation::{Expectation, ExpectationState};

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::basis::Basis;
 use super::broken::BrokenRule;
+use super::client_work::ClientWork;
 use super::event::{Call, Event, EventKind};
 use super::expectation::Expectation;
 use super::trail::Mark;
@@ -64,6 +65,8 @@ pub struct Record {
     pub recovers_within_us: u64,
     /// How many nodes are down at the end.
     pub(crate) down: usize,
+    /// `None` unless it is a run of programs that has clients.
+    pub(crate) work: Option<ClientWork>,
     /// See [`Note::Strict`](crate::Note::Strict).
     pub(crate) kinder: Option<&'static str>,
     /// Counts of inputs and frames.

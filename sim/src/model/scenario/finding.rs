@@ -32,6 +32,11 @@ const KEYS: &[Key] = &[
         "Whether a seed counts only if every step fires. Otherwise, one step that has an effect is enough.",
     ),
     key(
+        "meets_work",
+        Kind::BOOL,
+        "Whether a seed counts only if a fault meets the clients' requests, or data that is checked later.",
+    ),
+    key(
         "known",
         Kind::TEXTS,
         "Unrelated failures, written as in `fails`. A seed that ends in one of them does not count.",
@@ -55,6 +60,7 @@ pub(crate) struct FindingOptions {
     pub(crate) seeds: u64,
     pub(crate) jitter: Duration,
     pub(crate) all_steps: bool,
+    pub(crate) meets_work: bool,
     pub(crate) known: Vec<String>,
     pub(crate) renew: Vec<String>,
     pub(crate) backend: Option<String>,
@@ -62,7 +68,7 @@ pub(crate) struct FindingOptions {
 
 impl FindingOptions {
     pub(crate) const fn unmeasured(seeds: u64, known: Vec<String>, renew: Vec<String>) -> Self {
-        Self { seeds, jitter: JITTER, all_steps: false, known, renew, backend: None }
+        Self { seeds, jitter: JITTER, all_steps: false, meets_work: false, known, renew, backend: None }
     }
 
     /// Reads `backend` alone, before any back end has parsed the file.
@@ -99,6 +105,7 @@ impl FindingOptions {
             backend: fields.text("backend", problems).map(str::to_owned),
             seeds: fields.count("seeds", problems).unwrap_or(SEEDS_UNMEASURED),
             jitter: fields.duration("jitter", problems).unwrap_or_default(),
+            meets_work: fields.bool("meets_work", problems).unwrap_or_default(),
             all_steps: fields.bool("all_steps", problems).unwrap_or_default(),
         }
     }
@@ -113,6 +120,9 @@ impl FindingOptions {
 
         if self.all_steps {
             page.entry("all_steps", &Written::Atom(true.to_string()));
+        }
+        if self.meets_work {
+            page.entry("meets_work", &Written::Atom(true.to_string()));
         }
         for (name, items) in [("known", &self.known), ("renew", &self.renew)] {
             if !items.is_empty() {

@@ -99,7 +99,6 @@ pub(super) fn scenario(files: &Files, words: &Dialect, problems: &mut Problems) 
         Scope { words, hosts: names, stack, later, steps: ids(&tables, problems), time_limit: None };
     let header = header(&top, files, &scope, problems);
     scope.time_limit = header.time_limit;
-    scope.stack.may_run_longer = top.entry("time_limit").is_none();
 
     let Steps { steps, earliest, .. } = steps_with(&tables, &scope, &Scope::TRIGGERS, problems);
     let expects = expects(&top, &scope, &earliest, problems);
@@ -138,6 +137,8 @@ pub(super) fn scenario(files: &Files, words: &Dialect, problems: &mut Problems) 
         finding: header.demands.finding,
         fuzz: header.fuzz,
         in_fuzz: header.demands.in_fuzz,
+        may_run_longer: top.entry("time_limit").is_none(),
+        purpose: None,
         files: files.files.clone(),
     })
 }

@@ -59,8 +59,23 @@ pub struct DrillSpec {
     /// What they do with each expectation of the file.
     pub(crate) in_fuzz: Vec<InFuzz>,
     pub(crate) finding: Option<FindingOptions>,
+    /// Whether the file leaves the length of a random drill open.
+    pub(crate) may_run_longer: bool,
+    /// `None` unless it is a random drill of one situation.
+    pub(crate) purpose: Option<Purpose>,
     /// What was read.
     pub files: Vec<SourceFile>,
+}
+
+/// The situation that a random drill of programs tries. Files do not record it.
+#[derive(Debug, Clone)]
+pub(crate) struct Purpose {
+    pub(crate) service: String,
+    pub(crate) situation: &'static str,
+    /// The situation has come about if a step with this verb had an effect.
+    pub(crate) verb: &'static str,
+    /// Whether hosts stay down on purpose.
+    pub(crate) loses_members: bool,
 }
 
 impl DrillSpec {
@@ -70,8 +85,14 @@ impl DrillSpec {
         // Enough for the retransmission timeout of TCP, and for the 15 minutes after which several job queues deliver a job again.
         const LIMIT: Duration = Duration::from_secs(20 * 60);
 
-        let has_dependency = self.stack.as_ref()?.services.iter().any(|service| service.is_dependency);
-        (has_dependency && self.settle_within.is_none()).then_some(LIMIT)
+        // A client that waits for that timeout has not followed a failover.
+        const LIMIT_WITH_FAILOVER: Duration = Duration::from_secs(10 * 60);
+
+        let dependencies = self.stack.as_ref()?.services.iter().filter(|service| service.is_dependency);
+        let limits = dependencies.map(|service| {
+            if service.fails_over || service.may_lose > 0 { LIMIT_WITH_FAILOVER } else { LIMIT }
+        });
+        if self.settle_within.is_some() { None } else { limits.min() }
     }
 
     /// The same drill with another seed.

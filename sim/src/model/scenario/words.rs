@@ -226,3 +226,9 @@ pub(crate) const WORK_LIMIT: InvariantRow = InvariantRow {
     name: "work_limit",
     demands: "after a fault, no host makes many times its usual number of system calls",
 };
+
+/// A random drill or a finding that misses this has tested an idle system.
+pub(crate) const MEETS_WORK: InvariantRow = InvariantRow {
+    name: "meets_work",
+    demands: "a fault of a random drill or a finding meets the clients' requests, or data that is checked later",
+};

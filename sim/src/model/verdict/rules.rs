@@ -140,8 +140,8 @@ pub const RULES: [Rule; 14] = [
     Rule {
         cause: Cause::IdleFaults,
         name: "idle_faults",
-        condition: "no fault of a random drill had an effect",
-        excuses: "that drill, if another drill of the campaign has an effective fault",
+        condition: "no fault of a random drill had an effect, or none met the work of its clients",
+        excuses: "that drill, if another drill of the campaign has such a fault",
         excuses_exits: false,
         missing_checks: Scope::RandomDrills,
     },
@@ -156,8 +156,8 @@ pub const RULES: [Rule; 14] = [
     Rule {
         cause: Cause::MissedTrigger,
         name: "missed_trigger",
-        condition: "the event that triggers a step of a finding did not occur with one seed",
-        excuses: "skipping that step, if another seed fires it",
+        condition: "with one seed of a finding, the event that triggers a step did not occur, or no fault met the clients' work",
+        excuses: "that seed, if another seed has what it lacks",
         excuses_exits: false,
         missing_checks: Scope::RandomDrills,
     },

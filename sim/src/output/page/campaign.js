@@ -1,6 +1,6 @@
-// The page of a campaign: what failed, grouped by cause; what was reached, and what never was; who was busiest.
+// The page of a campaign: what the system survived, the findings, the checks, and the coverage.
 
-const { report, findings, endless, goals, folder, program, passed, system, caveats } = data;
+const { report, survival, findings, endless, goals, folder, program, passed, system, caveats } = data;
 const played = report.totals.seeds;
 const failing = report.failures.reduce((sum, failed) => sum + failed.seeds.length, 0);
 
@@ -36,8 +36,38 @@ function failureCard({ failed, headline, needs }, index) {
   return make("section", { class: "broken" }, name, statement(headline), needs ? make("p", {}, `Needs: ${needs}`) : null,
     failed.identity ? make("p", {}, make("small", {}, failed.identity)) : null,
     make("small", {}, `at ${moment(found.at_us)} of seed ${found.seed} · ${many(found.steps[0], "step")} shrunk to ${found.steps[1]}, ${many(found.hosts[0], "host")} to ${found.hosts[1]} · ${found.source ? `${found.source} · ` : ""}seeds ${seeds}`),
-    files, make("details", {}, make("summary", {}, "The smallest drill that shows it"), make("pre", {}, found.scenario)),
+    files, make("details", {}, make("summary", {}, found.cut_short ? "The drill (shrinking did not finish)" : "The shrunk drill"), make("pre", {}, found.scenario)),
     make("p", { class: "again" }, make("code", {}, `${program} report ${path}${guard}`)));
+}
+
+/** Services against situations. A failing cell links to its drill. */
+function survivalTable() {
+  if (!survival) return null;
+
+  const marks = { survived: "✓ ", failed: "✗ ", known: "", not_tried: "" };
+  const cell = (entry, colspan = null) => {
+    if (!entry) return make("td", { title: "does not apply to this service" }, "–");
+    const text = marks[entry.standing] + entry.text;
+    const content = entry.seed ? make("a", { href: `#cell-${entry.seed}` }, text) : text;
+    return make("td", { class: entry.standing, title: entry.why_not_tried, colspan }, content);
+  };
+  const row = (name, cells) => make("tr", {}, make("th", { scope: "row" }, name), cells);
+
+  const table = make("table", {},
+    make("thead", {}, make("tr", {}, ["situation", ...survival.services].map((name) => make("th", { scope: "col" }, name)))),
+    make("tbody", {}, survival.rows.map(({ situation, entries }) => row(situation, entries.map((entry) => cell(entry))))),
+    make("tfoot", {}, row("mixed faults", cell(survival.mixed, survival.services.length))));
+
+  return make("section", { class: "cover", id: "survival" },
+    make("h2", {}, "What the system survived", make("small", {}, "numbers count drills; – means that a situation does not apply")),
+    make("div", { class: "sides" }, make("div", { class: "grid" }, table),
+      make("div", { class: "remarks" }, survival.failures.map(failingCell), survival.notes.map((note) => make("p", { class: "about" }, note)))));
+}
+
+function failingCell({ name, seed, identity, command, scenario }) {
+  return make("div", { class: "cell", id: `cell-${seed}` }, make("h3", {}, name), make("p", {}, identity),
+    command ? make("code", {}, command) : null,
+    scenario ? make("details", {}, make("summary", {}, `The drill of seed ${seed}`), make("pre", {}, scenario)) : null);
 }
 
 /** Bars by name, the most frequent first; what never happened is folded away. */
@@ -48,7 +78,7 @@ function coverage(title, about, counts, inner = null) {
   const never = all.filter(([, drills]) => drills === 0).map(([name]) => name);
   const row = ([name, drills]) => make("li", {}, make("span", {}, name), bar(drills / played, inner && inner[name] / played), make("b", {}, count(drills)));
   return make("section", { class: "cover" }, make("h2", {}, title, make("small", {}, about)), make("ul", {}, reached.map(row)),
-    never.length ? make("details", { class: "never" }, make("summary", {}, `${count(never.length)} others never`), never.join(", ")) : null);
+    never.length ? make("details", { class: "never" }, make("summary", {}, `${count(never.length)} more did not occur in any drill`), never.join(", ")) : null);
 }
 
 /** Which verb came close upon which: rows are first, columns second. */
@@ -61,9 +91,9 @@ function pairs() {
   const cell = (first, second) => {
     const drills = drillsOf.get(`${first}, ${second}`) ?? 0;
     const strength = drills ? 12 + 88 * Math.sqrt(drills / most) : 0;
-    return make("td", { style: `background:color-mix(in oklab, var(--accent) ${strength.toFixed(0)}%, var(--paper))`, title: `${second} close upon ${first}: ${many(drills, "drill")}` });
+    return make("td", { style: `background:color-mix(in oklab, var(--accent) ${strength.toFixed(0)}%, var(--paper))`, title: `${second} shortly after ${first}: ${many(drills, "drill")}` });
   };
-  return make("section", { class: "cover pairs" }, make("h2", {}, "One fault close upon another", make("small", {}, "rows come first, columns second")),
+  return make("section", { class: "cover pairs" }, make("h2", {}, "Faults in quick succession", make("small", {}, "the row is the first fault, and the column the second")),
     make("table", {}, make("thead", {}, make("tr", {}, make("th"), verbs.map((verb) => make("th", {}, make("span", {}, verb))))),
       make("tbody", {}, verbs.map((first) => make("tr", {}, make("th", {}, first), verbs.map((second) => cell(first, second)))))));
 }
@@ -73,7 +103,7 @@ function goalList() {
   // A few seeds cannot reach everything, and are not asked to.
   const sorted = [...goals].sort((one, other) => one[1] - other[1]);
   const isMissed = (name) => report.missed.includes(name);
-  return make("section", { class: "cover" }, make("h2", {}, "Goals", make("small", {}, "what a campaign has to have reached")),
+  return make("section", { class: "cover" }, make("h2", {}, "Goals", make("small", {}, "each must be reached by at least one drill")),
     make("ul", { class: "goals" }, sorted.map(([name, drills]) =>
       make("li", { class: isMissed(name) ? "bad" : drills ? null : "open" }, make("em", {}, drills ? "✓" : isMissed(name) ? "✗" : "·"), make("span", {}, name), make("b", {}, count(drills))))));
 }
@@ -85,7 +115,7 @@ function properties() {
   if (all.length === 0) return null;
   const row = ([name, { held, broken }]) => make("li", { class: broken ? "bad" : held ? null : "open" }, make("em", {}, broken ? "✗" : held ? "✓" : "·"),
     make("span", {}, name), make("b", {}, broken ? `broken in ${count(broken)}` : held ? `held in ${count(held)}` : "never reached"));
-  return make("section", { class: "cover", id: "properties" }, make("h2", {}, "Properties", make("small", {}, "checks and assertions, by drills")),
+  return make("section", { class: "cover", id: "properties" }, make("h2", {}, "Properties", make("small", {}, "checks and assertions, with the number of drills")),
     make("ul", { class: "goals" }, all.map(row)));
 }
 
@@ -97,7 +127,7 @@ function busiest() {
   const bins = Array.from({ length: last + 1 }, (_, at) => tenths.filter(([other]) => Math.min(other, last) === at).reduce((sum, [, seeds]) => sum + seeds, 0));
   const most = Math.max(1, ...bins);
   const top = Math.max(1, ...report.busiest.map((busy) => busy.tenths));
-  return make("section", { class: "cover" }, make("h2", {}, "Busiest seeds", make("small", {}, "inputs handled, against what a drill of that size is expected to")),
+  return make("section", { class: "cover" }, make("h2", {}, "Busiest seeds", make("small", {}, "events relative to an idle cluster of the same size")),
     make("div", { class: "spread" }, bins.map((seeds, at) => make("i", { style: `height:${(seeds / most) * 100}%`, title: `${(at / 10).toFixed(1)} times the expected: ${many(seeds, "seed")}` }))),
     make("div", { class: "ends" }, make("small", {}, "0 ×"), make("small", {}, `${(last / 10).toFixed(1)} ×${last === 40 ? " and more" : ""}`)),
     make("ul", {}, report.busiest.map((busy) => make("li", {}, make("span", {}, `seed ${busy.seed}, ${busy.venue}`), bar(busy.tenths / top), make("b", {}, `${(busy.tenths / 10).toFixed(1)} ×`)))));
@@ -116,9 +146,11 @@ document.body.append(make("main", {},
     make("p", { class: "about" }, kinds ? `${many(failing, "seed")} of ${count(played)} failed.` : unchecked ? "Nothing failed, but not every check ran." : `Every invariant held in ${many(played, "drill")} drawn from seeds.`)),
   make("div", { class: "facts" }, facts.map(([name, value]) => make("span", {}, `${name} `, make("b", {}, value)))),
   caveats.map((caveat) => make("p", { class: "about" }, `Warning: ${caveat}`)),
-  seedRow(), findings.map(failureCard), properties(),
-  make("div", { class: "columns" },
-    coverage("Faults", "drills in which one fired, and in which it changed something", report.coverage.verbs, report.coverage.effective),
-    coverage("Events", "drills in which a node reported one", report.coverage.events), goalList(),
-    coverage("Skipped checks", "drills in which one did not run", report.basis.skipped),
-    coverage("Traces", "what no event tells", report.coverage.traces), busiest(), pairs())));
+  survivalTable(), seedRow(), findings.map(failureCard), properties(),
+  make("div", { class: "columns" }, goalList(), coverage("Warnings and skipped checks", "number of drills", report.basis.skipped)),
+  // The table says more about programs than these counts do.
+  make("details", { id: "coverage", open: !survival }, make("summary", {}, "Coverage of steps and events"),
+    make("div", { class: "columns" },
+      coverage("Steps", "drills that had the step; the coloured part had an effect", report.coverage.verbs, report.coverage.effective),
+      coverage("Events", "drills in which a node reported the event", report.coverage.events),
+      coverage("Node states", "drills in which a node reached the state", report.coverage.traces), busiest(), pairs()))));

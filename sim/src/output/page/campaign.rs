@@ -3,6 +3,7 @@
 use serde_json::json;
 
 use crate::campaign::{Report, Terms};
+use crate::output::survival::SurvivalTable;
 use crate::page::{COMMON, html};
 use crate::verdict::{Verdict, Waivers, decide};
 
@@ -32,6 +33,9 @@ pub(crate) fn page_with_verdict(
         findings.push(json!({ "failed": failed, "headline": headline, "needs": needs }));
     }
 
-    let data = json!({ "report": report, "findings": findings, "endless": endless, "goals": goals, "folder": folder, "passed": has_passed, "system": crate::say::system(&report.backend), "caveats": report.caveats(), "program": program });
+    let survival = SurvivalTable::new(&report.survival, |kept, _| {
+        Some(format!("{program} run {folder}/{}.toml", kept?.name))
+    });
+    let data = json!({ "report": report, "survival": survival, "findings": findings, "endless": endless, "goals": goals, "folder": folder, "passed": has_passed, "system": crate::say::system(&report.backend), "caveats": report.caveats(), "program": program });
     html(format!("fuzz {}", report.profile).trim_end(), &data, &[COMMON, include_str!("campaign.js")])
 }

@@ -18,6 +18,7 @@ use clap::ValueEnum;
 
 pub use self::drill::{Drill, broke, invalid, of_run, skipped};
 pub use self::summary::{append as append_summary, markdown};
+pub(crate) use self::summary::{append_with as append_summary_with, cell as markdown_cell};
 use crate::exit::Exit;
 use crate::file::{SourceFile, Span};
 

@@ -18,17 +18,27 @@ const TOLD_MAX: usize = 25;
 /// # Errors
 /// Why the file cannot be written, for a note: the results are told elsewhere too.
 pub fn append(results: &Results) -> Result<(), String> {
+    append_with(results, "")
+}
+
+/// The same, with a section of Markdown below the headline.
+pub(crate) fn append_with(results: &Results, overview: &str) -> Result<(), String> {
     let Some(path) = std::env::var_os(VARIABLE).filter(|path| !path.is_empty()) else { return Ok(()) };
     let file = OpenOptions::new().create(true).append(true).open(&path);
-    file.and_then(|mut file| file.write_all(markdown(results).as_bytes()))
+    file.and_then(|mut file| file.write_all(markdown_with(results, overview).as_bytes()))
         .map_err(|why| format!("no summary of the job: {VARIABLE} names {}: {why}", path.display()))
 }
 
 /// The results as a section of Markdown.
 pub fn markdown(results: &Results) -> String {
+    markdown_with(results, "")
+}
+
+fn markdown_with(results: &Results, overview: &str) -> String {
     let mark = if results.exit == Exit::Pass { "✅" } else { "❌" };
     let mut text =
         format!("## {mark} firedrill {}\n\n{}\n\n", cell(&results.series), cell(&results.headline));
+    text.push_str(overview);
     verdicts(&mut text, results);
     if !results.facts.is_empty() {
         text.push_str("| campaign | |\n|---|---|\n");
@@ -126,7 +136,7 @@ fn fenced(language: &str, code: &str) -> String {
 }
 
 /// Text that stays on its line and in its cell, and is not read as markup.
-fn cell(text: &str) -> String {
+pub(crate) fn cell(text: &str) -> String {
     let mut safe = String::with_capacity(text.len());
     for character in text.chars() {
         match character {

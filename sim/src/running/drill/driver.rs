@@ -137,23 +137,38 @@ pub trait Driver: Clone + Send + Sync + 'static {
 
     /// As [`Self::random`], with these options in place of those of `like`.
     fn random_with(&self, like: Option<&DrillSpec>, tuning: FuzzOptions) -> Random {
-        let spared = like.map(|like| self.spared(like)).unwrap_or_default();
-        let words = Self::dialect();
-        let like = like.cloned();
-        let survey = like
-            .as_ref()
-            .filter(|_| words.capabilities.breakpoints && tuning.aim != Some(false))
-            .map(|like| {
-                // If it cannot be played, the first drill says why.
-                observe(self, &Survey::drill(like, &spared, &words), |record| Survey::of(like, &record))
-                    .unwrap_or_default()
-            });
-        Box::new(move |seed| {
-            let mut drill = drawn(seed, &words, like.as_ref(), &tuning, survey.as_ref());
-            spare(&mut drill, &spared, &words);
-            drill
-        })
+        let survey = like.and_then(|like| survey(self, like, &tuning));
+        random_drills(self, like, tuning, survey)
     }
+}
+
+/// Plays a file without faults, if its random drills can be aimed.
+pub(crate) fn survey<S: Driver>(system: &S, like: &DrillSpec, tuning: &FuzzOptions) -> Option<Survey> {
+    let words = S::dialect();
+    if !words.capabilities.breakpoints || tuning.aim == Some(false) {
+        return None;
+    }
+
+    // If it cannot be played, the first drill says why.
+    observe(system, &Survey::drill(like, &system.spared(like), &words), |record| Survey::of(like, &record))
+}
+
+/// As [`Driver::random_with`], for a caller that has the survey.
+pub(crate) fn random_drills<S: Driver>(
+    system: &S,
+    like: Option<&DrillSpec>,
+    tuning: FuzzOptions,
+    survey: Option<Survey>,
+) -> Random {
+    let spared = like.map(|like| system.spared(like)).unwrap_or_default();
+    let words = S::dialect();
+    let like = like.cloned();
+
+    Box::new(move |seed| {
+        let mut drill = drawn(seed, &words, like.as_ref(), &tuning, survey.as_ref());
+        spare(&mut drill, &spared, &words);
+        drill
+    })
 }
 
 /// What the drills like this one have to restart.

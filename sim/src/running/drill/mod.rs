@@ -41,7 +41,7 @@ pub use branch::Branch;
 pub use conductor::{Conductor, Script};
 #[doc(hidden)]
 pub use driver::{Driver, Random};
-pub(crate) use driver::{observe, recovery};
+pub(crate) use driver::{observe, random_drills, recovery, survey};
 #[doc(hidden)]
 pub use events::Events;
 pub use expect::{Decision, Demand, Expectations, Witnesses};

@@ -11,6 +11,7 @@ use super::play::Unplayed;
 use super::snapshot::Snapshot;
 use crate::record::Record;
 use crate::scenario::DrillSpec;
+use crate::scenario::Window;
 use crate::stop::Stop;
 
 /// Plays one run after the other, each from the last snapshot if that fits.
@@ -43,8 +44,8 @@ impl<'a, S: Driver> Player<'a, S> {
             // The set-up of a stack comes before its first moment.
             if !keep.is_zero() || scenario.has_setup() {
                 let mut longest = scenario.clone();
-                // The deadlines of expectations may depend on the time limit.
-                if scenario.expects.is_empty() {
+                // The deadlines of these expectations depend on the time limit.
+                if !scenario.expects.iter().any(|expect| matches!(expect.window, Window::Every(_))) {
                     longest.time_limit = scenario.time_limit.saturating_add(self.slack);
                 }
                 self.snapshot = self.system.snapshot(&longest, options, keep.min(scenario.time_limit), stop);

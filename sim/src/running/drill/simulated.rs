@@ -1,7 +1,8 @@
 //! A system on the simulator: a look at the cluster after every input.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, PoisonError};
+use std::net::SocketAddr;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use firedrill_world::{DiskHealth, HostIx, HostSpec, Instant, Machine, RequestId, Seed, Sim, WallTime};
@@ -22,6 +23,7 @@ use crate::orchestrator::{NodeReport, Orchestrator, Phase};
 use crate::record::basis::Basis;
 use crate::record::trail::happens;
 use crate::record::{Beliefs, BrokenRule, Call, EventKind, ProcessExit};
+use crate::running::progress;
 use crate::scenario::{
     ANSWERS, Claim, ClientLoad, DrillSpec, Fact, InvariantRow, LOG, STAYS_UP, Start, StepIx, TIME_GOES_ON,
     Window,
@@ -36,11 +38,13 @@ mod at_boot;
 mod basis;
 mod clients;
 mod evidence;
+mod failover;
 mod held;
 mod inside;
 mod levers;
 mod programs;
 mod record;
+mod requests;
 mod restarts;
 mod stack;
 mod work;
@@ -107,6 +111,9 @@ pub(super) struct Simulated<'s, S: System> {
     /// Who has done its work.
     finished: BTreeSet<HostIx>,
     at_boot: AtBoot,
+    /// Where each host is reached now.
+    addresses: Arc<Mutex<Arc<[SocketAddr]>>>,
+    requests: requests::Requests,
     calls: Calls,
     /// The calls so far, if they are kept.
     made: Vec<Call>,
@@ -139,7 +146,9 @@ impl<'s, S: System> Simulated<'s, S> {
             spec.from_start = host.from_start;
             spec.disk = DISK;
         }
-        let (system, addresses) = (system.clone(), Arc::<[_]>::from_iter(hosts.iter().map(|host| host.addr)));
+        let system = system.clone();
+        let addresses = Arc::new(Mutex::new(Arc::<[_]>::from_iter(hosts.iter().map(|host| host.addr))));
+        let current_addresses = Arc::clone(&addresses);
         let configs = Arc::clone(&settings.configs);
         let names: Vec<String> = scenario.hosts.iter().map(|host| host.name.clone()).collect();
         let at_boot = AtBoot::default();
@@ -150,7 +159,7 @@ impl<'s, S: System> Simulated<'s, S> {
             let mut node = system.boot(Boot {
                 host: boot.host,
                 boot: boot.boot,
-                hosts: &addresses,
+                hosts: &current_addresses.lock().unwrap_or_else(PoisonError::into_inner),
                 names: &names,
                 source: boot.source,
                 now: boot.now,
@@ -227,6 +236,8 @@ impl<'s, S: System> Simulated<'s, S> {
             finished: BTreeSet::new(),
             events: Events::new(scenario, options.story),
             at_boot,
+            addresses,
+            requests: requests::Requests::default(),
             calls,
             made: Vec::new(),
             orchestrator: S::linux().map(|linux| linux.orchestrator(scenario)),
@@ -302,6 +313,7 @@ impl<'s, S: System> Simulated<'s, S> {
     fn goes_on(&mut self) -> Run {
         self.take_note();
         self.is_stopped |= self.stop.is_due_at_turn(self.watch.inputs);
+        progress::tell(self.watch.inputs, || self.describe_progress());
         let is_over = self.is_stopped
             || self.is_abandoned
             || self.events.violation.is_some()
@@ -444,6 +456,7 @@ impl<'s, S: System> Simulated<'s, S> {
         let now = self.now();
         let up = self.up();
         self.calls.disarm(StepIx(0));
+        self.requests.end_drill(&self.finished);
         (0..self.booted.len()).for_each(|host| self.note_unfinished_lines(HostIx(host)));
         self.enter(Phase::Recovery);
         self.await_late_exits();

@@ -1,4 +1,4 @@
-//! Faults of programs that strike at the points of a [survey](super::survey).
+//! The faults of mixed drills, which strike at the points of a [survey](super::survey).
 //!
 //! A drill has a few episodes: a fault, the restart that it may need, and further faults during that recovery. Each seed draws from
 //! a few kinds of its own, as one kind often hides what another would show.
@@ -31,14 +31,14 @@ pub(super) type Episode = (Duration, Vec<Step<Trigger>>);
 
 /// What the episodes of one drill are drawn from.
 pub(super) struct Aim<'a> {
-    draw: Draw<'a>,
-    drill: &'a DrillSpec,
-    stack: Option<&'a Stack>,
-    survey: &'a Survey,
+    pub(super) draw: Draw<'a>,
+    pub(super) drill: &'a DrillSpec,
+    pub(super) stack: Option<&'a Stack>,
+    pub(super) survey: &'a Survey,
     tuning: &'a FuzzOptions,
     kinds: Vec<&'static Verb>,
     /// No fault comes before, except in a boot.
-    calm: Duration,
+    pub(super) calm: Duration,
 }
 
 /// Whether a drill's first fault comes while its programs start for the first time. The set-up of a stack has no faults.
@@ -47,7 +47,7 @@ pub(super) fn strikes_boot(drill: &DrillSpec) -> bool {
 }
 
 /// Losing a machine or a while of its life is what most systems get wrong.
-fn weight(verb: &Verb) -> u64 {
+pub(super) fn weight(verb: &Verb) -> u64 {
     match verb.name {
         "kill" => 12,
         "pause" => 6,
@@ -69,7 +69,7 @@ impl<'a> Aim<'a> {
     }
 
     /// `commands` are the moments at which the drill runs one.
-    pub(super) fn episodes(mut self, commands: impl Iterator<Item = Duration>) -> Vec<Episode> {
+    pub(super) fn episodes(&mut self, commands: impl Iterator<Item = Duration>) -> Vec<Episode> {
         let verbs = self.draw.words.verbs.iter().copied().filter(|verb| is_drawn(verb, self.draw.words));
         let needs_peers = |verb: &Verb| verb.name == "isolate" || verb.keys[0].name != "target";
         let is_possible = |verb: &&Verb| {
@@ -96,7 +96,7 @@ impl<'a> Aim<'a> {
     }
 
     /// Who may have this fault.
-    fn hosts(&self, verb: &Verb) -> Vec<HostIx> {
+    pub(super) fn hosts(&self, verb: &Verb) -> Vec<HostIx> {
         let admits = |host: &HostIx| {
             self.tuning.admits(verb.name, *host)
                 && self.stack.is_none_or(|stack| stack.admits(verb.name, *host))
@@ -104,7 +104,7 @@ impl<'a> Aim<'a> {
         (0..self.drill.hosts.len()).map(HostIx).filter(admits).collect()
     }
 
-    fn roles(&self, verb: &Verb) -> Vec<&'a Role> {
+    pub(super) fn roles(&self, verb: &Verb) -> Vec<&'a Role> {
         let hosts = self.hosts(verb);
         let admits = |role: &&Role| {
             role.hosts.iter().all(|host| self.tuning.admits(verb.name, *host))
@@ -147,7 +147,7 @@ impl<'a> Aim<'a> {
     }
 
     /// One of the first times that a host comes by a point of its start.
-    fn at_start(&mut self, phase: Phase, hosts: &[HostIx]) -> Option<(Breakpoint, HostIx)> {
+    pub(super) fn at_start(&mut self, phase: Phase, hosts: &[HostIx]) -> Option<(Breakpoint, HostIx)> {
         let (point, host, moments) = self.point(hosts, |point| point.phase == phase)?;
         // Later ones are the more likely to be routine.
         let most = self.draw.between((1, moments.len() as u64));
@@ -205,13 +205,13 @@ impl<'a> Aim<'a> {
         self.episode(begins, start, verb, target)
     }
 
-    fn moment(&mut self, earliest: Duration, latest: Duration) -> Duration {
+    pub(super) fn moment(&mut self, earliest: Duration, latest: Duration) -> Duration {
         let millis = |moment: Duration| u64::try_from(moment.as_millis()).unwrap_or(u64::MAX);
         Duration::from_millis(self.draw.between((millis(earliest), millis(latest))))
     }
 
     /// At a breakpoint, or a little later: what a call begins often matters more than the call.
-    fn hit(&mut self, breakpoint: Breakpoint) -> Start<Trigger> {
+    pub(super) fn hit(&mut self, breakpoint: Breakpoint) -> Start<Trigger> {
         let delay = if self.draw.one_in(3).is_some() { self.draw.span(1, 2) } else { Duration::ZERO };
         Start::AfterEvent(Trigger::Breakpoint(breakpoint), delay)
     }
@@ -307,6 +307,11 @@ impl<'a> Aim<'a> {
 
     fn action(&mut self, verb: &'static Verb, target: Target) -> Action {
         let action = self.draw.action(verb, self.drill.hosts.len());
+        self.aimed_at(action, target)
+    }
+
+    pub(super) fn aimed_at(&mut self, action: Action, target: Target) -> Action {
+        let verb = action.verb;
         if let Form::Groups = verb.keys[0].kind.form {
             let mut side = target;
             if let Target::Hosts(hosts) = &mut side {
@@ -328,10 +333,15 @@ fn breakpoint(point: &Point, on: &[HostIx]) -> Breakpoint {
     Breakpoint { operation: point.operation, object: point.object.clone(), nth: 1, from: None, on }
 }
 
-/// Puts episodes between the steps of a drill, which all have a moment.
+/// Puts episodes between the steps of a drill. A step without a moment stays behind the one before it.
 pub(super) fn merge(steps: Vec<Step<Trigger>>, mut episodes: Vec<Episode>) -> Vec<Step<Trigger>> {
-    let moment = |step: &Step<Trigger>| if let Start::At(at) = step.start { at } else { Duration::ZERO };
-    episodes.extend(steps.into_iter().map(|step| (moment(&step), vec![step])));
+    let mut moment = Duration::ZERO;
+    for step in steps {
+        if let Start::At(at) = step.start {
+            moment = at;
+        }
+        episodes.push((moment, vec![step]));
+    }
     episodes.sort_by_key(|(begins, _)| *begins);
     let mut all: Vec<Step<Trigger>> = Vec::new();
     for (_, mut steps) in episodes {

@@ -17,7 +17,7 @@ use crate::scenario::{
 
 /// Fewest and most faults, those that bring a node back aside.
 const FAULTS: (u64, u64) = (1, 5);
-/// The same for programs, beside those [whose turn it is](super::programs).
+/// The same for programs, beside the strikes of a [situation](super::situations).
 const FAULTS_OF_PROGRAMS: (u64, u64) = (1, 3);
 /// Between the start and the first fault, and no more than a quarter of the drill: a cluster that has never been whole fails for reasons of its own.
 const CALM_MS: u64 = 5_000;
@@ -45,7 +45,7 @@ pub(super) fn is_drawn(verb: &Verb, words: &Dialect) -> bool {
     let survives = |severe| words.survives.contains(&severe);
     match verb.name {
         "restart" | "add_node" => false,
-        "run" if words.capabilities.programs => false,
+        "run" | "failover" | "read_only" if words.capabilities.programs => false,
         "corrupt_frames" => survives(Severe::CorruptMessages),
         "replay_frames" => survives(Severe::ReplayedMessages),
         name if SEVERE.contains(&name) && words.capabilities.programs => false,

@@ -4,15 +4,13 @@ use std::time::Duration;
 
 use firedrill_world::{LinkSpec, Seed};
 
-use super::aimed::{self, Aim};
 use super::confine::confine;
 use super::draw::{Draw, at, calm_ms, in_order, may_end_below_quorum, may_give_up};
 use super::survey::Survey;
 use super::{programs, stack};
 use crate::file::Table;
 use crate::scenario::{
-    Action, Breakpoint, CHECKED, ClientLoad, Dialect, DrillSpec, FuzzOptions, Host, Start, Step, Target,
-    Trigger, made_up,
+    Action, Breakpoint, CHECKED, ClientLoad, Dialect, DrillSpec, FuzzOptions, Host, Start, Target, made_up,
 };
 
 /// Fewest and most hosts of a drawn drill.
@@ -50,71 +48,37 @@ pub(crate) fn drawn(
     scenario.about = format!("Drawn from seed {seed}.");
     (scenario.seed, scenario.steps, scenario.expects) = (seed, Vec::new(), Vec::new());
     (scenario.fails, scenario.campaign) = (None, None);
-    if let Some(outage) = super::outage::draw(&scenario, words, tuning) {
-        return outage;
-    }
+    scenario.purpose = None;
 
     let limit_ms = match like {
         Some(like) => u64::try_from(like.time_limit.as_millis()).unwrap_or(u64::MAX),
         None => draw.between(LASTS_MS),
     };
     scenario.time_limit = Duration::from_millis(limit_ms);
-    let mut calm_ms = calm_ms(limit_ms);
-    let stack = scenario.stack.clone();
-    if scenario.has_setup() {
-        // It is whole when the drill begins.
-        calm_ms /= 5;
-    } else if words.capabilities.programs
-        && stack.is_none()
-        && !(survey.is_some() && aimed::strikes_boot(&scenario))
-    {
-        // Not for a stack: its findings take [config] from its file, and would lose this key.
-        let calm = programs::share_boot(&mut scenario, Duration::from_millis(calm_ms));
-        calm_ms = u64::try_from(calm.as_millis()).unwrap_or(u64::MAX).min(limit_ms - limit_ms / 10);
-    }
-    let times = (calm_ms, limit_ms);
-    let mut planned =
-        if survey.is_some() { Vec::new() } else { draw.faults(scenario.hosts.len(), times, tuning) };
-    let [first, mut second] = if words.capabilities.programs {
-        programs::in_turn(&scenario, words, times, tuning)
+
+    if words.capabilities.programs {
+        programs::add_steps(&mut scenario, words, tuning, survey);
     } else {
-        Default::default()
-    };
-    for others in [&mut planned, &mut second] {
-        others.retain(|(_, _, other)| !programs::hides(&first, other));
+        let mut planned = draw.faults(scenario.hosts.len(), (calm_ms(limit_ms), limit_ms), tuning);
+        let mut settings = Draw { rng: Seed::from_u64(seed).fork("settings").rng(), words };
+        planned.extend(settings.differ(&mut scenario).map(|(at_ms, restart)| (at_ms, None, restart)));
+        scenario.steps = in_order(planned);
+
+        // The first step has its moment: an event that it waited for would come before the cluster is whole.
+        scenario.steps.iter_mut().skip(1).for_each(|step| draw.aim(step));
     }
-    let mut settings = Draw { rng: Seed::from_u64(seed).fork("settings").rng(), words };
-    planned.extend(settings.differ(&mut scenario).map(|(at_ms, restart)| (at_ms, None, restart)));
-    scenario.steps = in_order(planned);
-    // The first step has its moment: an event that it waited for would come before the cluster is whole.
-    scenario.steps.iter_mut().skip(1).for_each(|step| draw.aim(step));
-    // These wait for no event, which may never come.
-    let commands: Vec<_> =
-        stack.iter().flat_map(|stack| stack::commands(stack, seed, words, times)).collect();
-    for step in in_order([&first[..], &second, &commands].concat()) {
-        let is_later = |other: &Step<Trigger>| matches!((&other.start, &step.start), (Start::At(other), Start::At(own)) if other > own);
-        let place = scenario.steps.iter().position(is_later).unwrap_or(scenario.steps.len());
-        scenario.steps.insert(place, step);
-    }
-    stack.iter().for_each(|stack| stack::aim(&mut scenario, stack, words));
-    if let Some(survey) = survey {
-        let aim =
-            Aim::new(&draw, &scenario, stack.as_ref(), (survey, tuning), Duration::from_millis(calm_ms));
-        let mut episodes = aim.episodes(commands.iter().map(|(at_ms, ..)| Duration::from_millis(*at_ms)));
-        // What is over before the fault in turn begins cannot hide it.
-        episodes.retain(|(begins, steps)| {
-            let hides = steps.iter().any(|step| programs::hides(&first, &step.action));
-            begins.is_zero() || !hides && *begins >= programs::undisturbed_until(&first)
-        });
-        scenario.steps = aimed::merge(std::mem::take(&mut scenario.steps), episodes);
-    }
+
     confine(&mut scenario, tuning, words);
     end_in_time(&mut scenario, words);
-    if stack.is_some() {
+    if scenario.purpose.as_ref().is_some_and(|purpose| purpose.loses_members) {
+        return scenario;
+    }
+
+    if scenario.is_stack() {
         stack::bring_back(&mut scenario, words);
     } else if let Some(restart) = words.verb("restart").filter(|_| may_end_below_quorum(&scenario, words)) {
         let again = Action::new(restart).with("target", Target::DOWN);
-        scenario.steps.push(at(Duration::from_millis(limit_ms - 1), again));
+        scenario.steps.push(at(scenario.end_of_breakpoints(), again));
     }
     scenario
 }
@@ -165,6 +129,8 @@ fn blank(hosts: Vec<Host>) -> DrillSpec {
         fuzz: FuzzOptions::default(),
         in_fuzz: Vec::new(),
         finding: None,
+        may_run_longer: false,
+        purpose: None,
         files: Vec::new(),
     }
 }

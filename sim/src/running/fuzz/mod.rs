@@ -1,20 +1,24 @@
 //! Fuzzing: drills drawn from seeds, and campaigns of many of them.
 
+mod activity;
 mod aimed;
 mod aims;
 mod confine;
 mod crash_points;
 mod draw;
 mod drill;
-mod outage;
 mod possible;
 mod programs;
 mod recovery;
+mod rota;
 mod settings;
+mod situations;
 mod spare;
 mod stack;
+mod strikes;
 mod survey;
 mod timed;
+mod timing;
 
 pub(crate) use self::aims::Aims;
 pub(crate) use self::confine::confine;
@@ -25,10 +29,12 @@ pub use self::drill::draw_drill;
 pub(crate) use self::drill::drawn;
 pub(crate) use self::possible::possible_faults;
 pub(crate) use self::recovery::Recovery;
+pub(crate) use self::rota::{Pair, Rota, round_length};
 pub(crate) use self::spare::spare;
 pub(crate) use self::stack::fit_to_stack;
 pub(crate) use self::survey::{Survey, shape};
 pub(crate) use self::timed::Timed;
+pub(crate) use self::timing::EXTENSION_MAX;
 #[expect(deprecated, reason = "released items keep their paths")]
 pub use crate::compat::functions::{campaign, campaign_with, draw};
 pub use crate::library::campaign::{

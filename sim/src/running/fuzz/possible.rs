@@ -5,12 +5,17 @@ use firedrill_world::HostIx;
 use super::draw::is_drawn;
 use super::settings::survives;
 use crate::scenario::stack::FaultVerb;
+use crate::scenario::stack::Service;
 use crate::scenario::{Dialect, DrillSpec, Verb};
 
 /// The faults of random drills with the hosts of `like`, whatever its `faults` in `[fuzz]` selects.
 pub(crate) fn possible_faults(words: &Dialect, like: Option<&DrillSpec>) -> Vec<FaultVerb> {
-    let is_for_programs =
-        |verb: &Verb| verb.name == "restart" || like.is_some_and(|like| survives(like, verb.name));
+    let is_for_programs = |verb: &Verb| {
+        verb.name == "restart"
+            || like.is_some_and(|like| {
+                survives(like, verb.name) || like.is_stack() && Service::is_opt_in(verb.name)
+            })
+    };
 
     words
         .verbs

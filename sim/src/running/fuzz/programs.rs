@@ -1,34 +1,136 @@
-//! What random drills of programs have beside those of every system.
-//!
-//! Programs have twice as many kinds of fault, and a drill of them takes seconds. So the seeds take turns with the kinds that only
-//! programs have: each comes up twice or more within twenty drills.
+//! The random drill of a seed for programs: one situation of the [rota](super::rota), or a mix of faults.
 
 use std::time::Duration;
 
-use firedrill_world::{HostIx, Seed};
+use firedrill_world::Seed;
 
-use super::draw::{Draw, Planned, fells, is_drawn};
-use super::settings::{HostSettings, sole_survivors, survives};
+use super::aimed::{self, Aim, Episode};
+use super::draw::{Draw, calm_ms, in_order};
+use super::rota::{Pair, Rota, round_length, turn};
+use super::settings::HostSettings;
+use super::situations::Course;
+use super::stack;
+use super::survey::Survey;
+use super::timed::millis;
 use crate::file::{Table, values};
 use crate::scenario::{
-    Act, Action, Dialect, DrillSpec, FuzzOptions, SEEDS_A_BOOT, SHARED_BOOT, Target, shared_boot,
+    Dialect, DrillSpec, FuzzOptions, Purpose, SEEDS_A_BOOT, SHARED_BOOT, Start, shared_boot,
 };
 
-/// Faults whose damage shows when a program reads its files, or resolves its names, at its start.
-const SHOW_AT_BOOT: [&str; 6] =
-    ["disk", "fail_sync", "disk_error", "corrupt_file", "truncate_file", "dns_failure"];
-/// Faults that matter only at certain moments, as a power loss does in the middle of a write. They come several times.
-const REPEATED: [&str; 2] = ["restart", "reset"];
-const REPETITIONS: usize = 4;
-/// Faults that may leave a program stuck, which its next start would hide.
-const HIDDEN_BY_RESTARTS: [&str; 4] = ["reset", "reset_mid_message", "half_open", "dns_failure"];
-/// Faults that make a program give up its connections, so that none is left to be half open.
-const END_CONNECTIONS: [&str; 3] = ["reset", "reset_mid_message", "delay_connection"];
-/// Faults that only a program which serves its clients can feel.
-const NEED_LOAD: [&str; 3] = ["starve", "delay_connection", "disk"];
+/// How often the situation in a mixed drill strikes at most.
+const MIXED_STRIKES_MAX: u32 = 3;
+
+/// Gives a drill its steps, and perhaps more time. Without a survey, faults come at fixed times or at events.
+pub(super) fn add_steps(
+    drill: &mut DrillSpec,
+    words: &Dialect,
+    tuning: &FuzzOptions,
+    survey: Option<&Survey>,
+) {
+    let mut pairs = Rota { like: drill, words, tuning, survey }.pairs();
+    pairs.retain(|pair| pair.obstacle.is_none());
+    let round = drill.seed / round_length(pairs.len());
+    let in_turn = turn(drill.seed, pairs.len()).map(|index| &pairs[index]);
+
+    let strikes_boot = match in_turn {
+        Some(pair) => pair.situation.course == Course::FirstStart,
+        None => survey.is_some() && aimed::strikes_boot(drill),
+    };
+    let calm = calm(drill, strikes_boot);
+
+    let mut draw = Draw { rng: Seed::from_u64(drill.seed).fork("fuzz").rng(), words };
+    if in_turn.is_none() {
+        add_unaimed_steps(drill, &mut draw, calm, tuning, survey.is_some());
+    }
+
+    let nothing_seen = Survey::default();
+    let mut aim =
+        Aim::new(&draw, drill, drill.stack.as_ref(), (survey.unwrap_or(&nothing_seen), tuning), calm);
+    let mut time_limit = drill.time_limit;
+    let episodes = if let Some(pair) = in_turn {
+        let most = tuning.intensity.and_then(|most| u32::try_from(most).ok()).unwrap_or(u32::MAX);
+        let slots = aim.slots(pair.situation.strikes.min(most), pair.situation.length, drill.may_run_longer);
+        time_limit = slots.iter().map(|slot| slot.until).fold(time_limit, Duration::max);
+        aim.strikes(pair, &slots, round)
+    } else {
+        mixed(&mut aim, &pairs, survey.is_some())
+    };
+
+    drill.time_limit = time_limit;
+    drill.steps = aimed::merge(std::mem::take(&mut drill.steps), episodes);
+    drill.purpose = in_turn.map(|pair| Purpose {
+        service: pair.service.clone(),
+        situation: pair.situation(),
+        verb: pair.verb.name,
+        loses_members: pair.situation.course.loses_members(),
+    });
+}
+
+/// The commands of a mixed drill, and its faults unless they are to be aimed.
+fn add_unaimed_steps(
+    drill: &mut DrillSpec,
+    draw: &mut Draw<'_>,
+    calm: Duration,
+    tuning: &FuzzOptions,
+    is_aimed: bool,
+) {
+    let times = (millis(calm), millis(drill.time_limit));
+    let mut planned = if is_aimed { Vec::new() } else { draw.faults(drill.hosts.len(), times, tuning) };
+    planned
+        .extend(drill.stack.iter().flat_map(|stack| stack::commands(stack, drill.seed, draw.words, times)));
+    drill.steps = in_order(planned);
+
+    // A command must not wait for an event, which may never come.
+    drill.steps.iter_mut().skip(1).filter(|step| !step.action.is("run")).for_each(|step| draw.aim(step));
+    if let Some(stack) = drill.stack.clone() {
+        stack::aim(drill, &stack, draw.words);
+    }
+}
+
+/// Some situation, among faults of other kinds.
+fn mixed(aim: &mut Aim<'_>, pairs: &[Pair], is_aimed: bool) -> Vec<Episode> {
+    let mut episodes = Vec::new();
+    if is_aimed {
+        let commands = aim
+            .drill
+            .steps
+            .iter()
+            .filter_map(|step| if let Start::At(at) = step.start { Some(at) } else { None });
+        episodes = aim.episodes(commands);
+    }
+
+    let candidates: Vec<_> = pairs
+        .iter()
+        .filter(|pair| pair.situation.course.mixes())
+        .map(|pair| (pair, aimed::weight(pair.verb)))
+        .collect();
+    if let Some(pair) = aim.draw.weighted(&candidates) {
+        let slots = aim.slots(pair.situation.strikes.min(MIXED_STRIKES_MAX), pair.situation.length, false);
+        let round = aim.draw.between((0, pair.hosts.len() as u64 - 1));
+        episodes.extend(aim.strikes(pair, &slots, round));
+    }
+    episodes
+}
+
+/// The time before the first fault, other than one that strikes a boot or short work.
+fn calm(drill: &mut DrillSpec, strikes_boot: bool) -> Duration {
+    let usual_ms = calm_ms(millis(drill.time_limit));
+    if drill.has_setup() {
+        // The stack is up when the drill begins.
+        return Duration::from_millis(usual_ms / 5);
+    }
+
+    // The findings of a stack take [config] from its file, and would lose the key of a shared boot.
+    let usual = Duration::from_millis(usual_ms);
+    if drill.is_stack() || strikes_boot {
+        usual
+    } else {
+        share_boot(drill, usual).min(drill.time_limit * 9 / 10)
+    }
+}
 
 /// Lets neighbouring seeds boot alike, up to the first moment at which a fault may come. Returns that moment.
-pub(super) fn share_boot(scenario: &mut DrillSpec, calm: Duration) -> Duration {
+fn share_boot(scenario: &mut DrillSpec, calm: Duration) -> Duration {
     // A test may be over before, and eight seeds would try the same.
     let is_test = HostSettings::of_all(scenario).any(|host| host.ends);
     if !is_test && scenario.config.get(SHARED_BOOT).is_none() {
@@ -39,137 +141,4 @@ pub(super) fn share_boot(scenario: &mut DrillSpec, calm: Duration) -> Duration {
     // A long boot has its faults too. The last seed takes them, as the others are done with the snapshot.
     let is_last = scenario.seed % SEEDS_A_BOOT == SEEDS_A_BOOT - 1;
     shared_boot(scenario).filter(|_| !is_last).map_or(calm, |until| until.max(calm))
-}
-
-/// The two faults whose turn it is with this seed.
-pub(super) fn in_turn(
-    scenario: &DrillSpec,
-    words: &Dialect,
-    (calm_ms, limit_ms): (u64, u64),
-    tuning: &FuzzOptions,
-) -> [Vec<Planned>; 2] {
-    let mut draw = Draw { rng: Seed::from_u64(scenario.seed).fork("in turn").rng(), words };
-    let mut kinds = kinds(scenario, &mut draw);
-    kinds.retain(|fault| tuning.draws(fault.verb.name));
-    if kinds.is_empty() {
-        return Default::default();
-    }
-    let (round, place) = (scenario.seed / kinds.len() as u64, scenario.seed % kinds.len() as u64);
-    // Each kind meets another one in each round.
-    let turns = [place, (place + 1 + round % (kinds.len() as u64 - 1).max(1)) % kinds.len() as u64];
-    let plan = |turn: u64| {
-        let fault = kinds[usize::try_from(turn).unwrap_or(0)].clone();
-        if fault.is("half_open") {
-            return half_open(&fault, scenario.hosts.len(), round, (calm_ms, limit_ms), &mut draw);
-        }
-        let hosts = sole_survivors(scenario, &fault)
-            .unwrap_or_else(|| (0..scenario.hosts.len()).map(HostIx).collect());
-        planned(fault, hosts, (calm_ms, limit_ms), &mut draw)
-    };
-    turns.map(plan)
-}
-
-/// Whether another fault would hide what the first in turn does.
-pub(super) fn hides(first: &[Planned], other: &Action) -> bool {
-    let Some((_, _, first)) = first.first() else { return false };
-    let restarts = other.is("restart") || fells(other.verb.name);
-
-    restarts && HIDDEN_BY_RESTARTS.contains(&first.verb.name)
-        || first.is("half_open") && END_CONNECTIONS.contains(&other.verb.name)
-}
-
-/// Until when other faults have to leave the programs alone, for the first in turn to show.
-pub(super) fn undisturbed_until(first: &[Planned]) -> Duration {
-    let needs_load = first.first().filter(|(_, _, first)| NEED_LOAD.contains(&first.verb.name));
-    let Some((at_ms, lasts_ms, fault)) = needs_load else { return Duration::ZERO };
-
-    // What is delayed may arrive only when the fault ends.
-    let lasts_ms = lasts_ms.unwrap_or(0);
-    Duration::from_millis(at_ms + if fault.is("delay_connection") { lasts_ms } else { lasts_ms / 2 })
-}
-
-fn kinds(scenario: &DrillSpec, draw: &mut Draw<'_>) -> Vec<Action> {
-    let (words, hosts, mut kinds) = (draw.words, scenario.hosts.len(), Vec::new());
-    for verb in &words.verbs {
-        let with =
-            |key, values: &[&str]| values.iter().map(|value| Action::new(verb).with(key, *value)).collect();
-        kinds.extend(match verb.name {
-            "restart" => vec![Action::new(verb)],
-            "disk" if survives(scenario, "unsynced") => with("state", &["full", "stalled", "unsynced"]),
-            "disk" => with("state", &["full", "stalled"]),
-            name if !matches!(verb.act, Act::Own) || !is_drawn(verb, words) && !survives(scenario, name) => {
-                Vec::new()
-            }
-            "half_open" | "dns_failure" if hosts == 1 => Vec::new(),
-            "disk_error" => with("only", &["read", "write"]),
-            "delay_connection" => vec![Action::new(verb).with("by", draw.span(100, 1))],
-            _ => vec![draw.action(verb, hosts)],
-        });
-    }
-    kinds
-}
-
-/// A connection is half open at one end, and nobody knows which matters. A later strike at the other end would close it, so the hosts
-/// take turns at being the last. That one is struck twice, as the peer finds out if it is about to send.
-fn half_open(
-    fault: &Action,
-    hosts: usize,
-    round: u64,
-    (calm_ms, limit_ms): (u64, u64),
-    draw: &mut Draw<'_>,
-) -> Vec<Planned> {
-    let mut moments = [(); REPETITIONS].map(|()| draw.between((calm_ms, limit_ms - limit_ms / 10)));
-    moments.sort_unstable();
-
-    let last = usize::try_from(round % hosts as u64).unwrap_or(0);
-    let struck: [usize; REPETITIONS] = [last + 2, last + 1, last, last];
-    let strike = |host: usize| fault.clone().with("target", Target::Hosts(vec![HostIx(host % hosts)]));
-    moments.into_iter().zip(struck).map(|(at_ms, host)| (at_ms, None, strike(host))).collect()
-}
-
-/// A fault with its target and its time, and the restart that shows what it did.
-fn planned(
-    fault: Action,
-    all: Vec<HostIx>,
-    (calm_ms, limit_ms): (u64, u64),
-    draw: &mut Draw<'_>,
-) -> Vec<Planned> {
-    // Early and long enough to be felt.
-    let at_ms = draw.between((calm_ms, calm_ms.midpoint(limit_ms)));
-    let lasts_ms = draw.between(((limit_ms - at_ms) / 4, (limit_ms - at_ms) * 3 / 4)).max(1);
-
-    if REPEATED.contains(&fault.verb.name) {
-        let one = all[draw.host(all.len()).0];
-        let is_for_all = draw.one_in(3).is_some();
-        let once = |_| {
-            let target = Target::Hosts(if is_for_all { all.clone() } else { vec![one] });
-            (draw.between((calm_ms, limit_ms - limit_ms / 10)), None, fault.clone().with("target", target))
-        };
-        return (0..REPETITIONS).map(once).collect();
-    }
-    // Nobody knows at which end a delay or half a message matters, and all hosts ask one name server.
-    let is_for_all = ["delay_connection", "reset_mid_message", "dns_failure"].contains(&fault.verb.name)
-        || draw.one_in(3).is_some();
-    let target = Target::Hosts(if is_for_all { all } else { vec![all[draw.host(all.len()).0]] });
-    let again = if fault.is("crash") {
-        Some(Target::DOWN)
-    } else {
-        SHOW_AT_BOOT.contains(&fault.verb.name).then(|| target.clone())
-    };
-    let again = again.zip(draw.words.verb("restart"));
-    // A power loss may happen to keep all that a disk lied about.
-    let times = if fault.args.text("state") == Some("unsynced") { REPETITIONS } else { 1 };
-    let restart = again.iter().cycle().take(times).map(|(again, restart)| {
-        // A disk needs time to do its damage before the restart, and a name to be asked for after it.
-        let after_ms = if fault.is("dns_failure") { (0, lasts_ms / 4) } else { (lasts_ms / 2, lasts_ms - 1) };
-        (at_ms + draw.between(after_ms), None, Action::new(restart).with("target", again.clone()))
-    });
-    let restart: Vec<Planned> = restart.collect();
-
-    // Clients whose requests the restart has swallowed ask again only after their timeout, and a lazy lookup waits for them.
-    let rest_ms = (limit_ms - limit_ms / 10).saturating_sub(at_ms);
-    let lasts_ms = if fault.is("dns_failure") { lasts_ms.max(rest_ms) } else { lasts_ms };
-    std::iter::once((at_ms, fault.verb.lasts().then_some(lasts_ms), fault.with("target", target)))
-        .chain(restart)
-        .collect()
 }

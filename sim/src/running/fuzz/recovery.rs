@@ -86,5 +86,17 @@ fn left_down(drill: &DrillSpec) -> BTreeSet<Option<HostIx>> {
         let struck = hosts.iter().copied().map(Some).chain(hosts.is_empty().then_some(None));
         down.extend(struck.filter(|host| !comes_back(host)));
     }
+
+    // A host that may be down for another reason than `kill` is no lost member.
+    let has_only_kills =
+        drill.steps.iter().all(|step| step.action.is("kill") || !fells(step.action.verb.name));
+    if let Some(stack) = &drill.stack
+        && has_only_kills
+        && !down.contains(&None)
+    {
+        for host in stack.lost_members(|host| down.contains(&Some(host))) {
+            down.remove(&Some(host));
+        }
+    }
     down
 }

@@ -3,6 +3,7 @@
 use firedrill_world::HostIx;
 
 use crate::file::Value;
+use crate::scenario::stack::Section;
 use crate::scenario::{Action, DrillSpec};
 
 /// What `[config]` and `[config_for]` say about one host.
@@ -10,7 +11,7 @@ pub(super) struct HostSettings<'a> {
     /// Whether its program has to finish, as a test does.
     pub(super) ends: bool,
     /// The severe faults that it claims to survive.
-    survives: Vec<&'a str>,
+    pub(super) survives: Vec<&'a str>,
 }
 
 impl<'a> HostSettings<'a> {
@@ -42,4 +43,19 @@ pub(super) fn sole_survivors(scenario: &DrillSpec, action: &Action) -> Option<Ve
     let survivors: Vec<HostIx> =
         hosts.filter(|(_, settings)| settings.survives.contains(&fault)).map(|(host, _)| host).collect();
     (1..scenario.hosts.len()).contains(&survivors.len()).then_some(survivors)
+}
+
+/// The hosts that make the load: clients, the driver, and nodes that are a test of the others.
+pub(super) fn clients(scenario: &DrillSpec) -> Vec<HostIx> {
+    let is_client = |host, settings: &HostSettings<'_>| match scenario
+        .stack
+        .as_ref()
+        .and_then(|stack| stack.service_of(host))
+    {
+        Some(service) if !service.is_shorthand => service.section != Section::Service,
+        Some(_) | None => settings.ends,
+    };
+
+    let hosts = (0..).map(HostIx).zip(HostSettings::of_all(scenario));
+    hosts.filter(|(host, settings)| is_client(*host, settings)).map(|(host, _)| host).collect()
 }

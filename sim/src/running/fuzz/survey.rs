@@ -8,7 +8,9 @@ use std::time::Duration;
 use firedrill_world::{HostIx, micros};
 use serde::{Deserialize, Serialize};
 
+use super::activity::{Activity, Routine};
 use super::draw::{at, calm_ms};
+use super::settings::clients;
 use super::stack::offered;
 use crate::record::{Call, EventKind, Record};
 use crate::scenario::{Action, Dialect, DrillSpec, Operation, Target};
@@ -54,6 +56,7 @@ impl Point {
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Survey {
     pub(super) points: Vec<Point>,
+    pub(super) activity: Activity,
 }
 
 impl Survey {
@@ -92,7 +95,14 @@ impl Survey {
             let host = names.iter().position(|name| Some(*name) == entry.node.as_deref())?;
             Some((entry.at_us, host, Operation::Log, phrase(&entry.text, &names)?))
         });
-        let calls = record.calls.iter().map(|call| (call.at_us, call.host, call.operation, shape(call)));
+
+        let calls: Vec<Call> = record
+            .calls
+            .iter()
+            .map(|call| Call { object: shape(call), site: String::new(), ..*call })
+            .collect();
+        let activity = Activity::of(&calls, &clients(like), booted_us..=limit_us.saturating_sub(1));
+        let calls = calls.into_iter().map(|call| (call.at_us, call.host, call.operation, call.object));
         let mut points: BTreeMap<_, BTreeMap<usize, Vec<u64>>> = BTreeMap::new();
         for (at_us, host, operation, object) in calls.chain(lines) {
             let phase = match at_us {
@@ -125,7 +135,27 @@ impl Survey {
             let is_news = !at_boot.contains(&(point.object.clone(), hosts(point)));
             point.operation != Operation::Log || point.is_rare() && (is_of_a_role || is_news)
         });
-        Self { points }
+        Self { points, activity }
+    }
+
+    /// The points at which any of these hosts did this, in any phase.
+    pub(super) fn points_of<'a>(
+        &'a self,
+        hosts: &'a [HostIx],
+        operation: Operation,
+    ) -> impl Iterator<Item = &'a Point> {
+        let is_theirs = |point: &&Point| point.seen.iter().any(|(host, _)| hosts.contains(&HostIx(*host)));
+        self.points.iter().filter(move |point| point.operation == operation).filter(is_theirs)
+    }
+
+    /// The routines by which other hosts send requests to these.
+    pub(super) fn requests_to(&self, hosts: &[HostIx]) -> Vec<&Routine> {
+        let is_request = |routine: &&Routine| {
+            routine.operation == Operation::Send
+                && hosts != [routine.host]
+                && self.points_of(hosts, Operation::Answer).any(|answer| answer.object == routine.object)
+        };
+        self.activity.routines.iter().filter(is_request).collect()
     }
 }
 

@@ -58,6 +58,12 @@ pub enum NodeReport {
     /// The node has done another [`WORK_SAMPLE`] of work, the last of it in the process of this name.
     #[serde(skip)]
     Worked(String),
+    /// A client program has sent data to another host, or tried to connect.
+    #[serde(skip)]
+    Requested,
+    /// A client program has received data from another host.
+    #[serde(skip)]
+    Served,
     /// Something may have gone wrong that the drill cannot see.
     #[serde(skip)]
     BlindSpot(BlindSpot),
@@ -197,6 +203,8 @@ pub enum Task {
     Role(u64),
     /// By its place in the stack, and whether the stack has recovered.
     Check(usize, bool),
+    /// Whether it enters the read-only mode, or leaves it.
+    ReadOnly(bool),
 }
 
 /// How a command has ended.

@@ -1,5 +1,6 @@
 //! What the testbed needs from a system whose nodes are Linux programs. Only `firedrill-host` implements this, and it may change.
 
+use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use firedrill_world::{FaultId, HostIx, Machine};
@@ -44,6 +45,9 @@ pub trait Linux<N: Machine, C> {
 
     /// Tells a node for how long, by its own clock, the drill has kept it paused.
     fn resume(&self, node: &mut N, paused_for: Duration);
+
+    /// Tells a node that another host has a new address. The node is woken next.
+    fn move_host(&self, node: &mut N, host: HostIx, to: Ipv4Addr);
 
     /// What an event of a node is in the timeline.
     fn kind_of(&self, event: &N::Event) -> EventKind;

@@ -245,7 +245,9 @@ impl<S: System> Words<S> {
         if words.dialect.invariants.iter().all(|row| row.name != STAYS_UP.name) {
             words.dialect.invariants.push(STAYS_UP);
         }
-        words.dialect.invariants.extend(S::linux().map(|_| crate::scenario::WORK_LIMIT));
+        if S::linux().is_some() {
+            words.dialect.invariants.extend([crate::scenario::WORK_LIMIT, crate::scenario::MEETS_WORK]);
+        }
         words.dialect.invariants.push(CHECKED);
         words.dialect.survives = S::survives();
         // Random drills must not end with a node down that an invariant needs.

@@ -22,7 +22,7 @@ impl Host {
         let is_cut_short =
             end == End::Exit(0) && self.proof.as_ref().is_some_and(|proof| !proof.has_returned());
         let has_succeeded = (self.config.ends || self.is_client()) && end == End::Exit(0) && !is_cut_short;
-        let has_finished = has_succeeded || self.supervisor.is_stopping_program && end.is_terminated();
+        let has_finished = has_succeeded || self.supervisor.is_stopping_program && self.has_obeyed_stop(&end);
 
         // The story and the supervisor follow the ruling of a file without waivers.
         let mut termination = self.termination(&end, has_finished);
@@ -68,9 +68,15 @@ impl Host {
         }
     }
 
+    /// Whether the stop signal itself has ended the program, or the child of its shell.
+    fn has_obeyed_stop(&self, end: &End) -> bool {
+        let signal = self.config.stop_signal();
+        end.is_terminated() || [End::Signal(signal), End::Exit(128 + signal)].contains(end)
+    }
+
     fn termination(&self, end: &End, has_finished: bool) -> Termination {
         let circumstances = self.kernel.circumstances();
-        let is_clean = end.is_terminated() || [End::Exit(0), End::Signal(libc::SIGKILL)].contains(end);
+        let is_clean = self.has_obeyed_stop(end) || [End::Exit(0), End::Signal(libc::SIGKILL)].contains(end);
 
         let status = if self.proof.as_ref().is_some_and(Proof::has_panicked) {
             Status::Panic
@@ -95,7 +101,7 @@ impl Host {
     }
 
     /// Whether the exit code of the program is the result of a test. A service that `ends`, such as a migration, may try again.
-    fn is_test(&self) -> bool {
+    pub(super) fn is_test(&self) -> bool {
         self.is_client() || self.config.ends && self.config.is_shorthand()
     }
 

@@ -1,7 +1,9 @@
 //! What a node does around its program: `setup` before it, commands beside it, and a new start after it.
 
 use std::collections::VecDeque;
+use std::net::Ipv4Addr;
 
+use firedrill::HostIx;
 use firedrill::orchestrator::{Ending, Fragment, NodeReport, Task};
 use firedrill::say::without_numbers;
 use firedrill::scenario::stack::Section;
@@ -33,6 +35,10 @@ pub(in crate::stack) enum Instruction {
     },
     BeginDrill,
     EndFaults,
+    /// Another host has failed over to this address.
+    Moved(HostIx, Ipv4Addr),
+    /// These replicas stay down, so load balancers no longer choose them.
+    Lost(Vec<HostIx>),
     /// Sets the least pause before a failed probe or program is tried again.
     BackOff(Duration),
     /// For a client that does not end by itself.
@@ -133,7 +139,7 @@ impl Host {
     }
 
     pub(in crate::stack) fn has_step(&self) -> bool {
-        self.commands.all().any(|command| command.step.is_some())
+        self.commands.all().any(|command| command.step.is_some()) || self.is_changing_mode()
     }
 
     /// The command of `setup` or of a step that has yet to end.
@@ -171,6 +177,13 @@ impl Host {
                 (it.may_prepare, it.may_start, it.clients, it.keeps_probing) =
                     (true, true, clients, keeps_probing);
             }
+            Instruction::Moved(host, to) => {
+                self.addresses[host.0].set_ip(to.into());
+                self.launch.hosts.move_host(host, to);
+                self.kernel.net.hosts.move_host(host, to);
+                self.kernel.install_names();
+            }
+            Instruction::Lost(hosts) => self.kernel.net.hosts.stop_balancing(&hosts),
             Instruction::BeginDrill => self.kernel.draw_turns(),
             Instruction::BackOff(pause) => self.supervisor.backoff = pause,
             Instruction::EndFaults => {
@@ -224,6 +237,7 @@ impl Host {
     #[inline]
     pub(super) fn supervise(&mut self, now: Instant) -> bool {
         let has_started = !self.is_running() && self.start_next(now);
+        self.follow_read_only();
         let is_due = self.commands.next_wake().is_some_and(|due| due <= now);
         if is_due {
             self.commands.pass_time(&self.launch, &mut self.kernel);
@@ -266,6 +280,8 @@ impl Host {
         }
         self.supervisor.was_ready = false;
         self.is_ready = self.config.ready.is_none();
+        self.read_only.is_entered = false;
+        self.read_only.failures = 0;
         self.supervisor.started_at = Some(self.kernel.clock.now());
         self.probe_by_command(self.health_pause().unwrap_or(PROBE_EVERY));
     }
@@ -360,6 +376,9 @@ impl Host {
                 step.into_iter().for_each(|step| effects.feel(step));
                 if let NodeReport::Ended(Task::Ready, ending) = &ended {
                     return self.note_probe(ending);
+                }
+                if let NodeReport::Ended(Task::ReadOnly(enters), ending) = &ended {
+                    return self.note_mode_change(*enters, ending, effects);
                 }
                 if let NodeReport::Ended(Task::Setup, ending) = &ended {
                     self.note_setup(ending);

@@ -80,7 +80,19 @@ impl Orchestration {
             self.observations.extend(is_overdue.then_some(Observation::Missed(CHECK.name, why)));
             return is_overdue;
         }
-        let Some(Check { name, host, .. }) = self.stack.checks.get(self.checks.over) else { return true };
+        if self.hosts().any(|host| sim.machine(host).is_some_and(Host::is_changing_mode)) {
+            return false;
+        }
+
+        let Some(check @ Check { name, host, .. }) = self.stack.checks.get(self.checks.over) else {
+            return true;
+        };
+        let lost = self.lost_members(sim);
+        if lost.contains(host) && self.stack.runs_without(check, &lost) {
+            self.checks.over += 1;
+            return false;
+        }
+
         let Some(node) = sim.machine(*host).filter(|node| !node.is_departing()) else {
             let why = format!(
                 "{name:?} cannot run, as {} is down; add a step restart = \"down\"",

@@ -46,8 +46,10 @@ pub(super) fn starter(file: &str) -> Result<(Starter, Translation), String> {
         .collect();
     let dependencies = dependencies(&project, &translation, &servers);
 
-    let marks: String =
-        dependencies.iter().map(|name| format!("[service.{}]\ndependency = true\n\n", bare(name))).collect();
+    let marks: String = dependencies
+        .iter()
+        .map(|name| format!("[service.{}]\ndependency = true\n# failover = true\n\n", bare(name)))
+        .collect();
     let victim = dependencies.first().or(servers.first()).copied().map_or("any", String::as_str);
     let quoted = |text: &str| toml::Value::String(text.to_owned()).to_string();
     let text =

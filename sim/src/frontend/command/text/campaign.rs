@@ -4,7 +4,7 @@ use std::fmt::{self, Display};
 use std::io::{self, Write};
 use std::time::Duration;
 
-use super::page::publish;
+use super::page::publish_with;
 use crate::campaign::{Failed, Found, Gap, Report};
 use crate::command::called::{is_test, name};
 use crate::command::cases::{CampaignResult, first_and_more, noun, reached};
@@ -36,7 +36,8 @@ pub(in crate::frontend::command) fn tell(
         Format::Junit | Format::Sarif | Format::Github => {}
     }
     report.refused.iter().try_for_each(|why| write!(err, "{why}"))?;
-    publish(format, &result.results(), out, err)
+    let overview = result.survival().map(|table| table.markdown()).unwrap_or_default();
+    publish_with(format, &result.results(), &overview, out, err)
 }
 
 /// A campaign, reported in full.
@@ -120,6 +121,10 @@ impl Display for Page<'_> {
                  `dependency = true` to [service.{service}]."
             );
             writeln!(f, "\n  {}", hanging(&advice, 2, cells))?;
+        }
+
+        if let Some(table) = result.survival() {
+            table.write(f, cells)?;
         }
         self.verdict(f)
     }

@@ -22,9 +22,21 @@ pub(in crate::frontend::command) fn publish(
     out: &mut dyn Write,
     err: &mut dyn Write,
 ) -> io::Result<()> {
+    publish_with(format, results, "", out, err)
+}
+
+/// The same, with a section of Markdown at the top of the summary.
+pub(super) fn publish_with(
+    format: Format,
+    results: &Results,
+    overview: &str,
+    out: &mut dyn Write,
+    err: &mut dyn Write,
+) -> io::Result<()> {
     crate::command::warnings::show_if_hidden(results);
     results::write(format, results, out)?;
-    results::append_summary(results).or_else(|why| writeln!(err, "{}: {why}", paint(BAD, "warning")))
+    results::append_summary_with(results, overview)
+        .or_else(|why| writeln!(err, "{}: {why}", paint(BAD, "warning")))
 }
 
 /// What is about to happen, with all values resolved.

@@ -3,7 +3,7 @@
 use crate::file::{Entry, Kind, Problems, suggestion, texts};
 
 /// The kinds of fault, each with its verbs.
-const KINDS: [(&str, &str); 5] = [
+const KINDS: [(&str, &str); 6] = [
     (
         "network",
         "partition isolate cut hold link corrupt_frames replay_frames reset reset_mid_message half_open delay_connection short_reads dns_failure",
@@ -12,6 +12,7 @@ const KINDS: [(&str, &str); 5] = [
     ("process", "crash stop pause starve"),
     ("disk", "disk fail_sync disk_error corrupt_file truncate_file"),
     ("clock", "clock_step clock_rate clock_freeze"),
+    ("failover", "failover read_only"),
 ];
 
 /// A verb that injects a fault.

@@ -44,6 +44,17 @@ const SERVICE: &[Key] = &[
         "Marks a service that is not itself under test. It fails and recovers, but gets no disk or clock \
          faults.",
     ),
+    key(
+        "failover",
+        Kind::BOOL,
+        "Lets random drills move a dependency to a new address, and make it read-only for a while.",
+    ),
+    key(
+        "may_lose",
+        Kind::count(0, 99),
+        "The number of replicas that the service can do without. Some random drills leave that many down through \
+         the checks [default: 0].",
+    ),
     key("aliases", Kind::TEXTS, "Additional host names for the service, such as \"db.internal\"."),
     key(
         "depends_on",

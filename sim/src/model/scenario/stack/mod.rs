@@ -62,8 +62,7 @@ pub struct Stack {
     pub(crate) commands: Vec<Offered>,
     /// Whether the drill waits until all services are ready. Otherwise it begins while they boot.
     pub has_setup: bool,
-    /// Whether the file leaves the length of a random drill open.
-    pub(crate) may_run_longer: bool,
+
     /// For the drill of an artifact: the recorded digest of each image that is still in the cache.
     pub(crate) pinned_images: BTreeMap<String, String>,
     /// `[compose]`
@@ -99,11 +98,26 @@ pub struct Service {
     pub start_within: Duration,
     /// Whether it is something that the application relies on, and is not under test itself.
     pub is_dependency: bool,
+    /// Whether random drills may move it to a new address, and make it read-only.
+    pub fails_over: bool,
+    /// How many of its replicas may stay down.
+    pub(crate) may_lose: usize,
     /// Whether it comes from `use`.
     pub(crate) is_ready_made: bool,
     /// Whether it is written as `[nodes]`, which has defaults of its own.
     pub is_shorthand: bool,
     pub(crate) table: Table,
+}
+
+impl Service {
+    /// Whether random drills use this verb only with `failover = true`.
+    pub(crate) fn is_opt_in(verb: &str) -> bool {
+        matches!(verb, "failover" | "read_only")
+    }
+
+    pub(crate) fn has_read_only_mode(&self) -> bool {
+        self.table.get("read_only_mode").is_some()
+    }
 }
 
 /// The program through which the testbed's clients speak.
@@ -204,7 +218,41 @@ impl Stack {
         if verb == "run" {
             return self.service_of(host).is_some_and(|service| service.section == Section::Service);
         }
-        self.hosts.get(host.0).is_some_and(|(_, faults)| faults.has(verb))
+
+        let Some((_, faults)) = self.hosts.get(host.0) else { return false };
+        if Service::is_opt_in(verb) {
+            let is_excepted =
+                faults.names().any(|name| name == "-failover" || name.strip_prefix('-') == Some(verb));
+            return !is_excepted
+                && self.service_of(host).is_some_and(|service| {
+                    service.fails_over && (verb == "failover" || service.has_read_only_mode())
+                });
+        }
+        faults.has(verb)
+    }
+
+    /// The clients that run a program, and are not only a place for checks.
+    pub(crate) fn client_programs(&self) -> impl Iterator<Item = &Service> {
+        let has_program =
+            |service: &&Service| service.table.get("program").or(service.table.get("image")).is_some();
+        self.services.iter().filter(|service| service.section == Section::Client).filter(has_program)
+    }
+
+    /// The hosts without power that their services can do without, according to `may_lose`.
+    pub fn lost_members(&self, is_off: impl Fn(HostIx) -> bool) -> Vec<HostIx> {
+        let mut lost = Vec::new();
+        for service in self.services.iter().filter(|service| service.may_lose > 0) {
+            let off = service.hosts.iter().copied().filter(|host| is_off(*host));
+            if off.clone().count() <= service.may_lose {
+                lost.extend(off);
+            }
+        }
+        lost
+    }
+
+    /// Whether a check runs on some host other than these.
+    pub fn runs_without(&self, check: &Check, hosts: &[HostIx]) -> bool {
+        self.checks.iter().any(|other| other.name == check.name && !hosts.contains(&other.host))
     }
 
     /// Whether a host keeps its links unless a step names it.

@@ -45,6 +45,8 @@ impl Stack {
             bootstrap: None,
             start_within: START_WITHIN,
             is_dependency: false,
+            fails_over: false,
+            may_lose: 0,
             is_ready_made: false,
             is_shorthand: true,
             table: Table::default(),

@@ -189,8 +189,47 @@ impl Stack {
             is_ready_made: is_service && fields.entry("use").is_some(),
             is_dependency: is_service && fields.bool("dependency", problems) == Some(true),
             is_shorthand: false,
+            fails_over: is_service && fields.bool("failover", problems) == Some(true),
+            may_lose: is_service.then(|| fields.size("may_lose", problems)).flatten().unwrap_or_default(),
             table: Table { span, ..table.clone() },
         });
+        self.check_failover(problems);
+    }
+
+    /// Checks what the service that was added last says about its failover.
+    fn check_failover(&self, problems: &mut Problems) {
+        let Some(service @ Service { name, table, hosts, .. }) = self.services.last() else { return };
+
+        if let Some(entry) = table.get("may_lose")
+            && service.may_lose >= hosts.len()
+        {
+            problems
+                .add(
+                    entry.node.span,
+                    format!("`{name}` would have no replica left"),
+                    format!("it has {}", hosts.len()),
+                )
+                .help("`may_lose` must be less than `replicas`");
+        }
+        if let Some(entry) = table.get("failover")
+            && service.fails_over
+            && !service.is_dependency
+        {
+            problems.add(entry.key_span, format!("`{name}` is not a dependency, so random drills cannot fail it over"), "needs `dependency = true`")
+                .help("mark it as a dependency; if its replicas fail over by themselves, write `may_lose` instead");
+        }
+        if let Some(entry) = table.get(FAULTS.name)
+            && !service.fails_over
+            && self.hosts[hosts[0].0].1.names().any(Service::is_opt_in)
+        {
+            problems
+                .add(
+                    entry.node.span,
+                    "`faults` does not turn on failovers or read-only periods",
+                    "would have no effect",
+                )
+                .help("write failover = true in a dependency");
+        }
     }
 
     fn read_dependencies(&mut self, problems: &mut Problems) {

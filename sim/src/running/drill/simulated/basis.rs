@@ -90,10 +90,14 @@ impl<S: System> Simulated<'_, S> {
         }
     }
 
-    /// The nodes that ran and are down now, except for those that end by themselves.
+    /// The nodes that ran and are down now, except for lost members and those that end by themselves.
     pub(super) fn missing(&self) -> Vec<HostIx> {
+        let lost = self.lost_members();
         let is_missing = |host: &HostIx| {
-            self.booted[host.0] && self.sim.state(*host) == HostState::Down && !self.role(*host).ends
+            self.booted[host.0]
+                && !lost.contains(host)
+                && self.sim.state(*host) == HostState::Down
+                && !self.role(*host).ends
         };
         (0..self.booted.len()).map(HostIx).filter(is_missing).collect()
     }
@@ -144,6 +148,7 @@ impl<S: System> Simulated<'_, S> {
                 "`shared_boot` lasts as long as the drill, so eight seeds give one run".to_owned(),
             );
         }
+        self.note_lost_members();
         self.warn_of_idle_clients();
         self.miss_unfinished();
         self.miss_unasked();

@@ -46,8 +46,10 @@ impl<S: System> Simulated<'_, S> {
 
     /// How many nodes run, and how many ever did. Those that end by themselves are no part of the cluster.
     fn how_many(&self) -> (usize, usize) {
-        let hosts =
-            (0..self.booted.len()).filter(|host| self.booted[*host] && !self.role(HostIx(*host)).ends);
+        let lost = self.lost_members();
+        let hosts = (0..self.booted.len()).filter(|host| {
+            self.booted[*host] && !lost.contains(&HostIx(*host)) && !self.role(HostIx(*host)).ends
+        });
         let (up, hosts): (_, Vec<usize>) = (self.up(), hosts.collect());
         (hosts.iter().filter(|host| up.contains(host)).count(), hosts.len())
     }
@@ -385,7 +387,8 @@ impl<S: System> Simulated<'_, S> {
         let Some(traffic) = self.traffic.as_ref().filter(|_| self.orchestrator.is_some()) else { return };
         let asked: BTreeSet<HostIx> = traffic.history().iter().map(|entry| entry.host).collect();
 
-        for host in asked.into_iter().filter(|host| !traffic.has_served(*host)) {
+        let lost = self.lost_members();
+        for host in asked.into_iter().filter(|host| !traffic.has_served(*host) && !lost.contains(host)) {
             let why = format!("{} never served a client", self.scenario.name_of(host));
             if traffic.has_answered(host) {
                 self.basis.warn(ANSWERS_CLIENTS.name, why);

@@ -151,10 +151,14 @@ impl<S: System> Levers for Simulated<'_, S> {
     }
 
     /// Asks nodes something by a verb of the system's own. Whether anybody was there to be asked.
-    fn own(&mut self, action: &Action, token: Token, _agenda: &mut Agenda<Turn>) -> Vec<Trace> {
+    fn own(&mut self, action: &Action, token: Token, agenda: &mut Agenda<Turn>) -> Vec<Trace> {
         if self.hold.is_reached {
             return Vec::new();
         }
+        if action.is("failover") && S::linux().is_some() {
+            return action.args.named().map(|host| self.fail_over(host, agenda)).collect();
+        }
+
         let asked = self.words.requests.iter().find(|(name, _)| *name == action.verb.name);
         let Some((_, request)) = asked else { return self.begin_inside(action, token) };
         let args = &action.args;

@@ -35,6 +35,10 @@ impl<S: System> Simulated<'_, S> {
             self.tracked[host.0].lives.started = Some(self.now());
         } else if let NodeReport::Worked(program) = report {
             self.count_work(host, program);
+        } else if let NodeReport::Requested = report {
+            self.requests.note_request(host, self.now());
+        } else if let NodeReport::Served = report {
+            self.requests.note_reply(host, self.now());
         } else if let NodeReport::Kernel(note) = report {
             self.warn_of_patterns(note);
         }

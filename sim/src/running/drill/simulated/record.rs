@@ -28,8 +28,9 @@ pub(in crate::running::drill) fn record<S: System>(
     if let Some((broken, host)) = cluster.events.violation.as_mut().zip(culprit) {
         broken.nodes = vec![scenario.name_of(host).to_owned()];
     }
+    let work = cluster.client_work(&steps.firings, phases.drill_end);
     let history = cluster.traffic.as_mut().map(Traffic::take_history).unwrap_or_default();
-    let down = cluster.missing().len();
+    let down = cluster.missing().len() + cluster.lost_members().len();
     let mut passages = cluster.sim.take_traffic(Instant::FAR_FUTURE);
     passages.retain(|passage| passage.sent >= cluster.origin);
     for passage in &mut passages {
@@ -47,6 +48,7 @@ pub(in crate::running::drill) fn record<S: System>(
         kind,
         history,
         down,
+        work,
         passages,
         marks,
         events: cluster.events.kinds,

@@ -12,6 +12,7 @@ use crate::drill::levers::{Levers, Run};
 use crate::orchestrator::Phase;
 use crate::record::{BrokenRule, EventKind, Firing};
 use crate::say::time;
+use crate::scenario::stack::Section;
 use crate::scenario::stack::{ANY_OF, ASSERTION, SETUP};
 use crate::scenario::{Action, LOG, Start, StepIx, Target};
 use crate::system::{About, System};
@@ -59,6 +60,23 @@ impl<S: System> Simulated<'_, S> {
         is_over
     }
 
+    pub(super) fn describe_progress(&self) -> String {
+        let elapsed = self.now().since(Instant::ZERO);
+        let seconds = elapsed.as_secs();
+
+        if self.scenario.has_setup() && self.origin == Instant::ZERO {
+            let servers =
+                self.settings.stack.services.iter().filter(|service| service.section == Section::Service);
+            let hosts: Vec<HostIx> = servers.flat_map(|service| service.hosts.clone()).collect();
+            let started = hosts.iter().filter(|host| self.tracked[host.0].lives.started.is_some()).count();
+            format!("setting up, {started} of {} servers started, {seconds} s simulated", hosts.len())
+        } else if elapsed < self.scenario.time_limit {
+            format!("{seconds} of {} s simulated", self.scenario.time_limit.as_secs())
+        } else {
+            format!("recovery and checks, {seconds} s simulated")
+        }
+    }
+
     /// Plays the set-up, if there is one.
     pub(in crate::running::drill) fn set_up(&mut self) -> Run {
         if !self.scenario.has_setup() {
@@ -85,6 +103,7 @@ impl<S: System> Simulated<'_, S> {
         self.hold.inspector.iter_mut().for_each(|inspector| inspector.begin_drill());
         (self.origin, self.watch.inputs) = (self.sim.now(), 0);
         self.made.clear();
+        self.requests = super::requests::Requests::default();
         for tracked in &mut self.tracked {
             tracked.lives.begin_drill();
             tracked.work = super::work::Work::default();

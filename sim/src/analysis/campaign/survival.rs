@@ -1,0 +1,169 @@
+//! What a system of programs has survived: a table of its services against the situations that random drills try.
+
+use serde::{Deserialize, Serialize};
+
+use super::tested::Tested;
+use super::unchecked::KeptDrill;
+use crate::fuzz::{Pair, round_length};
+
+/// The table of one campaign. It is empty for other systems.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Survival {
+    /// How many consecutive seeds try every cell.
+    pub(crate) round: u64,
+    /// In the order of the situations. A situation that does not concern a service has no cell.
+    pub(crate) cells: Vec<Cell>,
+    /// The drills that belong to no cell, because they mix faults.
+    pub(crate) mixed: Counts,
+}
+
+/// One situation of one service.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Cell {
+    pub(crate) service: String,
+    pub(crate) situation: String,
+    #[serde(flatten)]
+    pub(crate) counts: Counts,
+    /// Why the file rules it out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    obstacle: Option<String>,
+    /// The first drill that failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) example: Option<Example>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Example {
+    pub(crate) seed: u64,
+    pub(crate) identity: String,
+    #[serde(skip)]
+    pub(crate) meets_work: bool,
+    pub(crate) kept: Option<KeptDrill>,
+}
+
+/// Drills by their results.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Counts {
+    pub(crate) survived: u64,
+    pub(crate) failed: u64,
+    /// Those that failed in a way that `known` names.
+    pub(crate) known: u64,
+    /// Those whose fault had no effect or met no work, or that missed a check.
+    pub(crate) inconclusive: u64,
+}
+
+/// What the drills of a cell add up to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Standing {
+    Survived,
+    Failed,
+    Known,
+    NotTried,
+}
+
+impl Counts {
+    pub(crate) const fn standing(self) -> Standing {
+        match self {
+            Self { failed: 1.., .. } => Standing::Failed,
+            Self { known: 1.., .. } => Standing::Known,
+            Self { survived: 1.., .. } => Standing::Survived,
+            _ => Standing::NotTried,
+        }
+    }
+
+    const fn merge(&mut self, other: Self) {
+        self.survived += other.survived;
+        self.failed += other.failed;
+        self.known += other.known;
+        self.inconclusive += other.inconclusive;
+    }
+}
+
+impl Survival {
+    pub(crate) fn new(pairs: &[Pair]) -> Self {
+        let cell = |pair: &Pair| Cell {
+            service: pair.service.clone(),
+            situation: pair.situation().to_owned(),
+            counts: Counts::default(),
+            obstacle: pair.obstacle.map(str::to_owned),
+            example: None,
+        };
+
+        let round = round_length(pairs.iter().filter(|pair| pair.obstacle.is_none()).count());
+        Self { round, cells: pairs.iter().map(cell).collect(), mixed: Counts::default() }
+    }
+
+    pub(crate) const fn is_empty(&self) -> bool {
+        self.cells.is_empty()
+    }
+
+    pub(crate) fn position(&self, service: &str, situation: &str) -> Option<usize> {
+        self.cells.iter().position(|cell| cell.service == service && cell.situation == situation)
+    }
+
+    pub(super) fn add(&mut self, tested: &Tested) {
+        if self.is_empty() {
+            return;
+        }
+
+        let counts = match tested.attempt {
+            Some(attempt) => &mut self.cells[attempt.cell].counts,
+            None => &mut self.mixed,
+        };
+        let has_failed = tested.failure.is_some() && tested.void.is_none();
+        let has_struck = tested.attempt.is_none_or(|attempt| attempt.has_struck);
+        if has_failed {
+            counts.failed += 1;
+        } else if tested.basis.known.is_some() {
+            counts.known += 1;
+        } else if tested.void.is_none() && tested.basis.missed().is_none() && has_struck {
+            counts.survived += 1;
+        } else {
+            counts.inconclusive += 1;
+        }
+
+        if let Some(attempt) = tested.attempt
+            && has_failed
+        {
+            self.cells[attempt.cell].example.get_or_insert_with(|| Example {
+                seed: tested.seed,
+                identity: tested.identity.clone(),
+                meets_work: tested.facts.as_ref().is_some_and(|facts| facts.meets_work),
+                kept: None,
+            });
+        }
+    }
+
+    pub(super) fn merge(&mut self, other: Self) {
+        self.round = self.round.max(other.round);
+        self.mixed.merge(other.mixed);
+
+        for cell in other.cells {
+            // Machines with other versions of a program may have seen other things in their surveys.
+            let Some(index) = self.position(&cell.service, &cell.situation) else {
+                self.cells.push(cell);
+                continue;
+            };
+
+            let own = &mut self.cells[index];
+            own.counts.merge(cell.counts);
+            own.example =
+                own.example.take().into_iter().chain(cell.example).min_by_key(|example| example.seed);
+        }
+    }
+
+    /// Why a cell was not tried, if it was not.
+    pub(crate) fn why_not_tried(&self, cell: &Cell) -> Option<String> {
+        match &cell.obstacle {
+            _ if cell.counts.standing() != Standing::NotTried => None,
+            Some(obstacle) => Some(obstacle.clone()),
+            None if cell.counts.inconclusive > 0 => {
+                Some("the fault had no effect or met no work, or a check did not run".to_owned())
+            }
+            None => {
+                Some(format!("no such drill was played; any {} consecutive seeds include one", self.round))
+            }
+        }
+    }
+}

@@ -1,0 +1,204 @@
+//! The table of services against situations, laid out once for the terminal, the job summary and the page.
+
+use std::fmt;
+
+use serde::Serialize;
+
+use crate::campaign::{Counts, KeptDrill, Standing, Survival};
+use crate::results::markdown_cell;
+use crate::terminal::style::{BAD, FAINT, GOOD, STRONG, paint};
+use crate::terminal::wrap::{hanging, padded, width};
+
+const TITLE: &str = "What the system survived";
+/// Stands for a situation that does not concern a service.
+const NOT_APPLICABLE: &str = "-";
+/// A note counts its cells if there are more than this.
+const NAMED_MAX: usize = 6;
+
+#[derive(Serialize)]
+pub(crate) struct SurvivalTable {
+    services: Vec<String>,
+    rows: Vec<Row>,
+    mixed: Entry,
+    failures: Vec<FailingCell>,
+    /// Why cells were not tried.
+    notes: Vec<String>,
+}
+
+#[derive(Serialize)]
+struct Row {
+    situation: String,
+    /// One for each service.
+    entries: Vec<Option<Entry>>,
+}
+
+#[derive(Serialize)]
+struct Entry {
+    standing: Standing,
+    text: String,
+    why_not_tried: Option<String>,
+    /// The seed of its [`FailingCell`]. A page cannot represent every seed as a number.
+    seed: Option<String>,
+}
+
+#[derive(Serialize)]
+struct FailingCell {
+    name: String,
+    seed: String,
+    identity: String,
+    command: Option<String>,
+    scenario: Option<String>,
+}
+
+impl Entry {
+    fn of(counts: Counts) -> Self {
+        let judged = counts.survived + counts.failed + counts.known;
+        let text = match counts.standing() {
+            Standing::Survived => format!("survived {judged}"),
+            Standing::Failed => format!("FAILED {} of {judged}", counts.failed),
+            Standing::Known => format!("known {} of {judged}", counts.known),
+            Standing::NotTried => "not tried".to_owned(),
+        };
+        Self { standing: counts.standing(), text, why_not_tried: None, seed: None }
+    }
+
+    fn painted(&self, cells: usize) -> String {
+        let style = match self.standing {
+            Standing::Survived => GOOD,
+            Standing::Failed => BAD,
+            Standing::Known => STRONG,
+            Standing::NotTried => FAINT,
+        };
+        format!("{}{}", paint(style, &self.text), " ".repeat(cells.saturating_sub(self.text.len())))
+    }
+
+    fn markdown(&self) -> String {
+        match self.standing {
+            Standing::Survived => format!("✅ {}", self.text),
+            Standing::Failed => format!("❌ **{}**", self.text),
+            Standing::Known | Standing::NotTried => self.text.clone(),
+        }
+    }
+}
+
+impl SurvivalTable {
+    /// `command` gives the command line that plays a failing drill, by its file or its seed. `None` if the campaign has no table.
+    pub(crate) fn new(
+        survival: &Survival,
+        command: impl Fn(Option<&KeptDrill>, u64) -> Option<String>,
+    ) -> Option<Self> {
+        if survival.is_empty() {
+            return None;
+        }
+
+        let mut services: Vec<String> = survival.cells.iter().map(|cell| cell.service.clone()).collect();
+        services.sort_unstable();
+        services.dedup();
+
+        let mut rows: Vec<Row> = Vec::new();
+        let mut failures = Vec::new();
+        let mut reasons: Vec<(String, Vec<String>)> = Vec::new();
+        for cell in &survival.cells {
+            if rows.iter().all(|row| row.situation != cell.situation) {
+                let entries =
+                    services.iter().map(|service| entry(survival, service, &cell.situation)).collect();
+                rows.push(Row { situation: cell.situation.clone(), entries });
+            }
+
+            let name = format!("{} ({})", cell.situation, cell.service);
+            if let Some(example) = &cell.example {
+                failures.push(FailingCell {
+                    name,
+                    seed: example.seed.to_string(),
+                    identity: example.identity.clone(),
+                    command: command(example.kept.as_ref(), example.seed),
+                    scenario: example.kept.as_ref().map(|kept| kept.scenario.clone()),
+                });
+            } else if let Some(why) = survival.why_not_tried(cell) {
+                match reasons.iter_mut().find(|(reason, _)| *reason == why) {
+                    Some((_, names)) => names.push(name),
+                    None => reasons.push((why, vec![name])),
+                }
+            }
+        }
+
+        let note = |(why, names): (String, Vec<String>)| {
+            let cells =
+                if names.len() > NAMED_MAX { format!("{} cells", names.len()) } else { names.join(", ") };
+            format!("Not tried: {cells}: {why}.")
+        };
+        Some(Self {
+            services,
+            rows,
+            mixed: Entry::of(survival.mixed),
+            failures,
+            notes: reasons.into_iter().map(note).collect(),
+        })
+    }
+
+    /// Writes it for a terminal that is this wide. Services that do not fit continue in another block.
+    pub(crate) fn write(&self, f: &mut fmt::Formatter<'_>, cells: usize) -> fmt::Result {
+        let first = self.rows.iter().map(|row| row.situation.len()).fold(TITLE.len(), usize::max) + 2;
+        let texts = self.rows.iter().flat_map(|row| row.entries.iter().flatten()).map(|entry| &entry.text);
+        let column = texts.chain(&self.services).map(|text| width(text)).max().unwrap_or_default() + 2;
+        let per_block = (cells.saturating_sub(first) / column).max(1);
+
+        for (block, services) in self.services.chunks(per_block).enumerate() {
+            let names: String = services.iter().map(|service| padded(service, column)).collect();
+            writeln!(f, "\n  {}", paint(STRONG, format!("{TITLE:first$}{}", names.trim_end())))?;
+
+            for Row { situation, entries } in &self.rows {
+                let shown = entries.iter().skip(block * per_block).take(per_block);
+                let line: String = shown
+                    .map(|entry| {
+                        entry
+                            .as_ref()
+                            .map_or_else(|| padded(NOT_APPLICABLE, column), |entry| entry.painted(column))
+                    })
+                    .collect();
+                writeln!(f, "  {situation:first$}{}", line.trim_end())?;
+            }
+        }
+        writeln!(f, "  {:first$}{}", "mixed, on all services", self.mixed.painted(0))?;
+
+        if !self.failures.is_empty() || !self.notes.is_empty() {
+            writeln!(f)?;
+        }
+        for FailingCell { name, identity, command, .. } in &self.failures {
+            writeln!(f, "  {}", hanging(&format!("{name}: {identity}"), 4, cells))?;
+            command.iter().try_for_each(|command| writeln!(f, "    {command}"))?;
+        }
+        self.notes.iter().try_for_each(|note| writeln!(f, "  {}", paint(FAINT, hanging(note, 4, cells))))
+    }
+
+    pub(crate) fn markdown(&self) -> String {
+        let names: Vec<String> = self.services.iter().map(|service| markdown_cell(service)).collect();
+        let mut text = format!(
+            "### {TITLE}\n\n| situation | {} |\n|---|{}\n",
+            names.join(" | "),
+            "---|".repeat(names.len())
+        );
+
+        for Row { situation, entries } in &self.rows {
+            let entries: Vec<String> = entries
+                .iter()
+                .map(|entry| entry.as_ref().map_or(NOT_APPLICABLE.to_owned(), Entry::markdown))
+                .collect();
+            text += &format!("| {} | {} |\n", markdown_cell(situation), entries.join(" | "));
+        }
+        text += &format!("\nDrills that mix faults: {}\n\n", self.mixed.markdown());
+
+        for FailingCell { name, identity, command, .. } in &self.failures {
+            text += &format!("- **{}**: {}\n", markdown_cell(name), markdown_cell(identity));
+            text.extend(command.iter().map(|command| format!("  - {}\n", markdown_cell(command))));
+        }
+        text.extend(self.notes.iter().map(|note| format!("- {}\n", markdown_cell(note))));
+        text + "\n"
+    }
+}
+
+fn entry(survival: &Survival, service: &str, situation: &str) -> Option<Entry> {
+    let cell = &survival.cells[survival.position(service, situation)?];
+    let seed = cell.example.as_ref().map(|example| example.seed.to_string());
+    Some(Entry { why_not_tried: survival.why_not_tried(cell), seed, ..Entry::of(cell.counts) })
+}

@@ -1,0 +1,107 @@
+//! What each host does while clients are at work, and in which rhythm, as the [survey](super::survey) saw it.
+
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use firedrill_world::HostIx;
+use serde::{Deserialize, Serialize};
+
+use crate::record::Call;
+use crate::scenario::Operation;
+
+/// A kind of call that one host makes repeatedly.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct Routine {
+    pub(super) host: HostIx,
+    pub(super) operation: Operation,
+    /// The port or the shape of the path.
+    pub(super) object: String,
+    pub(super) count: u64,
+    /// The time from one burst of these calls to the next.
+    pub(super) period: Duration,
+    /// The calls in such a burst.
+    pub(super) burst: u64,
+    /// For a request, the time until its answer.
+    pub(super) latency: Duration,
+}
+
+/// The routines of all hosts.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(super) struct Activity {
+    pub(super) routines: Vec<Routine>,
+    /// The first and last request of the clients, if they are idle for much of the drill.
+    pub(super) short_work: Option<RangeInclusive<Duration>>,
+}
+
+impl Activity {
+    /// `in_service_us` is the time after the boot. The objects of `calls` are already reduced to their shapes.
+    pub(super) fn of(calls: &[Call], clients: &[HostIx], in_service_us: RangeInclusive<u64>) -> Self {
+        let limit_us = *in_service_us.end();
+        let is_request = |call: &&Call| {
+            call.operation == Operation::Send && clients.contains(&HostIx(call.host)) && call.at_us < limit_us
+        };
+        let requests = calls.iter().find(is_request).zip(calls.iter().rfind(is_request));
+        let work_us = requests.map(|(first, last)| first.at_us..=last.at_us);
+        let short_work_us = work_us.filter(|work| work.end() - work.start() < limit_us / 4 * 3);
+
+        // The last request still has to be served.
+        let window_us = short_work_us
+            .as_ref()
+            .map_or(in_service_us, |work| *work.start()..=limit_us.min(work.end() + 100_000));
+        let mut moments: BTreeMap<_, Vec<u64>> = BTreeMap::new();
+        let mut answers: BTreeMap<&str, Vec<u64>> = BTreeMap::new();
+        for call in calls.iter().filter(|call| window_us.contains(&call.at_us)) {
+            moments.entry((call.host, call.operation, call.object.as_str())).or_default().push(call.at_us);
+            if call.operation == Operation::Answer {
+                answers.entry(&call.object).or_default().push(call.at_us);
+            }
+        }
+
+        // Under steady load, a fault would wait in vain for a call that belongs to the warm-up.
+        let is_steady = |seen: &[u64]| seen.len() > 1 && seen.last() > Some(&(limit_us / 3 * 2));
+        moments.retain(|_, seen| short_work_us.is_some() || is_steady(seen));
+
+        let mut routines = Vec::new();
+        for ((host, operation, object), seen) in moments {
+            let gaps: Vec<u64> = seen.windows(2).map(|pair| pair[1] - pair[0]).collect();
+            let period_us = typical(gaps.clone());
+            let bursts = gaps.iter().filter(|gap| **gap > period_us / 2).count() + 1;
+
+            let answered = answers.get(object).map_or(&[][..], Vec::as_slice);
+            let wait =
+                |sent: &u64| answered.get(answered.partition_point(|at| at < sent)).map(|at| at - sent);
+            routines.push(Routine {
+                host: HostIx(host),
+                operation,
+                object: object.to_owned(),
+                count: seen.len() as u64,
+                period: Duration::from_micros(period_us),
+                burst: seen.len().div_ceil(bursts) as u64,
+                latency: Duration::from_micros(typical(seen.iter().filter_map(wait).collect())),
+            });
+        }
+
+        let short_work = short_work_us
+            .map(|work| Duration::from_micros(*work.start())..=Duration::from_micros(*work.end()));
+        Self { routines, short_work }
+    }
+
+    pub(super) fn of_hosts(&self, hosts: &[HostIx]) -> Vec<&Routine> {
+        self.routines.iter().filter(|routine| hosts.contains(&routine.host)).collect()
+    }
+}
+
+/// The interval that a random moment typically falls into: the median, weighted by length.
+fn typical(mut intervals: Vec<u64>) -> u64 {
+    intervals.sort_unstable();
+
+    let mut left = intervals.iter().sum::<u64>() / 2;
+    for interval in intervals {
+        if interval >= left {
+            return interval;
+        }
+        left -= interval;
+    }
+    0
+}
