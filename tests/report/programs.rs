@@ -5,7 +5,9 @@ use serde_json::json;
 
 use super::browser::Browser;
 use super::pages::{place, seconds_seen, text};
-use crate::stacks::{Stack, answers_before_it_syncs, charges_twice, has_python, waits_for_a_job};
+use crate::stacks::{
+    Stack, answers_before_it_syncs, charges_twice, fears_two_faults, has_python, waits_for_a_job,
+};
 
 fn open(browser: &mut Browser, stack: &Stack, command: &str) {
     let (_, _, err) = stack.call(command);
@@ -118,5 +120,24 @@ fn a_campaign_lists_its_properties_and_its_failures() {
     let properties = text(&mut browser, "#properties").split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(properties.contains("✗ it balances broken in 3 ✓ it runs held in 3"), "{properties}");
     assert!(text(&mut browser, ".broken").contains("it balances"));
+    assert_eq!(browser.errors, [""; 0]);
+}
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn the_page_of_a_campaign_shows_what_was_survived_and_links_each_failing_cell_to_its_drill() {
+    let Some(mut browser) = Browser::start("survival") else { return };
+    open(
+        &mut browser,
+        &fears_two_faults(),
+        "fuzz stack.toml --seeds 0..11 --shrink-for 0s --report page.html",
+    );
+
+    let first_row = "[...document.querySelector('#survival tbody tr').cells].map((cell) => cell.textContent)";
+    assert_eq!(browser.ask(first_row), json!(["deploy", "✗ FAILED 1 of 1", "✓ survived 1"]));
+    assert!(text(&mut browser, "#survival").contains("add `failover = true`"));
+
+    let linked = "document.querySelector(document.querySelector('#survival td a').hash).textContent";
+    assert!(browser.ask(linked).as_str().is_some_and(|drill| drill.contains("stop = \"app\"")));
     assert_eq!(browser.errors, [""; 0]);
 }

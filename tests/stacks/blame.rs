@@ -117,3 +117,13 @@ fn a_step_without_a_target_says_why() {
         ["1 - restart (no node is down)", "3 - pause (no node matches `any`)"]
     );
 }
+
+#[test]
+fn of_chained_exceptions_the_last_one_is_the_reason() {
+    if super::has_python() {
+        let run = Stack::new("service.app.program = 'python3 -S app.py'")
+            .with("app.py", "import time\ntime.sleep(3)\ntry:\n    {}[0]\nexcept KeyError:\n    int('x')")
+            .run(1);
+        assert_has(&run["violation"]["fact"], "ValueError");
+    }
+}

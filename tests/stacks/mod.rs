@@ -11,6 +11,7 @@ mod checks;
 mod compose;
 mod diagnostics;
 mod drivers;
+mod failover;
 mod findings;
 mod images;
 mod language;
@@ -20,7 +21,9 @@ mod ready_made;
 mod secrets;
 mod services;
 mod shorthand;
+mod situations;
 mod suspects;
+mod work;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -29,6 +32,7 @@ use std::process::Command;
 use serde_json::Value;
 
 pub(crate) use self::causes::{answers_before_it_syncs, charges_twice};
+pub(crate) use self::situations::fears_two_faults;
 pub(crate) use self::suspects::waits_for_a_job;
 
 /// A service that does nothing.

@@ -85,34 +85,6 @@ fn a_slow_recovery_is_told_from_none() {
 }
 
 #[test]
-fn some_random_drills_take_a_dependency_away_for_a_minute_unless_the_file_limits_them() {
-    let text =
-        format!("[service.db]\n{IDLE}\ndependency = true\n[service.app]\nprogram = 'sleep 60'\nfaults = []");
-    let campaign = "fuzz stack.toml --seeds 0..4 --shrink-for 0s --keep found";
-    assert_eq!(Stack::new(&text).call(campaign).0, 0);
-
-    let unlimited = Stack::new("").with("stack.toml", &text);
-    assert_eq!(unlimited.call(campaign).0, 1);
-    assert_has(&unlimited.json("run found/stays-up-3.toml", 1)["timeline"], "stop db");
-}
-
-#[test]
-fn some_random_drills_take_only_a_dependency_away_again_and_again() {
-    let db = "[service.db]\nprogram = 'sh -c \"echo >>boots; sync; exec sleep 9999\"'\ndependency = true";
-    let check = "[[check]]\nname = 'few boots'\non = 'db'\nafter_recovery = 'test $(wc -l <boots) -lt 4'";
-    let stack = Stack::new("").with("stack.toml", &format!("{db}\n[service.app]\n{IDLE}\n{check}"));
-
-    for (seed, verb) in [(1, "crash"), (5, "stop"), (9, "kill")] {
-        let campaign = format!("fuzz stack.toml --seeds {seed}..{} --shrink-for 0s --keep found", seed + 1);
-        let report = stack.json(&campaign, 1);
-
-        let finding = report["failures"][0]["found"]["scenario"].as_str().unwrap();
-        assert!(finding.matches(&format!("{verb} = \"db\"")).count() >= 3, "{finding}");
-        assert!(!finding.contains("\"app\""), "{finding}");
-    }
-}
-
-#[test]
 fn a_service_may_take_minutes_to_get_ready_again() {
     let stack = |seconds: u32, more: &str| {
         let app = "[service.app]\nprogram = 'sh app'\nready = { run = 'test ! -e down' }";

@@ -3,7 +3,7 @@
 
 Each result is kept in the folder as soon as it is known, so the same command resumes after Ctrl-C. The exit code is 1 if
 a fixed release fails, or if aimed faults miss a bug that the command names. The finding for a bug of a library counts
-only if it passes on the fixed release.
+only if it passes on the fixed release, and that for a server only if the fixed release does not fail in the same way.
 """
 
 import argparse
@@ -84,17 +84,23 @@ def shows_bug(firedrill: str, bug: dict[str, Any], finding: Path) -> bool:
     return re.search(bug["signature"], output) is not None
 
 
-def passes_on_fix(firedrill: str, bug: dict[str, Any], finding: Path) -> bool:
+def is_gone_on_fix(firedrill: str, bug: dict[str, Any], finding: Path) -> bool:
     """Plays a copy of the finding, with all its seeds, on the stack of the fixed release."""
     stack = f"stack = {json.dumps(str(HERE / bug['name'] / 'fixed.toml'))}"
     text, count = re.subn(r"(?m)^stack = .*$", lambda _: stack, finding.read_text())
-    if count != 1:
-        sys.exit(f"{finding} does not name its stack")
+    if count == 0:
+        # The finding of a file with [nodes] has a copy of its settings. Only the shared boot belongs to the drill.
+        boot = "".join(f"config.{line}\n" for line in re.findall(r"(?m)^shared_boot = .*$", text))
+        text = f"{text[: text.index('[nodes]')]}{stack}\n{boot}{text[text.index('[[step]]') :]}"
 
     copy = finding.with_stem(f"{finding.stem}-on-fix")
     copy.write_text(text)
-    code, _ = play(firedrill, copy)
-    return code == 0
+    code, output = play(firedrill, copy)
+    if bug["is_library"]:
+        return code == 0
+
+    # A fixed server may have other bugs, or no longer make the call that a step waits for.
+    return code in (0, 4) or code in (1, 3) and re.search(bug["signature"], output) is None
 
 
 def hunt(options: argparse.Namespace, bug: dict[str, Any], way: str, start: int) -> Hunt:
@@ -127,8 +133,8 @@ def hunt(options: argparse.Namespace, bug: dict[str, Any], way: str, start: int)
             drill = str(folder / f"{failed['found']['name']}.toml") if failed["found"] else ""
             if not drill or not shows_bug(options.firedrill, bug, Path(drill)):
                 result.others.append((failed["identity"], drill))
-            elif bug["is_library"] and not passes_on_fix(options.firedrill, bug, Path(drill)):
-                result.others.append((f"{failed['identity']} (does not pass on the fix)", drill))
+            elif bug["fixed"] and not is_gone_on_fix(options.firedrill, bug, Path(drill)):
+                result.others.append((f"{failed['identity']} (also on the fix)", drill))
             else:
                 result.finding, result.steps = drill, failed["found"]["steps"][1]
     (folder / "hunt.json").write_text(json.dumps(asdict(result)))
@@ -167,6 +173,7 @@ def main() -> None:
     parser.add_argument("firedrill", type=os.path.abspath, help="an optimised build")
     parser.add_argument("names", nargs="*", help="bugs of the list; all without one")
     parser.add_argument("--libraries", action="store_true", help="the list is libraries.toml, not bugs.toml")
+    parser.add_argument("--held-out", action="store_true", help="the list is held-out.toml, which also has libraries")
     parser.add_argument("--ways", help=f"some of {','.join(WAYS)}; by default aimed, and for servers plain and fixed")
     parser.add_argument("--minutes", type=float, default=10, help="of CPU, after which a bug counts as missed")
     parser.add_argument("--starts", type=int, default=STARTS, help="of a hunt that takes less than two minutes")
@@ -175,12 +182,13 @@ def main() -> None:
     parser.add_argument("--jobs", type=int, default=os.cpu_count())
     parser.add_argument("--folder", type=lambda path: Path(path).resolve(), default=HERE / "../../../../target/bugs")
     options = parser.parse_intermixed_args()
+    options.libraries |= options.held_out
 
     ways = (options.ways or ("aimed" if options.libraries else "aimed,plain,fixed")).split(",")
     if unknown := set(ways) - set(WAYS):
         parser.error(f"there is no way called {unknown.pop()}")
 
-    listing = HERE / ("libraries.toml" if options.libraries else "bugs.toml")
+    listing = HERE / ("held-out.toml" if options.held_out else "libraries.toml" if options.libraries else "bugs.toml")
     bugs = [bug | {"is_library": options.libraries} for bug in tomllib.loads(listing.read_text())["bug"]]
     if unknown := set(options.names) - {bug["name"] for bug in bugs}:
         parser.error(f"{listing.name} has no bug called {unknown.pop()}")

@@ -244,7 +244,7 @@ impl Kernel {
         // A client of the drill would wait for ever.
         let is_meant =
             |(_, peer): &(SocketAddr, SocketAddr)| tells_peer || self.net.hosts.is_known(peer.ip());
-        let connections: Vec<_> = self.net.connections(port).filter(is_meant).collect();
+        let connections: Vec<_> = self.net.resettable_connections(port).filter(is_meant).collect();
         connections.iter().for_each(|ends| self.net.break_off(*ends, tells_peer));
         let (count, unknown) =
             (connections.len(), if tells_peer { "" } else { ", and the other end is not told" });

@@ -406,7 +406,23 @@ impl Network {
 
     /// The open connections that leave this machine, each by its own end and the peer's.
     pub(crate) fn connections(&self, port: Option<u16>) -> impl Iterator<Item = (SocketAddr, SocketAddr)> {
-        let is_open = |id: SocketId| matches!(&self[id].protocol, Protocol::Tcp(Tcp { stream: Some(stream), .. }) if stream.is_open());
+        self.connections_where(port, Stream::is_open)
+    }
+
+    /// The same, and those that are open only for the peer so far.
+    pub(crate) fn resettable_connections(
+        &self,
+        port: Option<u16>,
+    ) -> impl Iterator<Item = (SocketAddr, SocketAddr)> {
+        self.connections_where(port, |stream| stream.is_open() || stream.is_syn_received())
+    }
+
+    fn connections_where(
+        &self,
+        port: Option<u16>,
+        counts: fn(&Stream) -> bool,
+    ) -> impl Iterator<Item = (SocketAddr, SocketAddr)> {
+        let is_open = move |id: SocketId| matches!(&self[id].protocol, Protocol::Tcp(Tcp { stream: Some(stream), .. }) if counts(stream));
         let open = self.streams.iter().filter(move |(_, id)| is_open(**id)).map(|(ends, _)| *ends);
         open.filter(move |(own, peer)| {
             !self.hosts.is_own(peer.ip()) && port.is_none_or(|port| [own.port(), peer.port()].contains(&port))

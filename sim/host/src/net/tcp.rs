@@ -173,6 +173,11 @@ impl Stream {
         self.state == State::Open
     }
 
+    /// Whether only the last packet of the handshake is missing. The peer may have sent its request already.
+    pub(crate) fn is_syn_received(&self) -> bool {
+        self.state == State::Answered
+    }
+
     pub(crate) const fn id(&self) -> u32 {
         self.id
     }

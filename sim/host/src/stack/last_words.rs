@@ -16,6 +16,10 @@ const ALARMS: [(&[&str], usize); 3] = [
     (&["bad ", "corrupt", "cannot", "can't", "unable"], 2),
 ];
 
+/// Python prints these between an exception and the later one that ends the program.
+const CHAINED_EXCEPTIONS: [&str; 2] =
+    ["During handling of the above exception", "The above exception was the direct cause"];
+
 /// The last lines of each host, with their moments.
 #[derive(Debug, Default)]
 pub(crate) struct LastWords(BTreeMap<HostIx, VecDeque<(Instant, String)>>);
@@ -35,6 +39,11 @@ impl LastWords {
         let recent =
             all.iter().filter(|(at, line)| now.since(*at) <= AT_ONCE.min(uptime) && !line.trim().is_empty());
         let mut lines: Vec<&(Instant, String)> = recent.collect();
+        if let Some(link) =
+            lines.iter().rposition(|(_, line)| CHAINED_EXCEPTIONS.iter().any(|link| line.starts_with(link)))
+        {
+            lines.drain(..=link);
+        }
         while lines.len() > 1 && lines.pop_if(|(_, line)| is_farewell(line)).is_some() {}
         // Frames name functions such as `panic_fmt`. Most runtimes indent them, and Go indents the file below each.
         let is_frame = |place: usize| {

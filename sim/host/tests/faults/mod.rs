@@ -43,3 +43,29 @@ fn the_faults_of_a_broken_disk_are_drawn_only_on_request() {
         assert!(!has(&usual) && has(&drawn(&format!("survives = ['{fault}']"))), "{fault}");
     }
 }
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn every_random_drill_is_a_valid_file_within_the_limits_of_its_scenario() {
+    let writer = "program = 'bash -c \"while sleep 0.2; do echo >>log; echo >/dev/udp/10.0.0.1/9; done\"'";
+    let stack = format!(
+        "service.app = {{ {writer}, replicas = 3, may_lose = 1 }}\nclient.user.program = 'true'
+service.db = {{ {writer}, dependency = true, failover = true, read_only_mode = {{ enter = 'true', leave = 'true' }} }}"
+    );
+    let nodes = format!("nodes.count = 2\nconfig = {{ {writer}, survives = ['unsynced', 'corrupt_file'] }}");
+
+    for hosts in [stack, nodes] {
+        for limit in ["", "time_limit = '20ms'", "time_limit = '3s'"] {
+            for options in ["", "fuzz.aim = false", "fuzz.intensity = 1"] {
+                let like = parse(&format!("{limit}\n{options}\n{hosts}"))
+                    .unwrap_or_else(|problems| panic!("{problems}"));
+
+                for drill in (0..70).map(Programs.random(Some(&like))) {
+                    assert!(limit.is_empty() || drill.time_limit == like.time_limit);
+                    parse(&drill.to_toml(""))
+                        .unwrap_or_else(|problems| panic!("{limit} {options}: {problems}"));
+                }
+            }
+        }
+    }
+}

@@ -29,8 +29,8 @@ fn assert_found(verb: &str, like: &DrillSpec) {
         };
         !meant.is_empty() && fails(&drill) && (fails_with(meant) || !fails_with(others))
     };
-    // A race also needs luck: about one drill in fifteen finds it.
-    let count = if verb == "starve" { 100 } else { 20 };
+    // One round tries each situation. A race also needs luck, and a half-open connection matters at only one of its ends.
+    let count = if ["starve", "half_open"].contains(&verb) { 100 } else { 37 };
     let mut drills = (0..count).map(Programs.random(Some(like)));
     assert!(!has_python() || drills.any(is_found), "no drill fails by `{verb}`");
 }

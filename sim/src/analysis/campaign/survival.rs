@@ -90,7 +90,7 @@ impl Survival {
             example: None,
         };
 
-        let round = round_length(pairs.iter().filter(|pair| pair.obstacle.is_none()).count());
+        let round = round_length(pairs);
         Self { round, cells: pairs.iter().map(cell).collect(), mixed: Counts::default() }
     }
 

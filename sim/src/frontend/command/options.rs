@@ -20,7 +20,7 @@ pub const JOBS_MAX: u16 = 1_024;
 const COMMIT_BITS: u32 = 48;
 
 /// Over the options that look at what drills reach.
-const STEERING: &str = "Steering and stopping";
+const STEERING: &str = "Coverage";
 /// Fewer drills without news say nothing.
 const QUIET_MIN: u64 = 30;
 

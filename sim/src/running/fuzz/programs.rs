@@ -29,8 +29,12 @@ pub(super) fn add_steps(
 ) {
     let mut pairs = Rota { like: drill, words, tuning, survey }.pairs();
     pairs.retain(|pair| pair.obstacle.is_none());
-    let round = drill.seed / round_length(pairs.len());
-    let in_turn = turn(drill.seed, pairs.len()).map(|index| &pairs[index]);
+    // Neighbours in this list get turns that are far apart, so services alternate.
+    pairs.sort_by_key(|pair| pair.hosts[0]);
+
+    let length = round_length(&pairs);
+    let round = drill.seed / length;
+    let in_turn = turn(drill.seed, pairs.len(), length).map(|index| &pairs[index]);
 
     let strikes_boot = match in_turn {
         Some(pair) => pair.situation.course == Course::FirstStart,

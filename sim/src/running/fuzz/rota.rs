@@ -12,10 +12,10 @@ use crate::file::Value;
 use crate::scenario::stack::{Section, Service};
 use crate::scenario::{Dialect, DrillSpec, FuzzOptions, Operation, Verb};
 
-/// Mixed drills fill a round up to this length, as long as they are no more than about half of it. A small table usually means that a
-/// server is under test, and the bugs of servers need several kinds of fault.
+/// Without a dependency, a server is under test, and its bugs often need several kinds of fault. Mixed drills then fill a round up to
+/// this length, or to about half of it.
 const ROUND_FILLED_TO: usize = 37;
-/// A larger table has one mixed drill for this many pairs.
+/// Any round has at least one mixed drill for this many pairs.
 const PAIRS_PER_MIXED_DRILL: usize = 4;
 
 /// A service and a situation that concerns it.
@@ -25,6 +25,7 @@ pub(crate) struct Pair {
     pub(super) verb: &'static Verb,
     /// The replicas that may get the fault.
     pub(super) hosts: Vec<HostIx>,
+    is_of_dependency: bool,
     /// Why no drill tries it, if none does.
     pub(crate) obstacle: Option<&'static str>,
 }
@@ -135,7 +136,8 @@ impl<'a> Rota<'a> {
             }
             _ => None,
         };
-        Some(Pair { service: group.name.to_owned(), situation, verb, hosts, obstacle })
+        let is_of_dependency = self.holds(Condition::Dependency, group);
+        Some(Pair { is_of_dependency, service: group.name.to_owned(), situation, verb, hosts, obstacle })
     }
 
     fn targets(self, situation: &Situation, verb: &Verb, group: &Group<'_>) -> Vec<HostIx> {
@@ -215,17 +217,22 @@ impl<'a> Rota<'a> {
     }
 }
 
-/// How many consecutive seeds try each of this many pairs.
-pub(crate) fn round_length(pairs: usize) -> u64 {
-    let least = (pairs + pairs.div_ceil(PAIRS_PER_MIXED_DRILL)).max(ROUND_FILLED_TO.min(pairs * 2));
+/// How many consecutive seeds try each of these pairs that the file allows.
+pub(crate) fn round_length(pairs: &[Pair]) -> u64 {
+    let mut allowed = pairs.iter().filter(|pair| pair.obstacle.is_none());
+    length_for(allowed.clone().count(), allowed.any(|pair| pair.is_of_dependency))
+}
+
+fn length_for(pairs: usize, has_dependency: bool) -> u64 {
+    let filled = if has_dependency { 0 } else { ROUND_FILLED_TO.min(pairs * 2) };
+    let least = filled.max(pairs + pairs.div_ceil(PAIRS_PER_MIXED_DRILL));
+
     let is_prime = |number: &u64| (2..=number.isqrt()).all(|divisor| !number.is_multiple_of(divisor));
     (least.max(2) as u64..).find(is_prime).expect("there is always a larger prime")
 }
 
 /// The index of the pair that a seed tries, or `None` for a mixed drill.
-pub(super) fn turn(seed: u64, pairs: usize) -> Option<usize> {
-    let length = round_length(pairs);
-
+pub(super) fn turn(seed: u64, pairs: usize, length: u64) -> Option<usize> {
     // A stride near the golden section keeps similar rows apart, so that even a few seeds see several kinds of fault.
     let stride = (length * 382).div_ceil(1_000);
     usize::try_from(seed % length * stride % length).ok().filter(|index| *index < pairs)
@@ -235,15 +242,15 @@ pub(super) fn turn(seed: u64, pairs: usize) -> Option<usize> {
 mod tests {
     use proptest::prelude::*;
 
-    use super::{round_length, turn};
+    use super::{length_for, turn};
 
     proptest! {
         #[test]
-        fn a_round_tries_each_pair_once_from_any_seed_and_in_any_shard(pairs in 0..200_usize, first in 0..u64::MAX / 2, shards in 1..20_u64) {
-            let length = round_length(pairs);
+        fn a_round_tries_each_pair_once_from_any_seed_and_in_any_shard(pairs in 0..200_usize, first in 0..u64::MAX / 2, shards in 1..20_u64, has_dependency: bool) {
+            let length = length_for(pairs, has_dependency);
             prop_assume!(shards % length != 0);
 
-            let mut tried: Vec<usize> = (0..length).filter_map(|place| turn(first + place * shards, pairs)).collect();
+            let mut tried: Vec<usize> = (0..length).filter_map(|place| turn(first + place * shards, pairs, length)).collect();
             tried.sort_unstable();
             prop_assert_eq!(tried, Vec::from_iter(0..pairs));
             prop_assert!((length - pairs as u64) * 5 >= length, "a fifth of the drills are mixed");

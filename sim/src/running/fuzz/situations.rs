@@ -133,7 +133,7 @@ const LOST_MEMBER: Situation =
 /// In the order of a report.
 pub(super) const SITUATIONS: &[Situation] = &[
     Situation { name: "deploy", verbs: &["stop"], ..OUTAGE },
-    Situation { name: "crash", verbs: &["crash"], ..OUTAGE },
+    Situation { name: "crash", verbs: &["crash"], values: sometimes_only_a_worker, ..OUTAGE },
     Situation { name: "power loss", verbs: &["kill", "restart"], ..OUTAGE },
     Situation {
         name: "interrupted first start",
@@ -306,4 +306,9 @@ pub(super) const SITUATIONS: &[Situation] = &[
 /// From minutes, as after a late NTP correction, to a day.
 fn clock_step_us(draw: &mut Draw<'_>) -> i64 {
     draw.one_of(&[2, 10, 60, 24 * 60]) * 60_000_000
+}
+
+/// The OOM killer often takes one worker, and leaves its parent running.
+fn sometimes_only_a_worker(crash: Action, draw: &mut Draw<'_>) -> Action {
+    crash.with_some("worker", draw.one_in(4).map(|()| Value::Truth(true)))
 }

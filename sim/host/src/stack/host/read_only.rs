@@ -63,7 +63,11 @@ impl Host {
     pub(super) fn note_mode_change(&mut self, enters: bool, ending: &Ending, effects: &mut Effects<Self>) {
         if !ending.is_success() {
             self.read_only.failures += 1;
-            if self.read_only.failures == TRIES_MAX {
+
+            // The period may be over before the tries are.
+            let is_too_late =
+                enters && self.read_only.faults.is_empty() && self.read_only.failures > 1 && self.is_ready();
+            if self.read_only.failures == TRIES_MAX || is_too_late {
                 let ending = Ending { how: ending.failure(), ..Ending::default() };
                 self.report(NodeReport::Ended(Task::ReadOnly(enters), ending), effects);
             }

@@ -1,0 +1,72 @@
+//! Faults have to meet the work of clients, in campaigns and in findings.
+
+use super::situations::{PYTHON, campaign, cells, counter, edited};
+use super::{IDLE, Stack, assert_has, has_python};
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn faults_meet_a_client_that_is_done_at_once() {
+    if !has_python() {
+        return;
+    }
+
+    let check = "[[check]]\nname = 'once'\non = 'db'\nafter_recovery = 'test $(wc -c <count) = 30'";
+    let stack =
+        edited(counter(&format!("[client.user]\nprogram = '{PYTHON} retry'\n{check}")), "'5s'", "'60s'");
+
+    let report = campaign(&stack, "reset,cut", 7, 1);
+    assert_eq!(cells(&report, "failed"), ["db lost reply"]);
+    assert_eq!(cells(&report, "survived"), ["db lost request", "db broken reconnect"]);
+}
+
+#[test]
+fn a_campaign_whose_client_waits_until_the_faults_are_over_is_incomplete() {
+    let stack = Stack::new(&format!("service.db.{IDLE}\nclient.user.program = 'bash user'"))
+        .with("user", "sleep 6; echo >/dev/udp/db/9");
+    let report = campaign(&stack, "kill", 4, 4);
+    assert_has(&report["unchecked"], "no fault met a client's requests");
+    assert_eq!(cells(&report, "survived"), [""; 0]);
+
+    let stack =
+        edited(stack, "service.db", "oracles.off.meets_work = 'it only looks afterwards'\nservice.db");
+    campaign(&stack, "kill", 4, 0);
+
+    let stack = edited(stack, "oracles.off", "#")
+        .with("user", "for _ in 1 2 3 4 5; do echo >/dev/udp/db/9; sleep 1; done");
+    assert_eq!(cells(&campaign(&stack, "kill", 4, 0), "survived"), ["db power loss"]);
+}
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn a_finding_keeps_served_work_and_is_stale_without_any() {
+    if !has_python() {
+        return;
+    }
+
+    let stack = counter(&format!(
+        "faults = ['stop']\n[client.user]\nprogram = '{PYTHON} load'
+[[check]]\nname = 'one start'\non = 'db'\nafter_recovery = 'test $(wc -l <starts) = 1'
+[[check]]\nname = 'something was served'\nafter_recovery = 'test -s served'"
+    ));
+    let stack = edited(stack, &format!("{PYTHON} serve"), "sh db")
+        .with("db", &format!("echo >>starts; exec {PYTHON} serve"));
+    let report = stack.json("fuzz stack.toml --fail-fast", 1);
+    let found = &report["failures"][0]["found"];
+    assert!(found["steps"][1].as_u64() <= Some(2), "{found}");
+
+    let file = format!("findings/{}.toml", found["name"].as_str().unwrap());
+    let run = format!("run {file} --seeds {}", found["seed"]);
+    let stack = stack.with("db", &format!("echo >starts; exec {PYTHON} serve"));
+    stack.json(&run, 0);
+
+    // A fixed time keeps the step firing when its client is gone.
+    let finding =
+        "stack = '../stack.toml'\ntime_limit = '2s'\nstep = [{ at = '1s', restart = 'db' }]\n[finding]\n";
+    assert_has(&found["scenario"], "meets_work = true");
+    let stack = edited(stack, &format!("{PYTHON} load"), "cp db served")
+        .with(&file, &format!("{finding}meets_work = true"));
+    assert_eq!(stack.json(&run, 4)["verdict"], "stale");
+
+    // The findings of earlier releases have recorded no work.
+    stack.with(&file, finding).json(&run, 0);
+}
