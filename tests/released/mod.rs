@@ -101,6 +101,9 @@ fn every_command_of_each_release_takes_its_flags() {
             let (_, help, _) = firedrill(&[&command, "--help"], &[]);
             let is_apart = |letter: char| !(letter.is_alphanumeric() || letter == '-');
             let gone = flags.iter().filter(|flag| !help.split(is_apart).any(|word| word == *flag));
+            // A hidden flag has to be accepted all the same.
+            let gone =
+                gone.filter(|flag| *flag != "--steer" || firedrill(&[&command, flag, "--help"], &[]).0 != 0);
             assert_eq!(gone.collect::<Vec<_>>(), [""; 0], "{command} of {}", release.display());
         }
     }

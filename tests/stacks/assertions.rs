@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::{IDLE, Stack, assert_has, has_python, lines};
+use super::{IDLE, NO_REQUESTS, Stack, assert_has, has_python, lines};
 
 /// `say TYPE MESSAGE CONDITION [MORE]`
 const SAY: &str = r#"say() {
@@ -38,8 +38,10 @@ fn a_step_waits_for_an_assertion_and_a_garbled_one_is_no_pass() {
 #[test]
 fn shards_add_up_what_held_and_a_campaign_demands_what_none_reached() {
     let script = r#"say always sums true; say sometimes retries false; say reachability panics false ',"hit":false,"must_hit":false'"#;
-    let mut stack =
-        asserting(&format!("service.db = {{ {IDLE} }}\nclient.app.program = 'sh app.sh'"), script);
+    let mut stack = asserting(
+        &format!("service.db = {{ {IDLE} }}\nclient.app.program = 'sh app.sh'\n{NO_REQUESTS}"),
+        script,
+    );
     for shard in ["1", "2"] {
         let report = stack.json(&format!("fuzz stack.toml --seeds 0..6 --shard {shard}/2"), 0);
         stack = stack.with(&format!("{shard}.json"), &report.to_string());

@@ -11,17 +11,16 @@ fn random_drills_strike_only_where_the_file_allows_and_draw_its_commands() {
 service.bank.faults = ['-power', '-process', '-disk', '-clock', '-short_reads']
 service.db = { replicas = 3, faults = [], bootstrap = 'touch primary' }
 client.user = { program = 'mkdir started' }
+oracles.off.meets_work = 'the client sends nothing'
 role.primary = { service = 'db', run = 'test -e primary', faults = ['power'] }
 command = [{ on = 'db', run = 'true' }]",
     );
     let report = stack.with("fragile.sh", fragile).json("fuzz stack.toml --seeds 0..40", 0);
     let fired = |verb: &str| report["coverage"]["verbs"][verb].as_u64().unwrap();
     assert_eq!(["crash", "stop", "pause", "disk", "clock_step", "short_reads"].map(fired), [0; 6]);
+    assert!(["isolate", "partition", "hold"].map(fired).iter().sum::<u64>() > 2, "{report}");
     let effective = |verb: &str| report["coverage"]["effective"][verb].as_u64().unwrap();
-    assert!(
-        ["kill", "restart", "run", "dns_failure"].map(effective).iter().all(|drills| *drills > 2),
-        "{report}"
-    );
+    assert!(["kill", "restart", "run"].map(effective).iter().all(|drills| *drills > 2), "{report}");
 }
 
 #[test]

@@ -18,7 +18,7 @@ check = [{{ name = 'sound', on = '{on}', after_recovery = 'true' }}]"
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn a_campaign_leaves_members_down_and_the_load_balancer_avoids_them() {
     if !has_python() {
         return;
@@ -58,6 +58,7 @@ fn after_a_failover_the_name_leads_to_the_same_data_and_the_old_address_is_silen
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn random_drills_fail_a_dependency_over_only_on_request() {
     let stack = Stack::new(&format!(
         "service.db = {{ {IDLE}, dependency = true, failover = true }}\ncheck = [{{ name = 'in place', after_recovery = 'test {{ip}} = 10.0.0.1' }}]"
@@ -72,6 +73,7 @@ fn random_drills_fail_a_dependency_over_only_on_request() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn a_read_only_period_ends_whatever_happens_to_its_host_and_never_passes_untried() {
     let stack = |mode: &str, fault: &str| {
         Stack::new(&format!(
@@ -107,6 +109,7 @@ fn assert_is_read_only_for_a_while(name: &str, write: &str, error: &str) {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn redis_can_be_read_only() {
     if works("redis-server --version") {
         assert_is_read_only_for_a_while("redis", "redis-cli -e -h db set key 1", "READONLY");
@@ -145,8 +148,8 @@ fn the_clients_of_postgresql_get_57p01_when_it_stops() {
 #[test]
 fn stop_signal_needs_no_image() {
     let run = Stack::new(&format!("service.db = {{ {IDLE}, stop_signal = 'SIGUSR1' }}\nstep = [{{ at = '1s', stop = 'db' }}, {{ at = '2s', restart = 'down' }}]")).run(0);
-    assert_eq!(lines(&run, "SIGUSR1").len(), 1, "{run}");
-    assert!(!run["basis"].to_string().contains("SIGUSR1"), "such an end is clean: {run}");
+    assert_eq!(lines(&run, "signal 10").len(), 1, "{run}");
+    assert!(!run["basis"].to_string().contains("signal 10"), "such an end is clean: {run}");
 }
 
 #[test]

@@ -38,6 +38,9 @@ pub(crate) use self::suspects::waits_for_a_job;
 /// A service that does nothing.
 pub(crate) const IDLE: &str = "program = 'sleep 1000'";
 
+/// For a campaign whose client does not use the network.
+pub(crate) const NO_REQUESTS: &str = "oracles.off.meets_work = 'the client sends nothing'";
+
 /// The folder of a test, with `stack.toml` in it.
 pub(crate) struct Stack(pub(crate) PathBuf);
 

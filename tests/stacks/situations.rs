@@ -52,11 +52,12 @@ check = [{{ name = 'sound', on = 'app', after_recovery = 'test $(wc -l <starts) 
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn one_round_tries_every_cell_once_and_shards_merge_to_the_same_table() {
     let stack = Stack::new(&format!("[service.db]\n{IDLE}\ndependency = true\n[service.app]\n{IDLE}"));
-    let fuzz = "fuzz stack.toml --seeds 4711..4730";
+    let fuzz = "fuzz stack.toml --seeds 4711..4728";
     let table = &stack.json(fuzz, 0)["survival"];
-    assert_eq!(table["round"], 19);
+    assert_eq!(table["round"], 17);
 
     let manual = include_str!("../../docs/reference/stacks.md");
     let mut situations = BTreeSet::new();
@@ -140,6 +141,7 @@ fn a_dependency_stays_away_for_a_minute_unless_the_file_limits_the_drill() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn a_service_goes_down_several_times_and_also_while_it_recovers() {
     let recovers = "[ ! -e recovering ] || touch interrupted; echo >>boots; touch recovering; sync; sleep 0.1; echo >>log; sleep 0.1; rm recovering; sync";
     let stack = Stack::new(

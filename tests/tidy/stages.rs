@@ -11,9 +11,9 @@ use super::{File, files, report};
 /// The folders of `sim/src`, each with its modules.
 const STAGES: [(&str, &str); 6] = [
     ("model", "verdict text file seeds outcome exit scenario schema clients record"),
-    ("running", "stop stall inspect orchestrator system fuzz drill"),
+    ("running", "stop progress stall inspect orchestrator system fuzz drill"),
     ("analysis", "artifact shrink steer why explain backend replay campaign"),
-    ("output", "terminal page results story"),
+    ("output", "terminal results survival page story"),
     ("adapters", "interface systems"),
     ("frontend", "starter command library harness in_test compat"),
 ];

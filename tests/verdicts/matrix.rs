@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::stacks::Stack;
+use crate::stacks::{NO_REQUESTS, Stack};
 
 /// A prime, so that the sample does not keep step with a dimension.
 const USUAL_STRIDE: usize = 397;
@@ -199,7 +199,10 @@ impl Case {
         let mut steps = format!("{{ at = '500ms', {fault} }}, {{ at = '700ms', restart = 'down' }}");
         let rest = match self.place {
             Place::Client => {
-                format!("client.user = {{ program = 'sh act.sh', ends = {} }}", self.phase != Phase::Shutdown)
+                format!(
+                    "client.user = {{ program = 'sh act.sh', ends = {} }}\n{NO_REQUESTS}",
+                    self.phase != Phase::Shutdown
+                )
             }
             Place::Check => "[[check]]\nname = 'it holds'\nalways = '. ./act.sh'\non = 'db'".to_owned(),
             Place::Command => {

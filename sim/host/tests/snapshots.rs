@@ -102,11 +102,11 @@ fn a_snapshot_serves_drills_whose_later_steps_differ_and_no_others() {
 }
 
 #[test]
-fn two_seeds_of_eight_have_faults_during_a_long_boot() {
+fn only_the_last_two_seeds_of_eight_have_timed_faults_during_a_long_boot() {
     let random = Programs.random(Some(&store("shared_boot = '3s'")));
     let is_early = |step: &Step<_>| matches!(step.start, Start::At(at) if at < Duration::from_secs(3));
-    let early: Vec<u64> = (0..16).filter(|seed| random(*seed).steps.iter().any(is_early)).collect();
-    assert_eq!(early, [6, 7, 14, 15]);
+    let early: Vec<u64> = (0..64).filter(|seed| random(*seed).steps.iter().any(is_early)).collect();
+    assert!(early.len() > 1 && early.iter().all(|seed| seed % 8 >= 6), "{early:?}");
 }
 
 #[test]

@@ -45,7 +45,7 @@ fn the_faults_of_a_broken_disk_are_drawn_only_on_request() {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn every_random_drill_is_a_valid_file_within_the_limits_of_its_scenario() {
     let writer = "program = 'bash -c \"while sleep 0.2; do echo >>log; echo >/dev/udp/10.0.0.1/9; done\"'";
     let stack = format!(

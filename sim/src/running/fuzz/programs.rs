@@ -43,8 +43,8 @@ pub(super) fn add_steps(
     let calm = calm(drill, strikes_boot);
 
     let mut draw = Draw { rng: Seed::from_u64(drill.seed).fork("fuzz").rng(), words };
-    if in_turn.is_none() {
-        add_unaimed_steps(drill, &mut draw, calm, tuning, survey.is_some());
+    if in_turn.is_none_or(|pair| pair.situation.course.mixes()) {
+        add_unaimed_steps(drill, &mut draw, calm, tuning, survey.is_some() || in_turn.is_some());
     }
 
     let nothing_seen = Survey::default();
@@ -70,7 +70,7 @@ pub(super) fn add_steps(
     });
 }
 
-/// The commands of a mixed drill, and its faults unless they are to be aimed.
+/// The file's commands, which are part of the work. Also adds faults, unless those are to be aimed.
 fn add_unaimed_steps(
     drill: &mut DrillSpec,
     draw: &mut Draw<'_>,

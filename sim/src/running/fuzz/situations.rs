@@ -100,7 +100,7 @@ impl Course {
         matches!(self, Self::LoseBusiest | Self::LoseOthers)
     }
 
-    /// Whether other faults may come in the same drill.
+    /// Whether commands and other faults may come in the same drill.
     pub(super) const fn mixes(self) -> bool {
         !self.loses_members() && !matches!(self, Self::WithoutLoad | Self::FirstStart)
     }
@@ -147,7 +147,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
     Situation {
         name: "long partition",
         verbs: &["isolate", "partition"],
-        conditions: &[Condition::HasPeers],
+        conditions: &[Condition::HasPeers, Condition::UsesNetwork],
         strikes: 2,
         length: Length::Long,
         ..USUAL
