@@ -313,13 +313,13 @@ fn the_pods_of_the_job_play_shards_of_a_file() {
                 .envs([
                     ("JOB_COMPLETION_INDEX", index),
                     ("FIREDRILL_SHARDS", "2"),
-                    ("FIREDRILL_SEEDS", "0..4"),
+                    ("FIREDRILL_SEEDS", "0..6"),
                 ])
                 .env("FIREDRILL_FILE", drills.folder.join("passes.toml"))
                 .env("FIREDRILL_RESULTS", &drills.folder);
             assert_eq!(pod.output().unwrap().status.code(), Some(0), "{}", row.0);
         }
-        drills.says("merge @0/report.json @1/report.json", 0, "PASS 4 drills");
+        drills.says("merge @0/report.json @1/report.json", 0, "PASS 6 drills");
     }
 }
 

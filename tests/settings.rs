@@ -33,7 +33,7 @@ const FLAGS: &[Case] = &[
     ("run --engine turmoil", "", [(0, "turmoil"), NO_FLAG, CLUSTER_ONLY]),
     ("run --wire full", "", [(0, "full"), NO_FLAG, CLUSTER_ONLY]),
     ("run --sabotage refutation", "", [(0, "refutation"), NO_FLAG, CLUSTER_ONLY]),
-    ("fuzz --seeds 0..4 --shard 2/2 --jobs 1 --quiet --report @fuzz.html", "", [(0, "2 drills"); 3]),
+    ("fuzz --seeds 0..4 --shard 1/2 --jobs 1 --quiet --report @fuzz.html", "", [(0, "2 drills"); 3]),
     ("fuzz --seeds 0..4 --fail-fast --keep @kept", MISSED, [(1, "1 of 1"); 3]),
     ("fuzz --budget 0s", "", [(4, "no drill was played"); 3]),
     ("fuzz --seeds 18446744073709551614 --seed-from-commit", "", [(2, "--seed-from-commit"); 3]),

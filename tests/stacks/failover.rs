@@ -165,4 +165,8 @@ fn a_declaration_that_cannot_work_is_refused() {
             Stack::new(&format!("service.db = {{ {IDLE}, {keys} }}")).call("run stack.toml");
         assert!(code == 2 && errors.contains(problem), "{keys}: {errors}");
     }
+
+    let (_, _, errors) =
+        Stack::new("service.db = { use = 'redis', replicas = 3, may_lose = 1 }").call("run stack.toml");
+    assert!(errors.contains("does not replicate"), "{errors}");
 }

@@ -99,7 +99,13 @@ fn each_failing_cell_keeps_a_drill_and_the_terminal_and_the_job_summary_show_the
 
     let words = Value::from(text.split_whitespace().collect::<Vec<_>>().join(" "));
     assert_has(&words, "app db deploy FAILED 1 of 1 survived 1 crash not tried not tried");
-    assert_has(&words, "add `failover = true`");
+    for note in [
+        "add `failover = true`",
+        "shortened to fit the `time_limit` of 5 s",
+        "No host sent steady requests to db",
+    ] {
+        assert_has(&words, note);
+    }
     assert_has(&stack.read("summary.md").into(), "| deploy | ❌ **FAILED 1 of 1** | ✅ survived 1 |");
 
     let all = report["survival"]["cells"].as_array().unwrap();

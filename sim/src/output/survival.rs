@@ -21,7 +21,7 @@ pub(crate) struct SurvivalTable {
     rows: Vec<Row>,
     mixed: Entry,
     failures: Vec<FailingCell>,
-    /// Why cells were not tried.
+    /// Why cells were not tried, and other caveats.
     notes: Vec<String>,
 }
 
@@ -45,7 +45,7 @@ struct Entry {
 struct FailingCell {
     name: String,
     seed: String,
-    identity: String,
+    headline: String,
     command: Option<String>,
     scenario: Option<String>,
 }
@@ -110,7 +110,7 @@ impl SurvivalTable {
                 failures.push(FailingCell {
                     name,
                     seed: example.seed.to_string(),
-                    identity: example.identity.clone(),
+                    headline: example.headline.clone(),
                     command: command(example.kept.as_ref(), example.seed),
                     scenario: example.kept.as_ref().map(|kept| kept.scenario.clone()),
                 });
@@ -132,7 +132,7 @@ impl SurvivalTable {
             rows,
             mixed: Entry::of(survival.mixed),
             failures,
-            notes: reasons.into_iter().map(note).collect(),
+            notes: reasons.into_iter().map(note).chain(survival.caveats()).collect(),
         })
     }
 
@@ -159,13 +159,13 @@ impl SurvivalTable {
                 writeln!(f, "  {situation:first$}{}", line.trim_end())?;
             }
         }
-        writeln!(f, "  {:first$}{}", "mixed, on all services", self.mixed.painted(0))?;
+        writeln!(f, "  {:first$}{}", "mixed faults", self.mixed.painted(0))?;
 
         if !self.failures.is_empty() || !self.notes.is_empty() {
             writeln!(f)?;
         }
-        for FailingCell { name, identity, command, .. } in &self.failures {
-            writeln!(f, "  {}", hanging(&format!("{name}: {identity}"), 4, cells))?;
+        for FailingCell { name, headline, command, .. } in &self.failures {
+            writeln!(f, "  {}", hanging(&format!("{name}: {headline}"), 4, cells))?;
             command.iter().try_for_each(|command| writeln!(f, "    {command}"))?;
         }
         self.notes.iter().try_for_each(|note| writeln!(f, "  {}", paint(FAINT, hanging(note, 4, cells))))
@@ -188,8 +188,8 @@ impl SurvivalTable {
         }
         text += &format!("\nDrills that mix faults: {}\n\n", self.mixed.markdown());
 
-        for FailingCell { name, identity, command, .. } in &self.failures {
-            text += &format!("- **{}**: {}\n", markdown_cell(name), markdown_cell(identity));
+        for FailingCell { name, headline, command, .. } in &self.failures {
+            text += &format!("- **{}**: {}\n", markdown_cell(name), markdown_cell(headline));
             text.extend(command.iter().map(|command| format!("  - {}\n", markdown_cell(command))));
         }
         text.extend(self.notes.iter().map(|note| format!("- {}\n", markdown_cell(note))));

@@ -52,7 +52,7 @@ pub(crate) const fn of_test<S: Driver>(system: S, name: &'static str, usual: Pat
 impl<S: Driver> Systems<S> {
     fn repertoire(&self, like: Option<&DrillSpec>) -> Repertoire {
         let is_programs = self.name == PROGRAMS;
-        let advice = "`survives` and the `faults` of a service decide which ones are possible";
+        let advice = "`survives`, and `faults` and `failover` in a service, decide which ones are possible";
         Repertoire {
             faults: self.system.possible_faults(like),
             own_faults: Vec::new(),

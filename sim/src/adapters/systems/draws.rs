@@ -57,9 +57,8 @@ impl<S: Driver> RandomDrills<S> {
         let random = match &like {
             Some(like) if words.capabilities.programs => {
                 let survey = survey(&system, like, &tuning);
-                survival = Survival::new(
-                    &Rota { like, words: &words, tuning: &tuning, survey: survey.as_ref() }.pairs(),
-                );
+                survival =
+                    Survival::new(Rota { like, words: &words, tuning: &tuning, survey: survey.as_ref() });
                 random_drills(&system, Some(like), tuning.clone(), survey)
             }
             like => system.random_with(like.as_ref(), tuning.clone()),

@@ -1,10 +1,14 @@
 //! What a system of programs has survived: a table of its services against the situations that random drills try.
 
+use std::time::Duration;
+
+use firedrill_world::micros;
 use serde::{Deserialize, Serialize};
 
 use super::tested::Tested;
 use super::unchecked::KeptDrill;
-use crate::fuzz::{Pair, round_length};
+use crate::fuzz::{Pair, Rota, round_length};
+use crate::say::time;
 
 /// The table of one campaign. It is empty for other systems.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -15,6 +19,10 @@ pub(crate) struct Survival {
     pub(crate) cells: Vec<Cell>,
     /// The drills that belong to no cell, because they mix faults.
     pub(crate) mixed: Counts,
+    /// The `time_limit`, if long faults were shortened to fit it.
+    pub(crate) shortened_to_us: Option<u64>,
+    /// The dependencies without steady requests in the survey.
+    pub(crate) unused: Vec<String>,
 }
 
 /// One situation of one service.
@@ -35,7 +43,7 @@ pub(crate) struct Cell {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Example {
     pub(crate) seed: u64,
-    pub(crate) identity: String,
+    pub(crate) headline: String,
     #[serde(skip)]
     pub(crate) meets_work: bool,
     pub(crate) kept: Option<KeptDrill>,
@@ -81,7 +89,8 @@ impl Counts {
 }
 
 impl Survival {
-    pub(crate) fn new(pairs: &[Pair]) -> Self {
+    pub(crate) fn new(rota: Rota<'_>) -> Self {
+        let pairs = rota.pairs();
         let cell = |pair: &Pair| Cell {
             service: pair.service.clone(),
             situation: pair.situation().to_owned(),
@@ -90,8 +99,14 @@ impl Survival {
             example: None,
         };
 
-        let round = round_length(pairs);
-        Self { round, cells: pairs.iter().map(cell).collect(), mixed: Counts::default() }
+        let round = round_length(&pairs);
+        Self {
+            round,
+            cells: pairs.iter().map(cell).collect(),
+            mixed: Counts::default(),
+            shortened_to_us: rota.shortening_limit().map(micros),
+            unused: rota.unused_dependencies(),
+        }
     }
 
     pub(crate) const fn is_empty(&self) -> bool {
@@ -128,7 +143,11 @@ impl Survival {
         {
             self.cells[attempt.cell].example.get_or_insert_with(|| Example {
                 seed: tested.seed,
-                identity: tested.identity.clone(),
+                headline: tested
+                    .facts
+                    .as_ref()
+                    .zip(tested.failure.as_ref())
+                    .map_or_else(|| tested.identity.clone(), |(facts, failure)| facts.headline(failure)),
                 meets_work: tested.facts.as_ref().is_some_and(|facts| facts.meets_work),
                 kept: None,
             });
@@ -151,6 +170,29 @@ impl Survival {
             own.example =
                 own.example.take().into_iter().chain(cell.example).min_by_key(|example| example.seed);
         }
+    }
+
+    /// What limits the meaning of the whole table.
+    pub(crate) fn caveats(&self) -> Vec<String> {
+        const FAILURES_MIN: u64 = 5;
+
+        let mut caveats = Vec::new();
+        if let Some(limit_us) = self.shortened_to_us {
+            let limit = time(Duration::from_micros(limit_us));
+            caveats.push(format!("Long faults were shortened to fit the `time_limit` of {limit}; without one, they last over a minute."));
+        }
+        for service in &self.unused {
+            caveats.push(format!("No host sent steady requests to {service} in the survey, so its faults may have tested little."));
+        }
+
+        let mut all = self.mixed;
+        self.cells.iter().for_each(|cell| all.merge(cell.counts));
+        if all.failed >= FAILURES_MIN && all.survived + all.inconclusive == 0 {
+            caveats.push(
+                "Every drill failed. Use `run` to see whether the file also fails without faults.".to_owned(),
+            );
+        }
+        caveats
     }
 
     /// Why a cell was not tried, if it was not.

@@ -32,10 +32,11 @@ function failureCard({ failed, headline, needs }, index) {
   const files = [...new Set(Object.values(failed.files ?? {}))].map((file) => make("p", {}, "in the corpus: ", make("code", {}, file)));
   if (!found) return make("section", { class: "broken" }, name, files, make("small", {}, `seeds ${seeds}`));
   const path = `${folder}/${found.name}.toml`;
+  const size = ([before, after], thing) => many(before, thing) + (after < before ? ` shrunk to ${after}` : "");
   const guard = report.sabotage ? ` --sabotage ${report.sabotage}` : "";
   return make("section", { class: "broken" }, name, statement(headline), needs ? make("p", {}, `Needs: ${needs}`) : null,
     failed.identity ? make("p", {}, make("small", {}, failed.identity)) : null,
-    make("small", {}, `at ${moment(found.at_us)} of seed ${found.seed} · ${many(found.steps[0], "step")} shrunk to ${found.steps[1]}, ${many(found.hosts[0], "host")} to ${found.hosts[1]} · ${found.source ? `${found.source} · ` : ""}seeds ${seeds}`),
+    make("small", {}, `at ${moment(found.at_us)} of seed ${found.seed} · ${size(found.steps, "step")}, ${size(found.hosts, "host")} · ${found.source ? `${found.source} · ` : ""}seeds ${seeds}`),
     files, make("details", {}, make("summary", {}, found.cut_short ? "The drill (shrinking did not finish)" : "The shrunk drill"), make("pre", {}, found.scenario)),
     make("p", { class: "again" }, make("code", {}, `${program} report ${path}${guard}`)));
 }
@@ -64,8 +65,8 @@ function survivalTable() {
       make("div", { class: "remarks" }, survival.failures.map(failingCell), survival.notes.map((note) => make("p", { class: "about" }, note)))));
 }
 
-function failingCell({ name, seed, identity, command, scenario }) {
-  return make("div", { class: "cell", id: `cell-${seed}` }, make("h3", {}, name), make("p", {}, identity),
+function failingCell({ name, seed, headline, command, scenario }) {
+  return make("div", { class: "cell", id: `cell-${seed}` }, make("h3", {}, name), make("p", {}, headline),
     command ? make("code", {}, command) : null,
     scenario ? make("details", {}, make("summary", {}, `The drill of seed ${seed}`), make("pre", {}, scenario)) : null);
 }
@@ -140,14 +141,15 @@ const facts = [["system", system], ["seeds", count(played)], ["simulated", span(
   ...(report.complete || endless ? [] : [["stopped", "before all seeds were played"]])];
 document.body.append(make("main", {},
   make("header", {},
-    make("span", { class: kinds || unchecked ? "verdict bad" : "verdict" }, kinds ? `✗ ${many(kinds, "CAUSE")}` : unchecked ? "✗ INCOMPLETE" : "✓ NOTHING FAILED"),
+    make("span", { class: kinds || unchecked ? "verdict bad" : "verdict" }, kinds ? `✗ ${many(kinds, "cause").toUpperCase()}` : unchecked ? "✗ INCOMPLETE" : "✓ NOTHING FAILED"),
     make("h1", {}, `fuzz ${report.profile}`),
     make("div", { class: "tools" }, themeSwitch()),
     make("p", { class: "about" }, kinds ? `${many(failing, "seed")} of ${count(played)} failed.` : unchecked ? "Nothing failed, but not every check ran." : `Every invariant held in ${many(played, "drill")} drawn from seeds.`)),
   make("div", { class: "facts" }, facts.map(([name, value]) => make("span", {}, `${name} `, make("b", {}, value)))),
   caveats.map((caveat) => make("p", { class: "about" }, `Warning: ${caveat}`)),
   survivalTable(), seedRow(), findings.map(failureCard), properties(),
-  make("div", { class: "columns" }, goalList(), coverage("Warnings and skipped checks", "number of drills", report.basis.skipped)),
+  make("div", { id: "warnings" }, coverage("Warnings and skipped checks", "number of drills", report.basis.skipped)),
+  make("div", { class: "columns" }, goalList()),
   // The table says more about programs than these counts do.
   make("details", { id: "coverage", open: !survival }, make("summary", {}, "Coverage of steps and events"),
     make("div", { class: "columns" },

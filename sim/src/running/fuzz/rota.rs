@@ -3,11 +3,14 @@
 //! Invariant: any run of consecutive seeds as long as one round tries every pair exactly once. The other seeds of a round get mixed
 //! drills. The length of a round is prime, so a shard, which takes every nth seed, goes through the table too.
 
+use std::time::Duration;
+
 use firedrill_world::HostIx;
 
 use super::settings::{HostSettings, clients};
 use super::situations::{Condition, Course, SITUATIONS, Situation};
 use super::survey::{Phase, Survey};
+use super::timing::EXTENSION_MAX;
 use crate::file::Value;
 use crate::scenario::stack::{Section, Service};
 use crate::scenario::{Dialect, DrillSpec, FuzzOptions, Operation, Verb};
@@ -61,6 +64,20 @@ impl<'a> Rota<'a> {
             .iter()
             .flat_map(|situation| groups.iter().filter_map(move |group| self.pair(situation, group)))
             .collect()
+    }
+
+    /// The file's `time_limit`, if it keeps long faults shorter than their names suggest.
+    pub(crate) fn shortening_limit(self) -> Option<Duration> {
+        (!self.like.may_run_longer && self.like.time_limit < EXTENSION_MAX).then_some(self.like.time_limit)
+    }
+
+    /// The dependencies that got no requests from other hosts during the survey.
+    pub(crate) fn unused_dependencies(self) -> Vec<String> {
+        let mut groups = self.groups();
+        groups.retain(|group| {
+            self.holds(Condition::Dependency, group) && !self.holds(Condition::IsCalled, group)
+        });
+        groups.iter().map(|group| group.name.to_owned()).collect()
     }
 
     fn groups(self) -> Vec<Group<'a>> {

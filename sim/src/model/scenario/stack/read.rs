@@ -200,7 +200,21 @@ impl Stack {
     fn check_failover(&self, problems: &mut Problems) {
         let Some(service @ Service { name, table, hosts, .. }) = self.services.last() else { return };
 
+        // The defaults of a ready-made service have the position of its `use`.
+        let [ready_made, program] = ["use", "program"].map(|key| table.get(key).map(|entry| entry.node.span));
         if let Some(entry) = table.get("may_lose")
+            && service.may_lose > 0
+            && ready_made.is_some()
+            && ready_made == program
+        {
+            problems
+                .add(
+                    entry.key_span,
+                    format!("`{name}` is a ready-made server, which does not replicate"),
+                    "would lose its data",
+                )
+                .help("write failover = true instead, or give it a `program` that forms a cluster");
+        } else if let Some(entry) = table.get("may_lose")
             && service.may_lose >= hosts.len()
         {
             problems
