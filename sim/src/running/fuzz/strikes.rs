@@ -101,7 +101,7 @@ impl Aim<'_> {
         let start = self.at_work(&pair.hosts, slot);
         let target = self.victim(pair, &start, slot, round);
 
-        let comes_again = course == Course::AgainInRecovery && slot.index % 2 == 1;
+        let comes_again = comes_again(course, slot);
         let lasts = if comes_again { slot.lasts.min(BEFORE_SUPERVISOR) } else { slot.lasts };
         self.fault(strike, pair, start, target.clone(), lasts);
 
@@ -111,9 +111,8 @@ impl Aim<'_> {
             let delay = self.share(lasts, (0, 15));
             self.restart(strike, target, delay);
         } else if course == Course::ThenPowerLoss {
-            // A restart would hide what the fault did to the program's memory, so the first of several strikes has none.
             let mut delay = Duration::ZERO;
-            if (slot.index > 0 || slot.count == 1) && target.symbol().is_none() {
+            if ends_in_power_loss(course, slot) && target.symbol().is_none() {
                 delay = self.share(lasts, (50, 99));
                 self.restart(strike, target, delay);
             }
@@ -134,10 +133,8 @@ impl Aim<'_> {
         };
 
         // The steps that follow have to name the same hosts.
-        let needs_names = match pair.situation.course {
-            Course::AgainInRecovery => slot.index % 2 == 1,
-            course => course == Course::ThenPowerLoss && (slot.index > 0 || slot.count == 1),
-        };
+        let course = pair.situation.course;
+        let needs_names = comes_again(course, slot) || ends_in_power_loss(course, slot);
         let mut roles = self.roles(pair.verb);
         roles.retain(|role| role.hosts.iter().all(|host| pair.hosts.contains(host)));
         let watched = if let Start::AfterEvent(trigger, _) = start { trigger.hosts() } else { Vec::new() };
@@ -284,6 +281,15 @@ impl Aim<'_> {
         let start = self.at_work(&pair.hosts, slot);
         strike.add(start, Action::new(pair.verb).with("target", Target::Hosts(lost)), Duration::ZERO);
     }
+}
+
+fn comes_again(course: Course, slot: Slot) -> bool {
+    course == Course::AgainInRecovery && slot.index % 2 == 1
+}
+
+/// A restart would hide what the fault did to the program's memory, so the first of several strikes has none.
+fn ends_in_power_loss(course: Course, slot: Slot) -> bool {
+    course == Course::ThenPowerLoss && (slot.index > 0 || slot.count == 1)
 }
 
 /// Resets the connections that carry such requests. Those that the service itself has opened stay, so it can finish its work.
