@@ -106,7 +106,8 @@ impl Host {
 
 /// Puts a key and a value into what a client sends.
 fn with(exchange: &Exchange, key: u64, value: u64) -> Exchange {
-    let (key, value) = (key.to_string(), value.to_string());
+    let key = key.to_string();
+    let value = value.to_string();
     let length = value.len().to_string();
     let fill = |text: &String| {
         placeholders::expand(text, Syntax::Request, |word| match word {
