@@ -51,7 +51,7 @@ def retry():
 
 def load():
     while not os.path.exists("/run/drill-over"):
-        if try_once():
+        if try_once(*sys.argv[2:]):
             with open("served", "a") as served:
                 served.write("+")
         time.sleep(0.1)
@@ -80,6 +80,31 @@ def reconnect():
                     add(connection)
             except OSError:
                 time.sleep(0.1)
+
+
+def idle():
+    """Reconnects for a request, but not for the heartbeat that it sends after 20 s without one."""
+    listener = socket.create_server(("", 9000))
+    connection = None
+    while True:
+        if not select.select([listener], [], [], 20)[0] and not os.path.exists("/run/drill-over"):
+            add(connection)
+            continue
+        try:
+            with listener.accept()[0] as client:
+                connection = connection or socket.create_connection(("db", 9000), 1)
+                add(connection)
+                client.send(client.recv(1))
+        except OSError:
+            connection = None
+
+
+def resolve():
+    """Gives up if it cannot resolve its dependency's name at the start."""
+    address = socket.gethostbyname(sys.argv[2])
+    while True:
+        try_once(address)
+        time.sleep(0.1)
 
 
 def probe():

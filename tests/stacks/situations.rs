@@ -169,12 +169,26 @@ fn a_dependency_fails_while_no_load_arrives_unless_the_client_lists_its_faults()
         return;
     }
 
-    let stack = counter(&format!("[client.user]\nprogram = '{PYTHON} load'"));
-    assert!(
-        cells(&campaign(&stack, "stop,pause", 11, 0), "survived")
-            .contains(&"db outage while idle".to_owned())
-    );
+    let stack = without_time_limit(counter(&format!(
+        "[service.app]\nprogram = '{PYTHON} idle'\nfaults = []\n[client.user]\nprogram = '{PYTHON} load app'"
+    )));
+    assert_eq!(cells(&campaign(&stack, "stop,pause", 5, 1), "failed"), ["db outage while idle"]);
 
     let stack = edited(stack, "[client.user]", "[client.user]\nfaults = []");
-    assert_has(&campaign(&stack, "stop,pause", 7, 0)["survival"], "does not allow pausing the clients");
+    assert_has(&campaign(&stack, "stop,pause", 5, 0)["survival"], "does not allow pausing the clients");
+}
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn a_dns_failure_counts_only_after_a_lookup_and_the_table_marks_an_exit() {
+    if !has_python() {
+        return;
+    }
+
+    let stack = counter(&format!("faults = []\n[service.app]\nprogram = '{PYTHON} resolve db'"));
+    assert_eq!(cells(&campaign(&stack, "dns_failure,restart", 3, 0), "with_exit"), ["app DNS failure"]);
+
+    let stack = edited(stack, "resolve db", "resolve 10.0.0.1");
+    let (_, text, _) = stack.call("fuzz stack.toml --faults dns_failure,restart --seeds 0..3");
+    assert!(text.contains("Not tried: DNS failure (app): the fault had no effect."), "{text}");
 }

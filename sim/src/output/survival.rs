@@ -54,6 +54,7 @@ impl Entry {
     fn of(counts: Counts) -> Self {
         let judged = counts.survived + counts.failed + counts.known;
         let text = match counts.standing() {
+            Standing::Survived if counts.with_exit > 0 => format!("survived {judged}*"),
             Standing::Survived => format!("survived {judged}"),
             Standing::Failed => format!("FAILED {} of {judged}", counts.failed),
             Standing::Known => format!("known {} of {judged}", counts.known),

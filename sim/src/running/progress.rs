@@ -3,7 +3,7 @@
 //! Such a run may be in a forked process while its parent only waits, so the run itself writes to standard error.
 
 use std::io::{self, Write as _};
-use std::sync::Mutex;
+use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use crate::stop::now;
@@ -12,15 +12,34 @@ const LINE_EVERY: Duration = Duration::from_secs(5);
 /// Reading the clock costs a signal while programs run.
 const INPUTS_PER_LOOK: u64 = 64;
 
-/// The name of the stage, and when its next line is due.
-static STAGE: Mutex<Option<(&str, Instant)>> = Mutex::new(None);
+static STAGE: Mutex<Option<Stage>> = Mutex::new(None);
+
+struct Stage {
+    name: &'static str,
+    next_line: Instant,
+}
+
+impl Stage {
+    fn begin(name: &'static str, now: Instant) -> Self {
+        Self { name, next_line: now + LINE_EVERY }
+    }
+
+    fn due_line(&mut self, now: Instant, state: impl FnOnce() -> String) -> Option<String> {
+        if now < self.next_line {
+            return None;
+        }
+
+        self.next_line = now + LINE_EVERY;
+        Some(format!("  {}: {}", self.name, state()))
+    }
+}
 
 /// Does some work, whose runs report their progress under this name if it takes long.
-pub(crate) fn shown<T>(stage: Option<&'static str>, work: impl FnOnce() -> T) -> T {
-    let Some(stage) = stage else { return work() };
-    let set = |value| STAGE.lock().into_iter().for_each(|mut stage| *stage = value);
+pub(crate) fn shown<T>(name: Option<&'static str>, work: impl FnOnce() -> T) -> T {
+    let Some(name) = name else { return work() };
+    let set = |stage| *STAGE.lock().unwrap_or_else(PoisonError::into_inner) = stage;
 
-    set(Some((stage, now() + LINE_EVERY)));
+    set(Some(Stage::begin(name, now())));
     let result = work();
     set(None);
     result
@@ -31,10 +50,22 @@ pub(crate) fn tell(inputs: u64, state: impl FnOnce() -> String) {
     // A lock that another thread held during a fork is never released in the child.
     if inputs.is_multiple_of(INPUTS_PER_LOOK)
         && let Ok(mut stage) = STAGE.try_lock()
-        && let Some((name, due)) = &mut *stage
-        && now() >= *due
+        && let Some(line) = stage.as_mut().and_then(|stage| stage.due_line(now(), state))
     {
-        *due = now() + LINE_EVERY;
-        let _only_progress = writeln!(io::stderr(), "  {name}: {}", state());
+        let _only_progress = writeln!(io::stderr(), "{line}");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Duration, Stage, now};
+
+    #[test]
+    fn a_short_stage_is_silent_and_a_long_one_writes_a_line_every_five_seconds() {
+        let began = now();
+        let mut stage = Stage::begin("survey", began);
+
+        let line = |second| stage.due_line(began + Duration::from_secs(second), || format!("{second} s"));
+        assert_eq!(Vec::from_iter((0..12).filter_map(line)), ["  survey: 5 s", "  survey: 10 s"]);
     }
 }

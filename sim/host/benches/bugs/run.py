@@ -103,6 +103,20 @@ def is_gone_on_fix(firedrill: str, bug: dict[str, Any], finding: Path) -> bool:
     return code in (0, 4) or code in (1, 3) and re.search(bug["signature"], output) is None
 
 
+def saved_drills(report: dict[str, Any]) -> list[tuple[str, str | None, int | None]]:
+    """The description, the name and the number of steps of each failing drill that a campaign has saved."""
+    drills = []
+    for failed in report["failures"]:
+        found = failed["found"]
+        drills.append((failed["identity"], found and found["name"], found and found["steps"][1]))
+
+    for pair in report.get("survival", {}).get("cells", []):
+        kept = pair.get("example", {}).get("kept")
+        if kept and all(name != kept["name"] for _, name, _ in drills):
+            drills.append((f"{pair['situation']} ({pair['service']})", kept["name"], None))
+    return drills
+
+
 def hunt(options: argparse.Namespace, bug: dict[str, Any], way: str, start: int) -> Hunt:
     folder = options.folder / bug["name"] / f"{way}-{start}"
     if (folder / "hunt.json").exists():
@@ -122,21 +136,25 @@ def hunt(options: argparse.Namespace, bug: dict[str, Any], way: str, start: int)
             f"[fuzz]\naim = {json.dumps(way != 'plain')}\nknown = {json.dumps(known)}\n"
         )
         command = [options.firedrill, "fuzz", str(folder / "fuzz.toml"), "--keep", str(folder), "--format", "json"]
-        command += ["--jobs", "1", "--fail-fast", "--seeds", f"{seed}..{seed + SEEDS_A_START}"]
+        command += ["--jobs", "1", "--seeds", f"{seed}..{seed + SEEDS_A_START}"]
+        # A new campaign repeats its survey and its determinism check. After another failure of an application, the
+        # second campaign therefore takes all the time that is left, and keeps a drill for each failing situation.
+        command += [] if bug["is_library"] and result.others else ["--fail-fast"]
         command += ["--steer"] if way == "steered" else []
         shrinks = (way, start) == ("aimed", 0) and not options.no_shrinking
         report, used = fuzz(command, folder, limit - result.seconds, shrinks)
         result.seconds += used
         result.drills += report["totals"]["seeds"]
-        for failed in report["failures"]:
-            seed = failed["seeds"][-1] + 1
-            drill = str(folder / f"{failed['found']['name']}.toml") if failed["found"] else ""
+        seed = max((failed["seeds"][-1] + 1 for failed in report["failures"]), default=seed)
+        for identity, name, steps in saved_drills(report):
+            drill = str(folder / f"{name}.toml") if name else ""
             if not drill or not shows_bug(options.firedrill, bug, Path(drill)):
-                result.others.append((failed["identity"], drill))
+                result.others.append((identity, drill))
             elif bug["fixed"] and not is_gone_on_fix(options.firedrill, bug, Path(drill)):
-                result.others.append((f"{failed['identity']} (also on the fix)", drill))
+                result.others.append((f"{identity} (also on the fix)", drill))
             else:
-                result.finding, result.steps = drill, failed["found"]["steps"][1]
+                result.finding, result.steps = drill, steps
+                break
     (folder / "hunt.json").write_text(json.dumps(asdict(result)))
     print(f"{bug['name']}, {way}, start {start + 1}: {result}", file=sys.stderr)
     return result

@@ -114,11 +114,19 @@ impl Kernel {
     }
 
     pub(super) fn feel_as(&mut self, id: FaultId, kind: NoteKind, told: impl FnOnce(&Self) -> String) {
-        if !self.faults.felt.contains(&id) {
-            self.faults.felt.push(id);
-            self.outbox.felt.push(id);
+        if self.record_effect(id) {
             self.note(kind, told(self));
         }
+    }
+
+    /// Returns whether this is the first effect of the fault.
+    pub(super) fn record_effect(&mut self, id: FaultId) -> bool {
+        let is_first = !self.faults.felt.contains(&id);
+        if is_first {
+            self.faults.felt.push(id);
+            self.outbox.felt.push(id);
+        }
+        is_first
     }
 
     pub(crate) fn begin_ailment(&mut self, id: FaultId, ailment: Ailment, is_booting: bool) {
@@ -128,7 +136,7 @@ impl Kernel {
         }
         if ailment == Ailment::NoNames {
             self.install_names();
-            self.feel(id, |_| "the names of the other hosts do not resolve".to_owned());
+            self.log("the names of the other hosts do not resolve");
             if is_booting {
                 self.strikes.started_without_names = Some(self.clock.now());
             }

@@ -80,7 +80,11 @@ impl Kernel {
             self.note_strike(self.current.pid, Cause::DamagedFile, None);
         }
 
-        if ino == self.strikes.names && self.faults.of(Ailment::NoNames).is_some() {
+        if ino == self.strikes.names
+            && let Some(fault) = self.faults.of(Ailment::NoNames)
+        {
+            self.record_effect(fault);
+
             let is_starting = |started| self.clock.now().since(started) <= GIVES_UP_WITHIN;
             if self.process().job.is_some() || self.strikes.started_without_names.is_some_and(is_starting) {
                 self.note_strike(self.current.pid, Cause::UnresolvedNames, None);

@@ -27,6 +27,7 @@ use crate::steer::{self, Drills, Outline, Reached, reached};
 use crate::stop::Stop;
 use crate::system::Apart;
 use crate::verdict::Cause;
+use crate::verdict::Process;
 
 pub(crate) struct RandomDrills<S: Driver> {
     system: S,
@@ -172,7 +173,12 @@ impl<S: Driver> RandomDrills<S> {
 
         let attempt = drill.purpose.as_ref().and_then(|purpose| {
             let cell = self.survival.position(&purpose.service, purpose.situation)?;
-            Some(Attempt { cell, has_struck: acted.iter().any(|firing| verb(firing) == purpose.verb) })
+            let has_struck = acted.iter().any(|firing| verb(firing) == purpose.verb);
+            let has_given_up = record
+                .exits
+                .iter()
+                .any(|exit| exit.termination.process == Process::Service && !exit.termination.is_stopped);
+            Some(Attempt { cell, has_struck, has_given_up })
         });
 
         let pairs = steer::pairs(&drill.steps, &acted, steer::NEAR);

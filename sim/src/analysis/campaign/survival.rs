@@ -1,5 +1,6 @@
 //! What a system of programs has survived: a table of its services against the situations that random drills try.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use firedrill_world::micros;
@@ -9,6 +10,7 @@ use super::tested::Tested;
 use super::unchecked::KeptDrill;
 use crate::fuzz::{Pair, Rota, round_length};
 use crate::say::time;
+use crate::scenario::MEETS_WORK;
 
 /// The table of one campaign. It is empty for other systems.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,6 +37,9 @@ pub(crate) struct Cell {
     /// Why the file rules it out.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     obstacle: Option<String>,
+    /// Why its inconclusive drills prove nothing.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    doubts: BTreeSet<Doubt>,
     /// The first drill that failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) example: Option<Example>,
@@ -49,10 +54,43 @@ pub(crate) struct Example {
     pub(crate) kept: Option<KeptDrill>,
 }
 
+/// Why a drill that did not fail says nothing about its situation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Doubt {
+    NoEffect,
+    NoWork,
+    NotChecked,
+}
+
+impl Doubt {
+    fn of(tested: &Tested) -> Option<Self> {
+        if tested.attempt.is_some_and(|attempt| !attempt.has_struck) {
+            return Some(Self::NoEffect);
+        }
+
+        match tested.basis.missed() {
+            Some(missed) if missed.check == MEETS_WORK.name => Some(Self::NoWork),
+            Some(_) => Some(Self::NotChecked),
+            None => tested.void.is_some().then_some(Self::NotChecked),
+        }
+    }
+
+    const fn describe(self) -> &'static str {
+        match self {
+            Self::NoEffect => "the fault had no effect",
+            Self::NoWork => "the fault met no work of a client",
+            Self::NotChecked => "a check did not run",
+        }
+    }
+}
+
 /// Drills by their results.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Counts {
     pub(crate) survived: u64,
+    /// How many of the survived drills had a service that exited by itself.
+    pub(crate) with_exit: u64,
     pub(crate) failed: u64,
     /// Those that failed in a way that `known` names.
     pub(crate) known: u64,
@@ -82,6 +120,7 @@ impl Counts {
 
     const fn merge(&mut self, other: Self) {
         self.survived += other.survived;
+        self.with_exit += other.with_exit;
         self.failed += other.failed;
         self.known += other.known;
         self.inconclusive += other.inconclusive;
@@ -96,6 +135,7 @@ impl Survival {
             situation: pair.situation().to_owned(),
             counts: Counts::default(),
             obstacle: pair.obstacle.map(str::to_owned),
+            doubts: BTreeSet::new(),
             example: None,
         };
 
@@ -127,15 +167,19 @@ impl Survival {
             None => &mut self.mixed,
         };
         let has_failed = tested.failure.is_some() && tested.void.is_none();
-        let has_struck = tested.attempt.is_none_or(|attempt| attempt.has_struck);
+
         if has_failed {
             counts.failed += 1;
         } else if tested.basis.known.is_some() {
             counts.known += 1;
-        } else if tested.void.is_none() && tested.basis.missed().is_none() && has_struck {
-            counts.survived += 1;
-        } else {
+        } else if let Some(doubt) = Doubt::of(tested) {
             counts.inconclusive += 1;
+            if let Some(attempt) = tested.attempt {
+                self.cells[attempt.cell].doubts.insert(doubt);
+            }
+        } else {
+            counts.survived += 1;
+            counts.with_exit += u64::from(tested.attempt.is_some_and(|attempt| attempt.has_given_up));
         }
 
         if let Some(attempt) = tested.attempt
@@ -167,6 +211,7 @@ impl Survival {
 
             let own = &mut self.cells[index];
             own.counts.merge(cell.counts);
+            own.doubts.extend(cell.doubts);
             own.example =
                 own.example.take().into_iter().chain(cell.example).min_by_key(|example| example.seed);
         }
@@ -187,6 +232,16 @@ impl Survival {
 
         let mut all = self.mixed;
         self.cells.iter().for_each(|cell| all.merge(cell.counts));
+        if self
+            .cells
+            .iter()
+            .any(|cell| cell.counts.standing() == Standing::Survived && cell.counts.with_exit > 0)
+        {
+            caveats.push(
+                "In cells with an asterisk, a service exited by itself, and had to be started again."
+                    .to_owned(),
+            );
+        }
         if all.failed >= FAILURES_MIN && all.survived + all.inconclusive == 0 {
             caveats.push(
                 "Every drill failed. Use `run` to see whether the file also fails without faults.".to_owned(),
@@ -201,7 +256,8 @@ impl Survival {
             _ if cell.counts.standing() != Standing::NotTried => None,
             Some(obstacle) => Some(obstacle.clone()),
             None if cell.counts.inconclusive > 0 => {
-                Some("the fault had no effect or met no work, or a check did not run".to_owned())
+                let doubts: Vec<_> = cell.doubts.iter().map(|doubt| doubt.describe()).collect();
+                Some(doubts.join(", or "))
             }
             None => {
                 Some(format!("no such drill was played; any {} consecutive seeds include one", self.round))

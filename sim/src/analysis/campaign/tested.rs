@@ -76,6 +76,8 @@ pub(crate) struct Attempt {
     pub(crate) cell: usize,
     /// Whether the fault of the situation had an effect.
     pub(crate) has_struck: bool,
+    /// Whether a service exited by itself, and an excuse or its `restart` policy accepted that.
+    pub(crate) has_given_up: bool,
 }
 
 /// What became of a seed that was handed to a thread.
