@@ -247,12 +247,12 @@ fn has_unsafe(file: &File) -> bool {
 fn unsafe_code_has_one_folder_to_itself() {
     let found = files(&["rs"]).into_iter().filter(has_unsafe).map(|file| file.path);
     let (at_home, elsewhere): (Vec<_>, Vec<_>) = found.partition(|path| {
-        path.starts_with("sim/host/src/platform/") || path == "sim/turmoil/src/isolation/sys.rs"
+        path.starts_with("sim/host/src/platform/") || path.starts_with("sim/turmoil/src/isolation/sys/")
     });
     assert!(!at_home.is_empty(), "does the search still work?");
     report(
         &elsewhere,
-        "Running simulated programs needs `unsafe`, in sim/host/src/platform, and forking a turmoil test in its sys.rs. Nothing else does.",
+        "Running simulated programs needs `unsafe`, in sim/host/src/platform, and isolating a turmoil test, in its folder sys. Nothing else does.",
     );
 }
 

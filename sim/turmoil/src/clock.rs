@@ -4,6 +4,7 @@
 //! and the drift of the drill.
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
@@ -22,7 +23,12 @@ static IS_SIMULATED: AtomicBool = AtomicBool::new(false);
 static ELAPSED_US: AtomicU64 = AtomicU64::new(0);
 static EPOCH_US: AtomicU64 = AtomicU64::new(0);
 
+/// Whether any blocking wait has expired in this run.
+static HAS_WAITED: AtomicBool = AtomicBool::new(false);
+
 thread_local! {
+    /// The end of the last expired [`Wait`] on this thread, for each host that runs on it.
+    static WAITED_UNTIL: RefCell<BTreeMap<Option<usize>, Duration>> = const { RefCell::new(BTreeMap::new()) };
     /// When the run began. It is set only on the thread of the run, and only while tokio may be asked for the time.
     static ORIGIN: Cell<Option<Instant>> = const { Cell::new(None) };
     /// Set by each reading that tokio has no part in.
@@ -104,8 +110,46 @@ fn in_host() -> Option<Duration> {
     Some(elapsed)
 }
 
-pub(crate) fn monotonic() -> Duration {
+/// A blocking call with a timeout.
+///
+/// The simulation usually stands still meanwhile, and a caller that compares the clock with its deadline would wait for ever. So the
+/// clocks of that thread or host jump to the deadline, and stay there until the simulation has caught up.
+pub(crate) struct Wait {
+    began: Duration,
+}
+
+impl Wait {
+    /// `None` outside of a run, and when tokio parks until a blocking task ends: how often that wait expires depends on real time.
+    pub(crate) fn begin() -> Option<Self> {
+        if !is_simulated() || in_host().is_some() && tokio::task::try_id().is_none() {
+            return None;
+        }
+        Some(Self { began: monotonic() })
+    }
+
+    pub(crate) fn expire(self, length: Duration) {
+        HAS_WAITED.store(true, Relaxed);
+
+        // A thread that is ending has no entry any more.
+        let _ = WAITED_UNTIL.try_with(|ends| ends.borrow_mut().insert(logs::host(), self.began + length));
+    }
+}
+
+fn waited_until() -> Duration {
+    if !HAS_WAITED.load(Relaxed) {
+        return Duration::ZERO;
+    }
+
+    let end = WAITED_UNTIL.try_with(|ends| ends.try_borrow().ok()?.get(&logs::host()).copied());
+    end.ok().flatten().unwrap_or_default()
+}
+
+fn uptime() -> Duration {
     UPTIME + in_host().unwrap_or_else(|| Duration::from_micros(ELAPSED_US.load(Relaxed)))
+}
+
+pub(crate) fn monotonic() -> Duration {
+    uptime().max(waited_until())
 }
 
 pub(crate) fn wall() -> Duration {
@@ -124,7 +168,7 @@ pub(crate) fn wall() -> Duration {
 
     // Linux cannot be set to a time before 1970 either.
     let now_us = i128::from(EPOCH_US.load(Relaxed)) + elapsed_us + offset_us.unwrap_or(0);
-    Duration::from_micros(u64::try_from(now_us).unwrap_or(0))
+    Duration::from_micros(u64::try_from(now_us).unwrap_or(0)) + waited_until().saturating_sub(uptime())
 }
 
 /// The wall clock of the running host, with or without `isolate!`. This serves `firedrill-sim-node`, and may change.

@@ -1,18 +1,27 @@
 //! turmoil as a driver of the testbed: has a scenario played, here or in another process, and gives the verdict.
 
+use std::any::TypeId;
+use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::PoisonError;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use firedrill::drill::{Driver, Options, Unplayed};
 use firedrill::file::{Problem, Problems, Report, Resolver};
 use firedrill::in_test::Engine;
+use firedrill::in_test::Test;
 use firedrill::record::{BrokenRule, Record};
 use firedrill::scenario::{Dialect, DrillSpec};
 use firedrill::stop::Stop;
 use firedrill_world::{HostIx, LinkSpec};
 
+use crate::idle::Ticks;
 use crate::isolation::Remote;
+use crate::isolation::Turn;
 use crate::mode::Mode;
 use crate::own_faults::OwnLink;
 use crate::play::{Job, Played, Unfinished, play};
@@ -23,32 +32,73 @@ use crate::{window, words};
 #[derive(Clone)]
 pub(crate) struct Turmoil {
     setup: Arc<Setup>,
-    pub(crate) layout: Arc<Layout>,
+    pub(crate) layout: Layout,
     remote: Option<Arc<Remote>>,
-    /// The links that the test partitions or holds itself.
-    own_links: Arc<OnceLock<Vec<OwnLink>>>,
+    /// By input seed. A finding may have been made with another one than the test has now.
+    instances: Arc<Mutex<BTreeMap<Option<u64>, Arc<Instance>>>>,
+    /// Whether the test leaves the logger of the `log` crate to firedrill, once a run has shown that.
+    is_logger_free: Arc<AtomicBool>,
+    ticks: Arc<Mutex<Ticks>>,
     /// Held during each run, if runs must not overlap. Commands other than `fuzz` have threads too.
     turn: Option<Arc<Mutex<()>>>,
 }
 
+/// The test as one input seed makes it.
+struct Instance {
+    layout: Layout,
+    /// The links that the test partitions or holds itself.
+    own_links: OnceLock<Vec<OwnLink>>,
+}
+
+impl Instance {
+    fn new(layout: Layout) -> Arc<Self> {
+        Arc::new(Self { layout, own_links: OnceLock::new() })
+    }
+}
+
+thread_local! {
+    /// Spares a property test the extra run in each of its cases.
+    static IS_LOGGER_FREE: RefCell<BTreeMap<TypeId, Arc<AtomicBool>>> = RefCell::default();
+}
+
 impl Turmoil {
     /// The error says why the test cannot be drilled.
-    pub(crate) fn new(setup: Setup, is_serial: bool) -> Result<Self, String> {
-        let remote = Remote::of_test(setup.hang_timeout)?;
-        let layout = remote.as_ref().map_or_else(|| setup.layout(), Remote::layout)?;
+    pub(crate) fn new(setup: Setup, turn: &Turn, is_serial: bool) -> Result<Self, String> {
+        let remote = Remote::of_test(turn, setup.hang_timeout)?;
+        let layout = match &remote {
+            Some(remote) => remote.layout(turn.input_seed)?,
+            None => outside_runtime(|| setup.layout())?,
+        };
+        let instances = BTreeMap::from([(turn.input_seed, Instance::new(layout.clone()))]);
 
         Ok(Self {
+            is_logger_free: IS_LOGGER_FREE
+                .with_borrow_mut(|all| Arc::clone(all.entry(setup.identity).or_default())),
             setup: Arc::new(setup),
-            layout: Arc::new(layout),
+            layout,
             remote: remote.map(Arc::new),
-            own_links: Arc::default(),
+            instances: Arc::new(Mutex::new(instances)),
+            ticks: Arc::default(),
             turn: is_serial.then(Arc::default),
         })
     }
 
+    fn instance(&self, input_seed: Option<u64>) -> Result<Arc<Instance>, String> {
+        let mut instances = self.instances.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(instance) = instances.get(&input_seed) {
+            return Ok(Arc::clone(instance));
+        }
+
+        let layout = self
+            .remote
+            .as_ref()
+            .map_or_else(|| Ok(self.layout.clone()), |remote| remote.layout(input_seed))?;
+        Ok(Arc::clone(instances.entry(input_seed).or_insert(Instance::new(layout))))
+    }
+
     /// Finds the test's own faults in a run without any of ours.
-    fn own_links(&self, scenario: &DrillSpec) -> &[OwnLink] {
-        self.own_links.get_or_init(|| {
+    fn own_links<'i>(&self, instance: &'i Instance, scenario: &DrillSpec) -> &'i [OwnLink] {
+        instance.own_links.get_or_init(|| {
             let mut calm = scenario.clone().with_seed(1);
             calm.steps.clear();
             calm.expects.clear();
@@ -72,26 +122,55 @@ impl Turmoil {
         window: u16,
         stop: &Stop,
     ) -> Result<Played, Unplayed> {
-        let find =
-            |named: &firedrill::scenario::Host| self.layout.hosts.iter().find(|host| host.name == named.name);
+        let instance = self
+            .instance(scenario.input_seed)
+            .expect("a scenario without an instance is refused when it is read");
+        let find = |named: &firedrill::scenario::Host| {
+            instance.layout.hosts.iter().find(|host| host.name == named.name)
+        };
         let job = Job {
             options: options.into(),
             seed: options.seed.unwrap_or(scenario.seed),
             hosts: scenario.hosts.iter().filter_map(find).cloned().collect(),
-            own_links: if scenario.has_faults() { self.own_links(scenario).to_vec() } else { Vec::new() },
+            own_links: if scenario.has_faults() {
+                self.own_links(&instance, scenario).to_vec()
+            } else {
+                Vec::new()
+            },
             window,
+            installs_logger: self.is_logger_free.load(Relaxed),
         };
 
         let _turn = self.turn.as_ref().map(|turn| turn.lock());
-        let played = match &self.remote {
+        let play_job = |job| match &self.remote {
             Some(remote) => remote.play(scenario, &self.layout.roles, job, stop),
-            None => play(&self.setup, scenario, &job, stop),
+            None => outside_runtime(|| play(&self.setup, scenario, &job, stop)),
         };
+
+        let mut played = play_job(job.clone());
+        if played.as_ref().is_ok_and(|played| played.has_missed_log_crate) {
+            self.is_logger_free.store(true, Relaxed);
+            played = play_job(Job { installs_logger: true, ..job });
+        }
+        if let Ok(played) = &played {
+            self.ticks.lock().unwrap_or_else(PoisonError::into_inner).add(played.ticks);
+        }
+
         played.map_err(|unfinished| match unfinished {
             Unfinished::Stopped(at) => Unplayed::Stopped(at),
             Unfinished::Refused { what, help } => Unplayed::Invalid(problem(scenario, &what, &help)),
         })
     }
+}
+
+/// turmoil cannot block on its runtimes inside another one, such as that of `#[tokio::test]`.
+fn outside_runtime<T: Send>(code: impl FnOnce() -> T + Send) -> T {
+    if tokio::runtime::Handle::try_current().is_err() {
+        return code();
+    }
+
+    let result = std::thread::scope(|scope| scope.spawn(code).join());
+    result.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }
 
 fn record_of(scenario: &DrillSpec, played: Played) -> Record {
@@ -139,10 +218,7 @@ impl Driver for Turmoil {
     }
 
     fn read(&self, text: &str, path: &Path, resolver: &Resolver<'_>) -> Result<DrillSpec, Report> {
-        let scenario = DrillSpec::parse(text, path, resolver, &words::for_reading(&self.layout.roles))?;
-        let mut problems = Problems::default();
-        words::refuse(&scenario, &self.layout.hosts, &mut problems);
-        problems.finish(&scenario.files.clone(), Some(scenario))
+        DrillSpec::parse(text, path, resolver, &words::for_reading(&self.layout.roles))
     }
 
     fn judge(&self, scenario: &DrillSpec, options: Options, stop: &Stop) -> Result<Record, Unplayed> {
@@ -177,6 +253,29 @@ impl Engine for Turmoil {
     const NAME: &'static str = "turmoil";
     const UNSEEDED: &'static str = "On Linux, `firedrill_turmoil::isolate!();` in the test's file makes the usual causes repeat: \
         the order of a `HashMap`, `std::time`, `getrandom` and `rand`, a `select!` without `biased;`, and statics. These bypass it: \
-        getrandom 0.2 (behind rand 0.8 and ring), `/dev/urandom`, hashers that are seeded by addresses (hashbrown, ahash), threads and \
-        `spawn_blocking`, and real files. If only ids or timestamps differ, and nothing acts on them, call `.ignore_contents()`.";
+        the timing of threads, real files, process ids, and what the test takes from the real clock before its drill, as fastrand and \
+        tempfile do. So do hashbrown and ahash, if a container forbids turning off address randomisation. If only ids or timestamps \
+        differ, and nothing acts on them, call `.ignore_contents()`.";
+
+    fn adapt(&self, test: &mut Test) {
+        // `refuse` reports an error.
+        if let Ok(instance) = self.instance(test.input_seed) {
+            instance.layout.describe(test);
+        }
+    }
+
+    fn refuse(&self, scenario: &DrillSpec, problems: &mut Problems) {
+        match self.instance(scenario.input_seed) {
+            Ok(instance) => words::refuse(scenario, &instance.layout.hosts, problems),
+            Err(why) => {
+                problems
+                    .push(Problem::without_place(why))
+                    .help("this happens with the input seed of this file");
+            }
+        }
+    }
+
+    fn advice(&self) -> Option<String> {
+        self.ticks.lock().unwrap_or_else(PoisonError::into_inner).advice()
+    }
 }

@@ -28,10 +28,13 @@
 mod clock;
 mod context;
 mod driver;
+mod hearing;
 mod hosts;
+mod idle;
 #[cfg(target_os = "linux")]
 mod isolation;
 mod link;
+mod log_crate;
 mod logs;
 mod mode;
 mod network;
@@ -86,6 +89,7 @@ pub fn drill_with<C: Check>(
     setup: impl Fn(&mut Sim<'static>, &mut Context) -> C + Send + Sync + 'static,
 ) -> Drill {
     let setup = Setup {
+        identity: std::any::Any::type_id(&setup),
         hosts: Box::new(move |sim, context| context.end_check = setup(sim, context).boxed()),
         builder: Box::new(|builder| builder),
         compares_contents: true,
@@ -219,7 +223,7 @@ impl Drill {
     pub fn fuzz(self, seeds: Range<u64>) {
         if isolation::serve(&self.setup).is_none() {
             let turn = isolation::Turn::begin();
-            self.player().fuzz(seeds);
+            self.player(&turn).fuzz(seeds);
             turn.end(&Outcome::blank(0));
         }
     }
@@ -235,7 +239,7 @@ impl Drill {
         }
 
         let turn = isolation::Turn::begin();
-        let outcome = self.player().run(None);
+        let outcome = self.player(&turn).run(None);
         turn.end(&outcome);
         outcome
     }
@@ -245,25 +249,24 @@ impl Drill {
     pub fn play_without_faults(self, seeds: Range<u64>) {
         if isolation::serve(&self.setup).is_none() {
             let turn = isolation::Turn::begin();
-            self.player().play_unrecorded(seeds);
+            self.player(&turn).play_unrecorded(seeds);
             turn.end(&Outcome::blank(0));
         }
     }
 
     #[track_caller]
-    fn player(self) -> Player<Turmoil> {
+    fn player(self, turn: &isolation::Turn) -> Player<Turmoil> {
         let Self { setup, mut test } = self;
         test.spared.clone_from(&setup.spared);
+        test.input_seed = turn.input_seed;
         test.aims = Mode::current().forks();
         let has_duration = setup.duration.is_some();
 
-        let driver = match Turmoil::new(setup, test.jobs == Some(1)) {
+        let driver = match Turmoil::new(setup, turn, test.jobs == Some(1)) {
             Ok(driver) => driver,
             Err(why) => panic!("{why}"),
         };
-        let hosts = &driver.layout.hosts;
-        test.hosts = hosts.iter().map(|host| host.name.clone()).collect();
-        test.clients = hosts.iter().filter(|host| host.is_client).map(|host| host.name.clone()).collect();
+        driver.layout.describe(&mut test);
 
         let lacks = |key| Table::parse(&test.scenario).is_ok_and(|scenario| scenario.get(key).is_none());
         assert!(

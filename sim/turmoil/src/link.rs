@@ -20,6 +20,8 @@ use crate::window::WindowUse;
 const RETRANSMITS_AFTER: Duration = Duration::from_millis(200);
 /// Connection attempts that a link delivers in one tick after a hold. turmoil panics when a listener has more than 64 waiting.
 const SYNS_A_TICK: usize = 4;
+/// How late a reordered packet may arrive, as a multiple of the longest latency.
+const REORDER_LATENCIES_MAX: u64 = 10;
 
 /// What the links of a run share.
 pub(crate) struct Shared {
@@ -50,8 +52,8 @@ pub(crate) struct Link {
     is_overridden: bool,
     /// The packets on it, oldest first, as turmoil has them.
     in_flight: VecDeque<Packet>,
-    /// Whether turmoil is about to deliver a datagram that is lost.
-    has_new_loss: bool,
+    /// Whether turmoil is about to deliver a packet that is lost or late.
+    needs_intercept: bool,
     /// Whether it needs [`Self::tell`] and [`Self::dispatch`].
     pub(crate) has_changed: bool,
 }
@@ -103,7 +105,7 @@ impl Link {
             told: Told { state: State::Open, latency: (net.latency_min, net.latency_max), loss_ppm: 0 },
             is_overridden: false,
             in_flight: VecDeque::new(),
-            has_new_loss: false,
+            needs_intercept: false,
             has_changed: false,
         }
     }
@@ -156,6 +158,7 @@ impl Link {
                         &mut shared.trail,
                     );
                     if may_lose {
+                        self.draw_delay(&mut packet, shared);
                         self.draw_loss(&mut packet, shared);
                     }
                 }
@@ -211,6 +214,20 @@ impl Link {
         Packet { identity, passage, direction, delivery, is_from_crash: false }
     }
 
+    /// Lets later packets overtake this one. TCP keeps the order within a connection, so only other connections get ahead there.
+    fn draw_delay(&mut self, packet: &mut Packet, shared: &mut Shared) {
+        let LinkSpec { reorder_ppm, latency_max, .. } = self.ways[packet.direction].spec;
+        let can_be_held = !matches!(self.told.state, State::Drops(_));
+        if reorder_ppm == 0 || !can_be_held || !shared.rng.chance_ppm(reorder_ppm) {
+            return;
+        }
+
+        let usual_us = micros(latency_max);
+        let delay_us = shared.rng.between(usual_us, usual_us.saturating_mul(REORDER_LATENCIES_MAX));
+        packet.delivery = Delivery::Due(shared.now.after(Duration::from_micros(delay_us)));
+        self.needs_intercept = true;
+    }
+
     /// On a link with only UDP, turmoil's fail rate does this.
     fn draw_loss(&mut self, packet: &mut Packet, shared: &mut Shared) {
         let loss_ppm = self.ways[packet.direction].spec.loss_ppm;
@@ -219,7 +236,7 @@ impl Link {
         }
 
         if shared.loses_datagrams && packet.passage.kind == "udp" {
-            self.has_new_loss = true;
+            self.needs_intercept = true;
             lose(packet, shared);
         } else {
             self.retransmits_at = Some(shared.now.after(RETRANSMITS_AFTER));
@@ -341,7 +358,7 @@ impl Link {
 
     /// Keeps lost datagrams from arriving, and drops them once no other packet would go with them.
     fn remove_lost(&mut self, sim: &Sim<'_>, shared: &mut Shared) {
-        if std::mem::take(&mut self.has_new_loss) {
+        if std::mem::take(&mut self.needs_intercept) {
             self.intercept(sim, shared);
         }
 

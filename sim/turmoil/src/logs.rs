@@ -4,12 +4,15 @@ use std::cell::{Cell, RefCell};
 use std::fmt::{self, Write as _};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::LazyLock;
+use std::sync::{Mutex, OnceLock, PoisonError};
 
 use tracing::field::{Field, Visit};
 use tracing::level_filters::LevelFilter;
 use tracing::span::{Attributes, Id, Record};
 use tracing::subscriber::Interest;
 use tracing::{Dispatch, Event, Level, Metadata, Subscriber};
+
+use crate::watch;
 
 /// What hosts and turmoil reported.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -19,8 +22,9 @@ pub(crate) enum Heard {
         host: usize,
         /// Its level, message and fields.
         text: String,
-        /// Where it stands in the code.
-        line: u32,
+        /// Where it stands in the code. `None` keeps it out of the digest: a line of another thread has no fixed moment, and whether the
+        /// `log` crate is heard may depend on other tests.
+        line: Option<u32>,
         /// Only `RUST_LOG` asks for it, so nothing but the story may depend on it.
         is_detail: bool,
     },
@@ -40,7 +44,14 @@ struct Listener {
 thread_local! {
     static LISTENER: RefCell<Option<Listener>> = const { RefCell::new(None) };
     static HOST: Cell<Option<usize>> = const { Cell::new(None) };
+    static HAS_RECEIVED_PROBE: Cell<bool> = const { Cell::new(false) };
 }
+
+/// The target by which a run finds out whether the `log` crate is forwarded to it.
+pub(crate) const PROBE_TARGET: &str = "firedrill::probe";
+
+/// The lines of the other threads of a forked run, if it listens to them.
+static FROM_OTHER_THREADS: OnceLock<Mutex<Vec<Heard>>> = OnceLock::new();
 
 /// With a single dispatcher, `tracing` asks the default one of whichever thread first reaches a call site, and caches its answer for all
 /// threads. Another test on bare turmoil would turn that call site off.
@@ -64,6 +75,7 @@ static DETAILS: LazyLock<Vec<(String, LevelFilter)>> = LazyLock::new(|| {
 pub(crate) fn listening<T>(hosts: Vec<String>, wants_lines: bool, run: impl FnOnce() -> T) -> T {
     LISTENER.set(Some(Listener { hosts, wants_lines, heard: Vec::new() }));
     HOST.set(None);
+    LazyLock::force(&DETAILS);
     let done = tracing::dispatcher::with_default(&DISPATCHES[0], run);
     LISTENER.set(None);
     done
@@ -71,9 +83,67 @@ pub(crate) fn listening<T>(hosts: Vec<String>, wants_lines: bool, run: impl FnOn
 
 /// What was heard since the last call.
 pub(crate) fn take() -> Vec<Heard> {
-    LISTENER.with_borrow_mut(|listener| {
+    let mut heard = LISTENER.with_borrow_mut(|listener| {
         listener.as_mut().map(|it| std::mem::take(&mut it.heard)).unwrap_or_default()
-    })
+    });
+
+    if let Some(lines) = FROM_OTHER_THREADS.get() {
+        heard.append(&mut lines.lock().unwrap_or_else(PoisonError::into_inner));
+    }
+    heard
+}
+
+/// Also listens on the threads that this process starts from now on. Their lines count for the host that is running.
+pub(crate) fn listen_on_other_threads() {
+    FROM_OTHER_THREADS.get_or_init(Mutex::default);
+}
+
+pub(crate) fn listen_on_new_thread() {
+    if FROM_OTHER_THREADS.get().is_some() {
+        std::mem::forget(tracing::dispatcher::set_default(&DISPATCHES[0]));
+    }
+}
+
+pub(crate) fn is_default_subscriber() -> bool {
+    tracing::dispatcher::get_default(Dispatch::is::<Logs>)
+}
+
+/// Whether `send` asks our subscriber about [`PROBE_TARGET`].
+pub(crate) fn receives_probe(send: impl FnOnce() -> bool) -> bool {
+    HAS_RECEIVED_PROBE.set(false);
+    send() && HAS_RECEIVED_PROBE.get()
+}
+
+pub(crate) fn wants_details() -> bool {
+    !DETAILS.is_empty()
+}
+
+pub(crate) fn is_wanted(target: &str, level: Level) -> bool {
+    let directives = DETAILS.iter().filter(|(prefix, _)| target.starts_with(prefix));
+    let most_specific = directives.max_by_key(|(prefix, _)| prefix.len());
+    level <= Level::INFO || most_specific.is_some_and(|(_, filter)| level <= *filter)
+}
+
+/// Takes an event of a host. `line` is that of [`Heard::Line`].
+pub(crate) fn hear_line(level: Level, line: Option<u32>, text: impl FnOnce() -> String) {
+    let is_detail = level > Level::INFO;
+    let wants_lines = LISTENER.try_with(|listener| listener.borrow().as_ref().map(|it| it.wants_lines));
+
+    watch::as_own_code(|| match wants_lines.ok().flatten() {
+        Some(false) => hear(Heard::Unread),
+        Some(true) => {
+            if let Some(host) = HOST.get() {
+                hear(Heard::Line { host, text: text(), line, is_detail });
+            }
+        }
+        None => {
+            if let Some(lines) = FROM_OTHER_THREADS.get() {
+                let heard =
+                    Heard::Line { host: watch::host().unwrap_or(0), text: text(), line: None, is_detail };
+                lines.lock().unwrap_or_else(PoisonError::into_inner).push(heard);
+            }
+        }
+    });
 }
 
 /// The host that is running, or ran last.
@@ -84,7 +154,7 @@ pub(crate) fn host() -> Option<usize> {
 /// Says whose code runs next, where turmoil enters no span.
 pub(crate) fn set_host(host: Option<usize>) {
     HOST.set(host);
-    crate::watch::set_host(host);
+    watch::set_host(host);
 }
 
 fn hear(heard: Heard) {
@@ -110,9 +180,11 @@ impl Subscriber for Logs {
         if is_turmoil(metadata) {
             return metadata.name() == "node" || metadata.module_path() == Some("turmoil::top");
         }
-        let directives = DETAILS.iter().filter(|(target, _)| metadata.target().starts_with(target));
-        let level = directives.max_by_key(|(target, _)| target.len()).map(|(_, level)| *level);
-        metadata.is_event() && *metadata.level() <= level.unwrap_or(LevelFilter::OFF).max(LevelFilter::INFO)
+        if metadata.target() == PROBE_TARGET {
+            HAS_RECEIVED_PROBE.set(true);
+        }
+
+        metadata.is_event() && is_wanted(metadata.target(), *metadata.level())
     }
 
     fn new_span(&self, span: &Attributes<'_>) -> Id {
@@ -130,13 +202,12 @@ impl Subscriber for Logs {
             if let Packet { is_dropped: Some(is_dropped), from: Some(from), to: Some(to) } = packet {
                 hear(Heard::Stopped { from, to, is_dropped });
             }
-        } else if LISTENER.with_borrow(|listener| listener.as_ref().is_some_and(|it| !it.wants_lines)) {
-            hear(Heard::Unread);
-        } else if let Some(host) = HOST.get() {
-            let mut line = Line(metadata.level().to_string());
-            event.record(&mut line);
-            let is_detail = *metadata.level() > Level::INFO;
-            hear(Heard::Line { host, text: line.0, line: metadata.line().unwrap_or(0), is_detail });
+        } else {
+            hear_line(*metadata.level(), metadata.line(), || {
+                let mut line = Line(metadata.level().to_string());
+                event.record(&mut line);
+                line.0
+            });
         }
     }
 

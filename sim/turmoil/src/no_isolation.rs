@@ -23,11 +23,11 @@ macro_rules! isolate {
 pub(crate) enum Remote {}
 
 impl Remote {
-    pub(crate) const fn of_test(_: Duration) -> Result<Option<Self>, String> {
+    pub(crate) const fn of_test(_: &Turn, _: Duration) -> Result<Option<Self>, String> {
         Ok(None)
     }
 
-    pub(crate) const fn layout(&self) -> Result<Layout, String> {
+    pub(crate) const fn layout(&self, _: Option<u64>) -> Result<Layout, String> {
         match *self {}
     }
 
@@ -36,11 +36,13 @@ impl Remote {
     }
 }
 
-pub(crate) struct Turn;
+pub(crate) struct Turn {
+    pub(crate) input_seed: Option<u64>,
+}
 
 impl Turn {
     pub(crate) const fn begin() -> Self {
-        Self
+        Self { input_seed: None }
     }
 
     pub(crate) const fn end(self, _: &Outcome) {}

@@ -11,7 +11,9 @@ use firedrill::stop::Stop;
 use firedrill_world::{DiskHealth, FaultLog, Instant, micros};
 use serde::{Deserialize, Serialize};
 
+use crate::hearing::Hearing;
 use crate::hosts::Host;
+use crate::idle::Ticks;
 use crate::link::Shared;
 use crate::mode::Mode;
 use crate::network::Network;
@@ -35,6 +37,8 @@ pub(crate) struct Job {
     pub(crate) own_links: Vec<OwnLink>,
     /// The TCP window, unless the test sets one.
     pub(crate) window: u16,
+    /// Whether the test is known to have no logger for the `log` crate.
+    pub(crate) installs_logger: bool,
 }
 
 /// The evidence of a run.
@@ -44,6 +48,9 @@ pub(crate) struct Played {
     /// The links that have held or dropped a packet.
     pub(crate) own_links: Vec<OwnLink>,
     pub(crate) window: WindowUse,
+    pub(crate) ticks: Ticks,
+    /// Whether the run had no logger for the `log` crate, and could have had ours.
+    pub(crate) has_missed_log_crate: bool,
 }
 
 /// Why there is none.
@@ -86,6 +93,7 @@ pub(crate) fn play(
 fn run(setup: &Setup, scenario: &DrillSpec, job: &Job, stop: &Stop) -> Result<Played, Unfinished> {
     let options = Options::from(job.options);
     let seed = Branch::seed(options.branch, job.seed);
+    let hearing = Hearing::begin(scenario, job.installs_logger);
     let (sim, context) = match panics::guarded(|| setup.build(scenario.net, job.window, &seed)) {
         Ok(built) => built,
         Err(failure) => return Ok(failed_setup(job.seed, &failure)),
@@ -105,7 +113,7 @@ fn run(setup: &Setup, scenario: &DrillSpec, job: &Job, stop: &Stop) -> Result<Pl
         return Err(Unfinished::refused("the setup adds other hosts than in its first call", help));
     };
 
-    let mut cluster = Cluster::new(scenario, options, (sim, &job.hosts), (network, context), stop);
+    let mut cluster = Cluster::new(scenario, options, (sim, &job.hosts), (network, context), hearing, stop);
     cluster.spared = &setup.spared;
     cluster.enter_disk.clone_from(&setup.enter_disk);
     cluster.has_wide_window = job.window == window::WIDE;
@@ -130,7 +138,13 @@ fn failed_setup(seed: u64, failure: &panics::Failure) -> Played {
     let violation = rule_of(failure).broken(Instant::ZERO, format!("the setup {}", failure.describe()));
     let mut record = Record::new(seed);
     record.violation = Some(violation);
-    Played { record: SentRecord::new(record), own_links: Vec::new(), window: WindowUse::default() }
+    Played {
+        record: SentRecord::new(record),
+        own_links: Vec::new(),
+        window: WindowUse::default(),
+        ticks: Ticks::default(),
+        has_missed_log_crate: false,
+    }
 }
 
 /// Plays the drill until every client has ended, or something breaks. Returns when faults were over, if the run got there.
@@ -154,8 +168,20 @@ fn conclude(mut cluster: Cluster<'_>, mut record: Record) -> Result<Played, Unfi
         cluster.finish();
     }
 
-    let Cluster { scenario, sim, context, events, network, mut basis, is_abandoned, is_stopped, now, .. } =
-        cluster;
+    let Cluster {
+        scenario,
+        sim,
+        context,
+        events,
+        network,
+        mut basis,
+        is_abandoned,
+        is_stopped,
+        now,
+        hearing,
+        ticks,
+        ..
+    } = cluster;
     let history =
         context.history.as_ref().map_or_else(History::default, |history| history.recorder().history());
     let _unjudged = teardown::dropping(|| panics::guarded(|| drop((sim, context))));
@@ -192,5 +218,7 @@ fn conclude(mut cluster: Cluster<'_>, mut record: Record) -> Result<Played, Unfi
     record.marks = trail.marks;
     record.labels = trail.labels;
     record.passages = trail.passages;
-    Ok(Played { record: SentRecord::new(record), own_links, window })
+
+    let has_missed_log_crate = hearing.conclude(scenario, &mut record);
+    Ok(Played { record: SentRecord::new(record), own_links, window, ticks, has_missed_log_crate })
 }

@@ -1,7 +1,9 @@
 //! The user's code and options, and what a first call of that code shows of the test.
 
+use std::any::TypeId;
 use std::time::{Duration, SystemTime};
 
+use firedrill::in_test::Test;
 use firedrill::scenario::SYMBOLS;
 use firedrill_world::{LinkSpec, Seed};
 use serde::{Deserialize, Serialize};
@@ -22,6 +24,8 @@ type SetsOptions = Box<dyn Fn(&mut Builder) -> &mut Builder + Send + Sync>;
 /// The methods of [`Drill`](crate::Drill) describe the fields.
 pub(crate) struct Setup {
     pub(crate) hosts: AddsHosts,
+    /// The type of that closure, which is the same each time that a loop creates it.
+    pub(crate) identity: TypeId,
     pub(crate) builder: SetsOptions,
     pub(crate) compares_contents: bool,
     pub(crate) spared: Vec<String>,
@@ -103,6 +107,12 @@ impl Setup {
 }
 
 impl Layout {
+    pub(crate) fn describe(&self, test: &mut Test) {
+        test.hosts = self.hosts.iter().map(|host| host.name.clone()).collect();
+        test.clients =
+            self.hosts.iter().filter(|host| host.is_client).map(|host| host.name.clone()).collect();
+    }
+
     fn check(&self) -> Result<(), String> {
         let clients = || self.hosts.iter().filter(|host| host.is_client);
         if self.hosts.is_empty() {

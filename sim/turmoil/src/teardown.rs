@@ -11,7 +11,12 @@ use crate::{clock, logs};
 static SHUT_DOWN: LazyLock<Handle> = LazyLock::new(|| {
     // The `clock_gettime` of mad-turmoil asks tokio, and a clock that is not paused would ask it in turn.
     let runtime = Builder::new_current_thread().enable_time().start_paused(true).build();
-    runtime.expect("a runtime without I/O needs no resources").handle().clone()
+    let runtime = runtime.expect("a runtime without I/O needs no resources");
+    let handle = runtime.handle().clone();
+
+    // Dropping a runtime panics inside `#[tokio::test]`.
+    runtime.shutdown_background();
+    handle
 });
 
 /// Runs code that drops tasks.

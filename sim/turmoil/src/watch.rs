@@ -2,7 +2,7 @@
 //!
 //! A run that is killed cannot report anything. So it is played again, and cut off just before the call that ended it.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
 
@@ -29,6 +29,8 @@ pub(crate) struct Death {
 }
 
 thread_local! {
+    /// Whether a forked run is executing the code of the test, and not firedrill's own.
+    pub(crate) static IS_TEST_CODE: Cell<bool> = const { Cell::new(false) };
     /// How the previous attempt at this run ended.
     pub(crate) static CUT_OFF: RefCell<Option<Death>> = const { RefCell::new(None) };
 }
@@ -45,9 +47,23 @@ pub(crate) fn call<T>(code: impl FnOnce() -> T) -> Result<T, Death> {
     }
 
     progress.transitions.store(entry, Relaxed);
+    IS_TEST_CODE.set(true);
     let result = code();
+    IS_TEST_CODE.set(false);
     progress.transitions.store(entry + 1, Relaxed);
     Ok(result)
+}
+
+/// Runs a callback of ours that the test's code has called.
+pub(crate) fn as_own_code(code: impl FnOnce()) {
+    let was_test_code = IS_TEST_CODE.replace(false);
+    code();
+    IS_TEST_CODE.set(was_test_code);
+}
+
+/// The running host of a forked run, for any of its threads.
+pub(crate) fn host() -> Option<usize> {
+    PROGRESS.get()?.host.load(Relaxed).checked_sub(1)
 }
 
 pub(crate) fn set_host(host: Option<usize>) {

@@ -16,7 +16,7 @@ use crate::mode::Mode;
 
 pub(crate) const LOG: EventRow = EventRow {
     name: "log",
-    doc: "A host emitted a `tracing` event of level INFO or above with this text in its message or fields.",
+    doc: "A host emitted a `tracing` or `log` event of level INFO or above with this text in its message or fields.",
     has_text: true,
 };
 
@@ -29,6 +29,11 @@ pub(crate) const ENDS: InvariantRow =
 pub(crate) const END_STATE: InvariantRow =
     InvariantRow { name: "end_state", demands: "the test's own check holds once its clients have ended" };
 pub(crate) const PROGRESS: InvariantRow = InvariantRow { name: "progress", demands: "every task yields" };
+
+pub(crate) const HEARS_LOGS: InvariantRow = InvariantRow {
+    name: "hears_logs",
+    demands: "firedrill gets every log event that an expectation may concern",
+};
 
 pub(crate) const POWER_LOSS: Key = key(
     "power_loss",
@@ -55,7 +60,7 @@ const EXPRESSED: [(&str, Option<&str>); 11] = [
     (
         "link",
         Some(
-            "Changes the latency or the loss of a link, in both directions. A TCP segment that is lost comes 200 ms later.",
+            "Changes the latency of a link in both directions, or its loss or reordering. A TCP segment that is lost comes 200 ms later.",
         ),
     ),
     ("heal", None),
@@ -63,8 +68,7 @@ const EXPRESSED: [(&str, Option<&str>); 11] = [
     ("clock_rate", Some("Runs the wall clock fast or slow. Timers and `Instant` keep true time.")),
 ];
 /// The keys of those verbs that it cannot.
-const UNEXPRESSED: [&str; 8] =
-    ["wall", "addr", "lose_disk", "config", "only", "duplicate", "reorder", "bandwidth"];
+const UNEXPRESSED: [&str; 7] = ["wall", "addr", "lose_disk", "config", "only", "duplicate", "bandwidth"];
 
 static NARROWED: LazyLock<Vec<Verb>> = LazyLock::new(|| {
     let narrow = |verb: &Verb| {
@@ -104,13 +108,14 @@ pub(crate) fn for_drawing() -> Dialect {
     let mut dialect = Dialect::from(Vocabulary {
         verbs: verbs.map(|verb| if Mode::current().forks() { with_power_loss(verb) } else { verb }).collect(),
         events: vec![LOG, BOOTS, EXITS],
-        invariants: vec![STAYS_UP, SUCCEEDS, ENDS, END_STATE, PROGRESS, ASSERTION, CHECKED],
+        invariants: vec![STAYS_UP, SUCCEEDS, ENDS, END_STATE, PROGRESS, HEARS_LOGS, ASSERTION, CHECKED],
         ..Vocabulary::default()
     });
 
     dialect.invariants.extend(Recorder::INVARIANTS);
     dialect.capabilities.counts_lines = true;
     dialect.capabilities.catches_panics = true;
+    dialect.capabilities.input_seeds = true;
     dialect
 }
 
@@ -155,7 +160,6 @@ pub(crate) fn refuse(scenario: &DrillSpec, hosts: &[Host], problems: &mut Proble
     let net = &scenario.net;
     let asked = [
         ("net.duplicate", net.duplicate_ppm > 0),
-        ("net.reorder", net.reorder_ppm > 0),
         ("net.bandwidth", net.bandwidth.is_some()),
         ("nodes.wall", scenario.hosts.iter().any(|host| host.wall_offset_us != 0)),
         ("nodes.later", scenario.hosts.iter().any(|host| !host.from_start)),
@@ -176,7 +180,11 @@ pub(crate) fn refuse(scenario: &DrillSpec, hosts: &[Host], problems: &mut Proble
             .add(step.span, what, "here")
             .help("add `firedrill_turmoil::isolate!();` to the test's file; it needs Linux");
     }
-    for name in scenario.off.keys().filter(|name| ![CHECKED.name, NO_PANIC.name].contains(&name.as_str())) {
+    for name in scenario
+        .off
+        .keys()
+        .filter(|name| ![CHECKED.name, NO_PANIC.name, HEARS_LOGS.name].contains(&name.as_str()))
+    {
         let help = format!("for a defect that you know, write fails = \"{name}\" at the top of the file");
         problems
             .push(Problem::without_place(format!("`{name}` cannot be turned off: it ends the run")))

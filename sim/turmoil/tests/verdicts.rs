@@ -144,7 +144,10 @@ fn what_turmoil_cannot_express_is_refused_by_name() {
     for (scenario, says) in [
         ("[[step]]\nat = '1ms'\npause = 'server'", "turmoil cannot express `pause`"),
         ("[[step]]\nat = '1ms'\nrestart = { target = 'server', lose_disk = true }", "express `lose_disk`"),
-        ("[[step]]\nat = '1ms'\nlink = { from = 'all', to = 'all', reorder = '1%' }", "express `reorder`"),
+        (
+            "[[step]]\nat = '1ms'\nlink = { from = 'all', to = 'all', duplicate = '1%' }",
+            "express `duplicate`",
+        ),
         ("[net]\nduplicate = '1%'", "express `net.duplicate`"),
         ("[config]\nport = 1", "express `config`"),
         ("[[step]]\nat = '1ms'\nkill = 'client'", "`client` is a client"),

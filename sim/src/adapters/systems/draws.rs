@@ -62,7 +62,14 @@ impl<S: Driver> RandomDrills<S> {
                     Survival::new(Rota { like, words: &words, tuning: &tuning, survey: survey.as_ref() });
                 random_drills(&system, Some(like), tuning.clone(), survey)
             }
-            like => system.random_with(like.as_ref(), tuning.clone()),
+            Some(like) => {
+                let pairs = system.situations(like, &tuning);
+                if !pairs.0.is_empty() {
+                    survival = Survival::of_pairs(&pairs.0, pairs.round_length());
+                }
+                system.random_with(Some(like), tuning.clone())
+            }
+            None => system.random_with(None, tuning.clone()),
         };
         Self { tuning, survival, ..Self::of(system, backend, like, &demands, random) }
     }

@@ -1,4 +1,4 @@
-//! What a system of programs has survived: a table of its services against the situations that random drills try.
+//! What programs, or the hosts of a turmoil test, have survived: a table of its services against the situations that random drills try.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -130,6 +130,14 @@ impl Counts {
 impl Survival {
     pub(crate) fn new(rota: Rota<'_>) -> Self {
         let pairs = rota.pairs();
+        Self {
+            shortened_to_us: rota.shortening_limit().map(micros),
+            unused: rota.unused_dependencies(),
+            ..Self::of_pairs(&pairs, round_length(&pairs))
+        }
+    }
+
+    pub(crate) fn of_pairs(pairs: &[Pair], round: u64) -> Self {
         let cell = |pair: &Pair| Cell {
             service: pair.service.clone(),
             situation: pair.situation().to_owned(),
@@ -139,14 +147,7 @@ impl Survival {
             example: None,
         };
 
-        let round = round_length(&pairs);
-        Self {
-            round,
-            cells: pairs.iter().map(cell).collect(),
-            mixed: Counts::default(),
-            shortened_to_us: rota.shortening_limit().map(micros),
-            unused: rota.unused_dependencies(),
-        }
+        Self { round, cells: pairs.iter().map(cell).collect(), ..Self::default() }
     }
 
     pub(crate) const fn is_empty(&self) -> bool {

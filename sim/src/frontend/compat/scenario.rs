@@ -139,6 +139,7 @@ impl From<&Scenario> for DrillSpec {
             in_fuzz: Vec::new(),
             finding: None,
             may_run_longer: false,
+            input_seed: None,
             purpose: None,
             name: scenario.name.clone(),
             about: scenario.about.clone(),

@@ -6,11 +6,14 @@ use std::time::Duration;
 
 use firedrill_world::{HostIx, Instant};
 
+use super::Engine;
 use super::test::Test;
 use crate::drill::{Driver, Options, Random, Unplayed};
 use crate::file::{Problem, Problems, Report, Resolver, Table, Written, list};
 use crate::fuzz::{Aims, Timed, confine};
+use crate::fuzz::{TestPairs, TestRota};
 use crate::record::{EventKind, Record};
+use crate::scenario::input_seed_in;
 use crate::scenario::stack::FaultVerb;
 use crate::scenario::{Dialect, DrillSpec, Fact, FuzzOptions, Host, InFuzz, Pattern, Subject, Verb, Window};
 use crate::stop::Stop;
@@ -24,9 +27,30 @@ const SURVEY_DRILLS: u64 = 3;
 pub(super) struct OfTest<D> {
     pub(super) driver: D,
     pub(super) test: Arc<Test>,
+    /// The test's own scenario. It leaves out the input seed, so that the shards of a campaign have the same file.
+    pub(super) own_text: Arc<str>,
 }
 
-impl<D: Driver> OfTest<D> {
+impl<D: Engine> OfTest<D> {
+    /// The test as another input seed makes it.
+    fn test_with(&self, input_seed: Option<u64>) -> Arc<Test> {
+        if input_seed == self.test.input_seed {
+            return Arc::clone(&self.test);
+        }
+
+        let mut test = Test { input_seed, ..Test::clone(&self.test) };
+        self.driver.adapt(&mut test);
+        Arc::new(test)
+    }
+
+    fn clients(&self, scenario: &DrillSpec) -> Vec<HostIx> {
+        let test = self.test_with(scenario.input_seed);
+        (0..scenario.hosts.len())
+            .filter(|host| test.clients.contains(&scenario.hosts[*host].name))
+            .map(HostIx)
+            .collect()
+    }
+
     /// The hosts that random drills may kill or pause.
     fn targets(&self, like: &DrillSpec) -> Vec<HostIx> {
         let spared = self.spared(like);
@@ -46,10 +70,12 @@ impl<D: Driver> OfTest<D> {
     }
 
     /// Collects the lines of a run without faults, and of a few with them: recovery has lines of its own.
-    fn aims(&self, timed: &Timed, calm: &Record) -> Aims {
-        let hosts = &timed.like.hosts;
-        let clients = (0..hosts.len()).filter(|host| self.test.clients.contains(&hosts[*host].name));
-        let mut aims = Aims::new(clients.map(HostIx).collect(), self.test.loses_power);
+    fn aims(&self, timed: &Timed, calm: &Record, options: &FuzzOptions) -> Aims {
+        let mut aims = Aims::new(
+            self.clients(&timed.like),
+            self.test.loses_power,
+            self.situations(&timed.like, options),
+        );
         aims.learn(&timed.like, &calm.story);
 
         for seed in 0..SURVEY_DRILLS {
@@ -75,7 +101,7 @@ impl<D: Driver> OfTest<D> {
     }
 }
 
-impl<D: Driver> Driver for OfTest<D> {
+impl<D: Engine> Driver for OfTest<D> {
     const ENGINE: &'static str = D::ENGINE;
     const HAS_FIXED_HOSTS: bool = true;
 
@@ -92,16 +118,27 @@ impl<D: Driver> Driver for OfTest<D> {
     }
 
     fn read(&self, text: &str, path: &Path, resolver: &Resolver<'_>) -> Result<DrillSpec, Report> {
-        let names = || self.test.hosts.iter().map(String::as_str);
-        let text = match Table::parse(text) {
+        let file = Table::parse(text);
+        let input_seed = if *text == *self.own_text {
+            self.test.input_seed
+        } else {
+            file.as_ref().ok().and_then(input_seed_in)
+        };
+        let test = self.test_with(input_seed);
+
+        let names = || test.hosts.iter().map(String::as_str);
+        let text = match file {
             Ok(file) if file.get("nodes").is_none() => {
                 format!("{text}\n[nodes]\nnames = {}\n", Written::texts(names()).flat())
             }
             _ => text.to_owned(),
         };
         let mut scenario = self.driver.read(&text, path, resolver)?;
+        scenario.input_seed = input_seed;
+
         let mut problems = Problems::default();
-        for host in scenario.hosts.iter().filter(|host| !self.test.hosts.contains(&host.name)) {
+        self.driver.refuse(&scenario, &mut problems);
+        for host in scenario.hosts.iter().filter(|host| !test.hosts.contains(&host.name)) {
             problems
                 .push(Problem::without_place(format!("the test has no host `{}`", host.name)))
                 .help(format!("its hosts are {}; a file may leave [nodes] out", list(names())));
@@ -121,13 +158,32 @@ impl<D: Driver> Driver for OfTest<D> {
     }
 
     fn spared(&self, scenario: &DrillSpec) -> Vec<HostIx> {
-        let is_spared = |name: &String| self.test.clients.contains(name) || self.test.spared.contains(name);
+        let test = self.test_with(scenario.input_seed);
+        let is_spared = |name: &String| test.clients.contains(name) || test.spared.contains(name);
         (0..scenario.hosts.len()).filter(|host| is_spared(&scenario.hosts[*host].name)).map(HostIx).collect()
     }
 
     fn possible_faults(&self, like: Option<&DrillSpec>) -> Vec<FaultVerb> {
         let verbs = like.into_iter().flat_map(|like| self.verbs(like));
         verbs.filter_map(|verb| FaultVerb::common(verb.name)).collect()
+    }
+
+    fn situations(&self, like: &DrillSpec, options: &FuzzOptions) -> TestPairs {
+        if !self.test.aims {
+            return TestPairs::default();
+        }
+
+        let mut verbs = self.verbs(like);
+        verbs.retain(|verb| options.draws(verb.name));
+        let rota = TestRota {
+            like,
+            words: &D::dialect(),
+            verbs: &verbs,
+            targets: &self.targets(like),
+            clients: &self.clients(like),
+            loses_power: self.test.loses_power,
+        };
+        rota.pairs()
     }
 
     fn random_with(&self, like: Option<&DrillSpec>, options: FuzzOptions) -> Random {
@@ -145,7 +201,7 @@ impl<D: Driver> Driver for OfTest<D> {
         let is_limited = self.test.limits_random_faults;
         let words = self.own_dialect();
         let timed = Timed { like: calm, words, verbs, targets, intensity, traffic, end, is_limited };
-        let aims = self.test.aims.then(|| self.aims(&timed, &run));
+        let aims = self.test.aims.then(|| self.aims(&timed, &run, &options));
 
         // Faults of links follow the traffic, and have yet to be moved to the targets.
         let only_targets = FuzzOptions { targets: options.targets, ..FuzzOptions::default() };

@@ -9,7 +9,7 @@ mod place;
 mod test;
 mod transfer;
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::io::Write;
@@ -29,16 +29,20 @@ use crate::command::divergence_advice;
 use crate::command::{self, quoted, warnings};
 use crate::drill::{Driver, Options, Outcome, parting};
 use crate::exit::Exit;
+use crate::file::Table;
 use crate::file::{self, Written, list};
 use crate::fuzz::Timed;
 use crate::harness::{SEED_VAR, var};
 use crate::record::basis::Basis;
+use crate::scenario::input_seed_in;
 use crate::scenario::{Action, DrillSpec, SEEDS_UNMEASURED};
 use crate::seeds::{SEEDS_VAR, Seeds};
 use crate::stop::Stop;
 use crate::systems;
 use crate::verdict::{Verdict, Waivers};
 
+/// Sets the seed of the random values that a test draws before its drill.
+pub const INPUT_SEED_VAR: &str = "FIREDRILL_INPUT_SEED";
 /// A file to play in place of what the test says.
 const FILE_VAR: &str = "FIREDRILL_FILE";
 /// A file that takes the standard output of the command, which the test harness writes to as well.
@@ -50,6 +54,22 @@ pub trait Engine: Driver {
     const NAME: &'static str;
     /// What to look for when two runs of one seed differ.
     const UNSEEDED: &'static str;
+
+    /// Gives a test the hosts that it has with its input seed.
+    fn adapt(&self, _test: &mut Test) {}
+
+    /// Reports what a scenario asks of its hosts that they cannot do.
+    fn refuse(&self, _scenario: &DrillSpec, _problems: &mut file::Problems) {}
+
+    /// How a campaign like the one just played could be faster.
+    fn advice(&self) -> Option<String> {
+        None
+    }
+}
+
+/// Shows a line about the running test, even if that passes.
+pub fn show_note(note: &str) {
+    warnings::show(Place::of_thread().as_deref().unwrap_or("main"), note);
 }
 
 /// A test that is ready to play. Every method panics when a drill fails.
@@ -72,7 +92,9 @@ impl<D: Engine> Player<D> {
         let about = Written::text(place.test.as_deref().unwrap_or("main")).flat();
         let limit = Written::duration(test.time_limit).flat();
         let text = format!("name = \"test\"\nabout = {about}\ntime_limit = {limit}\n{}\n", test.scenario);
-        let (driver, file) = (OfTest { driver, test: Arc::new(test) }, place.findings().join("test.toml"));
+        test.input_seed.into_iter().for_each(announce_input_seed);
+        let file = place.findings().join("test.toml");
+        let driver = OfTest { driver, test: Arc::new(test), own_text: text.as_str().into() };
         let nothing = |_: &Path| Err(io::ErrorKind::NotFound.into());
         let scenario = match driver.read(&text, &file, &nothing) {
             Ok(scenario) => scenario,
@@ -243,7 +265,13 @@ impl<D: Engine> Player<D> {
         let found =
             file::find(&[self.place.findings()], &[]).unwrap_or_default().into_iter().map(|found| found.path);
         let named = found.filter(|path| *path != self.file && printed.contains(&*path.to_string_lossy()));
-        let named: Vec<PathBuf> = named.collect();
+        let mut named: Vec<PathBuf> = named.collect();
+
+        // Only a finding has an artifact. The drills of failing situations mostly show the same bugs again, and are not shrunk.
+        let is_finding = |path: &PathBuf| path.with_extension("json").exists();
+        if named.iter().any(is_finding) {
+            named.retain(is_finding);
+        }
         if named.is_empty() {
             return String::new();
         }
@@ -252,9 +280,9 @@ impl<D: Engine> Player<D> {
         lines.extend(named.iter().map(|path| self.line_to_keep(path)));
         if std::env::var_os("NEXTEST").is_some() {
             lines.push("  To play one once:".to_owned());
-            lines.extend(
-                named.iter().filter_map(|path| Some(format!("    {}", self.place.nextest_line(path)?))),
-            );
+            lines.extend(named.iter().filter_map(|path| {
+                Some(format!("    {}", self.with_input_seed(self.place.nextest_line(path)?)))
+            }));
         }
 
         let drills =
@@ -330,15 +358,48 @@ impl<D: Engine> Player<D> {
             arguments.push(self.place.kept().to_string_lossy().into_owned());
         }
         let backend = systems::of_test(self.driver.clone(), D::NAME, self.file.clone());
-        let line = (self.place.line(), arguments.into_iter().map(OsString::from).collect());
-        command::as_test(self.place.line(), D::UNSEEDED, || {
+        let is_campaign = arguments.first().is_some_and(|verb| verb == "fuzz");
+        let program = self.with_input_seed(self.place.line());
+        let line = (program.clone(), arguments.into_iter().map(OsString::from).collect());
+        let exit = command::as_test(program, D::UNSEEDED, || {
             command::perform(&[&backend], Some(&self.file), line, out, err)
-        })
+        });
+
+        if is_campaign
+            && exit == Exit::Pass
+            && let Some(advice) = self.driver.driver.advice()
+        {
+            show_note(&format!("note: {advice}"));
+        }
+        exit
+    }
+
+    /// A command line that starts the test has to give it the same input.
+    fn with_input_seed(&self, line: String) -> String {
+        match self.driver.test.input_seed {
+            Some(seed) => format!("{INPUT_SEED_VAR}={seed} {line}"),
+            None => line,
+        }
+    }
+}
+
+#[expect(clippy::print_stderr, reason = "the test harness shows it if the test fails")]
+fn announce_input_seed(seed: u64) {
+    thread_local!(static IS_ANNOUNCED: Cell<bool> = const { Cell::new(false) });
+
+    if !IS_ANNOUNCED.replace(true) {
+        eprintln!("The test draws random values before its drill. {INPUT_SEED_VAR}={seed} repeats them.");
     }
 }
 
 /// Whether the names that a test gives are known.
 fn check<D: Driver>(test: &Test) -> Result<(), String> {
+    if Table::parse(&test.scenario).is_ok_and(|scenario| input_seed_in(&scenario).is_some()) {
+        return Err(format!(
+            "the test's own scenario has `input_seed`, but the test has already drawn its values; set {INPUT_SEED_VAR} instead"
+        ));
+    }
+
     if let Some(name) = test.spared.iter().find(|name| !test.hosts.contains(name)) {
         let hosts = list(test.hosts.iter().map(String::as_str));
         return Err(format!("`spare` names `{name}`, but the hosts of this test are {hosts}"));

@@ -28,12 +28,19 @@ pub struct Capabilities {
     pub counts_lines: bool,
     /// A run can go on after a panic, so a file may turn `no_panic` off.
     pub catches_panics: bool,
+    /// A file can give the seed of what its test draws before the drill.
+    pub input_seeds: bool,
 }
 
 impl Capabilities {
     /// Those of the simulated Linux.
-    pub const LINUX: Self =
-        Self { programs: true, breakpoints: true, counts_lines: true, catches_panics: false };
+    pub const LINUX: Self = Self {
+        programs: true,
+        breakpoints: true,
+        counts_lines: true,
+        catches_panics: false,
+        input_seeds: false,
+    };
 }
 
 impl From<Vocabulary> for Dialect {

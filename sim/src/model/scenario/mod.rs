@@ -71,6 +71,7 @@ pub(crate) use known::KnownFailure;
 pub use model::{Campaign, Expect, Fact, Host, Moment, Pattern, Start, Step, StepIx, Subject, Window};
 pub use net::{NET, net, write_net};
 pub use read::TOP;
+pub(crate) use read::input_seed_in;
 pub(crate) use read::{fuzz_options, top};
 pub use scene::{Ids, Scene, within_limit};
 pub use scope::HOSTS_MAX;

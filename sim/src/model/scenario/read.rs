@@ -1,6 +1,7 @@
 //! From the merged tables to a checked scenario.
 
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
 use super::clients::{CLIENTS, clients};
 use super::demands::FAILS;
@@ -54,9 +55,29 @@ pub const TOP: &[Key] = &[
     Header::BACKEND,
 ];
 
+const INPUT_SEED: Key = key(
+    "input_seed",
+    Kind::count(0, u64::MAX),
+    "The seed of the random values that the test draws before its drill. `fuzz` saves it in findings.",
+);
+
 /// The top of a file with these words.
 pub(crate) fn top(words: &Dialect) -> &'static [Key] {
-    if words.capabilities.programs { &stack::TOP_OF_PROGRAMS } else { TOP }
+    static WITH_INPUT_SEED: LazyLock<Vec<Key>> = LazyLock::new(|| [TOP, &[INPUT_SEED]].concat());
+
+    if words.capabilities.programs {
+        &stack::TOP_OF_PROGRAMS
+    } else if words.capabilities.input_seeds {
+        &WITH_INPUT_SEED
+    } else {
+        TOP
+    }
+}
+
+/// Reads `input_seed` alone, since the hosts of a test may depend on it. Reading the whole file reports an invalid value.
+pub(crate) fn input_seed_in(file: &Table) -> Option<u64> {
+    let ignored = &mut Problems::default();
+    Fields::open(file, &[INPUT_SEED], "", file.span, ignored).count(INPUT_SEED.name, ignored)
 }
 
 /// Reads and checks everything.
@@ -123,6 +144,7 @@ pub(super) fn scenario(files: &Files, words: &Dialect, problems: &mut Problems) 
         name: header.name,
         about: header.about,
         seed: header.seed,
+        input_seed: if words.capabilities.input_seeds { top.count(INPUT_SEED.name, problems) } else { None },
         time_limit: header.time_limit?,
         hosts,
         stack: sections.map(|_| scope.stack),

@@ -26,6 +26,9 @@ pub struct DrillSpec {
     pub about: String,
     /// The seed to use unless the command names one.
     pub seed: u64,
+    /// The seed of the random values that a turmoil test draws before its drill.
+    #[doc(hidden)]
+    pub input_seed: Option<u64>,
     /// When faults are over and the cluster has to recover.
     pub time_limit: Duration,
     /// The hosts, in the order of the file.
@@ -67,7 +70,7 @@ pub struct DrillSpec {
     pub files: Vec<SourceFile>,
 }
 
-/// The situation that a random drill of programs tries. Files do not record it.
+/// The situation that a random drill tries. Files do not record it.
 #[derive(Debug, Clone)]
 pub(crate) struct Purpose {
     pub(crate) service: String,

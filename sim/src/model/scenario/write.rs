@@ -33,6 +33,9 @@ impl DrillSpec {
         if self.seed != SEED_DEFAULT {
             page.entry("seed", &Text::number(self.seed));
         }
+        if let Some(seed) = self.input_seed {
+            page.entry("input_seed", &Text::number(seed));
+        }
         page.entry("time_limit", &Text::duration(self.time_limit));
         self.fails.iter().for_each(|invariant| page.entry("fails", &Text::text(invariant)));
         match stack {

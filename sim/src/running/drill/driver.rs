@@ -15,6 +15,7 @@ use super::options::Options;
 use super::play::{Unplayed, Unseen, check_drill, inspect, judge, play_repaired, roles};
 use super::snapshot::{self, Snapshot};
 use crate::file::{Report, Resolver};
+use crate::fuzz::TestPairs;
 use crate::fuzz::{Recovery, Survey, drawn, possible_faults, spare};
 use crate::inspect::{Evidence, Look, Repair};
 use crate::record::Record;
@@ -133,6 +134,11 @@ pub trait Driver: Clone + Send + Sync + 'static {
     /// The faults that such drills can have.
     fn possible_faults(&self, like: Option<&DrillSpec>) -> Vec<FaultVerb> {
         possible_faults(&Self::dialect(), like)
+    }
+
+    /// The situations that the random drills of a test try.
+    fn situations(&self, _like: &DrillSpec, _tuning: &FuzzOptions) -> TestPairs {
+        TestPairs::default()
     }
 
     /// As [`Self::random`], with these options in place of those of `like`.

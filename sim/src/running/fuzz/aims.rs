@@ -1,4 +1,6 @@
 //! Random drills for a test that aim at more than its [traffic](super::timed): at log lines, at roles, and at other faults.
+//!
+//! Nearly half of the seeds try [one situation](super::test_strikes), and the others mix faults.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -6,7 +8,9 @@ use std::time::Duration;
 use firedrill_world::{HostIx, Seed};
 
 use super::draw::{Draw, at};
+use super::rota::Pair;
 use super::survey::phrase;
+use super::test_rota::TestPairs;
 use super::timed::{Timed, acts_on_hosts, millis};
 use crate::record::{Event, EventKind};
 use crate::scenario::{
@@ -14,35 +18,36 @@ use crate::scenario::{
 };
 
 /// The key that makes a `kill` silent.
-const POWER_LOSS: &str = "power_loss";
+pub(super) const POWER_LOSS: &str = "power_loss";
 /// A split outlasts the usual leases and election timeouts.
-const SPLIT_MS: (u64, u64) = (1_000, 15_000);
+pub(super) const SPLIT_MS: (u64, u64) = (1_000, 15_000);
 /// How long a host may be busy with its recovery after a fault.
-const RECOVERY_MS: u64 = 500;
+pub(super) const RECOVERY_MS: u64 = 500;
 /// A long test has room for more faults.
 const ROOM_PER_FAULT_MS: u64 = 2_000;
 const EXTRA_FAULTS_MAX: u64 = 8;
 
 /// What a campaign knows of its test.
 pub(crate) struct Aims {
-    clients: Vec<HostIx>,
+    pub(super) clients: Vec<HostIx>,
     loses_power: bool,
+    pairs: TestPairs,
     /// The constant part of each kind of line, with the hosts and milliseconds that had it.
     lines: BTreeMap<String, Vec<(HostIx, u64)>>,
 }
 
 /// Actions that begin and end together.
-struct Fault {
-    at_ms: u64,
-    lasts_ms: u64,
-    actions: Vec<Action>,
+pub(super) struct Fault {
+    pub(super) at_ms: u64,
+    pub(super) lasts_ms: u64,
+    pub(super) actions: Vec<Action>,
     /// The line that it waits for, from `at_ms` on.
-    line: Option<Breakpoint>,
+    pub(super) line: Option<Breakpoint>,
 }
 
 impl Aims {
-    pub(crate) const fn new(clients: Vec<HostIx>, loses_power: bool) -> Self {
-        Self { clients, loses_power, lines: BTreeMap::new() }
+    pub(crate) const fn new(clients: Vec<HostIx>, loses_power: bool, pairs: TestPairs) -> Self {
+        Self { clients, loses_power, pairs, lines: BTreeMap::new() }
     }
 
     /// Takes note of the lines of a run.
@@ -59,25 +64,40 @@ impl Aims {
 
     pub(crate) fn draw(&self, timed: &Timed, seed: u64) -> DrillSpec {
         let mut draw = Draw { rng: Seed::from_u64(seed).fork("fuzz").rng(), words: &timed.words };
-        let mut faults: Vec<Fault> = Vec::new();
+        let count = timed.count(&mut draw);
+        let in_turn = self.pairs.in_turn(seed);
 
-        let mut count = timed.count(&mut draw);
-        if count > 0 && timed.intensity.is_none() {
-            count += draw.between((0, (millis(timed.end) / ROOM_PER_FAULT_MS).min(EXTRA_FAULTS_MAX)));
-        }
-
-        for _ in 0..count {
-            let mut fault = self.fault(timed, &faults, &mut draw);
-            (fault.at_ms, fault.lasts_ms) = timed.fit(fault.at_ms, fault.lasts_ms);
-            faults.push(fault);
-        }
-
+        let mut faults = match in_turn {
+            _ if count == 0 => Vec::new(),
+            Some(pair) => {
+                self.strikes(timed, pair, &mut draw).into_iter().map(|fault| fault.fitted(timed)).collect()
+            }
+            None => self.mixed(timed, count, &mut draw),
+        };
         faults.sort_by_key(|fault| fault.at_ms);
 
         // A line may come at any time until the test is over.
         let latest_ms = |fault: &Fault| fault.at_ms + fault.line.as_ref().map_or(0, |_| millis(timed.end));
         let end_ms = faults.iter().map(|fault| latest_ms(fault) + fault.lasts_ms + 1).max();
-        timed.drill(seed, faults.into_iter().flat_map(Fault::steps).collect(), end_ms.unwrap_or(0))
+        let drill =
+            timed.drill(seed, faults.into_iter().flat_map(Fault::steps).collect(), end_ms.unwrap_or(0));
+        DrillSpec { purpose: in_turn.map(Pair::purpose), ..drill }
+    }
+
+    fn mixed(&self, timed: &Timed, mut count: u64, draw: &mut Draw<'_>) -> Vec<Fault> {
+        if timed.intensity.is_none() {
+            count += draw.between((0, (millis(timed.end) / ROOM_PER_FAULT_MS).min(EXTRA_FAULTS_MAX)));
+        }
+
+        let mut faults: Vec<Fault> = Vec::new();
+        for _ in 0..count {
+            faults.push(self.fault(timed, &faults, draw).fitted(timed));
+        }
+        faults
+    }
+
+    pub(super) fn servers(&self, timed: &Timed) -> Vec<HostIx> {
+        (0..timed.like.hosts.len()).map(HostIx).filter(|host| !self.clients.contains(host)).collect()
     }
 
     fn fault(&self, timed: &Timed, earlier: &[Fault], draw: &mut Draw<'_>) -> Fault {
@@ -93,8 +113,7 @@ impl Aims {
             at_ms %= millis(timed.end) + 1;
         }
 
-        let servers: Vec<HostIx> =
-            (0..timed.like.hosts.len()).map(HostIx).filter(|host| !self.clients.contains(host)).collect();
+        let servers = self.servers(timed);
         if verb.name == "partition" && servers.len() > 1 && draw.one_in(4).is_none() {
             let actions = self.split(timed, verb, servers, draw);
             return Fault { at_ms, lasts_ms: draw.between(SPLIT_MS), actions, line: None };
@@ -137,7 +156,12 @@ impl Aims {
     }
 
     /// A line to wait for, and from when. A rare kind is as likely as a frequent one. It has hosts if one of `victims` logs it.
-    fn line(&self, victims: &[HostIx], at_ms: u64, draw: &mut Draw<'_>) -> Option<(Breakpoint, u64)> {
+    pub(super) fn line(
+        &self,
+        victims: &[HostIx],
+        at_ms: u64,
+        draw: &mut Draw<'_>,
+    ) -> Option<(Breakpoint, u64)> {
         let kinds: Vec<_> = self.lines.iter().collect();
         let (text, seen) = (!kinds.is_empty()).then(|| draw.one_of(&kinds))?;
         let (host, seen_ms) = draw.one_of(seen);
@@ -188,6 +212,11 @@ impl Aims {
 }
 
 impl Fault {
+    fn fitted(self, timed: &Timed) -> Self {
+        let (at_ms, lasts_ms) = timed.fit(self.at_ms, self.lasts_ms);
+        Self { at_ms, lasts_ms, ..self }
+    }
+
     fn steps(self) -> impl Iterator<Item = Step<Trigger>> {
         let moment = Duration::from_millis(self.at_ms);
         let start = self.line.map_or(Start::At(moment), |line| {
@@ -212,13 +241,13 @@ fn weight(verb: &Verb) -> u64 {
 }
 
 /// One of the test's roles, if it has any.
-fn role(draw: &mut Draw<'_>) -> Option<Target> {
+pub(super) fn role(draw: &mut Draw<'_>) -> Option<Target> {
     let roles: Vec<_> = draw.words.symbols.iter().filter(|symbol| !SYMBOLS.contains(symbol)).collect();
     (!roles.is_empty()).then(|| Target::Symbol(draw.one_of(&roles).name.into()))
 }
 
 /// Up to half of the hosts, and at least one if there is any.
-fn some_of(hosts: &[HostIx], draw: &mut Draw<'_>) -> Vec<HostIx> {
+pub(super) fn some_of(hosts: &[HostIx], draw: &mut Draw<'_>) -> Vec<HostIx> {
     let count = draw.between((1, hosts.len() as u64 / 2));
     let mut some = hosts.to_vec();
 

@@ -130,6 +130,7 @@ fn blank(hosts: Vec<Host>) -> DrillSpec {
         in_fuzz: Vec::new(),
         finding: None,
         may_run_longer: false,
+        input_seed: None,
         purpose: None,
         files: Vec::new(),
     }

@@ -17,6 +17,8 @@ mod spare;
 mod stack;
 mod strikes;
 mod survey;
+mod test_rota;
+mod test_strikes;
 mod timed;
 mod timing;
 
@@ -33,6 +35,7 @@ pub(crate) use self::rota::{Pair, Rota, round_length};
 pub(crate) use self::spare::spare;
 pub(crate) use self::stack::fit_to_stack;
 pub(crate) use self::survey::{Survey, shape};
+pub(crate) use self::test_rota::{TestPairs, TestRota};
 pub(crate) use self::timed::Timed;
 pub(crate) use self::timing::EXTENSION_MAX;
 #[expect(deprecated, reason = "released items keep their paths")]

@@ -14,7 +14,7 @@ use super::survey::Survey;
 use super::timed::millis;
 use crate::file::{Table, values};
 use crate::scenario::{
-    Dialect, DrillSpec, FuzzOptions, Purpose, SEEDS_A_BOOT, SHARED_BOOT, Start, shared_boot,
+    Dialect, DrillSpec, FuzzOptions,  SEEDS_A_BOOT, SHARED_BOOT, Start, shared_boot,
 };
 
 /// How often the situation in a mixed drill strikes at most.
@@ -62,12 +62,7 @@ pub(super) fn add_steps(
 
     drill.time_limit = time_limit;
     drill.steps = aimed::merge(std::mem::take(&mut drill.steps), episodes);
-    drill.purpose = in_turn.map(|pair| Purpose {
-        service: pair.service.clone(),
-        situation: pair.situation(),
-        verb: pair.verb.name,
-        loses_members: pair.situation.course.loses_members(),
-    });
+    drill.purpose = in_turn.map(Pair::purpose);
 }
 
 /// The file's commands, which are part of the work. Also adds faults, unless those are to be aimed.

@@ -13,7 +13,7 @@ use super::survey::{Phase, Survey};
 use super::timing::EXTENSION_MAX;
 use crate::file::Value;
 use crate::scenario::stack::{Section, Service};
-use crate::scenario::{Dialect, DrillSpec, FuzzOptions, Operation, Verb};
+use crate::scenario::{Dialect, DrillSpec, FuzzOptions, Operation, Purpose, Verb};
 
 /// Without a dependency, a server is under test, and its bugs often need several kinds of fault. Mixed drills then fill a round up to
 /// this length, or to about half of it.
@@ -28,7 +28,7 @@ pub(crate) struct Pair {
     pub(super) verb: &'static Verb,
     /// The replicas that may get the fault.
     pub(super) hosts: Vec<HostIx>,
-    is_of_dependency: bool,
+    pub(super) is_of_dependency: bool,
     /// Why no drill tries it, if none does.
     pub(crate) obstacle: Option<&'static str>,
 }
@@ -36,6 +36,15 @@ pub(crate) struct Pair {
 impl Pair {
     pub(crate) const fn situation(&self) -> &'static str {
         self.situation.name
+    }
+
+    pub(super) fn purpose(&self) -> Purpose {
+        Purpose {
+            service: self.service.clone(),
+            situation: self.situation(),
+            verb: self.verb.name,
+            loses_members: self.situation.course.loses_members(),
+        }
     }
 }
 
@@ -242,8 +251,10 @@ pub(crate) fn round_length(pairs: &[Pair]) -> u64 {
 
 fn length_for(pairs: usize, has_dependency: bool) -> u64 {
     let filled = if has_dependency { 0 } else { ROUND_FILLED_TO.min(pairs * 2) };
-    let least = filled.max(pairs + pairs.div_ceil(PAIRS_PER_MIXED_DRILL));
+    prime_from(filled.max(pairs + pairs.div_ceil(PAIRS_PER_MIXED_DRILL)))
+}
 
+pub(super) fn prime_from(least: usize) -> u64 {
     let is_prime = |number: &u64| (2..=number.isqrt()).all(|divisor| !number.is_multiple_of(divisor));
     (least.max(2) as u64..).find(is_prime).expect("there is always a larger prime")
 }

@@ -20,6 +20,21 @@ pub(super) struct Situation {
     pub(super) length: Length,
     pub(super) replicas: Replicas,
     pub(super) course: Course,
+    /// How it comes about in a turmoil test, if turmoil has the fault.
+    pub(super) on_turmoil: Option<TestFault>,
+}
+
+/// The fault of a situation in a [turmoil test](super::test_rota), whose hosts make no system calls to aim at.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum TestFault {
+    Crash,
+    PowerLoss,
+    Partition,
+    ClockStep,
+    CutInbound,
+    CutOutbound,
+    Latency,
+    Reordering,
 }
 
 /// What the file or the survey has to say about a service.
@@ -115,6 +130,7 @@ const USUAL: Situation = Situation {
     length: Length::Brief,
     replicas: Replicas::Varying,
     course: Course::AtWork,
+    on_turmoil: None,
 };
 const OUTAGE: Situation = Situation { strikes: 5, course: Course::AgainInRecovery, ..USUAL };
 const RESET: Situation = Situation { verbs: &["reset"], strikes: 8, replicas: Replicas::All, ..USUAL };
@@ -133,10 +149,22 @@ const LOST_MEMBER: Situation =
 /// In the order of a report.
 pub(super) const SITUATIONS: &[Situation] = &[
     Situation { name: "deploy", verbs: &["stop"], ..OUTAGE },
-    Situation { name: "crash", verbs: &["crash"], values: sometimes_only_a_worker, ..OUTAGE },
-    Situation { name: "power loss", verbs: &["kill", "restart"], ..OUTAGE },
+    Situation {
+        name: "crash",
+        on_turmoil: Some(TestFault::Crash),
+        verbs: &["crash"],
+        values: sometimes_only_a_worker,
+        ..OUTAGE
+    },
+    Situation {
+        name: "power loss",
+        on_turmoil: Some(TestFault::PowerLoss),
+        verbs: &["kill", "restart"],
+        ..OUTAGE
+    },
     Situation {
         name: "interrupted first start",
+        on_turmoil: Some(TestFault::Crash),
         verbs: &["kill", "crash"],
         conditions: &[Condition::BootsInDrill],
         strikes: 1,
@@ -146,6 +174,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
     Situation { name: "long pause", verbs: &["pause"], strikes: 2, length: Length::Long, ..USUAL },
     Situation {
         name: "long partition",
+        on_turmoil: Some(TestFault::Partition),
         verbs: &["isolate", "partition"],
         conditions: &[Condition::HasPeers, Condition::UsesNetwork],
         strikes: 2,
@@ -154,12 +183,14 @@ pub(super) const SITUATIONS: &[Situation] = &[
     },
     Situation {
         name: "clock forward",
+        on_turmoil: Some(TestFault::ClockStep),
         verbs: &["clock_step"],
         values: |action, draw| action.with("by", Value::Offset(clock_step_us(draw))),
         ..USUAL
     },
     Situation {
         name: "clock back",
+        on_turmoil: Some(TestFault::ClockStep),
         verbs: &["clock_step"],
         values: |action, draw| action.with("by", Value::Offset(-clock_step_us(draw))),
         ..USUAL
@@ -167,12 +198,14 @@ pub(super) const SITUATIONS: &[Situation] = &[
     Situation { name: "starved threads", verbs: &["starve"], ..LASTING },
     Situation {
         name: "lost request",
+        on_turmoil: Some(TestFault::CutInbound),
         conditions: &[Condition::IsCalled],
         course: Course::RequestInFlight,
         ..RESET
     },
     Situation {
         name: "lost reply",
+        on_turmoil: Some(TestFault::CutOutbound),
         conditions: &[Condition::Replies],
         course: Course::ReplyInFlight,
         ..RESET
@@ -195,6 +228,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
     // These three act on incoming data, so they test the receiver.
     Situation {
         name: "late message",
+        on_turmoil: Some(TestFault::Latency),
         verbs: &["delay_connection"],
         values: |action, draw| action.with("by", draw.span(100, 1)),
         conditions: &[Condition::Tested, Condition::UsesNetwork],
@@ -212,6 +246,8 @@ pub(super) const SITUATIONS: &[Situation] = &[
         conditions: &[Condition::Tested, Condition::UsesNetwork],
         ..LASTING
     },
+    // For programs, "late message" covers this.
+    Situation { name: "reordered messages", on_turmoil: Some(TestFault::Reordering), ..LASTING },
     Situation {
         name: "DNS failure",
         verbs: &["dns_failure"],

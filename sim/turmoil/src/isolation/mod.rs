@@ -4,7 +4,9 @@
 //! when it reaches the drill. That process has no other active thread and has played nothing, so every run starts from the same
 //! statics, task ids and generators.
 
+mod launch;
 mod protocol;
+mod randomness;
 mod remote;
 mod server;
 pub mod sys;

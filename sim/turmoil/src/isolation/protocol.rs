@@ -42,7 +42,11 @@ pub(super) struct Run {
 
 #[derive(Serialize, Deserialize)]
 pub(super) enum Response {
-    Layout(Result<Layout, String>),
+    Layout {
+        layout: Result<Layout, String>,
+        /// How much randomness the test had used when it reached the drill.
+        words_drawn: u64,
+    },
     Played(Box<Played>),
     Unfinished(Unfinished),
     Died(Death),

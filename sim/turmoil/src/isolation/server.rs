@@ -5,7 +5,7 @@ use std::os::fd::AsFd;
 use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{LazyLock, Mutex, PoisonError};
+use std::sync::{LazyLock, Mutex, Once, PoisonError};
 use std::time::Duration;
 
 use firedrill::drill::Outcome;
@@ -16,6 +16,7 @@ use firedrill::stop::Stop;
 use firedrill_world::Seed;
 
 use super::protocol::{Channel, POLL_EVERY, Request, Response, Run, Work, encode, is_server};
+use super::randomness::{self, Stream};
 use super::sys;
 use crate::mode::Mode;
 use crate::play::{Unfinished, play};
@@ -23,8 +24,8 @@ use crate::setup::Setup;
 use crate::watch::{CUT_OFF, Death, PROGRESS, Progress};
 use crate::{clock, logs, panics, teardown, words};
 
-/// As much as a main thread has.
-const STACK_BYTES: usize = 8 << 20;
+/// How many milliseconds a fork server waits for the test's other threads to block.
+const SETTLES_WITHIN_MS: u32 = 1_000;
 
 /// It outlives a drill, as it may have read the requests for the next one.
 static TEST: LazyLock<Mutex<Channel>> = LazyLock::new(|| {
@@ -40,12 +41,13 @@ pub(crate) fn serve(setup: &Setup) -> Option<Outcome> {
         return None;
     }
 
-    // Each run would otherwise initialise these again.
-    logs::listening(Vec::new(), false, || panics::noted(|| teardown::dropping(|| ())));
-    // Hashes and generators ask the processor for its features, which is slow in a virtual machine.
-    std::hint::black_box(Seed::from_u64(1).fork("getrandom").rng().u64());
+    let words_drawn = randomness::words_drawn();
+    let stream = randomness::replace_stream(Some(Stream::unrelated()));
+    prepare();
+    let served = serve_requests(setup, words_drawn);
+    randomness::replace_stream(stream);
 
-    match serve_requests(setup) {
+    match served {
         Ok(Ok(outcome)) => Some(outcome.open().into()),
         Ok(Err(message)) => std::panic::resume_unwind(Box::new(message)),
         // The test has ended.
@@ -57,7 +59,41 @@ pub(crate) fn serve(setup: &Setup) -> Option<Outcome> {
     }
 }
 
-fn serve_requests(setup: &Setup) -> io::Result<Result<Box<SentRecord>, String>> {
+fn prepare() {
+    static WARMED_UP: Once = Once::new();
+
+    // A thread that is running may hold a lock, which nobody would release after a fork. The workers of `#[tokio::test]` are just starting.
+    for _ in (0..SETTLES_WITHIN_MS).take_while(|_| running_threads() > 1) {
+        std::thread::sleep(Duration::from_millis(1));
+    }
+
+    WARMED_UP.call_once(|| {
+        if randomness::has_fixed_sequence() {
+            return warm_up();
+        }
+
+        // On this thread, it would change the keys of the test's later hash maps.
+        std::thread::spawn(warm_up).join().expect("the warm-up does not panic");
+    });
+}
+
+/// Initialises what each run would otherwise initialise again.
+fn warm_up() {
+    logs::listening(Vec::new(), false, || panics::noted(|| teardown::dropping(|| ())));
+
+    // Hashes and generators ask the processor for its features, which is slow in a virtual machine.
+    std::hint::black_box(Seed::from_u64(1).fork("getrandom").rng().u64());
+}
+
+fn running_threads() -> usize {
+    let threads = std::fs::read_dir("/proc/self/task").into_iter().flatten().flatten();
+    let statuses = threads.filter_map(|thread| std::fs::read_to_string(thread.path().join("stat")).ok());
+    statuses
+        .filter(|status| status.rsplit_once(") ").is_some_and(|(_, fields)| fields.starts_with(['R', 'D'])))
+        .count()
+}
+
+fn serve_requests(setup: &Setup, words_drawn: u64) -> io::Result<Result<Box<SentRecord>, String>> {
     let mut test = TEST.lock().unwrap_or_else(PoisonError::into_inner);
     let mut scenario: Option<DrillSpec> = None;
 
@@ -82,7 +118,7 @@ fn serve_requests(setup: &Setup) -> io::Result<Result<Box<SentRecord>, String>> 
         let (ours, theirs) = UnixStream::pair()?;
         SHARED.transitions.store(0, Relaxed);
         SHARED.host.store(0, Relaxed);
-        let child = sys::fork(|| run(setup, scenario.as_ref(), &work, theirs))?;
+        let child = sys::fork(|| run(setup, scenario.as_ref(), &work, words_drawn, theirs))?;
         supervise(child, Channel::new(ours)?, work.hang_timeout, &mut test)?;
     }
 }
@@ -139,29 +175,32 @@ fn supervise(
 }
 
 /// The whole life of a forked process.
-fn run(setup: &Setup, scenario: Option<&DrillSpec>, work: &Work, mut server: UnixStream) {
+fn run(setup: &Setup, scenario: Option<&DrillSpec>, work: &Work, words_drawn: u64, mut server: UnixStream) {
     PROGRESS.get_or_init(|| *SHARED);
     let seed = work.run.as_ref().map_or(1, |run| run.job.seed);
-    sys::seed_randomness(Seed::from_u64(seed).fork("getrandom").rng().u64());
+    randomness::begin_run(Seed::from_u64(seed).fork("getrandom").rng().u64());
 
     let respond = move || {
+        sys::adopt_pool();
         CUT_OFF.set(work.cut_off.clone());
         if Mode::current() == Mode::Isolated {
             clock::simulate();
         }
 
         let response = match work.run.as_ref().zip(scenario) {
-            None => Response::Layout(setup.layout()),
+            None => Response::Layout { layout: setup.layout(), words_drawn },
             Some((run, scenario)) => play(setup, scenario, &run.job, &Stop::default())
                 .map_or_else(Response::Unfinished, |played| Response::Played(Box::new(played))),
         };
         sys::exit(server.write_all(&encode(&response)).is_err().into())
     };
 
+    sys::release_stack();
+
     // Hash maps, rand and tokio keep their generators in thread-locals, which a new thread seeds again.
     std::thread::scope(|scope| {
         let thread =
-            std::thread::Builder::new().stack_size(STACK_BYTES).spawn_scoped::<_, ()>(scope, respond);
+            std::thread::Builder::new().stack_size(sys::STACK_BYTES).spawn_scoped::<_, ()>(scope, respond);
         thread.expect("the process has room for a second thread");
     });
 }

@@ -15,7 +15,9 @@ use firedrill_world::{HostIx, Instant};
 use turmoil::Sim;
 
 use crate::context::Context;
+use crate::hearing::Hearing;
 use crate::hosts::Host;
+use crate::idle::Ticks;
 use crate::link::Scan;
 use crate::logs::{self, Heard};
 use crate::mode::Mode;
@@ -60,6 +62,8 @@ pub(crate) struct Cluster<'s> {
     /// A forked run is watched by its parent instead.
     pulse: Option<Pulse>,
     stop: &'s Stop,
+    pub(crate) hearing: Hearing,
+    pub(crate) ticks: Ticks,
     pub(crate) is_stopped: bool,
     /// Whether the simulation is in a state that the drill cannot judge.
     pub(crate) is_abandoned: bool,
@@ -71,6 +75,7 @@ impl<'s> Cluster<'s> {
         options: Options,
         (sim, hosts): (Sim<'static>, &'s [Host]),
         (network, context): (Network, Context),
+        hearing: Hearing,
         stop: &'s Stop,
     ) -> Self {
         Self {
@@ -93,6 +98,8 @@ impl<'s> Cluster<'s> {
             enter_disk: None,
             has_wide_window: false,
             stop,
+            hearing,
+            ticks: Ticks::default(),
             is_stopped: false,
             is_abandoned: false,
         }
@@ -143,6 +150,12 @@ impl<'s> Cluster<'s> {
         self.has_wide_window && self.network.shared.window.may_have_filled(window::WIDE)
     }
 
+    /// Grows whenever a packet is sent or delivered.
+    const fn packets(&self) -> u64 {
+        let stats = &self.network.shared.trail.stats;
+        stats.events + stats.frames_delivered
+    }
+
     /// One tick. Returns whether the conductor may have something to do.
     fn tick(&mut self) -> bool {
         if let Some(pulse) = &self.pulse {
@@ -152,9 +165,14 @@ impl<'s> Cluster<'s> {
             history.recorder().advance(self.now);
         }
 
+        self.hearing.watch();
+        let packets_before = self.packets();
+
         let stepped = panics::guarded(|| self.sim.step());
         clock::advance(self.sim.elapsed());
-        let mut has_news = self.take_heard(logs::take());
+        let heard = logs::take();
+        let is_silent = heard.is_empty();
+        let mut has_news = self.take_heard(heard);
         let began = self.now;
         let now = Instant::ZERO.after(self.sim.elapsed() - self.before);
         match stepped {
@@ -162,6 +180,8 @@ impl<'s> Cluster<'s> {
             Ok(Err(error)) => self.failed(&*error),
             Ok(Ok(_)) => {
                 self.network.scan(&mut self.sim, Scan::AfterTick(began), now);
+                self.ticks.count(now.since(began), is_silent && self.packets() == packets_before);
+
                 for host in (0..self.hosts.len()).map(HostIx) {
                     if self.lives[host.0] == Life::Runs && !self.sim.is_host_running(self.hosts[host.0].ip) {
                         self.change(host, Life::Ended);
@@ -245,7 +265,9 @@ impl<'s> Cluster<'s> {
                 Heard::Line { host, text, line, is_detail: false } => {
                     let label = || format!("{} logs {text:?}", self.hosts[host].name);
                     let trail = &mut self.network.shared.trail;
-                    trail.event(self.now, HostIx(host), u64::from(line) << 8, text.as_bytes(), label);
+                    if let Some(line) = line {
+                        trail.event(self.now, HostIx(host), u64::from(line) << 8, text.as_bytes(), label);
+                    }
                     self.events.logged(self.now, LOG.name, HostIx(host), text);
                     has_logged = true;
                 }

@@ -1,0 +1,45 @@
+//! Counts the ticks in which nothing happens, since turmoil enters every host's runtime in each of them.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+const SUGGESTED_TICK: Duration = Duration::from_millis(10);
+/// Fewer ticks take only seconds.
+const TICKS_MIN: u64 = 100_000;
+/// A busy tick costs several idle ones, so only such a share takes most of the time.
+const IDLE_PERCENT_MIN: u64 = 85;
+
+/// The ticks of one or more runs.
+#[derive(Clone, Copy, Default, Serialize, Deserialize)]
+pub(crate) struct Ticks {
+    length: Duration,
+    all: u64,
+    /// Those without a packet or a log event.
+    idle: u64,
+}
+
+impl Ticks {
+    pub(crate) fn count(&mut self, length: Duration, is_idle: bool) {
+        self.add(Self { length, all: 1, idle: is_idle.into() });
+    }
+
+    pub(crate) fn add(&mut self, other: Self) {
+        self.length = self.length.max(other.length);
+        self.all += other.all;
+        self.idle += other.idle;
+    }
+
+    pub(crate) fn advice(self) -> Option<String> {
+        let percent = self.idle * 100 / self.all.max(1);
+        if self.all < TICKS_MIN || percent < IDLE_PERCENT_MIN || self.length * 2 >= SUGGESTED_TICK {
+            return None;
+        }
+
+        let suggested_ms = SUGGESTED_TICK.as_millis();
+        Some(format!(
+            "{percent} % of the ticks had no packet and no log event. Longer ticks make this campaign faster, but hide races that are \
+             shorter than a tick: .builder(|builder| builder.tick_duration(Duration::from_millis({suggested_ms})))"
+        ))
+    }
+}
