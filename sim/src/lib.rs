@@ -73,6 +73,11 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
+#![cfg_attr(
+    not(feature = "standalone"),
+    allow(dead_code, unused_imports, reason = "some items serve only the harness")
+)]
+
 // The stages. `docs/architecture.md` gives their order, and `tests/tidy` enforces it.
 mod adapters;
 mod analysis;
@@ -104,7 +109,7 @@ pub use self::text::say;
 
 use self::adapters::interface;
 use self::analysis::explain;
-use self::frontend::{compat, harness, library};
+use self::frontend::{compat, library};
 use self::output::story;
 
 pub use firedrill_world::{
@@ -112,7 +117,8 @@ pub use firedrill_world::{
     WriteId, Written,
 };
 
+#[cfg(feature = "standalone")]
+pub use self::frontend::harness::drills;
 pub use clients::{Answer, Clients, Op, Reply, Workload};
-pub use harness::drills;
 pub use scenario::{Belief, Severe, Sort};
 pub use system::{About, Apart, Boot, Cluster, Invariants, Note, Role, System, Words};

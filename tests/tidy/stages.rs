@@ -10,12 +10,12 @@ use super::{File, files, report};
 
 /// The folders of `sim/src`, each with its modules.
 const STAGES: [(&str, &str); 6] = [
-    ("model", "verdict text file seeds outcome exit scenario schema clients record"),
+    ("model", "ordering verdict text file seeds outcome exit scenario schema clients record"),
     ("running", "stop progress stall inspect orchestrator system fuzz drill"),
     ("analysis", "artifact shrink steer why explain backend replay campaign"),
     ("output", "terminal results survival page story"),
     ("adapters", "interface systems"),
-    ("frontend", "starter command library harness in_test compat"),
+    ("frontend", "starter command library variables harness in_test compat"),
 ];
 
 type Path = Vec<String>;

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use anstream::AutoStream;
 use libtest_mimic::{Arguments, Failed, Trial};
 
+use super::variables::{SEED_VAR, var};
 use crate::command::{self, COMMAND};
 use crate::exit::Exit;
 use crate::file::find;
@@ -20,8 +21,6 @@ use crate::system::{System, Words};
 const SEEDS: Seeds = Seeds { from: 0, to: 200 };
 /// How many seeds are played before a look at what they found.
 const SEEDS_AT_ONCE: usize = 50;
-/// One seed for every test, in place of what files say.
-pub(crate) const SEED_VAR: &str = "FIREDRILL_SEED";
 
 /// The `main` of a test target: a test for each scenario file in the folder and below it, and one, `fuzz`, that plays random
 /// drills. Ends the process.
@@ -85,14 +84,6 @@ fn tests<S: System>(system: &Arc<S>, folder: &Path) -> Result<Vec<Trial>, String
     let system = Arc::clone(system);
     tests.push(Trial::test("fuzz", move || call(&*system, &["fuzz", "--seeds", &seeds.to_string()])));
     Ok(tests)
-}
-
-/// What an environment variable says, if it is set.
-pub(crate) fn var<T, E: Display>(name: &str, read: fn(&str) -> Result<T, E>) -> Result<Option<T>, String> {
-    match std::env::var(name) {
-        Ok(text) => read(&text).map(Some).map_err(|why| format!("{name}={text:?}: {why}")),
-        Err(_) => Ok(None),
-    }
 }
 
 /// Plays one file, and fails with its story.

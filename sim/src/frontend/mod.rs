@@ -2,9 +2,11 @@
 
 pub mod command;
 pub(crate) mod compat;
+#[cfg(feature = "standalone")]
 pub(crate) mod harness;
 #[doc(hidden)]
 pub mod in_test;
 pub(crate) mod library;
 #[doc(hidden)]
 pub mod starter;
+mod variables;

@@ -3,6 +3,7 @@
 pub mod clients;
 pub mod exit;
 pub mod file;
+pub(crate) mod ordering;
 pub mod outcome;
 #[doc(hidden)]
 pub mod record;

@@ -8,6 +8,7 @@ use serde_json::{Map, Value, json};
 #[expect(deprecated, reason = "released items keep their paths")]
 pub use crate::compat::functions::schema;
 use crate::file::{Form, Key, Kind};
+use crate::model::ordering::Gather;
 use crate::scenario::{BREAKPOINT, CLAIM, Dialect, EventRow, Sort, Verb, WINDOWS, top};
 
 /// The words that the files of one system can use.
@@ -30,17 +31,14 @@ pub fn schema_of(words: &Dialect) -> Value {
     let mut language = Language { symbols, messages, verbs: &words.verbs, facts: Map::new() };
     let facts =
         words.facts.iter().map(|fact| (fact.name.to_owned(), described(language.claim(fact.sort), fact.doc)));
-    let mut facts: Map<String, Value> = facts.collect();
+    let mut facts: Map<String, Value> = facts.gather();
     facts.insert("event".to_owned(), described(shared("event"), "An event occurred."));
     language.facts = facts;
     let who = || language.value(Kind::HOST_OR_ANY);
     // Any text contains a blank one: random drills wait for the next line so.
     let about = |event: &EventRow| if event.has_text { json!({ "type": "string" }) } else { who() };
-    let mut events: Map<String, Value> = words
-        .events
-        .iter()
-        .map(|event| (event.name.to_owned(), described(about(event), event.doc)))
-        .collect();
+    let mut events: Map<String, Value> =
+        words.events.iter().map(|event| (event.name.to_owned(), described(about(event), event.doc))).gather();
     events.insert("on".to_owned(), described(who(), "The host that observed the event [default: any]."));
     let mut event = one_of(events, 2);
     if words.capabilities.breakpoints {
@@ -83,7 +81,7 @@ impl Language<'_> {
         let required: Vec<&str> = keys.iter().filter(|key| key.required).map(|key| key.name).collect();
         json!({
             "type": "object",
-            "properties": keys.iter().map(property).collect::<Map<_, _>>(),
+            "properties": keys.iter().map(property).gather::<Map<_, _>>(),
             "required": required,
             "additionalProperties": false,
         })
@@ -167,7 +165,7 @@ impl Language<'_> {
             None => self.object(verb.keys),
         };
         let doc = |verb: &Verb| format!("{} For example: {}", verb.doc, verb.example);
-        self.verbs.iter().map(|verb| (verb.name.to_owned(), described(value(verb), &doc(verb)))).collect()
+        self.verbs.iter().map(|verb| (verb.name.to_owned(), described(value(verb), &doc(verb)))).gather()
     }
 }
 

@@ -16,6 +16,7 @@ use crate::explain::Diagnosis;
 use crate::explain::Restarts;
 use crate::explain::log;
 use crate::inspect::Process;
+use crate::model::ordering::OrderByKey;
 use crate::outcome::{Entry, EntryKind};
 use crate::page::{Believed, Explanation};
 use crate::page::{Line, LineKind, Programs};
@@ -214,9 +215,9 @@ pub(crate) fn explanation<S: Driver>(scenario: &DrillSpec, record: &Record, why:
     let mut chain: Vec<Entry> = calls.chain(last(EntryKind::Event)).chain(last(EntryKind::Fault)).collect();
     // What was done at a moment comes before what was seen of it.
     chain.reverse();
-    chain.sort_by_key(|link| link.at_us);
+    chain.order_by_key(|link| link.at_us);
     let mut held = worth_showing::<S>(beliefs(scenario, record, at_us));
-    held.sort_by_key(|held| held.subject);
+    held.order_by_key(|held| held.subject);
     let row = |held: &Held<'_>| Believed {
         subject: held.subject.to_owned(),
         nodes: vec![held.node.to_owned()],
@@ -437,7 +438,7 @@ pub(crate) fn page_of_programs<'a>(
         text: &entry.text,
     };
     let mut lines: Vec<Line<'a>> = story.iter().map(line).collect();
-    lines.sort_by_key(|line| line.at_us);
+    lines.order_by_key(|line| line.at_us);
     let cause = serde_json::to_value(diagnosis).unwrap_or_default();
     Programs::new(&lines, (history, &diagnosis.named), &diagnosis.evidence.syncs, cause)
 }

@@ -5,6 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use crate::model::ordering::Gather;
 use crate::stop::now;
 
 /// A poll that is later than this shows that the process was suspended, as by Ctrl-Z.
@@ -53,7 +54,7 @@ fn waits(threads: &Path) -> BTreeMap<PathBuf, Duration> {
         let fields = fs::read_to_string(thread.path().join("schedstat")).ok()?;
         Some((thread.path(), Duration::from_nanos(fields.split(' ').nth(1)?.parse().ok()?)))
     };
-    fs::read_dir(threads).into_iter().flatten().flatten().filter_map(wait).collect()
+    fs::read_dir(threads).into_iter().flatten().flatten().filter_map(wait).gather()
 }
 
 #[cfg(test)]

@@ -208,6 +208,8 @@ fn problem(scenario: &DrillSpec, what: &str, help: &str) -> Report {
 
 impl Driver for Turmoil {
     const ENGINE: &'static str = "turmoil";
+    // Fork servers are this package's own affair.
+    const MAY_FORK: bool = false;
 
     fn dialect() -> Dialect {
         words::for_drawing()

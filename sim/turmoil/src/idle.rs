@@ -43,3 +43,20 @@ impl Ticks {
         ))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::{Duration, Ticks};
+
+    #[test]
+    fn only_a_long_campaign_of_short_idle_ticks_gets_advice() {
+        let advice =
+            |length_ms, all, idle| Ticks { length: Duration::from_millis(length_ms), all, idle }.advice();
+
+        assert!(advice(1, 200_000, 190_000).unwrap().starts_with("95 %"));
+        assert_eq!(
+            [advice(10, 200_000, 190_000), advice(1, 200_000, 100_000), advice(1, 200, 190)],
+            [None, None, None]
+        );
+    }
+}

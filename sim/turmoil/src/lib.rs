@@ -1,28 +1,119 @@
 //! Drills for any [turmoil] test: random faults, shrinking, replay, and the story of a failure.
 //!
+//! turmoil runs your hosts on one thread, with a simulated network and clock. This package plays such a test many times, and each time
+//! crashes hosts, cuts links, reorders packets or steps clocks. One such run is a *drill*, and it depends only on its seed.
+//!
+//! # A first drill
+//!
+//! ```toml
+//! [dev-dependencies]
+//! firedrill-turmoil = { path = "../firedrill/sim/turmoil" } # or its git URL
+//! tokio = { version = "1", features = ["io-util", "time"] }
+//! turmoil = "0.7.2"
+//!
+//! # Recommended: a shorter build, and faster drills.
+//! [profile.dev.package]
+//! firedrill = { debug = false, incremental = false }
+//! firedrill-turmoil = { debug = false, incremental = false, opt-level = 1 }
+//! tokio.opt-level = 1
+//! turmoil.opt-level = 1
 //! ```
+//!
+//! Put this into `tests/counter.rs`, and run `cargo test`:
+//!
+//! ```
+//! use std::time::Duration;
+//!
 //! use tokio::io::{AsyncReadExt, AsyncWriteExt};
+//! use tokio::time::{sleep, timeout};
 //! use turmoil::net::{TcpListener, TcpStream};
 //!
-//! firedrill_turmoil::drill(|sim| {
-//!     sim.host("server", || async {
-//!         let listener = TcpListener::bind("0.0.0.0:9000").await?;
-//!         loop {
-//!             listener.accept().await?.0.write_u8(7).await?;
+//! # /*
+//! // Once in each test binary. It makes hash maps, `rand` and `std::time` repeat.
+//! firedrill_turmoil::isolate!();
+//! # */
+//!
+//! async fn serve() -> turmoil::Result {
+//!     let listener = TcpListener::bind("0.0.0.0:9000").await?;
+//!     let mut count = 0;
+//!     loop {
+//!         let (mut stream, _) = listener.accept().await?;
+//!         count += 1;
+//!         let _client_may_be_gone = stream.write_u64(count).await;
+//!     }
+//! }
+//!
+//! /// Any request can fail or hang in a drill, so a client needs timeouts and retries.
+//! async fn next_id() -> u64 {
+//!     loop {
+//!         let request = async { TcpStream::connect("server:9000").await?.read_u64().await };
+//!         match timeout(Duration::from_secs(1), request).await {
+//!             Ok(Ok(id)) => return id,
+//!             _ => sleep(Duration::from_millis(100)).await,
 //!         }
-//!     });
-//!     sim.client("client", async {
-//!         assert_eq!(TcpStream::connect("server:9000").await?.read_u8().await?, 7);
-//!         Ok(())
-//!     });
-//! })
-//! .spare("server")
-//! .fuzz(0..10);
+//!     }
+//! }
+//!
+//! # /*
+//! #[test]
+//! # */
+//! fn ids_increase() {
+//!     firedrill_turmoil::drill(|sim| {
+//!         sim.host("server", serve);
+//!         sim.client("client", async {
+//!             let first = next_id().await;
+//!             assert!(next_id().await > first, "an id was issued twice");
+//!             Ok(())
+//!         });
+//!     })
+//!     .spare("server")
+//!     .fuzz(0..30);
+//! }
+//! # fn main() { ids_increase() }
 //! ```
 //!
-//! Add [`isolate!`] to make hash maps, randomness and `std::time` repeat. `docs/guides/tokio.md` goes on from here.
+//! The closure of [`drill`] takes the place of turmoil's builder, and [`fuzz`](Drill::fuzz) that of `sim.run()`. The closure is called
+//! for every run, so create shared state inside it. A *host* may be crashed, and then starts again from its function. To give it a disk,
+//! let that function clone an `Rc<RefCell<_>>`. A *client* is never crashed, and the drill ends when all clients have ended.
 //!
-//! Absent: turmoil's timers, disk and scheduler take no faults.
+//! # From a failure to a regression test
+//!
+//! A drill fails if a task panics, if a host or client returns an error, or if a client has not ended a minute after the last fault.
+//! Remove [`.spare("server")`](Drill::spare) above, and a crash resets the counter. The test then fails with:
+//!
+//! - the *finding*, a scenario file with the fewest faults that still show the bug;
+//! - an `explain` command, which prints its timeline with the hosts' `tracing` and `log` events;
+//! - a `cp` command, which keeps it under `tests/drills`. From then on, the test plays that file first.
+//!
+//! `FIREDRILL_SEEDS=0..5000 cargo test` plays a longer campaign.
+//!
+//! # Scripted faults
+//!
+//! [`scenario`](Drill::scenario) takes steps and expectations, and [`run`](Drill::run) plays them:
+//!
+//! ```
+//! # use std::time::Duration;
+//! # let setup = |sim: &mut turmoil::Sim<'static>| {
+//! #     sim.host("server", std::future::pending);
+//! #     sim.client("client", async { Ok(tokio::time::sleep(Duration::from_secs(1)).await) });
+//! # };
+//! let scenario = r#"
+//!     net.latency = "5ms..30ms"
+//!     step = [{ at = "10ms", kill = "server", for = "500ms" }]
+//!     expect = [{ never.event.log = "checksum mismatch" }]
+//! "#;
+//! firedrill_turmoil::drill(setup).scenario(scenario).run();
+//! ```
+//!
+//! # Going further
+//!
+//! - [`drill_with`] adds a [`Context`]: invariants that are checked after every tick, roles such as a leader for faults to aim at, a
+//!   seeded generator, and a linearizability check.
+//! - [`Drill::faults`] limits the kinds of fault, and [`Drill::builder`] sets turmoil's options. With ticks of 10 ms, idle time is ten
+//!   times cheaper.
+//! - [`isolate!`] needs Linux. It plays each run in its own process, so assert inside the simulation, or in [a closure](Check) that the
+//!   setup returns.
+//! - `docs/guides/tokio.md` in the repository lists all faults and limits, and covers proptest and disk faults.
 #![cfg_attr(not(target_os = "linux"), allow(dead_code, reason = "only Linux has forked runs"))]
 
 mod clock;

@@ -51,3 +51,5 @@ impl Turn {
 pub(crate) const fn serve(_: &Setup) -> Option<Outcome> {
     None
 }
+
+pub(crate) const fn take_turn() {}

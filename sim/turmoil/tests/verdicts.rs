@@ -197,3 +197,14 @@ fn a_step_after_the_last_client_says_when_the_run_ended() {
     let late = idle().scenario("[[step]]\nat = '8s'\nkill = 'server'");
     fails(&["never fired", "the run ended at 1.0"], || late.run());
 }
+
+#[tokio::test]
+async fn an_async_test_without_isolation_hears_the_log_crate() {
+    let test = drill(|sim| {
+        sim.client("client", async {
+            log::error!("corrupt");
+            Ok(())
+        })
+    });
+    fails(&["it happened on client"], || test.scenario("expect = [{ never.event.log = 'corrupt' }]").run());
+}

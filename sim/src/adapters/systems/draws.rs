@@ -15,6 +15,7 @@ use crate::drill::{Driver, Options, Player, Random, first_influence, observe, re
 use crate::drill::{random_drills, survey};
 use crate::fuzz::{CrashPoints, confine, draw_drill, fit_to_stack, may_end_below_quorum, spare};
 use crate::fuzz::{EXTENSION_MAX, Rota};
+use crate::model::ordering::Gather;
 use crate::outcome::Failure;
 use crate::record::{Expectation, Record};
 use crate::scenario::MEETS_WORK;
@@ -158,11 +159,14 @@ impl<S: Driver> RandomDrills<S> {
         if acted.is_empty() && has_run_through {
             // The campaign of a Rust test also varies its schedule, and may have nothing to strike.
             if S::HAS_FIXED_HOSTS && !self.tuning.is_confined() {
-                record.basis.excused(
-                    "faults",
-                    "no fault affected a running node or a message".to_owned(),
-                    Cause::IdleFaults,
-                );
+                // The table shows a situation without an effect.
+                if drill.purpose.is_none() {
+                    record.basis.excused(
+                        "faults",
+                        "no fault affected a running node or a message".to_owned(),
+                        Cause::IdleFaults,
+                    );
+                }
             } else {
                 record.basis.miss_faults();
             }
@@ -279,10 +283,12 @@ impl<S: Driver> Drills for RandomDrills<S> {
 }
 
 impl<S: Driver> Draws for RandomDrills<S> {
+    const MAY_FORK: bool = S::MAY_FORK;
+
     fn report(&self) -> Report {
         let words = &self.words;
-        let verbs = || words.verbs.iter().map(|verb| (verb.name.to_owned(), 0)).collect();
-        let events = words.events.iter().map(|event| (event.name.to_owned(), 0)).collect();
+        let verbs = || words.verbs.iter().map(|verb| (verb.name.to_owned(), 0)).gather();
+        let events = words.events.iter().map(|event| (event.name.to_owned(), 0)).gather();
         let coverage = Coverage { events, verbs: verbs(), effective: verbs(), ..Coverage::default() };
         let mut report =
             Report::new(self.backend, self.like.as_ref().map_or("", |like| &like.name), coverage);

@@ -10,6 +10,7 @@ use super::finding::place;
 use super::generator::{Generator, Prober};
 use super::report::Report;
 use super::tested::Tested;
+use crate::model::ordering::OrderByKey;
 use crate::scenario::FaultSet;
 use crate::shrink::Symptoms;
 use crate::stop::{Stop, now};
@@ -83,7 +84,7 @@ impl Causes<'_> {
 
         // A power loss includes most other faults, so it goes first: if a milder one is enough, that is the cause.
         let mut classes = Vec::from_iter(self.faults(seed, &left_out).0);
-        classes.sort_by_key(|class| class.verb != "kill");
+        classes.order_by_key(|class| class.verb != "kill");
 
         let began = now();
         let runs = u32::try_from(classes.len().max(1)).unwrap_or(u32::MAX);

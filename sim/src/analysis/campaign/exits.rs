@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::tested::Tested;
 use super::unchecked::KeptDrill;
+use crate::model::ordering::Gather;
 use crate::say::count;
 
 /// The drills that had one such exit.
@@ -39,9 +40,7 @@ impl SupervisedExits {
     pub(super) fn add(&mut self, tested: &Tested) {
         let fails = tested.failure.is_some() || tested.basis.known.is_some();
         let example = SupervisedExit { drills: 1, seed: tested.seed, fails, kept: None };
-        self.merge(Self(
-            tested.supervised_exits.iter().map(|exit| (exit.clone(), example.clone())).collect(),
-        ));
+        self.merge(Self(tested.supervised_exits.iter().map(|exit| (exit.clone(), example.clone())).gather()));
     }
 
     pub(super) fn merge(&mut self, other: Self) {

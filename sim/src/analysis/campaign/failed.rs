@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use crate::model::ordering::{Gather, OrderByKey};
 use crate::outcome::{self, Failure};
 use crate::record::ClientWork;
 use crate::record::{Record, identity};
@@ -186,7 +187,7 @@ impl Failed {
                 own.found = group.found;
             }
         }
-        self.causes.sort_by_key(|group| group.found.seed);
+        self.causes.order_by_key(|group| group.found.seed);
     }
 
     /// One failure for each cause, with an identity that names its faults.
@@ -214,7 +215,7 @@ impl Failed {
     /// The seeds that have the faults of none of the causes.
     pub(crate) fn unexplained(&self) -> Vec<u64> {
         let explained = self.causes.iter().flat_map(|group| group.seeds.iter().chain(&group.likely));
-        let explained: BTreeSet<&u64> = explained.collect();
+        let explained: BTreeSet<&u64> = explained.gather();
         self.seeds.iter().copied().filter(|seed| !explained.is_empty() && !explained.contains(seed)).collect()
     }
 

@@ -25,6 +25,9 @@ pub type Tester<'a, D> = Box<dyn FnMut(u64, &D, bool, &Stop) -> Result<Tested, H
 
 /// The random drills of a back end.
 pub trait Draws: Drills + Send + Sync {
+    /// See [`Driver::MAY_FORK`](crate::drill::Driver::MAY_FORK).
+    const MAY_FORK: bool = true;
+
     /// The report of a campaign of them that has not begun.
     fn report(&self) -> Report;
 
@@ -168,6 +171,10 @@ where
     }
 
     fn serve(&self, fail_fast: bool, stops: &Stops, thread: &mut dyn FnMut(PlaysBatch<'_>)) {
+        if !D::MAY_FORK {
+            return thread(&mut |batch| self.play(batch, fail_fast, stops));
+        }
+
         let draws = &self.0;
         let start = || -> Plays<'_, Result<Vec<Tested>, String>> {
             let mut test = tester(draws, fail_fast);
@@ -216,11 +223,11 @@ where
             Ok(all)
         };
         let played = match draws.apart() {
-            None => play(),
-            Some(apart) => {
+            Some(apart) if D::MAY_FORK => {
                 let said = apart(&mut || serde_json::to_vec(&play()).unwrap_or_default());
                 serde_json::from_slice(&said).unwrap_or_else(|_| ended_early(batch, &stops.all))
             }
+            _ => play(),
         };
         let mut played = played.map_err(|why| unplayable(&why))?;
         // The corpus hears of them first: the report asks it when to end.

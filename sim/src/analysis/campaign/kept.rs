@@ -2,6 +2,7 @@
 
 use super::report::{Report, breaks};
 use crate::file::SourceFile;
+use crate::model::ordering::Gather;
 use crate::scenario::{Demands, Expect, InFuzz};
 
 /// The expectations of the scenario that a campaign's drills are like, each in words and with what becomes of it.
@@ -60,7 +61,7 @@ impl<F: Clone, E: Clone> Kept<F, E> {
             like.first().map(|_| format!("{:016x}", xxhash_rust::xxh3::xxh3_64(text.as_bytes())));
         let goals =
             self.of(InFuzz::Some).map(|(_, text)| text.clone()).chain(self.finds.as_deref().map(breaks));
-        report.goals = goals.map(|goal| (goal, 0)).collect();
+        report.goals = goals.map(|goal| (goal, 0)).gather();
         report.left_out = self.of(InFuzz::LeftOut).map(|(_, text)| text.clone()).collect();
     }
 }

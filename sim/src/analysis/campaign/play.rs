@@ -15,6 +15,7 @@ use super::report::Report;
 use super::tested::Fate;
 use super::tested::Tested;
 use crate::backend::Halt;
+use crate::model::ordering::Gather;
 use crate::scenario::FaultSet;
 use crate::seeds::{Seeds, Shard};
 use crate::stop::{Stop, now};
@@ -125,7 +126,7 @@ pub fn play<'a>(
         Some((*seed, generator.file(plan.shard.place(plan.seeds, *seed))?.display().to_string()))
     };
     for failed in &mut report.failures {
-        failed.files = failed.seeds.iter().filter_map(file).collect();
+        failed.files = failed.seeds.iter().filter_map(file).gather();
     }
     Ok(report)
 }

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::model::ordering::Gather;
 use crate::scenario::FaultSet;
 
 /// Fewer may be chance: leaving out a fault also changes the timing of the others.
@@ -50,6 +51,6 @@ impl Storage {
     /// The faults for which a drill is skipped. The set only grows.
     pub(super) fn avoided(&self) -> FaultSet {
         let sets = self.fragile().filter_map(|(service, _)| self.faults.get(service));
-        FaultSet(sets.flat_map(|faults| faults.0.iter().cloned()).collect())
+        FaultSet(sets.flat_map(|faults| faults.0.iter().cloned()).gather())
     }
 }

@@ -12,6 +12,7 @@ use super::suspects::{Certainty, Experiment, Suspect, Symptoms};
 use crate::clients;
 use crate::drill::{Driver, Options, Player};
 use crate::inspect::{Aim, Evidence, HalfOpen, Look, Loss, Moment, Process, Sync};
+use crate::model::ordering::OrderByKey;
 use crate::outcome::Entry;
 use crate::record::{BrokenRule, Detail, Event, EventKind, NoteKind, Record};
 use crate::say::{counted, seconds};
@@ -100,7 +101,7 @@ impl Diagnosis {
         suspects.extend(experiment.test_connections(&mut half_open));
 
         // Beside a confirmed cause, guesses only distract.
-        suspects.sort_by_key(|suspect| suspect.certainty);
+        suspects.order_by_key(|suspect| suspect.certainty);
         if suspects.first().is_some_and(|first| first.certainty == Certainty::Confirmed) {
             suspects.retain(|suspect| suspect.certainty <= Certainty::Trigger);
         }
@@ -131,7 +132,7 @@ impl Diagnosis {
         story.extend(
             added.map(|entry| Event { text: crate::text::inert::line(&entry.text), ..entry.clone() }),
         );
-        story.sort_by_key(|entry| entry.at_us);
+        story.order_by_key(|entry| entry.at_us);
         story
     }
 }
@@ -220,7 +221,7 @@ fn ranked(all: &[Loss], failed_us: u64, broken: Option<&BrokenRule>, named: &[&c
         (has_stored, is_told, is_on_node, loss.lost_us, last_us)
     };
     let mut losses: Vec<Loss> = all.iter().filter(|loss| loss.lost_us <= failed_us).cloned().collect();
-    losses.sort_by_key(|loss| std::cmp::Reverse(rank(loss)));
+    losses.order_by_key(|loss| std::cmp::Reverse(rank(loss)));
     losses
 }
 

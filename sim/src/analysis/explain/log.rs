@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::model::ordering::Gather;
 use crate::outcome::Entry;
 use crate::record::{BrokenRule, Detail, Event, EventKind, NoteKind};
 use crate::say::general;
@@ -64,7 +65,7 @@ pub(crate) fn telling(story: &[Event], broken: Option<&BrokenRule>, probes: &[St
         story.iter().filter(|entry| mentions_it(&entry.text, subject)).count() <= MENTIONS_MAX
     });
     let mut wanted: BTreeMap<&str, usize> =
-        broken.iter().flat_map(|broken| &broken.nodes).map(|node| (&**node, LAST_LINES)).collect();
+        broken.iter().flat_map(|broken| &broken.nodes).map(|node| (&**node, LAST_LINES)).gather();
     let mut kept = Vec::new();
     for entry in story.iter().rev() {
         let node = entry.node.as_deref().unwrap_or_default();

@@ -10,6 +10,7 @@ use firedrill_world::HostIx;
 use serde::Serialize;
 
 use crate::inspect::{ForgottenBy, HalfOpen, Loss, Repair, Sync};
+use crate::model::ordering::OrderByKey;
 use crate::outcome::{Entry, EntryKind};
 use crate::record::Record;
 use crate::say::{seconds, time};
@@ -202,7 +203,7 @@ impl Experiment<'_> {
         };
 
         losses.truncate(SHOWN_MAX);
-        losses.sort_by_key(|loss| (loss.lost_us, loss.written_us));
+        losses.order_by_key(|loss| (loss.lost_us, loss.written_us));
         suspects.extend(losses.iter().map(|loss| {
             let what = format!("{} lost unsynced changes to {}", loss.node, loss.path);
             let result = effect.sentence(&format!("{} kept intact", loss.path), count);
@@ -262,7 +263,7 @@ impl Experiment<'_> {
 
         // One that ended before the reset would not be tested, and has kept nobody from recovering.
         connections.retain(|it| it.until_us.is_none_or(|until_us| until_us > reset_us.unwrap_or(0)));
-        connections.sort_by_key(|it| (it.is_server, it.until_us.is_some(), std::cmp::Reverse(it.since_us)));
+        connections.order_by_key(|it| (it.is_server, it.until_us.is_some(), std::cmp::Reverse(it.since_us)));
 
         let effect = narrow(connections, &Symptoms::of(self.record), |reset| {
             let connections = reset.iter().map(|it| (it.host, it.id)).collect();
@@ -313,7 +314,7 @@ impl Experiment<'_> {
             event(connection.forgotten_us, peer, EntryKind::Fault, forgets.to_owned()),
             event(until_us, node, EntryKind::Event, format!("{ends} in {call}, after {waited} s")),
         ];
-        events.sort_by_key(|event| event.at_us);
+        events.order_by_key(|event| event.at_us);
 
         let keepalive = match connection.keepalive_us {
             None => "TCP keepalive is off. Turn it on, or reconnect when a read takes too long.".to_owned(),

@@ -12,6 +12,7 @@ use super::cause::Wanted;
 use super::plainer::{is_valid, shorter_wait};
 use crate::drill::{Driver, Options, Player, recovery};
 use crate::fuzz::{Recovery, shape};
+use crate::model::ordering::OrderByKey;
 use crate::record::{Call, Record};
 use crate::scenario::{
     Breakpoint, DrillSpec, JITTER, Pattern, Start, Step, StepIx, Subject, Target, Trigger, Variant,
@@ -282,7 +283,7 @@ fn calls_before(calls: &[Call], at_us: u64, step: &Step<Trigger>) -> Vec<Trigger
     let before = calls.iter().rev().filter(|call| call.at_us <= at_us);
     let mut recent: Vec<&Call> = before.filter(|call| seen.insert(kind(call))).take(ANCHORS_MAX).collect();
     // The calls of the host that the step strikes come first.
-    recent.sort_by_key(|call| step.action.args.named().all(|host| host.0 != call.host));
+    recent.order_by_key(|call| step.action.args.named().all(|host| host.0 != call.host));
 
     let breakpoint = |call: &Call| {
         let (host, operation, object) = kind(call);

@@ -14,6 +14,7 @@ use super::script::{
 use super::tree::{Edit, Part, Shape, Stage, Tree};
 use super::values::{Unit, visit};
 use crate::drill::Driver;
+use crate::model::ordering::Gather;
 use crate::record::Record;
 use crate::scenario::{
     Action, Breakpoint, ClientLoad, Dialect, DrillSpec, Fact, Host, Moment, Pattern, SEEDS_A_SETUP,
@@ -278,9 +279,9 @@ fn rename(scenario: &mut DrillSpec) {
     let renamed = |(ix, host): (usize, &mut Host)| {
         (std::mem::replace(&mut host.name, made_up(ix, many)), made_up(ix, many))
     };
-    let names: BTreeMap<String, String> = scenario.hosts.iter_mut().enumerate().map(renamed).collect();
+    let names: BTreeMap<String, String> = scenario.hosts.iter_mut().enumerate().map(renamed).gather();
     let own = std::mem::take(&mut scenario.config_for).into_iter();
-    scenario.config_for = own.filter_map(|(name, table)| Some((names.get(&name)?.clone(), table))).collect();
+    scenario.config_for = own.filter_map(|(name, table)| Some((names.get(&name)?.clone(), table))).gather();
 }
 
 /// Leaves only the hosts at these places.

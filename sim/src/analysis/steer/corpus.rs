@@ -12,6 +12,7 @@ use firedrill_world::{Rng, Seed};
 use super::drills::{Drills, Reached};
 use super::summary::Summary;
 use super::vary::{index, vary};
+use crate::model::ordering::Gather;
 
 /// The corpus that drills are made from changes after multiples of so many drills. A thread may take as many at once.
 const GENERATION: u64 = 32;
@@ -260,7 +261,7 @@ impl<D> State<D> {
 
         State {
             next: self.next,
-            early: self.early.iter().map(|(number, result)| (*number, result.as_ref().map(passed))).collect(),
+            early: self.early.iter().map(|(number, result)| (*number, result.as_ref().map(passed))).gather(),
             not_passed: self.not_passed.clone(),
             seen: self.seen.clone(),
             kept: self.kept.iter().map(kept).collect(),

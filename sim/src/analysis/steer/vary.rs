@@ -5,6 +5,7 @@ use std::time::Duration;
 use firedrill_world::{HostIx, Rng};
 
 use super::drills::Outline;
+use crate::model::ordering::OrderByKey;
 use crate::scenario::{Start, Step, Target, earliest};
 
 /// A step and its moment in milliseconds. For one that waits for an event, that is when it begins to wait.
@@ -109,7 +110,7 @@ impl<E: Clone> Draft<'_, E> {
     /// In order, and within the time limit: the end of the drill ends what would outlast it.
     fn finish(mut self) -> Vec<Step<E>> {
         self.steps.retain(|(at_ms, _)| *at_ms < self.limit_ms);
-        self.steps.sort_by_key(|(at_ms, _)| *at_ms);
+        self.steps.order_by_key(|(at_ms, _)| *at_ms);
         let place = |(at_ms, mut step): Timed<E>| {
             if !matches!(step.start, Start::AfterEvent(..)) {
                 step.start = Start::At(Duration::from_millis(at_ms));

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::answer::{Difference, EventKind};
 use super::run::Run;
 use crate::drill::Change;
+use crate::model::ordering::{Gather, OrderByKey};
 use crate::say::{exact_seconds, without_numbers};
 use crate::scenario::StepIx;
 
@@ -55,7 +56,7 @@ impl Contrast {
 }
 
 fn changes(groups: [&[&Run]; 2]) -> Vec<(StepIx, Change, Contrast)> {
-    let all: BTreeSet<_> = groups[0].iter().flat_map(|run| &run.changes).collect();
+    let all: BTreeSet<_> = groups[0].iter().flat_map(|run| &run.changes).gather();
     let contrast = |change: &(StepIx, Change)| {
         (change.0, change.1, Contrast::of(groups, |run| run.changes.contains(change)))
     };
@@ -67,8 +68,8 @@ fn changes(groups: [&[&Run]; 2]) -> Vec<(StepIx, Change, Contrast)> {
 pub(super) fn typical_changes(groups: [&[&Run]; 2]) -> BTreeMap<StepIx, Change> {
     let mut changes = changes(groups);
     changes.retain(|(.., contrast)| contrast.percents()[0] >= 40);
-    changes.sort_by_key(|(_, change, _)| *change == Change::Shortened);
-    changes.into_iter().map(|(step, change, _)| (step, change)).collect()
+    changes.order_by_key(|(_, change, _)| *change == Change::Shortened);
+    changes.into_iter().map(|(step, change, _)| (step, change)).gather()
 }
 
 /// What futures that survived did to the steps, and those that failed did not. Only steps that came before the failure count: a run
@@ -120,13 +121,13 @@ fn firsts(run: &Run) -> BTreeMap<Subject, Option<u64>> {
         (Subject::Message(text), message.arrived_us)
     });
     // Of equal keys a map keeps the last.
-    events.chain(messages).rev().collect()
+    events.chain(messages).rev().gather()
 }
 
 /// What happened in futures that survived and not in those that failed, or the other way round, the earliest first.
 pub(super) fn of_events(groups: [&[&Run]; 2]) -> Vec<Difference> {
     let groups = groups.map(|runs| runs.iter().map(|run| firsts(run)).collect::<Vec<_>>());
-    let subjects: BTreeSet<&Subject> = groups.iter().flatten().flat_map(BTreeMap::keys).collect();
+    let subjects: BTreeSet<&Subject> = groups.iter().flatten().flat_map(BTreeMap::keys).gather();
     let best = |subject: &Subject| {
         let when = |firsts: &BTreeMap<Subject, Option<u64>>| firsts.get(subject).copied().flatten();
         let [survived, failed] = groups.each_ref().map(|group| group.iter().map(when).collect::<Vec<_>>());
@@ -149,14 +150,14 @@ pub(super) fn of_events(groups: [&[&Run]; 2]) -> Vec<Difference> {
         Some((moments.first().copied(), contrast.difference(subject.say(happens, by_us))))
     };
     let mut found: Vec<_> = subjects.into_iter().filter_map(best).collect();
-    found.sort_by_key(|(first_us, _)| *first_us);
+    found.order_by_key(|(first_us, _)| *first_us);
     found.into_iter().map(|(_, difference)| difference).collect()
 }
 
 /// The strongest few. Steps always have their place: they are causes for certain, as they were varied at random.
 pub(super) fn strongest(of_steps: Vec<Difference>, of_events: Vec<Difference>) -> Vec<Difference> {
     let sorted = |mut all: Vec<Difference>| {
-        all.sort_by_key(|one| Reverse(one.survived_percent.saturating_sub(one.failed_percent)));
+        all.order_by_key(|one| Reverse(one.survived_percent.saturating_sub(one.failed_percent)));
         all
     };
     sorted(sorted(of_steps).into_iter().chain(sorted(of_events)).take(DIFFERENCES_MAX).collect())

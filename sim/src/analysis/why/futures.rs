@@ -175,5 +175,5 @@ fn play_part(
     let Some(apart) = drill.apart().filter(|_| !stop.is_due()) else { return play_all() };
     let said = apart(&mut || serde_json::to_vec(&play_all()).unwrap_or_default());
     // A process that ended early has said nothing.
-    serde_json::from_slice(&said).unwrap_or_else(|_| vec![None; branches.len()])
+    serde_json::from_str(&String::from_utf8_lossy(&said)).unwrap_or_else(|_| vec![None; branches.len()])
 }

@@ -25,6 +25,7 @@ pub use self::futures::Replay;
 use self::jumps::{CERTAIN, GRAIN_US, LIKELY, Rise, Search, Stretch};
 pub use self::run::Run;
 use crate::drill::Change;
+use crate::model::ordering::OrderByKey;
 use crate::say::{seconds, without_numbers};
 use crate::scenario::StepIx;
 use crate::stop::Stop;
@@ -80,7 +81,7 @@ pub(crate) fn until(
         // Without a step it is luck, which the other curve shows better.
         Varied::Steps => !jump.steps.is_empty(),
     });
-    jumps.sort_by_key(|jump| jump.before.at_us);
+    jumps.order_by_key(|jump| jump.before.at_us);
     let Inquiry { futures, steps, .. } = inquiry;
     let needs = needs.filter(|_| !steps.is_empty());
     let mut why = Why {
@@ -140,10 +141,10 @@ impl Inquiry<'_> {
     fn describe(&self, varied: Varied, (from, until): Stretch) -> Jump {
         let [before, after] = [from, until].map(|at_us| self.futures.point(varied, at_us));
         let mut events = self.original.between(from, until);
-        events.sort_by_key(|event| event.kind);
+        events.order_by_key(|event| event.kind);
         events.truncate(EVENTS_MAX);
         // A node gets an input first, and then acts.
-        events.sort_by_key(|event| (event.at_us, event.kind != EventKind::Input));
+        events.order_by_key(|event| (event.at_us, event.kind != EventKind::Input));
         let is_silent = events.iter().all(|event| event.kind > EventKind::Node);
         Jump {
             varied,

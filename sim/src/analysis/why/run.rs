@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::answer::{Event, EventKind};
 use crate::drill::{Change, Firing};
+use crate::model::ordering::OrderByKey;
 use crate::outcome::{Entry, EntryKind, ExpectationResult, Violation};
 use crate::record::trace::{Fate, Request, Trace};
 use crate::record::{Expectation, ExpectationState};
@@ -72,7 +73,7 @@ impl Run {
             text: format!("expected {text}; {}", seen.as_deref().unwrap_or("it did not hold")),
         });
         let mut missed: Vec<Symptom> = missed.collect();
-        missed.sort_by_key(|symptom| symptom.at_us);
+        missed.order_by_key(|symptom| symptom.at_us);
         let unfired = unfired.iter().map(|step| Symptom {
             of: Broken::Step(step.clone()),
             at_us: time_limit_us,
@@ -104,7 +105,7 @@ impl Run {
             Event { at_us, kind: EventKind::Sent, text }
         });
         let mut events: Vec<Event> = steps.chain(marks).chain(requests).chain(more).collect();
-        events.sort_by_key(|event| event.at_us);
+        events.order_by_key(|event| event.at_us);
         let messages = trace.messages.iter().map(|message| Message {
             kind: if message.copy { format!("{} (a copy)", message.kind) } else { message.kind.to_owned() },
             from: name(message.from),

@@ -20,6 +20,7 @@
 //! }
 //! ```
 
+mod bar;
 mod called;
 mod cases;
 mod cli;

@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 use std::io::{self, IsTerminal, Write};
 use std::time::{Duration, Instant};
 
-use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
-
+use super::bar::{ProgressBar, bar};
 use crate::drill::is_stuck;
 use crate::stall::Stall;
 use crate::stop::now;
@@ -62,7 +61,7 @@ impl Meter {
     /// For a task of `total` items that begins now; without a bar unless it `ends` there.
     pub fn new(what: &'static str, total: u64, quiet: bool, ends: bool) -> Self {
         let total = ends.then_some(total);
-        let bar = (io::stderr().is_terminal() && !quiet).then(|| bar(what, total));
+        let bar = if io::stderr().is_terminal() && !quiet { bar(what, total) } else { None };
         Self { what, total, bar, quiet, began: now(), told_at: Duration::ZERO }
     }
 
@@ -104,22 +103,6 @@ impl Meter {
         let what = if done == 1 { self.what.trim_end_matches('s') } else { self.what };
         format!("{} {what} in {}: {}", count(done), span(self.elapsed()), rate(done, self.elapsed()))
     }
-}
-
-fn bar(what: &str, total: Option<u64>) -> ProgressBar {
-    let (bar, template) = match total {
-        Some(total) => (
-            ProgressBar::new(total),
-            format!("  {{bar:30}} {{human_pos}} of {{human_len}} {what}, {{msg}}, {{eta}} left"),
-        ),
-        None => (ProgressBar::new_spinner(), format!("  {{elapsed}} {{human_pos}} {what}, {{msg}}")),
-    };
-    bar.set_draw_target(ProgressDrawTarget::stderr());
-    // If the template does not parse, the library's own is used.
-    if let Ok(style) = ProgressStyle::with_template(&template) {
-        bar.set_style(style.progress_chars("━━─"));
-    }
-    bar
 }
 
 /// `9 a second`, or for slow drills `9 a minute`.

@@ -104,6 +104,7 @@ impl<D: Engine> OfTest<D> {
 impl<D: Engine> Driver for OfTest<D> {
     const ENGINE: &'static str = D::ENGINE;
     const HAS_FIXED_HOSTS: bool = true;
+    const MAY_FORK: bool = D::MAY_FORK;
 
     fn dialect() -> Dialect {
         D::dialect()

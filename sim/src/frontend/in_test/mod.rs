@@ -24,6 +24,7 @@ use self::hosts::OfTest;
 pub use self::place::Place;
 pub use self::test::Test;
 pub use self::transfer::{SentOptions, SentRecord};
+use super::variables::{SEED_VAR, var};
 use crate::campaign::{Failed, Report};
 use crate::command::divergence_advice;
 use crate::command::{self, quoted, warnings};
@@ -32,7 +33,6 @@ use crate::exit::Exit;
 use crate::file::Table;
 use crate::file::{self, Written, list};
 use crate::fuzz::Timed;
-use crate::harness::{SEED_VAR, var};
 use crate::record::basis::Basis;
 use crate::scenario::input_seed_in;
 use crate::scenario::{Action, DrillSpec, SEEDS_UNMEASURED};
@@ -174,7 +174,10 @@ impl<D: Engine> Player<D> {
         let mut out = Vec::new();
         self.call(arguments.collect(), &mut out, &mut io::sink());
 
-        let Ok(Report { failures, missed, void, .. }) = serde_json::from_slice(&out) else { return false };
+        let Ok(Report { failures, missed, void, .. }) = serde_json::from_str(&String::from_utf8_lossy(&out))
+        else {
+            return false;
+        };
         let is_wanted = |failed: &Failed| failed.failure.to_string() == invariant;
         !failures.is_empty() && failures.iter().all(is_wanted) && missed.is_empty() && void.is_empty()
     }
@@ -333,7 +336,7 @@ impl<D: Engine> Player<D> {
 
     fn call(&self, mut arguments: Vec<String>, out: &mut dyn Write, err: &mut dyn Write) -> Exit {
         let findings = self.place.findings();
-        let text = &self.scenario.files[0].text;
+        let text = &self.driver.own_text;
         if let Err(why) = fs::create_dir_all(&findings).and_then(|()| fs::write(&self.file, text.as_bytes()))
         {
             let _unheard = writeln!(

@@ -8,6 +8,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::campaign::{self as shared, Generator, Plan, Report, Steered, Wish};
+use crate::model::ordering::Gather;
 use crate::outcome::Failure;
 use crate::scenario::{Demands, DrillSpec};
 use crate::seeds::{Seeds, Shard};
@@ -166,7 +167,7 @@ fn play<S: System>(
         .failures
         .iter()
         .flat_map(|failed| failed.seeds.iter().map(|seed| (*seed, failed.failure.clone())));
-    let found: BTreeSet<Found> = failures.map(|(seed, failure)| Found { seed, failure }).collect();
+    let found: BTreeSet<Found> = failures.map(|(seed, failure)| Found { seed, failure }).gather();
     Played {
         seeds: report.totals.seeds,
         found: found.into_iter().collect(),

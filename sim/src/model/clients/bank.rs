@@ -6,6 +6,7 @@
 //! Absent: the age of earlier reads, since a snapshot may be stale, and whether a rejected transfer did lack funds.
 
 use super::history::{Checked, Entry, Names, Op, Reply, found};
+use crate::model::ordering::OrderByKey;
 
 /// How many accounts the bank workload has. They are numbered from 0, and the system creates them.
 pub const BANK_ACCOUNTS: u64 = 5;
@@ -62,7 +63,7 @@ fn balanced(read: &Entry, balances: &[i64], name: Names<'_>) -> Checked {
 fn explained(history: &[Entry], read: &Entry, balances: &[i64], name: Names<'_>) -> Checked {
     // Each bit is an account. The smallest group makes the clearest message.
     let mut groups: Vec<u32> = (1..1 << BANK_ACCOUNTS).collect();
-    groups.sort_by_key(|group| group.count_ones());
+    groups.order_by_key(|group| group.count_ones());
     for group in groups {
         let has = |account: u64| group >> account & 1 == 1;
         let (mut certain, mut possible) = (i64::from(group.count_ones()) * BANK_OPENING_BALANCE, 0);

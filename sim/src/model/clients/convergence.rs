@@ -6,6 +6,7 @@ use firedrill_world::HostIx;
 
 use super::history::{Anomaly, Entry, Reply, by_key, found, moment};
 use super::register::said;
+use crate::model::ordering::Gather;
 
 /// Holds what every node answered once writes had stopped against what the others answered, and against what was acknowledged.
 pub(super) fn converged(
@@ -49,7 +50,7 @@ pub(super) fn nothing_invented(
     name: &dyn Fn(HostIx) -> String,
 ) -> Result<(), Box<Anomaly>> {
     let sent: BTreeSet<(u64, u64)> =
-        history.iter().filter_map(|it| Some((it.op.key(), it.op.written()?))).collect();
+        history.iter().filter_map(|it| Some((it.op.key(), it.op.written()?))).gather();
 
     for read in history {
         let key = read.op.key();

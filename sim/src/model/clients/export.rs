@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use super::history::{Entry, Op, Reply, TxnStep};
 use super::workload::History;
+use crate::model::ordering::OrderByKey;
 use crate::scenario::Workload;
 
 /// For Elle and Jepsen's own checkers: a map a line, each operation as it was invoked and as it ended.
@@ -16,7 +17,7 @@ pub(crate) fn edn(history: &History) -> String {
         lines.push((entry.asked, None, entry));
         lines.extend(entry.reply.iter().map(|(at, reply)| (*at, Some(reply), entry)));
     }
-    lines.sort_by_key(|(at, reply, entry)| (*at, reply.is_some(), entry.client));
+    lines.order_by_key(|(at, reply, entry)| (*at, reply.is_some(), entry.client));
 
     // Jepsen pairs each invocation with a completion, which is `:info` if the outcome is unknown. These
     // come last: such an operation may take effect at any time, and its process invokes no other.

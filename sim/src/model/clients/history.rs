@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use firedrill_world::{HostIx, Instant};
 use serde::{Deserialize, Serialize};
 
+use crate::model::ordering::OrderByKey;
 use crate::say::time;
 
 /// What a client asks. Each [`Workload`](crate::Workload) uses a few of these.
@@ -313,8 +314,8 @@ pub(super) fn by_key(history: &[Entry]) -> BTreeMap<u64, Vec<&Entry>> {
 /// Two operations whose ranks contradict real time: the first ended before the second began, and has the higher rank.
 pub(super) fn inversion<R: Ord + Copy>(mut ranked: Vec<(R, &Entry)>) -> Option<[(R, &Entry); 2]> {
     let mut by_end = ranked.clone();
-    by_end.sort_by_key(|(_, entry)| entry.ended());
-    ranked.sort_by_key(|(_, entry)| entry.asked);
+    by_end.order_by_key(|(_, entry)| entry.ended());
+    ranked.order_by_key(|(_, entry)| entry.asked);
     let mut by_end = by_end.into_iter().peekable();
     let mut highest: Option<(R, &Entry)> = None;
     ranked.into_iter().find_map(|(rank, later)| {

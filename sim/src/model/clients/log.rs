@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use super::history::{Anomaly, Checked, Entry, Names, Op, Reply, TxnStep, by_key, found, inversion};
+use crate::model::ordering::Gather;
 
 pub(super) fn check(history: &[Entry], name: Names<'_>) -> Checked {
     by_key(history).values().try_for_each(|entries| check_key(entries, name))
@@ -78,7 +79,7 @@ pub(super) fn check_order_within(transactions: &[Entry], name: Names<'_>) -> Che
     let longest: BTreeMap<u64, Read<'_>> = by_key
         .iter()
         .filter_map(|(key, entries)| Some((*key, reads(entries).max_by_key(|(_, list)| list.len())?)))
-        .collect();
+        .gather();
 
     for txn in transactions.iter().filter(|txn| txn.served().is_some()) {
         let steps = split(std::slice::from_ref(txn));
@@ -124,7 +125,7 @@ fn reads<'h>(entries: &[&'h Entry]) -> impl Iterator<Item = Read<'h>> {
 }
 
 fn appends<'h>(entries: &[&'h Entry]) -> Appends<'h> {
-    entries.iter().filter(|it| !it.was_refused()).filter_map(|it| Some((it.op.written()?, *it))).collect()
+    entries.iter().filter(|it| !it.was_refused()).filter_map(|it| Some((it.op.written()?, *it))).gather()
 }
 
 /// Where each value stands in a read, if each was appended and stands there once.

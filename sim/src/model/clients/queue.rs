@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use firedrill_world::Instant;
 
 use super::history::{Anomaly, Checked, Entry, Names, Op, Reply, found};
+use crate::model::ordering::{Gather, OrderByKey};
 
 /// The time in which an element is certainly in the queue.
 #[derive(Clone, Copy)]
@@ -93,7 +94,7 @@ fn stays<'h>(history: &'h [Entry], name: Names<'_>) -> Result<Vec<Stay<'h>>, Box
         let value = enqueue.op.written().filter(|_| !enqueue.was_refused())?;
         Some((value, Stay { value, enqueue, dequeue: None, until: Instant::FAR_FUTURE }))
     };
-    let mut stays: BTreeMap<u64, Stay<'h>> = history.iter().filter_map(stay).collect();
+    let mut stays: BTreeMap<u64, Stay<'h>> = history.iter().filter_map(stay).gather();
     for (value, dequeue) in deliveries(history) {
         let Some(stay) = stays.get_mut(&value).filter(|stay| stay.enqueue.asked <= dequeue.ended()) else {
             let but = "no client had enqueued it by then, or the request was refused".to_owned();
@@ -107,7 +108,7 @@ fn stays<'h>(history: &'h [Entry], name: Names<'_>) -> Result<Vec<Stay<'h>>, Box
     }
     let mut stays: Vec<_> =
         stays.into_values().filter(|stay| stay.enqueue.has_written() || stay.dequeue.is_some()).collect();
-    stays.sort_by_key(|stay| stay.enqueue.ended());
+    stays.order_by_key(|stay| stay.enqueue.ended());
     for (stay, asked) in stays.iter_mut().filter(|stay| stay.dequeue.is_none()).zip(unknown_dequeues(history))
     {
         stay.until = asked;

@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use super::history::{Entry, Op, Reply};
+use crate::model::ordering::Gather;
 
 /// The work after which the search of one key gives up: some seconds, and some hundred megabytes at most.
 pub(super) const STEPS_MAX: usize = 30_000_000;
@@ -117,7 +118,7 @@ pub(super) fn linearize<'h>(entries: &[&'h Entry], steps_max: usize) -> End<'h> 
 impl<'h> Search<'h> {
     fn new(entries: &[&'h Entry]) -> Self {
         let mut all: Vec<Effect<'h>> = entries.iter().copied().filter_map(Effect::of).collect();
-        let observed: BTreeSet<Value> = all.iter().filter_map(|it| it.needs.or(it.excludes)).collect();
+        let observed: BTreeSet<Value> = all.iter().filter_map(|it| it.needs.or(it.excludes)).gather();
         let (mut unobserved, mut written, mut recurring) = (None, BTreeSet::new(), BTreeSet::new());
         for value in all.iter_mut().filter_map(|it| it.writes.as_mut()) {
             if !observed.contains(value) {
@@ -189,7 +190,7 @@ impl<'h> Search<'h> {
             spare.entry((self.unknown[ix].needs, self.unknown[ix].writes)).or_insert(ix);
         }
         let any_change_helps = blocked.iter().any(|(_, effect)| effect.excludes.is_some());
-        let mut wanted: BTreeSet<_> = blocked.iter().map(|(_, effect)| effect.needs).collect();
+        let mut wanted: BTreeSet<_> = blocked.iter().map(|(_, effect)| effect.needs).gather();
         // A chain of unknown compare-and-sets may lead to a value that is wanted.
         while let Some((from, _)) =
             spare.keys().find(|(from, to)| wanted.contains(to) && !wanted.contains(from))

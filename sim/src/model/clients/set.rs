@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::history::{Anomaly, Entry, Names, Reply, moment};
+use crate::model::ordering::{Gather, OrderByKey};
 
 /// How far the order has come.
 #[derive(Clone, Copy)]
@@ -27,7 +28,7 @@ pub(super) fn check(operations: &[&Entry], name: Names<'_>) -> Result<(), Box<An
 fn first_loss(operations: &[&Entry], name: Names<'_>) -> Option<Box<Anomaly>> {
     // The call that first told anybody of each value. A read that lacks none costs no more than its own size.
     let mut told: Vec<&Entry> = operations.iter().copied().filter(|call| !call.was_refused()).collect();
-    told.sort_by_key(|call| call.ended());
+    told.order_by_key(|call| call.ended());
     let (mut seen, mut known) = (BTreeSet::new(), Vec::new());
     for call in told {
         let all = added(call).into_iter().chain(values(call).into_iter().flatten().copied());
@@ -39,7 +40,7 @@ fn first_loss(operations: &[&Entry], name: Names<'_>) -> Option<Box<Anomaly>> {
         before.find(|(_, value, _)| !there.contains(value)).copied()
     };
     let mut reads: Vec<&Entry> = operations.iter().copied().filter(|read| values(read).is_some()).collect();
-    reads.sort_by_key(|read| read.ended());
+    reads.order_by_key(|read| read.ended());
     let (read, (ended, value, call)) = reads.into_iter().find_map(|read| Some((read, lost(read)?)))?;
     let how = if added(call).is_some() { "it had been added" } else { "a client had read it" };
     Some(lacks(read, call, value, format!("{how} on {} by {}", name(call.host), moment(ended)), name))
@@ -48,10 +49,10 @@ fn first_loss(operations: &[&Entry], name: Names<'_>) -> Option<Box<Anomaly>> {
 /// Finds an order that explains the calls.
 fn order(operations: &[&Entry], name: Names<'_>) -> Result<(), Box<Anomaly>> {
     let took_part = operations.iter().copied().filter(|operation| !operation.was_refused());
-    let mut unseen: BTreeMap<u64, &Entry> = took_part.filter_map(|add| Some((added(add)?, add))).collect();
+    let mut unseen: BTreeMap<u64, &Entry> = took_part.filter_map(|add| Some((added(add)?, add))).gather();
     let mut reads: Vec<(&Entry, &BTreeSet<u64>)> =
         operations.iter().filter_map(|read| Some((*read, values(read)?))).collect();
-    reads.sort_by_key(|(read, values)| (values.len(), read.asked));
+    reads.order_by_key(|(read, values)| (values.len(), read.asked));
     let mut latest = Latest { call: None, read: None };
     let mut known: &BTreeSet<u64> = &BTreeSet::new();
     for alike in reads.chunk_by(|(_, one), (_, other)| one.len() == other.len()) {

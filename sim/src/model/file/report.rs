@@ -9,11 +9,10 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::Arc;
 
-use miette::{
-    Diagnostic, GraphicalReportHandler, GraphicalTheme, LabeledSpan, NamedSource, SourceCode, SourceSpan,
-};
+use miette::{Diagnostic, LabeledSpan, NamedSource, SourceCode, SourceSpan};
 
 use super::span::{SourceFile, Span};
+use crate::model::ordering::OrderByKey;
 
 /// Everything wrong with one scenario; never empty.
 #[derive(Debug, Clone)]
@@ -38,8 +37,9 @@ impl Report {
     }
 
     /// The whole report as text, with the theme and the width (in columns) of the caller's terminal.
-    pub fn render(&self, theme: GraphicalTheme, width: usize) -> String {
-        let handler = GraphicalReportHandler::new_themed(theme).with_width(width).with_links(false);
+    #[cfg(feature = "standalone")]
+    pub fn render(&self, theme: miette::GraphicalTheme, width: usize) -> String {
+        let handler = miette::GraphicalReportHandler::new_themed(theme).with_width(width).with_links(false);
         let mut text = String::new();
         for problem in &self.problems {
             if handler.render_report(&mut text, problem).is_err() {
@@ -204,7 +204,7 @@ impl Problems {
                 let mut seen = BTreeSet::new();
                 let place = |problem: &Problem| problem.span().map(|span| (span.file, span.start));
                 self.0.retain(|problem| seen.insert((place(problem), problem.message.clone())));
-                self.0.sort_by_key(place);
+                self.0.order_by_key(place);
                 let shown: Vec<SourceFile> = files.iter().map(masked).collect();
                 for problem in &mut self.0 {
                     problem.attach(&shown);

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Serialize;
 
 use super::trace::Trace;
+use crate::model::ordering::Gather;
 
 /// What a page needs to know of a system. The default shows any.
 #[derive(Debug, Clone, Copy, Default)]
@@ -114,9 +115,9 @@ pub(crate) struct Shown {
 
 impl From<&Legend> for Shown {
     fn from(legend: &Legend) -> Self {
-        let named = |all: &[(&'static str, &'static str)]| all.iter().copied().collect();
+        let named = |all: &[(&'static str, &'static str)]| all.iter().copied().gather();
         Self {
-            signs: legend.signs.iter().copied().collect(),
+            signs: legend.signs.iter().copied().gather(),
             groups: named(legend.groups),
             frames: legend.frames,
             says: named(legend.says),

@@ -9,6 +9,7 @@ use firedrill_world::HostIx;
 use super::args::{Args, Target, Value};
 use super::verb::{Objection, Verb};
 use crate::file::{Form, Key, Written, list};
+use crate::model::ordering::Gather;
 use crate::say;
 
 /// A verb with its values.
@@ -123,7 +124,7 @@ impl Action {
             let verb = *verbs.iter().find(|verb| verb.name == *name)?;
             let has = |key: &&'static str| verb.keys.iter().any(|known| known.name == *key);
             let args = self.args.0.iter().filter(|(key, _)| has(key));
-            Some(Self { verb, args: Args(args.map(|(key, value)| (*key, value.clone())).collect()) })
+            Some(Self { verb, args: Args(args.map(|(key, value)| (*key, value.clone())).gather()) })
         };
         let optional = || self.shrinkable_keys().filter(|key| !key.required).map(|key| key.name);
         let without = |gone: &dyn Fn(&str) -> bool| {
@@ -183,7 +184,7 @@ impl Action {
         };
         let is_there = |target: &Target| match target {
             Target::Hosts(named) => {
-                let distinct: BTreeSet<_> = named.iter().collect();
+                let distinct: BTreeSet<HostIx> = named.iter().gather();
                 !named.is_empty() && distinct.len() == named.len() && named.iter().all(|host| host.0 < hosts)
             }
             Target::Symbol(_) => true,

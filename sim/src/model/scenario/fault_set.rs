@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::args::Target;
 use super::model::{Start, Step};
+use crate::model::ordering::Gather;
 
 /// The keys of `restart` that are faults of their own, and the names of those.
 const RESTART_KEYS: [(&str, &str); 2] = [("wall", "clock_step"), ("lose_disk", LOSE_DISK)];
@@ -48,7 +49,7 @@ impl FaultSet {
             let (verb, target) = text.split_once(' ').unwrap_or((text, ""));
             FaultClass::new(verb, target.trim())
         };
-        Self(text.split(" and ").map(str::trim).map(class).collect())
+        Self(text.split(" and ").map(str::trim).map(class).gather())
     }
 
     /// Whether it has no fault.

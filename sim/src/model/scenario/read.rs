@@ -20,6 +20,7 @@ use super::words::{NO_PANIC, TIME_GOES_ON};
 use crate::file::{
     Entry, Fields, Files, Form, Key, Kind, Problems, Table, entry_table, key, need, suggestion,
 };
+use crate::model::ordering::Gather;
 
 /// The top of a scenario file.
 pub const TOP: &[Key] = &[
@@ -212,7 +213,7 @@ pub(crate) fn fuzz_options(files: &Files, drill: &DrillSpec) -> FuzzOptions {
 
 fn config_for(overrides: &[Entry], problems: &mut Problems) -> BTreeMap<String, Table> {
     let read = |entry: &Entry| Some((entry.key.clone(), entry_table(entry, Kind::CONFIG, problems)?.clone()));
-    overrides.iter().filter_map(read).collect()
+    overrides.iter().filter_map(read).gather()
 }
 
 fn check_overridden_hosts(overrides: &[Entry], hosts: &[Host], problems: &mut Problems) {

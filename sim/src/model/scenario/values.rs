@@ -6,6 +6,7 @@ use super::action::Action;
 use super::args::{Args, Target, Value};
 use super::verb::Verb;
 use crate::file::{Entry, Fields, Form, Key, Kind, Problems, Value as Written, mistyped, suggestion, texts};
+use crate::model::ordering::Gather;
 
 /// Who can be named.
 pub trait Names {
@@ -46,7 +47,7 @@ pub fn action(
         }
     };
     let value = |key: &Key| Some((key.name, value(&fields, key, names, problems)?));
-    let action = Action { verb, args: Args(verb.keys.iter().filter_map(value).collect()) };
+    let action = Action { verb, args: Args(verb.keys.iter().filter_map(value).gather()) };
     if problems.len() > before {
         return None;
     }

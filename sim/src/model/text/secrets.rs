@@ -7,6 +7,7 @@ use std::ops::Range;
 
 use super::inert;
 use super::say::line_has;
+use crate::model::ordering::OrderByKey;
 
 const MASK: &str = "***";
 
@@ -72,7 +73,7 @@ impl Secrets {
         }
 
         // Secrets may overlap, as a URL and its password do.
-        hidden.sort_by_key(|range| range.start);
+        hidden.order_by_key(|range| range.start);
         let mut masked = String::new();
         let mut copied = 0;
         for range in hidden {

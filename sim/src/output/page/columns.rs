@@ -8,6 +8,7 @@ use super::programs::Programs;
 use super::summary::Summary;
 use super::thin::{Thinned, differences};
 use super::trace::{Band, Chart as Numbers, Fate, Message, Span, Trace};
+use crate::model::ordering::Gather;
 use crate::outcome::Violation;
 use crate::record::legend::Shown;
 
@@ -158,7 +159,7 @@ impl<'a> Data<'a> {
                     let at = differences(changes.iter().map(|(at, _)| *at));
                     (*subject, (at, changes.iter().map(|(_, text)| texts.number(text)).collect()))
                 })
-                .collect(),
+                .gather(),
             clock: &lane.clock,
         });
         let lanes = lanes.collect();
@@ -167,7 +168,7 @@ impl<'a> Data<'a> {
             lane: trace.marks.iter().map(|mark| mark.lane).collect(),
             kind: trace.marks.iter().map(|mark| mark.kind).collect(),
             text: trace.marks.iter().map(|mark| texts.number(&mark.text)).collect(),
-            by: trace.marks.iter().enumerate().filter_map(|(ix, mark)| Some((ix, mark.by?))).collect(),
+            by: trace.marks.iter().enumerate().filter_map(|(ix, mark)| Some((ix, mark.by?))).gather(),
         };
         Self {
             run,

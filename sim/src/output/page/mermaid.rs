@@ -14,6 +14,7 @@ use std::time::Duration;
 
 use super::summary::Summary;
 use super::trace::{DOWN, Fate, Lane, Trace};
+use crate::model::ordering::OrderByKey;
 use crate::outcome::Verdict;
 use crate::record::legend::Legend;
 use crate::say;
@@ -75,10 +76,10 @@ pub(super) fn text(trace: &Trace, legend: &Legend, run: &Summary<'_>) -> String 
     };
     let all = items.len();
     items.retain(|item| !hidden(item));
-    items.sort_by_key(|item| (item.rank, item.at_us));
+    items.order_by_key(|item| (item.rank, item.at_us));
     items.truncate(ITEMS_MAX);
     let dropped = all - items.len();
-    items.sort_by_key(|item| (item.at_us, item.rank));
+    items.order_by_key(|item| (item.at_us, item.rank));
 
     let mut out = "sequenceDiagram\n".to_owned();
     for lane in &shown {
@@ -118,7 +119,7 @@ fn left_out(trace: &Trace, (lanes, items, lost): (usize, usize, usize)) -> Strin
 fn lanes(trace: &Trace) -> Vec<usize> {
     let mut all: Vec<usize> = (0..trace.lanes.len()).collect();
     let touched = |lane: &usize| trace.spans.iter().any(|span| span.lanes.contains(lane));
-    all.sort_by_key(|lane| !touched(lane));
+    all.order_by_key(|lane| !touched(lane));
     all.truncate(LANES_MAX);
     all.sort_unstable();
     all
@@ -247,7 +248,7 @@ fn losses(trace: &Trace, stretches: &[(u64, u64)]) -> (Vec<Item>, usize) {
             directions.entry(direction).or_insert((message.sent_us, 0)).1 += 1;
         }
         let mut directions: Vec<_> = directions.into_iter().collect();
-        directions.sort_by_key(|(_, (_, count))| std::cmp::Reverse(*count));
+        directions.order_by_key(|(_, (_, count))| std::cmp::Reverse(*count));
         let few = directions.split_off(directions.len().min(ARROWS_MAX));
         rest += few.iter().map(|(_, (_, count))| count).sum::<usize>();
         arrows.extend(directions.into_iter().map(|((from, to, fate), (at_us, count))| {

@@ -6,6 +6,7 @@ use super::programs::Programs;
 use super::render::page_with;
 use super::summary::{Explanation, Summary};
 use super::trace::{Band, DOWN, Fate, Lane, Mark, Message, Span, Trace};
+use crate::model::ordering::OrderByKey;
 use crate::outcome::Violation;
 use crate::record::legend::Legend;
 use crate::record::{Drawing, Event, EventKind, Record};
@@ -126,7 +127,7 @@ fn trace_with(scenario: &DrillSpec, record: &Record, is_marked: impl Fn(&Event) 
             copy: passage.copy,
         })
         .collect();
-    messages.sort_by_key(|message| message.sent_us);
+    messages.order_by_key(|message| message.sent_us);
     Trace {
         end_us,
         settling_us: record.drill_end.map(firedrill_world::Instant::as_micros),

@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use super::trace::{Mark, Message, Trace};
+use crate::model::ordering::OrderByKey;
 use crate::outcome::{ExpectationResult, Violation};
 
 /// Frames on a page: about 16 bytes each.
@@ -154,7 +155,7 @@ fn highs_and_lows(points: &[(u64, Option<f64>)], stretches: usize) -> Vec<(u64, 
                 .flatten()
                 .copied()
                 .collect();
-        few.sort_by_key(|(at_us, _)| *at_us);
+        few.order_by_key(|(at_us, _)| *at_us);
         few.dedup();
         kept.extend(few);
     }

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 
 use super::{Case, Finding, Level, Place, Results, Rule};
 use crate::exit::Exit;
+use crate::model::ordering::Gather;
 
 const SCHEMA: &str =
     "https://docs.oasis-open.org/sarif/sarif/v2.1.0/errata01/os/schemas/sarif-schema-2.1.0.json";
@@ -31,7 +32,7 @@ pub(super) fn text(results: &Results) -> serde_json::Result<String> {
 
 fn document(results: &Results) -> Value {
     let found: Vec<_> = results.findings().map(|(case, finding)| result(results, case, finding)).collect();
-    let facts: BTreeMap<_, _> = results.facts.iter().map(|(label, value)| (*label, value)).collect();
+    let facts: BTreeMap<_, _> = results.facts.iter().map(|(label, value)| (*label, value)).gather();
     let mut run = json!({
         "tool": { "driver": {
             "name": "firedrill",
@@ -99,7 +100,7 @@ fn result(results: &Results, case: &Case, finding: &Finding) -> Value {
             "region": { "startLine": place.line, "startColumn": place.column },
         },
     });
-    let details: BTreeMap<_, _> = finding.details.iter().map(|(label, value)| (*label, value)).collect();
+    let details: BTreeMap<_, _> = finding.details.iter().map(|(label, value)| (*label, value)).gather();
     let mut result = json!({
         "ruleId": finding.rule,
         "kind": if finding.level == Level::Error { "fail" } else { "informational" },

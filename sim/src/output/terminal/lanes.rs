@@ -14,6 +14,7 @@ use anstyle::Style;
 use super::style::{BAD, FAINT, FAULT, GOOD, STRONG, count, moment, paint, span};
 use super::timeline::{Row, columns, dress};
 use super::wrap::{padded, width, wrap};
+use crate::model::ordering::OrderByKey;
 use crate::outcome::{Entry, EntryKind};
 use crate::record::legend::{Leads, Legend};
 use crate::record::trace::{Band, DOWN, Lane, Span, Trace};
@@ -138,7 +139,7 @@ impl<'a> Lanes<'a> {
         };
         let mut rows = vec![self.names(), self.row("is", state)];
         let mut subjects = self.legend.subjects(self.trace);
-        subjects.sort_by_key(|subject| *subject != self.legend.view);
+        subjects.order_by_key(|subject| *subject != self.legend.view);
         for subject in subjects {
             // Of whom a node sees, there is room for the number.
             let is_view = subject == self.legend.view;

@@ -1,5 +1,6 @@
 //! What a terminal shows of a run: its timeline, and its lanes at a pace that people can follow.
 
+pub(crate) mod diagnostic;
 mod lanes;
 pub(crate) mod processes;
 pub mod setting;
@@ -25,5 +26,5 @@ pub fn cells() -> usize {
 
 /// A file's problems, as people read them, without colours.
 pub fn render(report: &crate::file::Report) -> String {
-    report.render(miette::GraphicalTheme::unicode_nocolor(), cells())
+    diagnostic::report(report, false, cells())
 }

@@ -33,6 +33,9 @@ pub trait Driver: Clone + Send + Sync + 'static {
     const ENGINE: &'static str = "event";
     /// Whether code, and not the file, says which hosts there are. Shrinking then neither removes nor renames one.
     const HAS_FIXED_HOSTS: bool = false;
+    /// Whether it may have [snapshots](Self::snapshot) or [isolation](Self::isolation). If not, the code that sends results between
+    /// processes is not compiled for it.
+    const MAY_FORK: bool = true;
 
     /// The words that its scenarios have, and its capabilities.
     fn dialect() -> Dialect;
@@ -192,6 +195,10 @@ pub(crate) fn observe<S: Driver, T: Serialize + DeserializeOwned>(
     tell: impl Fn(Record) -> T + Sync,
 ) -> Option<T> {
     let play = || system.judge(scenario, Options::TOLD, &Stop::default()).ok().map(&tell);
+    if !S::MAY_FORK {
+        return play();
+    }
+
     let Some(apart) = S::isolation() else { return play() };
     serde_json::from_slice(&apart(&mut || serde_json::to_vec(&play()).unwrap_or_default())).ok()?
 }

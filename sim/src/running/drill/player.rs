@@ -39,6 +39,10 @@ impl<'a, S: Driver> Player<'a, S> {
         keep: Duration,
         tell: impl Fn(Record) -> T,
     ) -> Result<T, Unplayed> {
+        if !S::MAY_FORK {
+            return self.system.judge(scenario, options, stop).map(tell);
+        }
+
         if !self.snapshot.as_ref().is_some_and(|snapshot| snapshot.fits(scenario, options)) {
             self.snapshot = None;
             // The set-up of a stack comes before its first moment.

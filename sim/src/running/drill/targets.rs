@@ -6,6 +6,7 @@
 
 use firedrill_world::{HostIx, HostState, Rng};
 
+use crate::model::ordering::OrderByKey;
 use crate::scenario::stack::ANY_OF;
 use crate::scenario::{Action, Need, Target, Value};
 
@@ -103,7 +104,7 @@ impl Hosts<'_> {
         // Both ends of a link: who sends is drawn first, as people write it.
         let mut values: Vec<(&str, &mut Value)> =
             settled.args.0.iter_mut().map(|(key, value)| (*key, value)).collect();
-        values.sort_by_key(|(key, _)| *key == "to");
+        values.order_by_key(|(key, _)| *key == "to");
         for target in values.into_iter().flat_map(|(_, value)| value.targets_mut()) {
             let hosts = self.resolve(target, (action.verb.need, among), &taken, rng);
             taken.extend(&hosts);

@@ -10,6 +10,7 @@ use std::time::Duration;
 use firedrill_world::{HostIx, Instant, RequestId, Rng, Seed};
 
 use crate::clients::{Entry, Generator, History, Op, Phase, Reply, Workload};
+use crate::model::ordering::Gather;
 use crate::scenario::{CONVERGES, ClientLoad, InvariantRow};
 
 /// How often a client asks when it reads everything once more.
@@ -311,7 +312,7 @@ impl Traffic {
             client.host = *host;
         }
         self.round += 1;
-        self.unread = Some(keys.into_iter().flat_map(everywhere).collect());
+        self.unread = Some(keys.into_iter().flat_map(everywhere).gather());
         (self.reads_from, self.is_resting) = (self.history.len(), false);
     }
 

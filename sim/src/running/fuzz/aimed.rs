@@ -10,6 +10,7 @@ use firedrill_world::{HostIx, Seed};
 use super::draw::{Draw, GOES_DOWN, at, is_drawn};
 use super::survey::{Phase, Point, Survey};
 use crate::file::Form;
+use crate::model::ordering::OrderByKey;
 use crate::scenario::stack::{Role, Stack};
 use crate::scenario::{
     Action, Breakpoint, DrillSpec, FuzzOptions, Operation, SEEDS_A_BOOT, Start, Step, StepIx, Target,
@@ -342,7 +343,7 @@ pub(super) fn merge(steps: Vec<Step<Trigger>>, mut episodes: Vec<Episode>) -> Ve
         }
         episodes.push((moment, vec![step]));
     }
-    episodes.sort_by_key(|(begins, _)| *begins);
+    episodes.order_by_key(|(begins, _)| *begins);
     let mut all: Vec<Step<Trigger>> = Vec::new();
     for (_, mut steps) in episodes {
         for step in &mut steps {

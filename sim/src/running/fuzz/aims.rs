@@ -12,6 +12,7 @@ use super::rota::Pair;
 use super::survey::phrase;
 use super::test_rota::TestPairs;
 use super::timed::{Timed, acts_on_hosts, millis};
+use crate::model::ordering::OrderByKey;
 use crate::record::{Event, EventKind};
 use crate::scenario::{
     Action, Breakpoint, DrillSpec, Operation, SYMBOLS, Start, Step, Target, Trigger, Value, Verb,
@@ -74,7 +75,7 @@ impl Aims {
             }
             None => self.mixed(timed, count, &mut draw),
         };
-        faults.sort_by_key(|fault| fault.at_ms);
+        faults.order_by_key(|fault| fault.at_ms);
 
         // A line may come at any time until the test is over.
         let latest_ms = |fault: &Fault| fault.at_ms + fault.line.as_ref().map_or(0, |_| millis(timed.end));

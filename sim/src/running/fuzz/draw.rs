@@ -10,6 +10,7 @@ use std::time::Duration;
 use firedrill_world::{HostIx, Rng, Seed};
 
 use crate::file::{Form, Key, Span, Table};
+use crate::model::ordering::OrderByKey;
 use crate::scenario::{
     ANSWERS, Act, Action, Dialect, DrillSpec, FuzzOptions, Pattern, SettingRow, Severe, Start, Step, Subject,
     Target, Trigger, Value, Verb, Vocabulary,
@@ -80,7 +81,7 @@ pub(super) fn calm_ms(limit_ms: u64) -> u64 {
 pub(super) type Planned = (u64, Option<u64>, Action);
 
 pub(super) fn in_order<E>(mut planned: Vec<Planned>) -> Vec<Step<E>> {
-    planned.sort_by_key(|(at_ms, ..)| *at_ms);
+    planned.order_by_key(|(at_ms, ..)| *at_ms);
     let step = |(at_ms, lasts_ms, action): Planned| Step {
         lasts: lasts_ms.map(Duration::from_millis),
         ..at(Duration::from_millis(at_ms), action)

@@ -13,9 +13,8 @@ use super::stack;
 use super::survey::Survey;
 use super::timed::millis;
 use crate::file::{Table, values};
-use crate::scenario::{
-    Dialect, DrillSpec, FuzzOptions,  SEEDS_A_BOOT, SHARED_BOOT, Start, shared_boot,
-};
+use crate::model::ordering::OrderByKey;
+use crate::scenario::{Dialect, DrillSpec, FuzzOptions, SEEDS_A_BOOT, SHARED_BOOT, Start, shared_boot};
 
 /// How often the situation in a mixed drill strikes at most.
 const MIXED_STRIKES_MAX: u32 = 3;
@@ -30,7 +29,7 @@ pub(super) fn add_steps(
     let mut pairs = Rota { like: drill, words, tuning, survey }.pairs();
     pairs.retain(|pair| pair.obstacle.is_none());
     // Neighbours in this list get turns that are far apart, so services alternate.
-    pairs.sort_by_key(|pair| pair.hosts[0]);
+    pairs.order_by_key(|pair| pair.hosts[0]);
 
     let length = round_length(&pairs);
     let round = drill.seed / length;

@@ -12,6 +12,7 @@ use super::rota::Pair;
 use super::situations::{Course, Replicas};
 use super::survey::Phase;
 use super::timing::Slot;
+use crate::model::ordering::OrderByKey;
 use crate::scenario::{Action, Breakpoint, Operation, Start, Step, StepIx, Target, Trigger, Value};
 
 const MILLISECOND: Duration = Duration::from_millis(1);
@@ -266,7 +267,7 @@ impl Aim<'_> {
         };
 
         let mut left = pair.hosts.clone();
-        left.sort_by_key(|host| Reverse(answers(host)));
+        left.order_by_key(|host| Reverse(answers(host)));
         let busiest = left.remove(0);
 
         let mut lost = Vec::new();

@@ -12,6 +12,7 @@ use super::activity::{Activity, Routine};
 use super::draw::{at, calm_ms};
 use super::settings::clients;
 use super::stack::offered;
+use crate::model::ordering::Gather;
 use crate::record::{Call, EventKind, Record};
 use crate::scenario::{Action, Dialect, DrillSpec, Operation, Target};
 
@@ -124,7 +125,7 @@ impl Survey {
         let mut points: Vec<Point> = points.into_iter().map(point).collect();
         // A line that every start prints, or that comes all the time, marks no moment.
         let at_boot = points.iter().filter(|point| point.phase == Phase::Boot);
-        let at_boot: BTreeSet<_> = at_boot.map(|point| (point.object.clone(), hosts(point))).collect();
+        let at_boot: BTreeSet<_> = at_boot.map(|point| (point.object.clone(), hosts(point))).gather();
         let stack = &like.stack;
         let replicas = |host| {
             let service = stack.as_ref().and_then(|stack| stack.service_of(HostIx(host)));

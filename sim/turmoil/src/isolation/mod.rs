@@ -10,6 +10,8 @@ mod randomness;
 mod remote;
 mod server;
 pub mod sys;
+mod threads;
 
 pub(crate) use self::remote::{Remote, Turn};
 pub(crate) use self::server::serve;
+pub(crate) use self::threads::take_turn;

@@ -15,7 +15,7 @@ use firedrill::stop::Stop;
 use firedrill_world::Instant;
 
 use super::launch::Server;
-use super::protocol::{ Request, Response, Run,  Work, encode};
+use super::protocol::{Request, Response, Run, Work, encode};
 use super::randomness::{self, Stream};
 use crate::mode::Mode;
 use crate::panics;

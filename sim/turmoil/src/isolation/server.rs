@@ -18,14 +18,12 @@ use firedrill_world::Seed;
 use super::protocol::{Channel, POLL_EVERY, Request, Response, Run, Work, encode, is_server};
 use super::randomness::{self, Stream};
 use super::sys;
+use super::threads;
 use crate::mode::Mode;
 use crate::play::{Unfinished, play};
 use crate::setup::Setup;
 use crate::watch::{CUT_OFF, Death, PROGRESS, Progress};
 use crate::{clock, logs, panics, teardown, words};
-
-/// How many milliseconds a fork server waits for the test's other threads to block.
-const SETTLES_WITHIN_MS: u32 = 1_000;
 
 /// It outlives a drill, as it may have read the requests for the next one.
 static TEST: LazyLock<Mutex<Channel>> = LazyLock::new(|| {
@@ -63,9 +61,7 @@ fn prepare() {
     static WARMED_UP: Once = Once::new();
 
     // A thread that is running may hold a lock, which nobody would release after a fork. The workers of `#[tokio::test]` are just starting.
-    for _ in (0..SETTLES_WITHIN_MS).take_while(|_| running_threads() > 1) {
-        std::thread::sleep(Duration::from_millis(1));
-    }
+    threads::await_others();
 
     WARMED_UP.call_once(|| {
         if randomness::has_fixed_sequence() {
@@ -83,14 +79,6 @@ fn warm_up() {
 
     // Hashes and generators ask the processor for its features, which is slow in a virtual machine.
     std::hint::black_box(Seed::from_u64(1).fork("getrandom").rng().u64());
-}
-
-fn running_threads() -> usize {
-    let threads = std::fs::read_dir("/proc/self/task").into_iter().flatten().flatten();
-    let statuses = threads.filter_map(|thread| std::fs::read_to_string(thread.path().join("stat")).ok());
-    statuses
-        .filter(|status| status.rsplit_once(") ").is_some_and(|(_, fields)| fields.starts_with(['R', 'D'])))
-        .count()
 }
 
 fn serve_requests(setup: &Setup, words_drawn: u64) -> io::Result<Result<Box<SentRecord>, String>> {
@@ -185,6 +173,7 @@ fn run(setup: &Setup, scenario: Option<&DrillSpec>, work: &Work, words_drawn: u6
         CUT_OFF.set(work.cut_off.clone());
         if Mode::current() == Mode::Isolated {
             clock::simulate();
+            threads::begin_run();
         }
 
         let response = match work.run.as_ref().zip(scenario) {

@@ -165,6 +165,7 @@ impl<'s> Cluster<'s> {
             history.recorder().advance(self.now);
         }
 
+        crate::isolation::take_turn();
         self.hearing.watch();
         let packets_before = self.packets();
 

@@ -11,8 +11,12 @@
 mod common;
 mod digests;
 mod faults;
+mod inputs;
+mod logs;
 #[path = "../../../examples/registers/mod.rs"]
 mod registers;
 mod repeats;
+mod situations;
+mod threads;
 
 firedrill_turmoil::isolate!();

@@ -1,6 +1,7 @@
 //! What a process for each run gives.
 
 use std::collections::{BTreeSet, HashSet};
+use std::io::Read;
 use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
@@ -8,7 +9,7 @@ use firedrill_turmoil::{Drill, drill};
 
 use crate::common::{fails, sleep};
 
-fn client<F: Future<Output = turmoil::Result> + 'static>(code: fn() -> F) -> Drill {
+pub(crate) fn client<F: Future<Output = turmoil::Result> + 'static>(code: fn() -> F) -> Drill {
     drill(move |sim| sim.client("client", code()))
 }
 
@@ -22,6 +23,12 @@ async fn logs_every_source() -> turmoil::Result {
     }
     sleep(rand::random_range(0..200)).await?;
 
+    let mut bytes = [[0; 8]; 2];
+    getrandom02::getrandom(&mut bytes[0]).unwrap();
+    std::fs::File::open("/dev/urandom")?.read_exact(&mut bytes[1])?;
+
+    tracing::info!(syscall = ?bytes[0]);
+    tracing::info!(device = ?bytes[1]);
     tracing::info!(branches);
     tracing::info!(order = ?(0..20).collect::<HashSet<_>>());
     tracing::info!(random = rand::random::<u64>());
@@ -37,7 +44,7 @@ fn every_source_of_chance_follows_the_seed() {
     };
 
     assert_eq!(lines(1), lines(1));
-    assert_eq!(lines(1).union(&lines(2)).count(), 8);
+    assert_eq!(lines(1).union(&lines(2)).count(), 12);
 }
 
 #[test]
@@ -79,7 +86,63 @@ fn a_run_that_hangs_or_ends_its_process_has_a_story() {
 
 #[test]
 fn a_test_that_takes_another_path_in_its_second_process_is_refused() {
-    if !std::env::args().any(|argument| argument == "/proc/self/exe") {
-        fails(&["did not serve this drill"], || client(|| sleep(1)).run());
+    assert!(!is_fork_server(), "the port is taken");
+    fails(&["did not serve this drill", "exit status: 101", "its standard error"], || {
+        client(|| sleep(1)).run()
+    });
+}
+
+pub(crate) fn is_fork_server() -> bool {
+    std::env::args().any(|argument| argument == "/proc/self/exe")
+}
+
+#[test]
+fn the_determinism_check_compares_two_fork_servers() {
+    let process = std::process::id();
+    let test = || {
+        drill(move |sim| {
+            sim.client("client", async move {
+                tracing::info!(process);
+                Ok(())
+            })
+        })
+    };
+
+    fails(&["not deterministic"], || test().run());
+    fails(&["not deterministic"], || test().jobs(1).fuzz(0..1));
+}
+
+/// A campaign records no timeline, so firedrill allocates differently in its runs.
+#[test]
+fn the_addresses_that_seed_hashers_are_the_same_in_every_run() {
+    if !std::process::Command::new("setarch")
+        .args(["-R", "true"])
+        .output()
+        .is_ok_and(|it| it.status.success())
+    {
+        return;
     }
+
+    let test = |expected: Option<String>| {
+        drill(move |sim| {
+            let expected = expected.clone();
+            sim.host("server", std::future::pending);
+            sim.client("client", async move {
+                for _ in 0..20 {
+                    tracing::info!("a");
+                    sleep(1).await?;
+                }
+
+                let tiny = Box::new(0_usize);
+                let addresses = format!("INFO {tiny:p} {:p} {:p}", &tiny, "constant");
+                tracing::info!("{}", &addresses["INFO ".len()..]);
+                expected.inspect(|expected| assert_eq!(addresses, *expected));
+                Ok(())
+            });
+        })
+    };
+
+    let story = test(None).run().story;
+    let line = story.into_iter().find(|entry| entry.text.starts_with("INFO 0x")).unwrap();
+    test(Some(line.text)).faults(&["clock_step"]).fuzz(0..4);
 }

@@ -2,13 +2,11 @@
 
 use std::fmt;
 
-use miette::{
-    Diagnostic, GraphicalReportHandler, GraphicalTheme, LabeledSpan, MietteDiagnostic, NamedSource, Severity,
-    SourceCode,
-};
+use miette::{Diagnostic, LabeledSpan, MietteDiagnostic, NamedSource, Severity, SourceCode};
 
 use crate::file::SourceFile;
 use crate::outcome::ExpectationResult;
+use crate::terminal::diagnostic;
 
 /// Writes a failed expectation as a diagnostic with its line of the file; as a plain line if it has none.
 pub(super) fn write(
@@ -33,18 +31,7 @@ pub(super) fn write(
         .with_label(LabeledSpan::at(span.start..span.start + length, seen));
     let source = NamedSource::new(&file.path, file.text.to_string());
     writeln!(f)?;
-    f.write_str(&rendered(&Sourced { diagnostic: &diagnostic, source: &source }, cells)?)
-}
-
-/// A diagnostic as text: what miette draws at the given width.
-fn rendered(diagnostic: &dyn Diagnostic, cells: usize) -> Result<String, fmt::Error> {
-    let mut text = String::new();
-    GraphicalReportHandler::new_themed(GraphicalTheme::unicode())
-        .with_width(cells)
-        .with_context_lines(3)
-        .without_cause_chain()
-        .render_report(&mut text, diagnostic)?;
-    Ok(text)
+    f.write_str(&diagnostic::excerpt(&Sourced { diagnostic: &diagnostic, source: &source }, cells)?)
 }
 
 /// A diagnostic, with the text that it points into.

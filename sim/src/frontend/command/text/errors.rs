@@ -3,8 +3,6 @@
 use std::fmt::Display;
 use std::path::Path;
 
-use miette::GraphicalTheme;
-
 use crate::backend::Halt;
 use crate::command::called::{divergence_advice, unseeded};
 use crate::command::played::Played;
@@ -27,7 +25,7 @@ pub(in crate::frontend::command) fn error(why: impl Display) -> String {
 }
 
 fn carets(report: &Report) -> String {
-    report.render(GraphicalTheme::unicode(), terminal::cells())
+    terminal::diagnostic::report(report, true, terminal::cells())
 }
 
 /// Why a command has no result, with carets if something is wrong inside a scenario.

@@ -7,6 +7,7 @@ use serde_json::{Value as Json, json};
 use super::model::{Choices, Obstacle, Translation, VolumeCopy};
 use super::project::{Project, items, text};
 use crate::file::Value;
+use crate::model::ordering::OrderByKey;
 
 /// A service that mounts a volume.
 struct User<'p> {
@@ -34,7 +35,7 @@ pub(super) fn resolve(project: &Project, choices: &Choices<'_>, translation: &mu
             others.iter().any(|user| user.may_write && (others.len() > 1 || user.has_replicas));
 
         // Each writer hands the volume on to the next one.
-        writers.sort_by_key(|writer| {
+        writers.order_by_key(|writer| {
             users.iter().filter(|other| waits_for(writer.service, other.service, translation)).count()
         });
         let mut handovers: Vec<_> = writers.windows(2).map(|pair| (pair[0], pair[1])).collect();

@@ -9,6 +9,7 @@ use super::keys::{self, CHECK, COMMAND, FAULTS, ROLE, STACK_TOP, START_WITHIN, W
 use super::nodes::{SERVICE_NAME, Surroundings, refuse_misplaced_setup};
 use super::{ANY_OF, Check, Driver, Faults, Offered, Role, RoleProbe, Section, Service, Stack};
 use crate::file::{Entry, Fields, Kind, Problems, Span, Table, Value, entry_table, id, suggestion, texts};
+use crate::model::ordering::OrderByKey;
 use crate::scenario::{HOSTS_MAX, SYMBOLS, Target, compose};
 
 const CHECK_EVERY: Duration = Duration::from_secs(1);
@@ -90,7 +91,7 @@ fn named<'t>(top: &Fields<'t>, key: &str, problems: &mut Problems) -> Vec<(&'t E
         .iter()
         .filter_map(|entry| Some((entry, entry_table(entry, kind, problems)?)))
         .collect();
-    all.sort_by_key(|(entry, _)| &entry.key);
+    all.order_by_key(|(entry, _)| &entry.key);
     all
 }
 

@@ -17,6 +17,7 @@ pub(super) use self::process::{
 pub use self::random::getrandom;
 pub(super) use self::random::{is_main_thread, short_thread_name};
 pub use self::time::clock_gettime;
+pub(super) use self::time::{keeping_errno, real_sleep};
 use super::protocol::is_server;
 use crate::mode::Mode;
 

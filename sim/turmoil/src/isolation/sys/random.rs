@@ -8,6 +8,7 @@ use libc::{pthread_attr_t, pthread_t};
 use super::imports::hooks;
 use super::time;
 use crate::isolation::randomness::{self, Stream};
+use crate::isolation::threads;
 use crate::logs;
 
 /// The most that `getentropy` gives.
@@ -125,6 +126,8 @@ hooks! {
             if error != 0 {
                 drop(Box::from_raw(thread));
             }
+
+            threads::note_switch();
             error
         }
     }

@@ -12,6 +12,7 @@ use libc::{CLOCK_MONOTONIC, CLOCK_REALTIME, ETIMEDOUT, time_t, timespec, timeval
 
 use super::imports::hooks;
 use crate::clock;
+use crate::isolation::threads;
 
 type ClockGettime = unsafe extern "C" fn(c_int, *mut c_void) -> c_int;
 
@@ -101,8 +102,25 @@ unsafe fn wait<T: Copy>(
     let result = call(&to_timespec(to_duration(&real_start).unwrap_or_default().saturating_add(length)));
     if has_expired(result) {
         wait.expire(length);
+        threads::note_switch();
     }
     result
+}
+
+/// Sleeps without moving a simulated clock.
+pub(crate) fn real_sleep(length: Duration) {
+    // SAFETY: the timeout is valid, and there are no file descriptors.
+    unsafe { libc::ppoll(std::ptr::null_mut(), 0, &to_timespec(length), std::ptr::null()) };
+}
+
+/// The caller of a hooked function may be about to read `errno`.
+pub(crate) fn keeping_errno(code: impl FnOnce()) {
+    // SAFETY: the pointer is valid for the life of the thread.
+    unsafe {
+        let errno = *libc::__errno_location();
+        code();
+        *libc::__errno_location() = errno;
+    }
 }
 
 fn failed_by_timeout(result: impl Into<c_long>) -> bool {
@@ -124,11 +142,19 @@ pub(super) unsafe fn futex(
             Timeout::DeadlineOn(CLOCK_REALTIME)
         }
         libc::FUTEX_WAIT_BITSET => Timeout::DeadlineOn(CLOCK_MONOTONIC),
-        _ => return call(time),
+        _ => {
+            let woken = call(time);
+            if woken > 0 {
+                threads::note_switch();
+            }
+            return woken;
+        }
     };
 
     // SAFETY: for these operations, the argument is a timeout or null.
-    unsafe { wait(timeout, time, call, failed_by_timeout) }
+    let result = unsafe { wait(timeout, time, call, failed_by_timeout) };
+    threads::note_switch();
+    result
 }
 
 /// A condition variable does not tell which clock it has, but the two are years apart.
