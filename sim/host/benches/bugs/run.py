@@ -183,7 +183,8 @@ def cell(bug: dict[str, Any], way: str, results: list[Hunt]) -> str:
             return f"{failures} of {drills} drills fail"
         return f"{drills} drills, with another defect" if results[0].others else f"{drills} drills pass"
     median = statistics.median(result.seconds if result.finding else float("inf") for result in results)
-    return "missed" if median == float("inf") else f"{median:.0f} s"
+    is_upper_bound = bug["is_library"] and any(result.others for result in results)
+    return "missed" if median == float("inf") else f"{'≤ ' * is_upper_bound}{median:.0f} s"
 
 
 def main() -> None:
