@@ -1,6 +1,5 @@
 //! Drills as the tests of a `harness = false` target, and the same binary as the system's command.
 
-use std::fmt::Display;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 

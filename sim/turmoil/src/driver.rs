@@ -4,24 +4,22 @@ use std::any::TypeId;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::sync::PoisonError;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use firedrill::drill::{Driver, Options, Unplayed};
 use firedrill::file::{Problem, Problems, Report, Resolver};
-use firedrill::in_test::Engine;
-use firedrill::in_test::Test;
+use firedrill::in_test::{Engine, Test};
 use firedrill::record::{BrokenRule, Record};
+use firedrill::scenario::Start;
 use firedrill::scenario::{Dialect, DrillSpec};
 use firedrill::stop::Stop;
 use firedrill_world::{HostIx, LinkSpec};
 
 use crate::idle::Ticks;
-use crate::isolation::Remote;
-use crate::isolation::Turn;
+use crate::isolation::{Remote, Turn};
 use crate::mode::Mode;
 use crate::own_faults::OwnLink;
 use crate::play::{Job, Played, Unfinished, play};
@@ -150,7 +148,16 @@ impl Turmoil {
         let mut played = play_job(job.clone());
         if played.as_ref().is_ok_and(|played| played.has_missed_log_crate) {
             self.is_logger_free.store(true, Relaxed);
-            played = play_job(Job { installs_logger: true, ..job });
+            let again = play_job(Job { installs_logger: true, ..job });
+
+            // A failure that does not repeat must still be reported, unless a step may have missed its log line.
+            let has_failed =
+                |run: &Result<Played, _>| run.as_ref().is_ok_and(|run| run.record.has_violation());
+            let waits_for_events =
+                scenario.steps.iter().any(|step| matches!(step.start, Start::AfterEvent(..)));
+            if !has_failed(&played) || has_failed(&again) || waits_for_events {
+                played = again;
+            }
         }
         if let Ok(played) = &played {
             self.ticks.lock().unwrap_or_else(PoisonError::into_inner).add(played.ticks);
@@ -208,7 +215,7 @@ fn problem(scenario: &DrillSpec, what: &str, help: &str) -> Report {
 
 impl Driver for Turmoil {
     const ENGINE: &'static str = "turmoil";
-    // Fork servers are this package's own affair.
+    // This package forks its runs itself, and takes no snapshots.
     const MAY_FORK: bool = false;
 
     fn dialect() -> Dialect {

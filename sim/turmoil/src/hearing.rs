@@ -1,6 +1,6 @@
 //! An expectation on logs counts as checked only if the run has heard all of them.
 
-use firedrill::record::{ExpectationState, Record};
+use firedrill::record::{EventKind, ExpectationState, Record};
 use firedrill::scenario::{DrillSpec, Expect, Fact, Moment, Window};
 use tracing::Level;
 use tracing::level_filters::STATIC_MAX_LEVEL;
@@ -102,6 +102,12 @@ fn withdraw_results(scenario: &DrillSpec, record: &mut Record, why: &str) {
             result.seen = None;
             record.is_abandoned = true;
             record.basis.miss(HEARS_LOGS.name, why.to_owned());
+
+            // The timeline already has the result that is withdrawn here.
+            let prefix = format!("{}: ", result.text);
+            record
+                .story
+                .retain(|event| event.kind != EventKind::Expectation || !event.text.starts_with(&prefix));
         }
     }
 }

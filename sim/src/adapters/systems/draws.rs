@@ -159,14 +159,11 @@ impl<S: Driver> RandomDrills<S> {
         if acted.is_empty() && has_run_through {
             // The campaign of a Rust test also varies its schedule, and may have nothing to strike.
             if S::HAS_FIXED_HOSTS && !self.tuning.is_confined() {
-                // The table shows a situation without an effect.
-                if drill.purpose.is_none() {
-                    record.basis.excused(
-                        "faults",
-                        "no fault affected a running node or a message".to_owned(),
-                        Cause::IdleFaults,
-                    );
-                }
+                record.basis.excused(
+                    "faults",
+                    "no fault affected a running node or a message".to_owned(),
+                    Cause::IdleFaults,
+                );
             } else {
                 record.basis.miss_faults();
             }

@@ -10,12 +10,12 @@ use super::Engine;
 use super::test::Test;
 use crate::drill::{Driver, Options, Random, Unplayed};
 use crate::file::{Problem, Problems, Report, Resolver, Table, Written, list};
-use crate::fuzz::{Aims, Timed, confine};
-use crate::fuzz::{TestPairs, TestRota};
+use crate::fuzz::{Aims, TestPairs, TestRota, Timed, confine};
 use crate::record::{EventKind, Record};
-use crate::scenario::input_seed_in;
 use crate::scenario::stack::FaultVerb;
-use crate::scenario::{Dialect, DrillSpec, Fact, FuzzOptions, Host, InFuzz, Pattern, Subject, Verb, Window};
+use crate::scenario::{
+    Dialect, DrillSpec, Fact, FuzzOptions, Host, InFuzz, Pattern, Subject, Verb, Window, input_seed_in,
+};
 use crate::stop::Stop;
 use crate::system::Apart;
 

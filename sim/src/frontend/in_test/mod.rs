@@ -26,16 +26,13 @@ pub use self::test::Test;
 pub use self::transfer::{SentOptions, SentRecord};
 use super::variables::{SEED_VAR, var};
 use crate::campaign::{Failed, Report};
-use crate::command::divergence_advice;
-use crate::command::{self, quoted, warnings};
+use crate::command::{self, divergence_advice, quoted, warnings};
 use crate::drill::{Driver, Options, Outcome, parting};
 use crate::exit::Exit;
-use crate::file::Table;
-use crate::file::{self, Written, list};
+use crate::file::{self, Table, Written, list};
 use crate::fuzz::Timed;
 use crate::record::basis::Basis;
-use crate::scenario::input_seed_in;
-use crate::scenario::{Action, DrillSpec, SEEDS_UNMEASURED};
+use crate::scenario::{Action, DrillSpec, SEEDS_UNMEASURED, input_seed_in};
 use crate::seeds::{SEEDS_VAR, Seeds};
 use crate::stop::Stop;
 use crate::systems;
@@ -102,6 +99,7 @@ impl<D: Engine> Player<D> {
         };
         let player = Self { driver, place, scenario, file, warned: RefCell::default() };
         if let Some(arguments) = player.place.arguments() {
+            Place::stop_awaiting();
             std::process::exit(player.be_the_command(arguments).code().into());
         }
         orphans::report(&player.place);

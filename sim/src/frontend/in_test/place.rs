@@ -13,6 +13,20 @@ use crate::say::counted;
 /// The kept drills of a package, in a folder for each target and test.
 pub(super) const KEPT: &str = "tests/drills";
 
+/// The error for a command whose drill has not come yet. It is reported if the test's thread ends first.
+struct Missing(Cell<Option<String>>);
+
+impl Drop for Missing {
+    fn drop(&mut self) {
+        if let Some(what) = self.0.take() {
+            let _unheard = writeln!(std::io::stderr(), "error: {what}");
+            std::process::exit(Exit::Invalid.code().into());
+        }
+    }
+}
+
+thread_local!(static MISSING: Missing = const { Missing(Cell::new(None)) });
+
 /// One drill of one test.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
@@ -52,16 +66,6 @@ impl Place {
 
     /// If the process was asked to be the command of a later drill of this test, it fails should the test end without that drill.
     pub(super) fn await_later_drill(&self) {
-        struct Missing(Cell<Option<String>>);
-        impl Drop for Missing {
-            fn drop(&mut self) {
-                if let Some(what) = self.0.take() {
-                    let _unheard = writeln!(std::io::stderr(), "error: {what}");
-                    std::process::exit(Exit::Invalid.code().into());
-                }
-            }
-        }
-        thread_local!(static MISSING: Missing = const { Missing(Cell::new(None)) });
         let is_named = |test: &&String| std::env::args().any(|word| word == **test);
         let marker = std::env::args().find(|word| word.starts_with(&format!("{COMMAND}=")));
         if let Some((test, marker)) = self.test.as_ref().filter(is_named).zip(marker) {
@@ -71,6 +75,11 @@ impl Place {
             );
             MISSING.with(|missing| missing.0.set(Some(what)));
         }
+    }
+
+    /// The awaited drill has come. Call it before `exit`, which runs the destructors of this thread.
+    pub(super) fn stop_awaiting() {
+        MISSING.with(|missing| missing.0.set(None));
     }
 
     fn marker(&self) -> String {

@@ -121,6 +121,11 @@ impl SentRecord {
         Self::new(outcome.record(&[]))
     }
 
+    /// Whether the run broke an invariant.
+    pub const fn has_violation(&self) -> bool {
+        self.violation.is_some()
+    }
+
     /// Unpacks the run.
     pub fn open(self) -> Record {
         let operation = |SentOperation([client, host], op, asked, reply)| clients::Entry {

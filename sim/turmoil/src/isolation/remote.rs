@@ -6,10 +6,8 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use firedrill::drill::Options;
-use firedrill::drill::Outcome;
-use firedrill::in_test::show_note;
-use firedrill::in_test::{Place, SentRecord};
+use firedrill::drill::{Options, Outcome};
+use firedrill::in_test::{Place, SentRecord, show_note};
 use firedrill::scenario::DrillSpec;
 use firedrill::stop::Stop;
 use firedrill_world::Instant;

@@ -119,3 +119,14 @@ fn the_standard_error_of_a_dead_server_is_shown() {
     let output = output("dies", &[]);
     assert!(output.contains("its standard error was") && output.contains("the port is taken"), "{output}");
 }
+
+#[test]
+fn a_later_drill_can_be_the_command() {
+    let code = |marker| {
+        let test = "inputs::hosts_get_what_the_test_has_drawn_also_between_drills_and_on_other_threads";
+        let mut command = Command::new(std::env::current_exe().unwrap());
+        command.args(["--exact", test, "--", marker, "--version"]).output().unwrap().status.code()
+    };
+
+    assert_eq!(["--drill=2", "--drill=9"].map(code), [Some(0), Some(2)]);
+}

@@ -99,3 +99,12 @@ fn a_scoped_subscriber_leaves_the_expectation_unchecked() {
     });
     fails(&["INCOMPLETE", "subscriber"], || test.scenario(NEVER).run());
 }
+
+#[test]
+fn the_run_that_looks_for_a_logger_hides_no_failure() {
+    let test = client(|| async {
+        assert_ne!(log::max_level(), log::LevelFilter::Off, "only the first run");
+        Ok(())
+    });
+    fails(&["only the first run"], || test.run());
+}

@@ -33,6 +33,14 @@ extern "C" fn time(_: *mut libc::time_t) -> libc::time_t {
     7
 }
 
+/// Refuses, as Docker's default seccomp profile does. `check` looks for the warning.
+#[unsafe(no_mangle)]
+extern "C" fn personality(_: libc::c_ulong) -> libc::c_int {
+    // SAFETY: the pointer is valid for the life of the thread.
+    unsafe { *libc::__errno_location() = libc::EPERM };
+    -1
+}
+
 #[test]
 fn they_take_precedence() {
     let test = firedrill_turmoil::drill(|sim| {
