@@ -22,6 +22,8 @@ const EXCEPTIONS: &[(&str, &str, &str)] = &[
     ("hash maps", "sim/turmoil/src/driver.rs", "names them in its advice"),
     ("hash maps", "sim/turmoil/tests/verdicts.rs", "looks for that advice"),
     ("hash maps", "sim/turmoil/tests/isolated/repeats.rs", "shows that `isolate!` makes them repeat"),
+    ("hash maps", "sim/turmoil/tests/isolated/inputs.rs", "shows that `isolate!` makes them repeat"),
+    ("hash maps", "tests/live/turmoil/tests/digests.rs", "shows that `isolate!` makes them repeat"),
     ("hash maps", "sim/examples/registers/protocol.rs", "runs under `isolate!`"),
     ("hash maps", "sim/turmoil/tests/isolated/digests.rs", "runs under `isolate!`"),
     ("inherited keys", "examples/service/Cargo.toml", "is copied out of the workspace"),

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use firedrill_world::{HostIx, Instant};
 
-use super::Engine;
+use super::engine::Engine;
 use super::test::Test;
 use crate::drill::{Driver, Options, Random, Unplayed};
 use crate::file::{Problem, Problems, Report, Resolver, Table, Written, list};

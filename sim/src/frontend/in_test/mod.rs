@@ -3,6 +3,7 @@
 //! The test is a command of its own: it plays drills by calling that, and a failure is a panic with what the command printed. The
 //! lines in that message start the test again with `--drill` and the command's arguments, which the test harness ignores.
 
+mod engine;
 mod hosts;
 mod orphans;
 mod place;
@@ -20,6 +21,7 @@ use std::{fs, io};
 
 use anstream::AutoStream;
 
+pub use self::engine::Engine;
 use self::hosts::OfTest;
 pub use self::place::Place;
 pub use self::test::Test;
@@ -44,25 +46,6 @@ pub const INPUT_SEED_VAR: &str = "FIREDRILL_INPUT_SEED";
 const FILE_VAR: &str = "FIREDRILL_FILE";
 /// A file that takes the standard output of the command, which the test harness writes to as well.
 const OUTPUT_VAR: &str = "FIREDRILL_OUTPUT";
-
-/// A back end that tests use.
-pub trait Engine: Driver {
-    /// Its name in reports.
-    const NAME: &'static str;
-    /// What to look for when two runs of one seed differ.
-    const UNSEEDED: &'static str;
-
-    /// Gives a test the hosts that it has with its input seed.
-    fn adapt(&self, _test: &mut Test) {}
-
-    /// Reports what a scenario asks of its hosts that they cannot do.
-    fn refuse(&self, _scenario: &DrillSpec, _problems: &mut file::Problems) {}
-
-    /// How a campaign like the one just played could be faster.
-    fn advice(&self) -> Option<String> {
-        None
-    }
-}
 
 /// Shows a line about the running test, even if that passes.
 pub fn show_note(note: &str) {

@@ -39,13 +39,14 @@ fn a_timed_wait_expires_and_moves_only_the_clocks_of_its_caller() {
 #[test]
 fn a_blocking_task_ends_before_its_host_goes_on_and_always_on_the_same_worker() {
     client(|| async {
-        let mut workers = std::collections::HashSet::new();
+        let mut workers = Vec::new();
         for _ in 0..50 {
             let task = tokio::task::spawn_blocking(|| std::thread::current().id());
             assert!(task.is_finished());
-            workers.insert(task.await?);
+            workers.push(task.await?);
         }
 
+        workers.dedup();
         assert_eq!(workers.len(), 1);
         Ok(())
     })
