@@ -73,11 +73,6 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
-#![cfg_attr(
-    not(feature = "standalone"),
-    allow(dead_code, unused_imports, reason = "some items serve only the harness")
-)]
-
 // The stages. `docs/architecture.md` gives their order, and `tests/tidy` enforces it.
 mod adapters;
 mod analysis;
@@ -117,7 +112,6 @@ pub use firedrill_world::{
     WriteId, Written,
 };
 
-#[cfg(feature = "standalone")]
 pub use self::frontend::harness::drills;
 pub use clients::{Answer, Clients, Op, Reply, Workload};
 pub use scenario::{Belief, Severe, Sort};

@@ -2,7 +2,6 @@
 
 pub mod command;
 pub(crate) mod compat;
-#[cfg(feature = "standalone")]
 pub(crate) mod harness;
 #[doc(hidden)]
 pub mod in_test;

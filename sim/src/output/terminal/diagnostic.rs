@@ -40,6 +40,15 @@ mod plain {
     use crate::file::Report;
     use crate::terminal::wrap::width;
 
+    // Releases without the feature had this method, so their callers may have turned the default features off.
+    #[cfg(not(feature = "standalone"))]
+    impl Report {
+        /// The whole report as text. The theme has an effect only with the feature `standalone`.
+        pub fn render<Theme>(&self, _theme: Theme, width: usize) -> String {
+            report(self, false, width)
+        }
+    }
+
     pub(crate) fn report(report: &Report, _has_colours: bool, cells: usize) -> String {
         let problems: String = report
             .problems()
