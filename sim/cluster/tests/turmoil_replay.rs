@@ -14,13 +14,20 @@ use crate::turmoil_support::{A, B, C, Drill, both_ways, net};
 
 /// Every kind of fault, in thirty seconds.
 fn busy(seed: u64, tick_ms: u64) -> (u128, Vec<Mark>) {
-    let drill = busy_in_strides(seed, tick_ms, 1000);
+    let drill = busy_drill(seed, tick_ms, true);
     (drill.seen.digest.finish(), drill.seen.digest.trail().to_vec())
 }
 
-/// The engine leaps only within a stride.
-fn busy_in_strides(seed: u64, tick_ms: u64, stride_ms: u64) -> Drill {
+fn four_hosts(seed: u64, tick_ms: u64, may_leap: bool) -> Drill {
     let mut drill = Drill::with(4, seed, tick_ms, |_| {});
+    if !may_leap {
+        drill.engine.disable_leaps();
+    }
+    drill
+}
+
+fn busy_drill(seed: u64, tick_ms: u64, may_leap: bool) -> Drill {
+    let mut drill = four_hosts(seed, tick_ms, may_leap);
     let lossy = LinkSpec { loss_ppm: 100_000, duplicate_ppm: 50_000, reorder_ppm: 50_000, ..net() };
     let all: Vec<_> = (0..4).flat_map(|from| (0..4).map(move |to| (HostIx(from), HostIx(to)))).collect();
     let mut script: BTreeMap<u64, Vec<Fault>> = BTreeMap::new();
@@ -40,9 +47,7 @@ fn busy_in_strides(seed: u64, tick_ms: u64, stride_ms: u64) -> Drill {
     at(18, Fault::Unblock(both_ways(A, B)));
     at(20, Fault::Stop(C));
     for second in 1..30 {
-        for strides in (0..1000 / stride_ms).rev() {
-            drill.until_ms(second * 1000 - strides * stride_ms);
-        }
+        drill.until_ms(second * 1000);
         for fault in script.remove(&second).into_iter().flatten() {
             drill.apply(fault);
         }
@@ -56,14 +61,37 @@ fn busy_in_strides(seed: u64, tick_ms: u64, stride_ms: u64) -> Drill {
 #[test]
 fn leaping_over_idle_ticks_moves_no_event() {
     for (seed, tick_ms) in [(1, 1), (2, 1), (3, 10), (4, 10)] {
-        let [leaping, ticking] =
-            [1000, tick_ms].map(|stride_ms| busy_in_strides(seed, tick_ms, stride_ms).seen);
+        let [leaping, ticking] = [true, false].map(|may_leap| busy_drill(seed, tick_ms, may_leap).seen);
         assert_eq!(leaping.events, ticking.events, "seed {seed}");
 
         // A leap can swap a wake-up and a frame of the same instant. The frame then does the work of both, and moves the next check for
         // idle connections. A late timer would show in the writes that follow it.
         assert!(leaping.inputs == ticking.inputs, "seed {seed}");
     }
+}
+
+#[test]
+fn a_task_that_is_started_or_woken_between_ticks_runs_before_the_next_leap() {
+    let faults = [
+        Fault::Own(OwnFault::Flood { to: C, connections: 1, garbage: FloodKind::Garbage }),
+        Fault::Pause(A),
+        Fault::Resume(A),
+        // This wakes only the main task of the host.
+        Fault::Stop(B),
+        Fault::Start { host: B, wall_step_us: None, addr: None, lose_disk: false },
+    ];
+
+    let [leaping, ticking] = [true, false].map(|may_leap| {
+        let mut drill = four_hosts(1, 1, may_leap);
+        for (second, fault) in (1..).zip(&faults) {
+            drill.until_ms(second * 1000);
+            drill.apply(fault.clone());
+        }
+        drill.until_ms(6000);
+        drill.seen
+    });
+    assert_eq!(leaping.events, ticking.events);
+    assert_eq!(leaping.inputs, ticking.inputs);
 }
 
 #[test]

@@ -67,6 +67,7 @@ pub struct TurmoilEngine {
     registered: Vec<bool>,
     strangers_registered: bool,
     unseen: Unseen,
+    pub(super) may_leap: bool,
 }
 
 impl std::fmt::Debug for TurmoilEngine {
@@ -91,7 +92,8 @@ impl TurmoilEngine {
         let fabric = Fabric::new(hosts, &net, &seed, tick, options);
         let registered = vec![false; hosts.len()];
         let unseen = Unseen::new(store_of(sabotage));
-        let mut engine = Self { sim, fabric, sabotage, registered, strangers_registered: false, unseen };
+        let mut engine =
+            Self { sim, fabric, sabotage, registered, strangers_registered: false, unseen, may_leap: true };
         for (index, _) in hosts.iter().enumerate().filter(|(_, host)| host.from_start) {
             engine.boot(HostIx(index));
         }
@@ -104,7 +106,8 @@ impl TurmoilEngine {
             self.sim.bounce(ip_of(host));
         } else {
             let (fabric, sabotage) = (self.fabric.clone(), self.sabotage);
-            self.sim.host(ip_of(host), move || host::run(fabric.clone(), host, sabotage));
+            self.sim
+                .host(ip_of(host), move || fabric.follow_leaps(host::run(fabric.clone(), host, sabotage)));
         }
     }
 
@@ -114,19 +117,9 @@ impl TurmoilEngine {
         Some(place.handle.as_ref()?.cluster().clone())
     }
 
-    fn has_packets(&self) -> bool {
-        let mut any = false;
-        self.sim.links(|links| any = links.flatten().next().is_some());
-        any
-    }
-
-    /// One tick, or a leap that ends by `idle_until`. Returns whether any host did something.
-    fn step(&mut self, idle_until: Instant) -> bool {
-        let (leapt, locked) = {
-            let state = &mut *self.fabric.lock();
-            let limit = state.late.iter().map(|late| late.at).fold(idle_until, Instant::min);
-            (state.idle.begin_leap(state.ticked_to, limit, state.tick), state.locked)
-        };
+    /// Runs every host for one tick.
+    fn tick(&mut self) {
+        let locked = self.fabric.lock().locked;
         let (stepped, panicked) = panics::noted(|| self.sim.step());
         if let Some(panic) = panicked {
             resume_unwind(Box::new(format!(
@@ -137,13 +130,12 @@ impl TurmoilEngine {
         if let Err(error) = stepped {
             panic!("a host of the turmoil engine failed: {error}");
         }
-        let was_busy;
+
+        let was_busy = self.fabric.lock().locked > locked + 1;
+        self.catch_up();
+
         let finished: Vec<HostIx> = {
             let mut state = self.fabric.lock();
-            was_busy = state.locked > locked + 1;
-            state.idle.leapt += leapt;
-            state.ticked_to = Instant::ZERO.after(self.sim.elapsed() + state.idle.leapt);
-            state.ask_late();
             let finished = |(index, place): (usize, &mut Place)| {
                 std::mem::take(&mut place.finished).then_some(HostIx(index))
             };
@@ -152,10 +144,22 @@ impl TurmoilEngine {
         for host in finished {
             self.power_off(host, false);
         }
-        if was_busy && self.fabric.lock().reports_readiness {
+        if was_busy {
+            self.observe_readiness();
+        }
+    }
+
+    /// Brings the fabric and the store to the time that the hosts have reached.
+    pub(super) fn catch_up(&self) {
+        let mut state = self.fabric.lock();
+        state.ticked_to = Instant::ZERO.after(self.sim.elapsed() + state.idle.leapt);
+        state.ask_late();
+    }
+
+    pub(super) fn observe_readiness(&self) {
+        if self.fabric.lock().reports_readiness {
             (0..self.registered.len()).for_each(|host| self.fabric.observe_readiness(HostIx(host)));
         }
-        was_busy
     }
 
     /// Shows the watch what hosts did, until it says stop.
@@ -253,7 +257,7 @@ impl TurmoilEngine {
     fn visit(&mut self, to: HostIx, fault: FaultId, script: Script<FullNode>) {
         if !std::mem::replace(&mut self.strangers_registered, true) {
             let fabric = self.fabric.clone();
-            self.sim.host(strangers::STRANGERS, move || strangers::run(fabric.clone()));
+            self.sim.host(strangers::STRANGERS, move || fabric.follow_leaps(strangers::run(fabric.clone())));
         }
         let mut state = self.fabric.lock();
         state.visits.extend(strangers::visits(to, fault, script));
@@ -396,8 +400,6 @@ impl Engine for TurmoilEngine {
 
     /// Ends at the first tick that ends at `until` or later.
     fn run_until(&mut self, until: ClusterInstant, watch: &mut dyn Watch) -> Flow {
-        // A host can wake a task of another, which runs in the next tick; so can a packet. Only an idle tick shows that none is left.
-        let (mut is_idle, mut had_packets) = (false, self.has_packets());
         loop {
             if self.show(watch) == Flow::Stop {
                 return Flow::Stop;
@@ -405,10 +407,9 @@ impl Engine for TurmoilEngine {
             if self.now() >= until {
                 return Flow::Continue;
             }
-            let was_busy = self.step(if is_idle { clocks::world_instant(until) } else { Instant::ZERO });
-            let has_packets = self.has_packets();
-            is_idle = !(was_busy || had_packets || has_packets);
-            had_packets = has_packets;
+            if !self.leap(clocks::world_instant(until)) {
+                self.tick();
+            }
         }
     }
 

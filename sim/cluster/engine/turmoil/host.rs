@@ -19,6 +19,7 @@ use tokio::sync::mpsc;
 use super::clients::Service;
 use super::database::HostConnection;
 use super::fabric::{Fabric, State};
+use super::idle::GRAIN;
 use super::net::HostNet;
 use super::record::{Handled, Record, What, Why};
 use crate::engine::clocks;
@@ -34,8 +35,6 @@ pub(super) async fn run(
     host: HostIx,
     sabotage: Option<&'static Sabotage>,
 ) -> turmoil::Result {
-    fabric.follow_leaps();
-
     let process = Arc::new(Process { fabric: fabric.clone(), host });
     let how = scheduled(process, run_process(&fabric, host, sabotage)).await?;
     if how == Departure::Cut {
@@ -226,7 +225,8 @@ impl Clock for HostTime {
         let deadline = clock.read(now).instant.after(span);
 
         let span = clock.when(deadline).since(now);
-        state.idle.announce(now, span);
+        // The driver sleeps at least a grain, also for a timer that is due.
+        state.idle.announce(now, span.max(GRAIN));
         span
     }
 }

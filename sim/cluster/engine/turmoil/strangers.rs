@@ -60,7 +60,6 @@ pub(super) fn visits(to: HostIx, fault: FaultId, script: Script<FullNode>) -> Ve
 
 /// The strangers' machine.
 pub(super) async fn run(fabric: Fabric) -> turmoil::Result {
-    fabric.follow_leaps();
     loop {
         let (visits, wanted) = {
             let mut state = fabric.lock();

@@ -1,4 +1,4 @@
-//! What only a test inside can bring about: a bug in a host.
+//! What only a test inside can bring about or see: a bug in a host, and the ticks that turmoil runs.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
@@ -73,6 +73,18 @@ fn message(outcome: std::thread::Result<()>) -> String {
     let payload = outcome.expect_err("the panic surfaces");
     let text = payload.downcast_ref::<String>().cloned();
     text.or_else(|| payload.downcast_ref::<&str>().map(|text| (*text).to_owned())).unwrap_or_default()
+}
+
+#[test]
+fn idle_time_costs_no_tick_even_in_short_strides() {
+    let mut engine = engine();
+    for ms in 1..=2_000 {
+        engine.run_until(Instant::from_micros(ms * 1_000), &mut Blind);
+    }
+
+    // These hosts have no peers, so each tick with work handles an input.
+    let ticks = engine.sim.elapsed().as_millis();
+    assert!(ticks <= 2 * u128::from(engine.stats().events), "{ticks} ticks");
 }
 
 #[test]
