@@ -31,6 +31,8 @@ mod venue;
 
 pub use firedrill::campaign::Totals;
 
+#[doc(hidden)]
+pub use self::chosen::partition_drill;
 pub use self::gossip::Gossip;
 pub use self::issuance::{Fencing, Issuance};
 pub use self::netting::{All, Netting};

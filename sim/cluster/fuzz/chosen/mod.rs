@@ -62,6 +62,13 @@ pub(crate) fn repertoire(
     Ok(Repertoire { faults, own_faults: all(), can_aim: false, advice: Some(advice) })
 }
 
+/// The drill that `fuzz --faults partition --engine turmoil` draws from a seed, as a scenario file. Benchmarks save these.
+pub fn partition_drill(profile: &dyn Profile, seed: u64) -> String {
+    let choice = Choice { verbs: vec!["partition"], targets: None, intensity: None };
+    let (drill, venue) = choice.of_profile(profile, seed, Venue::Turmoil);
+    drill.to_toml_for(Some(venue.tick_ms()), "")
+}
+
 fn acts_on_bytes(verb: &str) -> bool {
     needs_bytes(action(verb).verb)
 }

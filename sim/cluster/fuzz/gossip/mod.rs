@@ -42,12 +42,18 @@ const INTERVALS_MAX: u64 = 120;
 /// Most hosts of nearly all drills, and of one in twenty before its price is looked at.
 const HOSTS_MAX: u64 = 5;
 const HOSTS_MAX_RARE: u64 = 16;
-/// On turmoil one drill in this many has so many hosts that they push deltas. It plays few drills, so their price is not looked at.
+/// On turmoil one drill in this many has so many hosts that they push deltas.
 const TURMOIL_LARGE_ONE_IN: u64 = 10;
 /// Drills up to this price are always played. One of twice the price is played half as often, and so on.
 const PRICE_FREE: u64 = 4_000;
 /// Most hosts of the drill that takes the place of one that costs too much. Nearly every failure shrinks to so few.
 const HOSTS_CHEAP: u64 = 3;
+/// Replaces [`PRICE_FREE`] for a large cluster on turmoil, which plays so few drills that it would hardly ever keep one.
+const LARGE_PRICE_FREE: u64 = 12_000;
+/// Hosts of the drill that replaces such a cluster: the fewest that still push deltas.
+const LARGE_HOSTS_CHEAP: u64 = WHOLE_MAX as u64 + 1;
+/// Most push intervals of that drill, unless its story needs more. This is at least five suspicion timeouts.
+const LARGE_INTERVALS_CHEAP: u64 = 40;
 /// How many times as much a frame costs where real bytes travel.
 const BYTES_COST: u64 = 6;
 /// Longest latency over connections, in milliseconds: the event engine considers a connection broken if its round trip
@@ -68,11 +74,16 @@ impl Profile for Gossip {
     }
 
     fn draw(&self, seed: u64, venue: Venue) -> Scenario {
-        let drawn = Sketch::new(seed, venue, HOSTS_MAX_RARE);
-        let is_kept = venue == Venue::Turmoil && drawn.starters() > WHOLE_MAX
-            || Draw::new(seed, "price").between(1, drawn.price()) <= PRICE_FREE;
+        let drawn = Sketch::new(seed, venue, HOSTS_MAX_RARE, INTERVALS_MAX);
+        let (price_free, hosts_cheap, intervals_cheap) =
+            if venue == Venue::Turmoil && drawn.starters() > WHOLE_MAX {
+                (LARGE_PRICE_FREE, LARGE_HOSTS_CHEAP, LARGE_INTERVALS_CHEAP)
+            } else {
+                (PRICE_FREE, HOSTS_CHEAP, INTERVALS_MAX)
+            };
+        let is_kept = Draw::new(seed, "price").between(1, drawn.price()) <= price_free;
 
-        let mut sketch = if is_kept { drawn } else { Sketch::new(seed, venue, HOSTS_CHEAP) };
+        let mut sketch = if is_kept { drawn } else { Sketch::new(seed, venue, hosts_cheap, intervals_cheap) };
         edge_cases::add(&mut sketch);
         with_surroundings(sketch.scenario(), venue)
     }
@@ -103,7 +114,7 @@ struct Sketch {
 }
 
 impl Sketch {
-    fn new(seed: u64, venue: Venue, starters_max: u64) -> Self {
+    fn new(seed: u64, venue: Venue, starters_max: u64, intervals_max: u64) -> Self {
         let mut draw = Draw::new(seed, "gossip");
         // Turmoil's ticks are ten milliseconds here; a shorter interval would test the tick.
         let pushes: &[u64] =
@@ -128,7 +139,7 @@ impl Sketch {
             venue,
             push_ms,
             suspicion_ms,
-            limit_ms: intervals * push_ms,
+            limit_ms: intervals.min(intervals_max) * push_ms,
             hosts: Vec::new(),
             net: LinkSpec::DEFAULT,
             workloads: Vec::new(),
@@ -424,6 +435,15 @@ mod tests {
         }
         assert!((70..150).contains(&large), "{large} of 4,000 are large");
         assert!((110..=120).contains(&longest), "{longest}");
+    }
+
+    #[test]
+    fn turmoil_keeps_only_a_few_of_its_largest_clusters() {
+        // One more host may join later.
+        let is_kept =
+            |seed: &u64| Gossip.draw(*seed, Venue::Turmoil).hosts.len() as u64 > LARGE_HOSTS_CHEAP + 1;
+        let kept = (0..400).filter(is_kept).count();
+        assert!((2..15).contains(&kept), "{kept} of 400");
     }
 
     #[test]
