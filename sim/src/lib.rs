@@ -98,7 +98,7 @@ pub use self::model::{record, text, verdict};
 #[doc(hidden)]
 pub use self::output::{results, terminal};
 #[doc(hidden)]
-pub use self::running::{inspect, orchestrator, stall, stop};
+pub use self::running::{cost, inspect, orchestrator, stall, stop};
 #[doc(hidden)]
 pub use self::text::say;
 
@@ -106,6 +106,7 @@ use self::adapters::interface;
 use self::analysis::explain;
 use self::frontend::{compat, library};
 use self::output::story;
+use self::running::pool;
 
 pub use firedrill_world::{
     Duration, Effects, HostIx, Input, Instant, Machine, Now, RequestId, Rng, Seed, Source, Timers, WallTime,

@@ -17,6 +17,7 @@ mod images;
 mod language;
 mod look;
 mod machine;
+mod pool;
 mod ready_made;
 mod secrets;
 mod services;

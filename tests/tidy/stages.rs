@@ -11,7 +11,7 @@ use super::{File, files, report};
 /// The folders of `sim/src`, each with its modules.
 const STAGES: [(&str, &str); 6] = [
     ("model", "ordering verdict text file seeds outcome exit scenario schema clients record"),
-    ("running", "stop progress stall inspect orchestrator system fuzz drill"),
+    ("running", "cost stop progress stall inspect orchestrator system fuzz drill pool"),
     ("analysis", "artifact shrink steer why explain backend replay campaign"),
     ("output", "terminal results survival page story"),
     ("adapters", "interface systems"),

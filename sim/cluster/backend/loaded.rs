@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::sync::Arc;
+use std::time::Duration;
 
 use firedrill::backend::{
     self, Drill, Ended, Halt, Head, Play, Settings, Shrink, Shrunk, Size, Source, Story, Traced,
@@ -48,6 +49,14 @@ const fn inputs_max(engine: EngineKind) -> u64 {
     match engine {
         EngineKind::Event => 4_000_000,
         EngineKind::Turmoil => 400_000,
+    }
+}
+
+/// The nominal cost of one input.
+const fn input_cost_us(engine: EngineKind) -> u64 {
+    match engine {
+        EngineKind::Event => 4,
+        EngineKind::Turmoil => 40,
     }
 }
 
@@ -174,7 +183,13 @@ impl Drill for Loaded {
         let options = self.options(play);
         let (story, run) = explain::explain(&self.scenario, &options).map_err(halt)?;
         let text = story::Page { story: &story, outcome: &run, cells: terminal::cells() }.to_string();
-        let story = Story { text, has_verdict: true, fields: crate::convert(&story), more: None };
+        let story = Story {
+            text,
+            has_verdict: true,
+            fields: crate::convert(&story),
+            more: None,
+            second_digest: None,
+        };
         Ok((outcome(&self.scenario, &options, run), story))
     }
 
@@ -184,7 +199,11 @@ impl Drill for Loaded {
             return Ok(None);
         };
         let limits = ShrinkLimits {
-            inputs_max: if wish.in_campaign { inputs_max(options.engine) } else { u64::MAX },
+            inputs_max: match wish.stop.work_left() {
+                _ if wish.in_campaign => inputs_max(options.engine),
+                Some(cost) => cost.as_secs() * 1_000_000 / input_cost_us(options.engine),
+                None => u64::MAX,
+            },
             stop: &|| wish.stop.is_due(),
             allow_fast: options.wire.is_none(),
             keep_nodes: wish.keep_nodes,
@@ -314,6 +333,7 @@ pub(crate) fn outcome(scenario: &Scenario, options: &RunOptions, run: Outcome) -
         "inputs_max": options.inputs_max,
         "sabotage": options.sabotage.map(|row| row.guard),
     }));
+    outcome.record.cost.drill = Duration::from_micros(run.numbers.effort() * input_cost_us(options.engine));
     outcome.flags = flags::line(run.engine, run.wire, options.sabotage);
     outcome.off.clone_from(&scenario.oracles_off);
     warn_of_early_expectations(

@@ -15,6 +15,7 @@
 use crate::artifact::{Artifact, FORMAT, Mark, Told, first_difference};
 use crate::backend::{Drill, Halt, Head, Outcome, Play};
 use crate::outcome::{Applied, Failure, Happening};
+use crate::pool::all_at_once;
 
 /// Whether a run is the one that was recorded.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -119,7 +120,13 @@ pub fn replay(
 ) -> Result<(Outcome, Comparison), Halt> {
     let play =
         Play { record: true, seed: play.seed.or(recorded.map(|recorded| recorded.seed)), ..play.clone() };
-    let (mut outcome, hosts) = (drill.play(&play)?, drill.head().hosts);
+    let independent = Play { story: false, trace: false, may_reuse: false, ..play.clone() };
+    let is_parallel = play.has_two_jobs && recorded.is_none() && drill.inspected().is_some();
+    let plays: &[&Play] = if is_parallel { &[&play, &independent] } else { &[&play] };
+    let mut runs = all_at_once(plays, |play| drill.play(play)).into_iter();
+
+    let mut outcome = runs.next().expect("one was asked for")?;
+    let hosts = drill.head().hosts;
     let changed = recorded.and_then(|recorded @ Artifact { schedule, trail, digest, failure, .. }| {
         let compare = if recorded.has_comparable_digests() { compare } else { compare_without_digests };
         compare(Run { schedule, trail, digest, failure }, Run::of(&outcome), &hosts)
@@ -129,7 +136,7 @@ pub fn replay(
         return Ok((outcome, Comparison::Reproduced));
     }
     let tell_event = changed.as_ref().and_then(|changed| Some(changed.event.as_ref()?.index));
-    let again = drill.play(&Play { tell_event, story: false, trace: false, ..play.clone() })?;
+    let again = runs.next().unwrap_or_else(|| drill.play(&Play { tell_event, ..independent }))?;
     let told = |mut difference: Difference| {
         difference.event.iter_mut().for_each(|event| event.happening = (again.happening)(event.index));
         difference

@@ -11,7 +11,7 @@ use serde_json::{Map, json};
 
 use crate::backend::{Focus, Play, Story};
 use crate::clients::{self, Answer, Call, Operation};
-use crate::drill::{Beliefs, Driver, Options, Player};
+use crate::drill::{Beliefs, Driver};
 use crate::explain::Diagnosis;
 use crate::explain::Restarts;
 use crate::explain::log;
@@ -20,11 +20,12 @@ use crate::model::ordering::OrderByKey;
 use crate::outcome::{Entry, EntryKind};
 use crate::page::{Believed, Explanation};
 use crate::page::{Line, LineKind, Programs};
+use crate::pool::{Lookahead, Pool, RunRequest};
 use crate::record::{Event, EventKind, Record, entries};
 use crate::say::{counted, seconds};
-use crate::scenario::{Action, Belief, DrillSpec, Host, Start, Target, VERBS, Variant, describe};
+use crate::scenario::{Action, Belief, DrillSpec, Host, Start, Target, VERBS, describe};
 use crate::shrink::Wanted;
-use crate::stop::Stop;
+use crate::stop::{Allowance, Stop};
 use crate::terminal::{self, processes, timeline, wrap};
 use crate::why::Why;
 
@@ -41,7 +42,8 @@ const CALLS_MAX: usize = 12;
 const LINKS_MAX: usize = 8;
 /// Seeds that show whether a failure hangs on luck.
 const OTHER_SEEDS: usize = 50;
-/// How long they are played: people wait for this.
+/// Their nominal cost: people wait for this. The rate of a finding is already in its file.
+const OTHER_SEEDS_OF_FINDING_FOR: Duration = Duration::from_secs(1);
 const OTHER_SEEDS_FOR: Duration = Duration::from_secs(10);
 
 /// Who held what for true.
@@ -99,7 +101,12 @@ struct Takes {
     other_seeds_that_fail: usize,
 }
 
-pub(crate) fn story<S: Driver>(system: S, scenario: Arc<DrillSpec>, record: &Record, play: &Play) -> Story {
+pub(crate) fn story<S: Driver>(
+    pool: Pool<S>,
+    scenario: Arc<DrillSpec>,
+    record: &Record,
+    play: &Play,
+) -> Story {
     let at_us = record.violation.as_ref().map_or(record.end.as_micros(), |broken| broken.at_us);
     let (beliefs, (key, calls)) = (beliefs(&scenario, record, at_us), calls(&scenario, record));
     let mut fields =
@@ -110,9 +117,16 @@ pub(crate) fn story<S: Driver>(system: S, scenario: Arc<DrillSpec>, record: &Rec
         fields.insert("timeline".to_owned(), json!(lines));
         let title =
             if lines.is_empty() { "No events on these nodes in this period" } else { "What happened" };
-        return Story { text: section(title, &lines), has_verdict: false, fields, more: None };
+        return Story {
+            text: section(title, &lines),
+            has_verdict: false,
+            fields,
+            more: None,
+            second_digest: None,
+        };
     }
-    let cause = Diagnosis::of(&system, &scenario, record, &play.stop);
+    let cause = Diagnosis::of(&pool, &scenario, record, &play.stop);
+    let second_digest = cause.as_ref().map(|cause| cause.evidence.digest);
     let mut text = cause.as_ref().map(tell_cause).unwrap_or_default();
     let mut chain = match &cause {
         Some(cause) => log::telling(
@@ -141,13 +155,13 @@ pub(crate) fn story<S: Driver>(system: S, scenario: Arc<DrillSpec>, record: &Rec
     fields.extend(cause.map(|cause| ("cause".to_owned(), json!(cause))));
     let (wanted, seed) = (Wanted::of(&scenario, record).filter(|_| record.void.is_none()), record.seed);
     let more = move |stop: &Stop| {
-        let takes = wanted.map(|wanted| what_it_takes(&system, &scenario, &restarts, (&wanted, seed), stop));
+        let takes = wanted.map(|wanted| what_it_takes(&pool, &scenario, &restarts, (&wanted, seed), stop));
         (
             takes.as_ref().map(Takes::told).unwrap_or_default(),
             Map::from_iter([("takes".to_owned(), json!(takes))]),
         )
     };
-    Story { text, has_verdict: false, fields, more: Some(Box::new(more)) }
+    Story { text, has_verdict: false, fields, more: Some(Box::new(more)), second_digest }
 }
 
 fn section(title: &str, entries: &[Entry]) -> String {
@@ -355,28 +369,26 @@ fn in_vain(scenario: &DrillSpec, ix: usize) -> Option<DrillSpec> {
 
 /// Plays the drill without each of its steps, and with other seeds.
 fn what_it_takes<S: Driver>(
-    system: &S,
+    pool: &Pool<S>,
     scenario: &DrillSpec,
     restarts: &Restarts,
     (wanted, seed): (&Wanted, u64),
     stop: &Stop,
 ) -> Takes {
-    let jitter = scenario.finding.as_ref().map(|finding| finding.jitter).unwrap_or_default();
-    let mut player = Player::new(system).with_slack(jitter);
-    let mut fails = |scenario: &DrillSpec, seed, stop: &Stop| {
-        let options = Options { seed: Some(seed), ..Options::default() };
-        // What cannot be played does not fail.
-        player
-            .play(scenario, (options, stop), Duration::ZERO, |record| wanted.is(scenario, &record))
-            .unwrap_or(false)
-    };
+    let mut runs = Lookahead::new(pool, stop);
+    let without_step =
+        |ix| RunRequest::new(restarts.without(scenario, &BTreeSet::from([ix])).with_seed(seed));
+
     let mut steps = Vec::new();
     for (ix, step) in scenario.steps.iter().enumerate() {
-        let without = if fails(&restarts.without(scenario, &BTreeSet::from([ix])), seed, stop) {
+        // What cannot be played does not fail.
+        let mut fails = |request: RunRequest| {
+            let played = runs.play(&request, &mut (ix + 1..scenario.steps.len()).map(without_step));
+            played.is_ok_and(|record| wanted.is(&request.scenario, &record))
+        };
+        let without = if fails(without_step(ix)) {
             Without::Fails
-        } else if let Some(idle) = in_vain(scenario, ix)
-            && fails(&idle, seed, stop)
-        {
+        } else if in_vain(scenario, ix).is_some_and(|idle| fails(RunRequest::new(idle.with_seed(seed)))) {
             Without::FailsLater
         } else {
             Without::Passes
@@ -386,16 +398,19 @@ fn what_it_takes<S: Driver>(
         }
         steps.push(Needed { step: describe::step(scenario, step), without });
     }
+
+    // Only neighbouring seeds share a set-up.
+    let first = if scenario.has_setup() { seed } else { 0 };
+    let offsets =
+        (0..).map(|index| first.wrapping_add(index).wrapping_sub(seed)).filter(|offset| *offset != 0);
+    let requests = offsets.take(OTHER_SEEDS).map(|offset| RunRequest::new(scenario.neighbour(seed, offset)));
+    let cost = if scenario.finding.is_some() { OTHER_SEEDS_OF_FINDING_FOR } else { OTHER_SEEDS_FOR };
+
     let mut takes = Takes { steps, other_seeds: 0, other_seeds_that_fail: 0 };
-    let stop = stop.within(Some(OTHER_SEEDS_FOR));
-    for other in (0..).filter(|other| *other != seed).take(OTHER_SEEDS) {
-        let variant = Variant::new(seed, other.wrapping_sub(seed), jitter);
-        let fails = fails(&scenario.variant(variant), other, &stop);
-        if stop.is_due() {
-            break;
-        }
+    for (request, played) in Lookahead::new(pool, &Allowance::of_work(cost).stop(stop)).batch(requests) {
+        let Ok(record) = played else { break };
         takes.other_seeds += 1;
-        takes.other_seeds_that_fail += usize::from(fails);
+        takes.other_seeds_that_fail += usize::from(wanted.is(&request.scenario, &record));
     }
     takes
 }

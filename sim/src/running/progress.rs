@@ -2,8 +2,8 @@
 //!
 //! Such a run may be in a forked process while its parent only waits, so the run itself writes to standard error.
 
+use std::cell::RefCell;
 use std::io::{self, Write as _};
-use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use crate::stop::now;
@@ -12,7 +12,9 @@ const LINE_EVERY: Duration = Duration::from_secs(5);
 /// Reading the clock costs a signal while programs run.
 const INPUTS_PER_LOOK: u64 = 64;
 
-static STAGE: Mutex<Option<Stage>> = Mutex::new(None);
+thread_local! {
+ static STAGE: RefCell<Option<Stage>> = const { RefCell::new(None) };
+}
 
 struct Stage {
     name: &'static str,
@@ -36,21 +38,28 @@ impl Stage {
 
 /// Does some work, whose runs report their progress under this name if it takes long.
 pub(crate) fn shown<T>(name: Option<&'static str>, work: impl FnOnce() -> T) -> T {
-    let Some(name) = name else { return work() };
-    let set = |stage| *STAGE.lock().unwrap_or_else(PoisonError::into_inner) = stage;
+    if name.is_none() {
+        return work();
+    }
 
-    set(Some(Stage::begin(name, now())));
+    set_stage(name);
     let result = work();
-    set(None);
+    set_stage(None);
     result
+}
+
+pub(crate) fn stage() -> Option<&'static str> {
+    STAGE.with_borrow(|stage| Some(stage.as_ref()?.name))
+}
+
+pub(crate) fn set_stage(name: Option<&'static str>) {
+    STAGE.set(name.map(|name| Stage::begin(name, now())));
 }
 
 /// Writes a line if one is due. `inputs` counts those of the run.
 pub(crate) fn tell(inputs: u64, state: impl FnOnce() -> String) {
-    // A lock that another thread held during a fork is never released in the child.
     if inputs.is_multiple_of(INPUTS_PER_LOOK)
-        && let Ok(mut stage) = STAGE.try_lock()
-        && let Some(line) = stage.as_mut().and_then(|stage| stage.due_line(now(), state))
+        && let Some(line) = STAGE.with_borrow_mut(|stage| stage.as_mut()?.due_line(now(), state))
     {
         let _only_progress = writeln!(io::stderr(), "{line}");
     }

@@ -181,12 +181,8 @@ fn outside_runtime<T: Send>(code: impl FnOnce() -> T + Send) -> T {
 }
 
 fn record_of(scenario: &DrillSpec, played: Played) -> Record {
-    let mut record = played.record.open();
-    for (expectation, expect) in record.expectations.iter_mut().zip(&scenario.expects) {
-        expectation.span = expect.span;
-    }
-
-    // Replicas differ by a number, and fail alike.
+    let mut record = played.record.open_for(scenario);
+    record.cost.drill = played.ticks.nominal_cost(scenario.hosts.len());
     record.culprit = record.violation.as_ref().and_then(|broken| broken.culprit);
     let name = record.culprit.map_or("", |host| scenario.name_of(host));
     name.trim_end_matches(|char: char| !char.is_alphabetic()).clone_into(&mut record.kind);

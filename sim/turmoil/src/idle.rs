@@ -20,6 +20,17 @@ pub(crate) struct Ticks {
 }
 
 impl Ticks {
+    /// About how long a debug build takes for a run with these ticks.
+    pub(crate) fn nominal_cost(self, hosts: usize) -> Duration {
+        const START_US: u64 = 3_000;
+        const HOST_TICK_US: u64 = 5;
+        const BUSY_TICK_US: u64 = 100;
+
+        Duration::from_micros(
+            START_US + self.all * hosts as u64 * HOST_TICK_US + (self.all - self.idle) * BUSY_TICK_US,
+        )
+    }
+
     pub(crate) fn count(&mut self, length: Duration, is_idle: bool) {
         self.add(Self { length, all: 1, idle: is_idle.into() });
     }

@@ -223,6 +223,8 @@ impl Kernel {
         let process = self.process_mut();
         (process.space, process.image, process.executable, process.name) =
             (space, image, Some((place, pin)), name);
+        self.count_start();
+        let process = self.process_mut();
         (process.credentials, process.has_execed, process.exit_signal) = (credentials, true, libc::SIGCHLD);
         process.actions.reset_handlers();
         self.unshare_fds();

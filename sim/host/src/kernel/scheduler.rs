@@ -5,7 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
+use std::time::Duration;
 
+use firedrill::cost;
 use firedrill::orchestrator::{Delay, DelayCause};
 use firedrill_world::{Instant, Rng};
 use rustix::io::Errno;
@@ -127,12 +129,13 @@ pub(crate) struct Scheduler {
     turn_max: Option<u64>,
     /// The calls that are left of the current turn.
     turn: u64,
+    measures_cost: bool,
 }
 
 impl Scheduler {
     pub(super) fn new(preempts: bool, rng: &mut Rng) -> Self {
         let turn_max = TURNS_MAX[rng.between(0, TURNS_MAX.len() as u64 - 1) as usize];
-        Self { turn_max: preempts.then_some(turn_max), ..Self::default() }
+        Self { turn_max: preempts.then_some(turn_max), measures_cost: cost::is_measured(), ..Self::default() }
     }
 
     /// Counts a call. Returns whether the current thread has had its turn.
@@ -286,8 +289,12 @@ impl Kernel {
             self.switch_to(tid);
             self.thread_mut().state = State::Running;
             self.renew_slice();
-            while self.step() {
-                self.settle();
+            if self.scheduler.measures_cost {
+                self.run_measured();
+            } else {
+                while self.step() {
+                    self.settle();
+                }
             }
             self.settle();
             self.hand_signals_on(self.current.pid);
@@ -299,6 +306,40 @@ impl Kernel {
             if !self.scheduler.has_ready() {
                 self.wake_pollers();
             }
+        }
+    }
+
+    /// Runs the current thread, and charges each step to the program that took it: a step may replace or end that program.
+    #[cold]
+    fn run_measured(&mut self) {
+        let mut began = runner::cpu_time();
+        loop {
+            let program = self.program_for_cost();
+            let runs_on = self.step();
+
+            let now = runner::cpu_time();
+            cost::charge(program, now.saturating_sub(began), 0);
+            began = now;
+
+            if !runs_on {
+                return;
+            }
+            self.settle();
+        }
+    }
+
+    pub(super) fn count_start(&self) {
+        if self.scheduler.measures_cost {
+            cost::charge(self.program_for_cost(), Duration::ZERO, 1);
+        }
+    }
+
+    fn program_for_cost(&self) -> cost::Program {
+        let process = self.process();
+        cost::Program {
+            host: self.net.hosts.own_name().to_owned(),
+            name: String::from_utf8_lossy(&process.name).into_owned(),
+            is_command: process.job.is_some(),
         }
     }
 

@@ -95,6 +95,16 @@ impl Memory {
         Ok(length.min((end - at) as usize))
     }
 
+    /// Reads without putting the space in place. Returns whether that was possible.
+    #[inline(never)]
+    fn peek(&self, space: SpaceId, at: u64, into: &mut [u8]) -> bool {
+        let mapping = self.mapping(space, at).filter(|(_, mapping)| allows(mapping.prot, false));
+        let is_in_one_page = at % PAGE + into.len() as u64 <= PAGE;
+
+        is_in_one_page
+            && mapping.is_some_and(|(_, mapping)| self.segments[mapping.segment].peek(space, at, into))
+    }
+
     pub(crate) fn read(
         &mut self,
         space: SpaceId,
@@ -102,6 +112,11 @@ impl Memory {
         mut into: &mut [u8],
         fs: &mut FileSystem,
     ) -> Result<(), Errno> {
+        // A blocked call reads its arguments again whenever it is woken, and often only blocks again.
+        if self.active != Some(space) && self.peek(space, at, into) {
+            return Ok(());
+        }
+
         self.activate(space);
         while !into.is_empty() {
             let (now, later) = into.split_at_mut(self.prepare(space, at, into.len(), false, fs)?);

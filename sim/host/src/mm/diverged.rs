@@ -72,6 +72,10 @@ impl Diverged {
         users.for_each(|user| self.set_copy(user, Rc::clone(other.copy_of(user))));
     }
 
+    pub(super) fn read(&self, user: SpaceId, offset: usize, into: &mut [u8]) {
+        into.copy_from_slice(&self.copy_of(user).0[offset..][..into.len()]);
+    }
+
     /// Puts the copy of `user` in place.
     pub(super) fn restore(&self, address: u64, user: SpaceId) {
         host::write(address, &self.copy_of(user).0);

@@ -5,7 +5,7 @@
 //!
 //! - `fork` shares segments, whose changed pages are swapped by copying;
 //! - different segments at the same addresses, such as programs built for fixed ones, are swapped by `mremap`. The one that is not
-//!   in use is *parked*. Two that change places often are merged, which makes them the first case.
+//!   in use is *parked*. Two of one program that change places are merged, which makes them the first case.
 //!
 //! Absent: protection between processes. A stray pointer into another one's memory does not fault, though a system call refuses it.
 
@@ -36,7 +36,7 @@ use crate::platform::runner::Runner;
 use crate::platform::{PARKING, memory as host};
 
 /// After how many swaps two segments are merged, and up to what size: merging compares every page.
-const SWAPS_BEFORE_MERGE: u32 = 32;
+const SWAPS_BEFORE_MERGE: u32 = 2;
 const MERGE_BYTES_MAX: u64 = 64 << 20;
 /// `mremap` moves whole page tables where both addresses agree modulo this.
 const PAGE_TABLE: u64 = 2 << 20;
@@ -322,7 +322,7 @@ impl Memory {
             host::relocate(start..end, parking);
             let segment = &mut self.segments[id];
             (segment.parking, segment.is_parked) = (Some(parking), true);
-            segment.swaps = if segment.range == *range { segment.swaps } else { 0 };
+
             self.resident.remove(&start);
             self.parked.insert(id);
             self.watch(id);
@@ -363,7 +363,9 @@ impl Memory {
         let twin =
             self.resident.get(&range.start).copied().filter(|twin| is_mergeable(&self.segments[*twin]));
         let is_worth = range.end - range.start <= MERGE_BYTES_MAX;
-        if let Some(twin) = twin.filter(|_| is_worth && is_mergeable(&self.segments[id])) {
+        if let Some(twin) = twin.filter(|_| is_worth && is_mergeable(&self.segments[id]))
+            && !self.is_contested(&range)
+        {
             self.merge(id, twin);
             return twin;
         }
@@ -375,6 +377,13 @@ impl Memory {
         self.parked.remove(&id);
         self.resident.insert(range.start, id);
         id
+    }
+
+    /// Whether another program also needs these addresses. A merged segment has a real mapping for each run of pages with one protection,
+    /// which makes it dozens of times slower to move.
+    fn is_contested(&self, range: &Range<u64>) -> bool {
+        let mut others = self.parked.iter().map(|id| &self.segments[*id].range);
+        others.any(|other| other != range && other.start < range.end && range.start < other.end)
     }
 
     fn merge(&mut self, parked: SegmentId, resident: SegmentId) {

@@ -74,7 +74,7 @@ pub(super) struct Segment {
     /// Its place in the parking area, once it has needed one, and whether it is there.
     pub(super) parking: Option<u64>,
     pub(super) is_parked: bool,
-    /// How often in a row it has changed places with a segment of the same range.
+    /// How often it has been put back in place.
     pub(super) swaps: u32,
     /// Whether its users look at it when they begin to run.
     pub(super) is_watched: bool,
@@ -248,6 +248,22 @@ impl Segment {
         self.hot.insert(page, known.unwrap_or_else(|| Diverged::from(address)));
         if self.prot & PROT_WRITE == 0 {
             self.protect(page..page + PAGE, self.prot);
+        }
+        true
+    }
+
+    /// Reads what `user` has in one page, whoever ran last. Returns whether that was possible without changing a protection.
+    pub(super) fn peek(&self, user: SpaceId, at: u64, into: &mut [u8]) -> bool {
+        let page = at & !(PAGE - 1);
+        if !matches!(self.kind, Kind::Private) || self.prot & PROT_READ == 0 || page >= self.backed_end() {
+            return false;
+        }
+
+        match (self.hot.get(&page), self.cold.get(&page)) {
+            (Some(_), _) if self.owner == Some(user) => host::read(self.host(at), into),
+            (Some(diverged), _) | (None, Some(diverged)) => diverged.read(user, (at - page) as usize, into),
+            (None, None) if self.is_dense => return false,
+            (None, None) => host::read(self.host(at), into),
         }
         true
     }

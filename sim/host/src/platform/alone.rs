@@ -8,6 +8,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use firedrill::stop::SharedMemory;
+
 static IS_TAKEN: AtomicBool = AtomicBool::new(false);
 
 /// Held by the only simulation of this process.
@@ -90,5 +92,34 @@ impl Copy {
         // SAFETY: it waits for the copy, and reads nothing.
         unsafe { libc::waitpid(self.process, std::ptr::null_mut(), 0) };
         said
+    }
+}
+
+/// A page that copies of this process share with it. Its first byte is a flag.
+#[derive(Debug)]
+pub(crate) struct SharedPage(usize);
+
+impl SharedPage {
+    pub(crate) fn new() -> Option<Self> {
+        let prot = libc::PROT_READ | libc::PROT_WRITE;
+        // SAFETY: the kernel chooses a free address.
+        let page = unsafe {
+            libc::mmap(std::ptr::null_mut(), 1, prot, libc::MAP_SHARED | libc::MAP_ANONYMOUS, -1, 0)
+        };
+        (page != libc::MAP_FAILED).then(|| Self(page.expose_provenance()))
+    }
+}
+
+impl SharedMemory for SharedPage {
+    fn get(&self) -> &AtomicBool {
+        // SAFETY: the page starts as zeros, is mapped until the drop, and is accessed only here.
+        unsafe { AtomicBool::from_ptr(std::ptr::with_exposed_provenance_mut(self.0)) }
+    }
+}
+
+impl Drop for SharedPage {
+    fn drop(&mut self) {
+        // SAFETY: no reference to the page outlives this value.
+        unsafe { libc::munmap(std::ptr::with_exposed_provenance_mut(self.0), 1) };
     }
 }

@@ -10,7 +10,7 @@ use firedrill::in_test::Engine;
 use firedrill::inspect::{Evidence, Look};
 use firedrill::record::Record;
 use firedrill::scenario::{Dialect, DrillSpec};
-use firedrill::stop::Stop;
+use firedrill::stop::{SharedFlag, Stop};
 use firedrill::{Apart, HostIx, Words};
 
 use super::proof::{self, HOST_VAR};
@@ -55,6 +55,10 @@ impl Driver for Functions {
 
     fn compare_calls(play: &dyn Fn()) -> Option<[String; 2]> {
         Programs::compare_calls(play)
+    }
+
+    fn shared_flag() -> Option<SharedFlag> {
+        Programs::shared_flag()
     }
 
     fn isolation() -> Option<Apart> {

@@ -1,6 +1,7 @@
 //! The simulated kernel, as the testbed reaches it.
 
 use std::net::Ipv4Addr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use firedrill::file::{Problems, Table};
@@ -9,6 +10,7 @@ use firedrill::orchestrator::{NodeReport, Orchestrator};
 use firedrill::record::{EventKind, NoteKind};
 use firedrill::scenario::stack::Stack;
 use firedrill::scenario::{Action, DrillSpec};
+use firedrill::stop::SharedFlag;
 use firedrill::system::{CallWatch, Linux};
 use firedrill_world::{FaultId, HostIx};
 
@@ -17,7 +19,7 @@ use super::host::Instruction;
 use super::host::{Host, Seen};
 use super::orchestrator::Orchestration;
 use crate::inspect::Inspection;
-use crate::platform::alone::in_a_copy;
+use crate::platform::alone::{SharedPage, in_a_copy};
 
 pub(super) struct SimulatedKernel;
 
@@ -46,6 +48,10 @@ impl Linux<Host, Config> for SimulatedKernel {
 
     fn in_a_copy(&self, work: &mut dyn FnMut() -> Vec<u8>) -> Vec<u8> {
         in_a_copy(work)
+    }
+
+    fn shared_flag(&self) -> Option<SharedFlag> {
+        Some(Arc::new(SharedPage::new()?))
     }
 
     fn first_differing_call(&self, play: &dyn Fn()) -> Option<[String; 2]> {

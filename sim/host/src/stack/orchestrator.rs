@@ -78,6 +78,14 @@ pub(super) struct Orchestration {
     observations: Vec<Observation>,
 }
 
+fn check_timeout(scenario: &DrillSpec) -> Duration {
+    scenario.settle_within.unwrap_or_default().max(TIMEOUT)
+}
+
+fn check_patience(scenario: &DrillSpec) -> Duration {
+    scenario.slow_recovery_limit().or(scenario.settle_within).unwrap_or_default().max(TIMEOUT)
+}
+
 fn instruct(sim: &mut Sim, host: HostIx, instruction: Instruction) -> bool {
     sim.change_machine(host, |node| node.instruct(instruction))
 }
@@ -93,12 +101,8 @@ impl Orchestration {
             names: scenario.hosts.iter().map(|host| host.name.clone()).collect(),
             clients: scenario.clients.count,
             keeps_probing: scenario.expects.iter().any(is_on_ready),
-            timeout: scenario.settle_within.unwrap_or_default().max(TIMEOUT),
-            patience: scenario
-                .slow_recovery_limit()
-                .or(scenario.settle_within)
-                .unwrap_or_default()
-                .max(TIMEOUT),
+            timeout: check_timeout(scenario),
+            patience: check_patience(scenario),
             phase: if stack.has_setup { Phase::Setup } else { Phase::Drill },
             setup: setup::Progress::new(&stack),
             checks: checks::Progress::default(),
@@ -378,6 +382,11 @@ impl Orchestrator<Host> for Orchestration {
                 instruct(sim, host, Instruction::EndFaults);
             }
         }
+    }
+
+    fn adopt(&mut self, scenario: &DrillSpec) {
+        self.timeout = check_timeout(scenario);
+        self.patience = check_patience(scenario);
     }
 
     fn back_off(&mut self, pause: Duration, sim: &mut Sim) {

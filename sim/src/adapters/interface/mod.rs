@@ -49,6 +49,9 @@ pub trait Backend: Sync {
     /// What is wrong with the request.
     fn generator(&self, request: Request<'_>, err: &mut dyn Write) -> Result<Arc<dyn Generator>, Halt>;
 
+    /// Sets how many runs its searches may play at a time.
+    fn set_jobs(&self, _jobs: usize) {}
+
     /// The scenario that random drills are like when the command names none.
     fn usual_file(&self) -> Option<&Path> {
         None
@@ -114,6 +117,8 @@ pub struct Request<'a> {
     pub(crate) crash_points: bool,
     /// The values of `--faults`.
     pub(crate) faults: &'a [String],
+    /// Ends the survey.
+    pub(crate) stop: &'a Stop,
 }
 
 /// A command line that was parsed.

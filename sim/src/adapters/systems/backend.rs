@@ -14,6 +14,7 @@ use crate::backend::{
 use crate::campaign::{Generator, Report, Steered, Terms};
 use crate::drill::Driver;
 use crate::file::Table;
+use crate::pool::Pool;
 use crate::results::Rule;
 use crate::scenario::{DrillSpec, SHARED_BOOT};
 use crate::schema::schema_of;
@@ -27,26 +28,25 @@ const SERVERS: &[Topic] = &[Topic {
 }];
 
 /// The back end of one system.
-#[derive(Debug)]
 pub struct Systems<S> {
-    system: S,
+    pool: Pool<S>,
     name: &'static str,
     usual: Option<PathBuf>,
 }
 
 /// The back end of somebody's state machines, which has a command to itself.
-pub(crate) const fn state_machines<S: Driver>(system: S) -> Systems<S> {
-    Systems { system, name: "system", usual: None }
+pub(crate) fn state_machines<S: Driver>(system: S) -> Systems<S> {
+    Systems { pool: Pool::new(system, 1), name: "system", usual: None }
 }
 
 /// The back end of the system that runs programs. It claims the files that name one.
-pub const fn programs<S: Driver>(system: S) -> Systems<S> {
-    Systems { system, name: PROGRAMS, usual: None }
+pub fn programs<S: Driver>(system: S) -> Systems<S> {
+    Systems { pool: Pool::new(system, 1), name: PROGRAMS, usual: None }
 }
 
 /// The back end of one test, whose own scenario is in the file `usual`.
-pub(crate) const fn of_test<S: Driver>(system: S, name: &'static str, usual: PathBuf) -> Systems<S> {
-    Systems { system, name, usual: Some(usual) }
+pub(crate) fn of_test<S: Driver>(system: S, name: &'static str, usual: PathBuf) -> Systems<S> {
+    Systems { pool: Pool::new(system, 1), name, usual: Some(usual) }
 }
 
 impl<S: Driver> Systems<S> {
@@ -54,7 +54,7 @@ impl<S: Driver> Systems<S> {
         let is_programs = self.name == PROGRAMS;
         let advice = "`survives`, and `faults` and `failover` in a service, decide which ones are possible";
         Repertoire {
-            faults: self.system.possible_faults(like),
+            faults: self.pool.system.possible_faults(like),
             own_faults: Vec::new(),
             can_aim: is_programs,
             advice: is_programs.then_some(advice),
@@ -65,8 +65,12 @@ impl<S: Driver> Systems<S> {
         let recorded =
             source.artifact.as_ref().map(|(path, json)| Artifact::from_json(json, path)).transpose()?;
         let files = recorded.map(|recorded| recorded.files).unwrap_or_default();
-        let scenario =
-            self.system.read_recorded(&source.text, &source.path, &|path| source.include(path), files)?;
+        let scenario = self.pool.system.read_recorded(
+            &source.text,
+            &source.path,
+            &|path| source.include(path),
+            files,
+        )?;
 
         match settings.iter().find(|(flag, value)| *flag != "engine" || *value != S::ENGINE) {
             Some((flag, _)) => {
@@ -90,7 +94,7 @@ impl<S: Driver> Backend for Systems<S> {
     }
 
     fn load(&self, source: &Source, settings: &Settings) -> Result<Arc<dyn Drill>, Halt> {
-        Ok(Arc::new(Loaded::new(self.system.clone(), self.read(source, settings)?)))
+        Ok(Arc::new(Loaded::new(self.pool.clone(), self.read(source, settings)?)))
     }
 
     fn generator(&self, request: Request<'_>, err: &mut dyn Write) -> Result<Arc<dyn Generator>, Halt> {
@@ -128,15 +132,19 @@ impl<S: Driver> Backend for Systems<S> {
         let demands = like.as_ref().map(DrillSpec::demands).unwrap_or_default();
         let draws = match like {
             Some(like) if request.crash_points && self.name == PROGRAMS => {
-                RandomDrills::at_crash_points(self.system.clone(), self.name, like, demands)?
+                RandomDrills::at_crash_points(self.pool.clone(), self.name, like, demands, request.stop)?
             }
             like => {
                 let options = like.as_ref().map(|like| like.fuzz.clone()).unwrap_or_default();
                 let options = request.fuzz_options(options, &self.repertoire(like.as_ref()), err)?;
-                RandomDrills::new(self.system.clone(), self.name, like, demands, options)
+                RandomDrills::new(self.pool.clone(), self.name, like, demands, options, request.stop)
             }
         };
         Ok(Arc::new(Steered(draws, Box::new(Corpus::new(request.steering, files)))))
+    }
+
+    fn set_jobs(&self, jobs: usize) {
+        self.pool.set_jobs(jobs);
     }
 
     fn usual_file(&self) -> Option<&Path> {
@@ -155,7 +163,7 @@ impl<S: Driver> Backend for Systems<S> {
     }
 
     fn schema(&self) -> serde_json::Value {
-        schema_of(&self.system.own_dialect())
+        schema_of(&self.pool.system.own_dialect())
     }
 
     fn listings(&self) -> Vec<Listing> {

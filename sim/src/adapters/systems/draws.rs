@@ -2,7 +2,6 @@
 
 use std::path::Path;
 use std::sync::Arc;
-use std::time::Duration;
 
 use firedrill_world::HostIx;
 
@@ -11,27 +10,27 @@ use super::faults::{classifier, storage_faults};
 use crate::backend::{Drill, Halt};
 use crate::campaign::{Attempt, Survival};
 use crate::campaign::{CRASH_POINT, Coverage, Draws, Kept, Reach, Report, StorageFaults, Tested, Tester};
-use crate::drill::{Driver, Options, Player, Random, first_influence, observe, recovery};
+use crate::drill::{Driver, Options, Random, first_influence, recovery};
 use crate::drill::{random_drills, survey};
+use crate::fuzz::Rota;
 use crate::fuzz::{CrashPoints, confine, draw_drill, fit_to_stack, may_end_below_quorum, spare};
-use crate::fuzz::{EXTENSION_MAX, Rota};
 use crate::model::ordering::Gather;
 use crate::outcome::Failure;
+use crate::pool::{Lookahead, Pool, Reuse, RunRequest};
 use crate::record::{Expectation, Record};
-use crate::scenario::MEETS_WORK;
 use crate::scenario::{
     Demands, Dialect, DrillSpec, Fact, FaultSet, FuzzOptions, Pattern, Start, Trigger, describe,
     earliest_with_breakpoints, shared_boot, with_backend, without_steps,
 };
+use crate::scenario::{MEETS_WORK, SEEDS_A_BOOT};
 use crate::shrink::symptoms;
 use crate::steer::{self, Drills, Outline, Reached, reached};
 use crate::stop::Stop;
-use crate::system::Apart;
 use crate::verdict::Cause;
 use crate::verdict::Process;
 
 pub(crate) struct RandomDrills<S: Driver> {
-    system: S,
+    pool: Pool<S>,
     backend: &'static str,
     like: Option<DrillSpec>,
     kept: Kept<Fact, Pattern>,
@@ -48,64 +47,68 @@ pub(crate) struct RandomDrills<S: Driver> {
 
 impl<S: Driver> RandomDrills<S> {
     pub(crate) fn new(
-        system: S,
+        pool: Pool<S>,
         backend: &'static str,
         like: Option<DrillSpec>,
         demands: Demands,
         tuning: FuzzOptions,
+        stop: &Stop,
     ) -> Self {
         let words = S::dialect();
         let mut survival = Survival::default();
         let random = match &like {
             Some(like) if words.capabilities.programs => {
-                let survey = survey(&system, like, &tuning);
+                let play = |drill| pool.play(&RunRequest::new(drill).with(Options::TOLD), stop);
+                let survey = survey(&pool.system, like, &tuning, &play);
                 survival =
                     Survival::new(Rota { like, words: &words, tuning: &tuning, survey: survey.as_ref() });
-                random_drills(&system, Some(like), tuning.clone(), survey)
+                random_drills(&pool.system, Some(like), tuning.clone(), survey)
             }
             Some(like) => {
-                let pairs = system.situations(like, &tuning);
+                let pairs = pool.system.situations(like, &tuning);
                 if !pairs.0.is_empty() {
                     survival = Survival::of_pairs(&pairs.0, pairs.round_length());
                 }
-                system.random_with(Some(like), tuning.clone())
+                pool.system.random_with(Some(like), tuning.clone())
             }
-            None => system.random_with(None, tuning.clone()),
+            None => pool.system.random_with(None, tuning.clone()),
         };
-        Self { tuning, survival, ..Self::of(system, backend, like, &demands, random) }
+        Self { tuning, survival, ..Self::of(pool, backend, like, &demands, random) }
     }
 
     /// Those of [`draw_drill`], which the seed and the file alone decide.
-    pub(crate) fn plain(system: S, like: Option<DrillSpec>) -> Self {
+    pub(crate) fn plain(pool: Pool<S>, like: Option<DrillSpec>) -> Self {
         let (words, file) = (S::dialect(), like.clone());
         let random = Box::new(move |seed| draw_drill(seed, &words, file.as_ref()));
-        Self::of(system, "", like, &Demands::default(), random)
+        Self::of(pool, "", like, &Demands::default(), random)
     }
 
     /// The file's own drill, with a power loss at one of its crash points.
     pub(super) fn at_crash_points(
-        system: S,
+        pool: Pool<S>,
         backend: &'static str,
         file: DrillSpec,
         demands: Demands,
+        stop: &Stop,
     ) -> Result<Self, Halt> {
         let (drill, words) = (CrashPoints::drill(&file), S::dialect());
-        let seen = observe(&system, &drill, |record| (record.identity, record.calls));
-        let calls = match seen {
+        let seen =
+            pool.play(&RunRequest::new(drill.clone()).with(Options::TOLD).reusing(Reuse::Nothing), stop);
+        let calls = match seen.ok().map(|record| (record.identity, record.calls)) {
             Some((None, calls)) => calls,
             Some((Some(failure), _)) => {
                 return Err(format!("the drill fails without a crash, by {failure}; make it pass first: `run` shows what happens").into());
             }
             None => return Err("the drill was not played to its end; `run` shows why".to_owned().into()),
         };
-        let points = CrashPoints::new(drill.clone(), calls, &system.spared(&file), &file.fuzz);
+        let points = CrashPoints::new(drill.clone(), calls, &pool.system.spared(&file), &file.fuzz);
         let crash_points = Some(points.count());
         let random = Box::new(move |number| points.draw(number, &words).unwrap_or_else(|| drill.clone()));
-        Ok(Self { crash_points, ..Self::of(system, backend, Some(file), &demands, random) })
+        Ok(Self { crash_points, ..Self::of(pool, backend, Some(file), &demands, random) })
     }
 
     fn of(
-        system: S,
+        pool: Pool<S>,
         backend: &'static str,
         like: Option<DrillSpec>,
         demands: &Demands,
@@ -115,11 +118,11 @@ impl<S: Driver> RandomDrills<S> {
             like.expects.iter().map(|expect| (expect.clone(), describe::expect(like, expect)))
         });
         let kept = Kept::new(expects, demands);
-        let spared = like.as_ref().map(|like| system.spared(like)).unwrap_or_default();
-        let words = system.own_dialect();
+        let spared = like.as_ref().map(|like| pool.system.spared(like)).unwrap_or_default();
+        let words = pool.system.own_dialect();
         let tuning = like.as_ref().map(|like| like.fuzz.clone()).unwrap_or_default();
         Self {
-            system,
+            pool,
             backend,
             like,
             kept,
@@ -132,9 +135,15 @@ impl<S: Driver> RandomDrills<S> {
         }
     }
 
-    fn prepared(&self, drill: &DrillSpec, for_corpus: bool) -> (DrillSpec, Options) {
+    fn request(&self, drill: &DrillSpec, for_corpus: bool) -> RunRequest {
         let options = if for_corpus { Options::TOLD } else { Options::default() };
-        (DrillSpec { expects: self.kept.with_goals(&drill.expects), ..drill.clone() }, options)
+        let shared = match self.crash_points {
+            Some(_) => first_influence(drill, power_loss(drill).unwrap_or_default()),
+            None => shared_boot(drill).and_then(|boot| Some(boot.min(first_influence(drill, 0)?))),
+        };
+
+        let with_goals = DrillSpec { expects: self.kept.with_goals(&drill.expects), ..drill.clone() };
+        RunRequest::new(with_goals).with(options).reusing(Reuse::Snapshot(shared.unwrap_or_default()))
     }
 
     fn tested(&self, seed: u64, drill: &DrillSpec, for_corpus: bool, mut record: Record) -> Tested {
@@ -273,6 +282,10 @@ impl<S: Driver> Drills for RandomDrills<S> {
         self.test(drill.seed, drill, true, &Stop::default()).ok()?.reached
     }
 
+    fn is_worth_shrinking(&self) -> bool {
+        S::isolation().is_none()
+    }
+
     fn write(&self, drill: &DrillSpec, name: &str, about: &str) -> String {
         let text = DrillSpec { name: name.to_owned(), about: about.to_owned(), ..drill.clone() }.to_toml("");
         with_backend(&text, self.backend)
@@ -280,8 +293,6 @@ impl<S: Driver> Drills for RandomDrills<S> {
 }
 
 impl<S: Driver> Draws for RandomDrills<S> {
-    const MAY_FORK: bool = S::MAY_FORK;
-
     fn report(&self) -> Report {
         let words = &self.words;
         let verbs = || words.verbs.iter().map(|verb| (verb.name.to_owned(), 0)).gather();
@@ -298,26 +309,15 @@ impl<S: Driver> Draws for RandomDrills<S> {
     }
 
     fn test(&self, seed: u64, drill: &DrillSpec, for_corpus: bool, stop: &Stop) -> Result<Tested, Halt> {
-        let (with_goals, options) = self.prepared(drill, for_corpus);
-        Ok(self.tested(seed, drill, for_corpus, self.system.judge(&with_goals, options, stop)?))
+        Ok(self.tested(seed, drill, for_corpus, self.pool.play(&self.request(drill, for_corpus), stop)?))
     }
 
-    fn tester(&self) -> Tester<'_, DrillSpec> {
-        // An extended drill must not repeat the set-up.
-        let may_run_longer = self.like.as_ref().is_some_and(|like| like.may_run_longer);
-        let mut player =
-            Player::new(&self.system).with_slack(if may_run_longer { EXTENSION_MAX } else { Duration::ZERO });
-        Box::new(move |seed, drill, for_corpus, stop| {
-            let (with_goals, options) = self.prepared(drill, for_corpus);
-            let booted = match self.crash_points {
-                Some(_) => first_influence(drill, power_loss(drill).unwrap_or_default()).unwrap_or_default(),
-                None => {
-                    shared_boot(drill).unwrap_or_default().min(first_influence(drill, 0).unwrap_or_default())
-                }
-            };
-            Ok(player.play(&with_goals, (options, stop), booted, |record| {
-                self.tested(seed, drill, for_corpus, record)
-            })?)
+    fn tester<'a>(&'a self, stop: &'a Stop) -> Tester<'a, DrillSpec> {
+        let mut runs = Lookahead::new(&self.pool, stop);
+        Box::new(move |seed, drill, guesses| {
+            let record = runs
+                .play(&self.request(drill, false), &mut guesses.map(|guess| self.request(&guess, false)))?;
+            Ok(self.tested(seed, drill, false, record))
         })
     }
 
@@ -330,7 +330,7 @@ impl<S: Driver> Draws for RandomDrills<S> {
         let kept = classifier::<S>(drill).remove(&mut edited.steps, faults);
         let fewer = without_steps(&edited, |step| kept.contains(&step));
 
-        Some(recovery(&self.system, drill).complete(&fewer)).filter(|drill| self.can_be_a_file(drill))
+        Some(recovery(&self.pool.system, drill).complete(&fewer)).filter(|drill| self.can_be_a_file(drill))
     }
 
     fn storage_faults(&self, drill: &DrillSpec, culprit: Option<HostIx>) -> Vec<StorageFaults> {
@@ -346,18 +346,15 @@ impl<S: Driver> Draws for RandomDrills<S> {
     }
 
     fn open(&self, drill: DrillSpec) -> (Arc<dyn Drill>, &'static str) {
-        (Arc::new(Loaded::new(self.system.clone(), drill)), S::ENGINE)
+        (Arc::new(Loaded::new(self.pool.clone(), drill)), S::ENGINE)
     }
 
     fn venue(&self, _seed: u64) -> &'static str {
         S::ENGINE
     }
 
-    fn apart(&self) -> Option<Apart> {
-        S::isolation()
-    }
-
-    fn has_setup(&self) -> bool {
-        self.like.as_ref().is_some_and(DrillSpec::has_setup)
+    fn batch(&self) -> u64 {
+        let shares_boots = S::isolation().is_some() && !self.like.as_ref().is_some_and(DrillSpec::has_setup);
+        if shares_boots { SEEDS_A_BOOT } else { 1 }
     }
 }

@@ -12,32 +12,36 @@ use crate::backend::{
     Drill, Ended, Halt, Head, Inspected, Outcome, Play, Shrink, Shrunk, Size, Story, Traced, Trial, Trials,
 };
 use crate::clients::{self, Call, Operation};
-use crate::drill::{Branch, Driver, Options, Player, Unplayed, Unseen};
+use crate::drill::{Branch, Driver, Options, Unplayed, Unseen};
 use crate::explain::Diagnosis;
 use crate::explain::with_kinder_setting;
 use crate::inspect::{Evidence, Look};
 use crate::outcome::Violation;
 use crate::page::trace::Trace;
 use crate::page::{self, Drawing, Legend};
+use crate::pool::{Lookahead, Pool, Reuse, RunRequest};
 use crate::record::Record;
 use crate::say::seconds;
-use crate::scenario::{Demands, DrillSpec, FaultSet, JITTER, StepIx, Variant, describe, without_steps};
+use crate::scenario::{Demands, DrillSpec, FaultSet, StepIx, Variant, describe, without_steps};
 use crate::shrink::{ShrinkLimits, Task, Wanted, anchor, search};
 use crate::stop::Stop;
 use crate::story;
-use crate::system::Apart;
 use crate::why::{Event, EventKind, Needs, Replay, Run, Why};
 
 /// A valid scenario and its system.
 #[derive(Clone)]
 pub(super) struct Loaded<S> {
-    pub(super) system: S,
+    pub(super) pool: Pool<S>,
     pub(super) scenario: Arc<DrillSpec>,
 }
 
 impl<S: Driver> Loaded<S> {
-    pub(super) fn new(system: S, scenario: DrillSpec) -> Self {
-        Self { system, scenario: Arc::new(scenario) }
+    pub(super) fn new(pool: Pool<S>, scenario: DrillSpec) -> Self {
+        Self { pool, scenario: Arc::new(scenario) }
+    }
+
+    fn request(&self, options: Options) -> RunRequest {
+        RunRequest::new(DrillSpec::clone(&self.scenario)).with(options)
     }
 }
 
@@ -68,25 +72,22 @@ impl<S: Driver> Drill for Loaded<S> {
     }
 
     fn variant(&self, variant: Variant) -> Arc<dyn Drill> {
-        Arc::new(Self::new(self.system.clone(), self.scenario.variant(variant)))
+        Arc::new(Self::new(self.pool.clone(), self.scenario.variant(variant)))
     }
 
-    fn trials<'a>(&'a self, stop: &'a Stop) -> Trials<'a> {
+    fn trials<'a>(&'a self, count: u64, variant: &'a dyn Fn(u64) -> Variant, stop: &'a Stop) -> Trials<'a> {
         let head = self.head();
         let demands = self.demands();
-        let mut player = Player::new(&self.system).with_slack(JITTER);
 
-        Box::new(move |variant| {
-            let drill = self.scenario.variant(variant);
-            let trial =
-                |record| Trial::of(outcome(&drill, S::ENGINE, record), &head.hosts, head.steps, &demands);
-            Ok(player.play(&drill, (Options::default(), stop), Duration::ZERO, trial)?)
-        })
+        let requests = (0..count).map(move |index| RunRequest::new(self.scenario.variant(variant(index))));
+        Box::new(Lookahead::new(&self.pool, stop).batch(requests).map(move |(request, record)| {
+            Ok(Trial::of(outcome(&request.scenario, S::ENGINE, record?), &head.hosts, head.steps, &demands))
+        }))
     }
 
     fn without_steps(&self, steps: &[usize]) -> Option<Arc<dyn Drill>> {
         let fewer = without_steps(&self.scenario, |step| !steps.contains(&step));
-        Some(Arc::new(Self::new(self.system.clone(), fewer)))
+        Some(Arc::new(Self::new(self.pool.clone(), fewer)))
     }
 
     fn finding(&self) -> String {
@@ -96,15 +97,17 @@ impl<S: Driver> Drill for Loaded<S> {
     fn play(&self, play: &Play) -> Result<Outcome, Halt> {
         let Play { seed, story, trace, record: marks, .. } = *play;
         let options = Options { seed, story: story || marks, trace, marks, ..Options::default() };
-        let record = self.system.judge(&self.scenario, options, &play.stop)?;
+        let reuse = if play.may_reuse { Reuse::SETUP } else { Reuse::Nothing };
+        let record = self.pool.play(&self.request(options).reusing(reuse), &play.stop)?;
         let traced = trace.then(|| Seen {
             trace: page::trace_of(&self.scenario, &record),
             legend: page::legend(),
             drill: self.clone(),
             run: record.clone(),
         });
-        let files = if play.record { S::files_of_last_run() } else { Default::default() };
-        let kinder = with_kinder_setting(&self.system, &self.scenario, &record, &play.stop);
+        let files = if play.record && !play.may_reuse { S::files_of_last_run() } else { Default::default() };
+        let kinder =
+            story.then(|| with_kinder_setting(&self.pool, &self.scenario, &record, &play.stop)).flatten();
         let mut outcome = outcome(&self.scenario, S::ENGINE, record);
         outcome.record.basis.with_setting = kinder;
         Ok(Outcome { traced: traced.map(|seen| Box::new(seen) as _), files, ..outcome })
@@ -112,9 +115,9 @@ impl<S: Driver> Drill for Loaded<S> {
 
     fn explain(&self, play: &Play) -> Result<(Outcome, Story), Halt> {
         let record =
-            self.system.judge(&self.scenario, Options { seed: play.seed, ..Options::TOLD }, &play.stop)?;
-        let story = story::story(self.system.clone(), Arc::clone(&self.scenario), &record, play);
-        let kinder = with_kinder_setting(&self.system, &self.scenario, &record, &play.stop);
+            self.pool.play(&self.request(Options { seed: play.seed, ..Options::TOLD }), &play.stop)?;
+        let story = story::story(self.pool.clone(), Arc::clone(&self.scenario), &record, play);
+        let kinder = with_kinder_setting(&self.pool, &self.scenario, &record, &play.stop);
         let mut outcome = outcome(&self.scenario, S::ENGINE, record);
         outcome.record.basis.with_setting = kinder;
         Ok((outcome, story))
@@ -127,7 +130,7 @@ impl<S: Driver> Drill for Loaded<S> {
             (shrink.progress)(runs, Size { steps: least.steps.len(), hosts: least.hosts.len() })
         };
         let task = Task { known: None, options, limits, stop: shrink.stop, abort: shrink.abort };
-        let Some(mut shrunk) = search(&self.system, &self.scenario, &task, &mut progress)? else {
+        let Some(mut shrunk) = search(&self.pool, &self.scenario, &task, &mut progress)? else {
             return Ok(None);
         };
         let ended = match (shrunk.finished, shrink.stop.is_due()) {
@@ -137,9 +140,9 @@ impl<S: Driver> Drill for Loaded<S> {
         };
 
         let anchored =
-            shrink.anchor_until.and_then(|stop| anchor(&self.system, &shrunk.scenario, &self.scenario, stop));
+            shrink.anchor_until.and_then(|stop| anchor(&self.pool, &shrunk.scenario, &self.scenario, stop));
         if let Some(anchored) = anchored {
-            let record = self.system.judge(&anchored, Options::default(), shrink.abort)?;
+            let record = self.pool.play(&RunRequest::new(anchored.clone()), shrink.abort)?;
             if Wanted::of(&shrunk.scenario, &shrunk.record)
                 .is_some_and(|wanted| wanted.is_like(&anchored, &record))
             {
@@ -153,13 +156,13 @@ impl<S: Driver> Drill for Loaded<S> {
         let mut comment = shrunk.record.reported_violation().map_or_else(String::new, |broken| {
             format!("Breaks {} at {} s.\n{}.\n", broken.oracle, seconds(broken.at_us), broken.headline())
         });
-        if let Some(kinder) = with_kinder_setting(&self.system, &small, &shrunk.record, shrink.abort) {
+        if let Some(kinder) = with_kinder_setting(&self.pool, &small, &shrunk.record, shrink.abort) {
             comment.push_str(&format!("With {kinder}.\n"));
         }
         comment.push_str(&format!("Run: {}", shrink.command));
 
         let text = small.to_finding(&comment);
-        let drill = Arc::new(Self::new(self.system.clone(), small));
+        let drill = Arc::new(Self::new(self.pool.clone(), small));
         Ok(Some(Shrunk { drill, text, flags: String::new(), runs: shrunk.runs, ended }))
     }
 
@@ -179,7 +182,7 @@ impl<S: Driver> Inspected for Loaded<S> {
 
     fn first_differing_call(&self, play: &Play) -> Option<[String; 2]> {
         let options = Options { seed: play.seed, ..Options::default() };
-        let calls = S::compare_calls(&|| drop(self.system.judge(&self.scenario, options, &play.stop)));
+        let calls = S::compare_calls(&|| drop(self.pool.system.judge(&self.scenario, options, &play.stop)));
 
         // A run that was stopped lacks calls for that reason.
         calls.filter(|_| !play.stop.is_due())
@@ -193,7 +196,7 @@ impl<S: Driver> Inspected for Loaded<S> {
         err: &mut dyn Write,
     ) -> Result<Evidence, Halt> {
         let run = (play.seed.unwrap_or(self.scenario.seed), &play.stop);
-        self.system.inspect(&self.scenario, run, look, (out, err)).map_err(|unseen| match unseen {
+        self.pool.system.inspect(&self.scenario, run, look, (out, err)).map_err(|unseen| match unseen {
             Unseen::Unplayed(unplayed) => unplayed.into(),
             Unseen::Refused(why) => why.into(),
         })
@@ -217,7 +220,7 @@ impl<S: Driver> Traced for Seen<S> {
     fn page(&self, reproduce: &str, why: Option<Why>) -> String {
         let (scenario, run) = (&*self.drill.scenario, &self.run);
         let why = why.map(|why| story::explanation::<S>(scenario, run, why));
-        let cause = Diagnosis::of(&self.drill.system, scenario, run, &Stop::default());
+        let cause = Diagnosis::of(&self.drill.pool, scenario, run, &Stop::default());
         let story = cause.as_ref().map(|cause| cause.story(run)).unwrap_or_default();
         let programs = cause
             .as_ref()
@@ -230,12 +233,13 @@ impl<S: Driver> Traced for Seen<S> {
     }
 
     fn futures(&self, stop: &Stop) -> (Box<dyn Replay + '_>, Run) {
-        let Loaded { system, scenario } = &self.drill;
-        let mut futures =
-            Futures { system, scenario, seed: self.run.seed, stop: stop.clone(), original: None };
+        let Loaded { pool, scenario } = &self.drill;
+        let mut futures = Futures { pool, scenario, seed: self.run.seed, stop: stop.clone(), original: None };
         // The moments of timers and disks are in the marks.
-        let marked =
-            system.judge(scenario, Options { seed: Some(self.run.seed), marks: true, ..Options::TOLD }, stop);
+        let marked = pool.play(
+            &self.drill.request(Options { seed: Some(self.run.seed), marks: true, ..Options::TOLD }),
+            stop,
+        );
         let original = futures.run(marked.as_ref().unwrap_or(&self.run), true);
         futures.original = marked.ok();
         (Box::new(futures), original)
@@ -244,7 +248,7 @@ impl<S: Driver> Traced for Seen<S> {
 
 /// A drill that fails, as the search for the deciding moment plays it.
 struct Futures<'a, S> {
-    system: &'a S,
+    pool: &'a Pool<S>,
     scenario: &'a DrillSpec,
     seed: u64,
     stop: Stop,
@@ -304,7 +308,6 @@ impl<S: Driver> Replay for Futures<'_, S> {
         stop: &Stop,
         trim: &dyn Fn(Run) -> Run,
     ) -> Vec<Option<Run>> {
-        let mut player = Player::new(self.system);
         let play = |branch: &Branch| {
             let options = Options {
                 seed: Some(self.seed),
@@ -314,21 +317,17 @@ impl<S: Driver> Replay for Futures<'_, S> {
                 ..Options::default()
             };
             let keep = if branches.len() > 1 { branch.at.since(Instant::ZERO) } else { Duration::ZERO };
-            let tell = |record: Record| record.void.is_none().then(|| trim(self.run(&record, story)));
-            (!stop.is_due())
-                .then(|| player.play(self.scenario, (options, &self.stop.or_at(stop.decided)), keep, tell))?
-                .ok()?
+            let request = RunRequest::new(self.scenario.clone()).with(options).reusing(Reuse::Snapshot(keep));
+
+            let record = self.pool.play(&request, stop).ok()?;
+            record.void.is_none().then(|| trim(self.run(&record, story)))
         };
         branches.iter().map(play).collect()
     }
 
     fn needs(&self) -> Option<Needs> {
         S::isolation().and_then(|_| {
-            crate::explain::needs(self.system, self.scenario, self.original.as_ref()?, &self.stop)
+            crate::explain::needs(self.pool, self.scenario, self.original.as_ref()?, &self.stop)
         })
-    }
-
-    fn apart(&self) -> Option<Apart> {
-        S::isolation()
     }
 }

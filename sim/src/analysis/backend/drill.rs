@@ -17,7 +17,7 @@ use crate::scenario::{Demands, FaultSet, StepIx, Variant};
 use crate::stop::Stop;
 
 /// See [`Drill::trials`].
-pub type Trials<'a> = Box<dyn FnMut(Variant) -> Result<Trial, Halt> + 'a>;
+pub type Trials<'a> = Box<dyn Iterator<Item = Result<Trial, Halt>> + 'a>;
 
 /// A valid scenario, with the flags that it is played with.
 pub trait Drill: Send + Sync {
@@ -36,15 +36,15 @@ pub trait Drill: Send + Sync {
     /// The same drill with another seed and later steps.
     fn variant(&self, variant: Variant) -> Arc<dyn Drill>;
 
-    /// Plays one variant after the other. They may share a snapshot, so nothing else can be played until the result is dropped.
-    fn trials<'a>(&'a self, stop: &'a Stop) -> Trials<'a> {
+    /// The results of the variants numbered `0..count`, in order. The caller may stop at any of them.
+    fn trials<'a>(&'a self, count: u64, variant: &'a dyn Fn(u64) -> Variant, stop: &'a Stop) -> Trials<'a> {
         let head = self.head();
         let demands = self.demands();
 
-        Box::new(move |variant| {
+        Box::new((0..count).map(variant).map(move |variant| {
             let play = Play { seed: Some(variant.seed), stop: stop.clone(), ..Play::default() };
             Ok(Trial::of(self.variant(variant).play(&play)?, &head.hosts, head.steps, &demands))
-        })
+        }))
     }
 
     /// The same drill without the steps at these positions, if its back end can remove them.
@@ -159,6 +159,10 @@ pub struct Play {
     pub record: bool,
     /// Find out what the event with this number is.
     pub tell_event: Option<usize>,
+    /// The run may be remembered, or continue from a snapshot. That pays only if similar runs are played too.
+    pub may_reuse: bool,
+    /// Whether the two runs of a comparison may be played at once.
+    pub has_two_jobs: bool,
     /// What the story is to tell.
     pub focus: Option<Focus>,
     /// Ends the run.
@@ -175,6 +179,8 @@ pub struct Story {
     pub fields: Map<String, Value>,
     /// More text and fields, which take many runs.
     pub more: Option<More>,
+    /// The digest of a second, independent run, if the story took one.
+    pub second_digest: Option<u64>,
 }
 
 type More = Box<dyn FnOnce(&Stop) -> (String, Map<String, Value>)>;

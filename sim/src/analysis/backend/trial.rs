@@ -1,15 +1,14 @@
 //! One of several seeds of a drill, reduced to what decides whether to play the next.
 
-use serde::{Deserialize, Serialize};
-
 use super::outcome::Outcome;
 use crate::outcome::Failure;
+use crate::record::NominalCost;
 use crate::record::basis::Basis;
 use crate::scenario::Demands;
 use crate::verdict::Verdict;
 
 /// What a seed means for its drill.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum TrialResult {
     /// It ran every check, and nothing failed.
     Passed,
@@ -20,13 +19,14 @@ pub(crate) enum TrialResult {
     Failed,
 }
 
-/// A run of one seed. It can be sent from another process.
-#[derive(Debug, Serialize, Deserialize)]
+/// A run of one seed.
+#[derive(Debug)]
 pub struct Trial {
     pub(crate) result: TrialResult,
     pub(crate) failure: Option<Failure>,
     pub(crate) has_unfired_steps: bool,
     pub(crate) effort: u64,
+    pub(crate) cost: NominalCost,
     pub(crate) basis: Basis,
 }
 
@@ -63,6 +63,6 @@ impl Trial {
         if let Some(known) = other_known {
             basis.warn("known", format!("a seed ended in `{known}`"));
         }
-        Self { result, failure, has_unfired_steps, effort: numbers.effort(), basis }
+        Self { result, failure, has_unfired_steps, effort: numbers.effort(), cost: record.cost, basis }
     }
 }

@@ -13,7 +13,7 @@ use super::tested::Tested;
 use crate::model::ordering::OrderByKey;
 use crate::scenario::FaultSet;
 use crate::shrink::Symptoms;
-use crate::stop::{Stop, now};
+use crate::stop::Stop;
 
 /// The failed seeds of an identity whose drills are drawn again to compare their faults.
 const COMPARED_MAX: usize = 1_000;
@@ -29,7 +29,7 @@ pub(crate) struct Suspect {
     pub(crate) symptoms: Symptoms,
     /// Whether every class of faults was tried.
     pub(crate) is_minimal: bool,
-    /// The real time of one run, without a set-up.
+    /// The nominal cost of its run, without a set-up.
     pub(crate) run_takes: Duration,
 }
 
@@ -50,7 +50,7 @@ impl Causes<'_> {
 
     /// Groups up to `most` of these seeds. The first seed is in the first group.
     pub(crate) fn group(&self, mut seeds: Vec<(u64, FaultSet)>, most: usize, stop: &Stop) -> Vec<Suspect> {
-        let mut probe = self.generator.prober();
+        let mut probe = self.generator.prober(stop);
         let mut groups: Vec<Suspect> = Vec::new();
 
         for _ in 0..most.min(seeds.len()) {
@@ -80,19 +80,24 @@ impl Causes<'_> {
         };
 
         let mut left_out = self.known_faults(seed);
-        let mut least = probe(place, seed, &left_out, stop).filter(is_alike)?;
 
         // A power loss includes most other faults, so it goes first: if a milder one is enough, that is the cause.
         let mut classes = Vec::from_iter(self.faults(seed, &left_out).0);
         classes.order_by_key(|class| class.verb != "kill");
 
-        let began = now();
-        let runs = u32::try_from(classes.len().max(1)).unwrap_or(u32::MAX);
-        for class in classes {
-            let mut more = left_out.clone();
-            more.0.insert(class);
+        let with_class = |faults: &FaultSet, index: usize| {
+            let mut more = faults.clone();
+            more.0.insert(classes[index].clone());
+            more
+        };
+        let guesses = |faults: &FaultSet, from: usize| {
+            Vec::from_iter((from..classes.len()).map(|index| with_class(faults, index)))
+        };
 
-            let tested = probe(place, seed, &more, stop).filter(is_alike);
+        let mut least = probe(place, seed, &left_out, &guesses(&left_out, 0)).filter(is_alike)?;
+        for index in 0..classes.len() {
+            let more = with_class(&left_out, index);
+            let tested = probe(place, seed, &more, &guesses(&left_out, index + 1)).filter(is_alike);
             let tested = tested.filter(|tested| tested.is_untriggered == least.is_untriggered);
             if let Some(tested) = tested.filter(|tested| least.symptoms.recur_in(&tested.symptoms)) {
                 least = tested;
@@ -107,7 +112,7 @@ impl Causes<'_> {
             facts: *least.facts.unwrap_or_default(),
             symptoms: least.symptoms,
             is_minimal: !stop.is_due(),
-            run_takes: began.elapsed() / runs,
+            run_takes: least.cost.drill,
         })
     }
 

@@ -10,24 +10,16 @@ use super::report::Report;
 use super::storage::StorageFaults;
 use super::tested::Fate;
 use super::tested::Tested;
-use super::worker::{Plays, with_worker};
 use crate::backend::{Drill, Halt};
 use crate::scenario::{FaultSet, FuzzOptions};
 use crate::steer::{self, Corpus, Drills, Summary};
 use crate::stop::Stop;
-use crate::system::Apart;
-
-/// A process of its own is worth its start only for several seeds.
-const SEEDS_APART: u64 = 8;
 
 /// See [`Draws::tester`].
-pub type Tester<'a, D> = Box<dyn FnMut(u64, &D, bool, &Stop) -> Result<Tested, Halt> + 'a>;
+pub type Tester<'a, D> = Box<dyn FnMut(u64, &D, &mut dyn Iterator<Item = D>) -> Result<Tested, Halt> + 'a>;
 
 /// The random drills of a back end.
 pub trait Draws: Drills + Send + Sync {
-    /// See [`Driver::MAY_FORK`](crate::drill::Driver::MAY_FORK).
-    const MAY_FORK: bool = true;
-
     /// The report of a campaign of them that has not begun.
     fn report(&self) -> Report;
 
@@ -37,9 +29,9 @@ pub trait Draws: Drills + Send + Sync {
     /// Why it has no outcome.
     fn test(&self, seed: u64, drill: &Self::Drill, for_corpus: bool, stop: &Stop) -> Result<Tested, Halt>;
 
-    /// The same for one drill after the other, which may share their beginnings.
-    fn tester(&self) -> Tester<'_, Self::Drill> {
-        Box::new(|seed, drill, for_corpus, stop| self.test(seed, drill, for_corpus, stop))
+    /// The same for the drills of a search. With each, the caller names those that will probably follow.
+    fn tester<'a>(&'a self, stop: &'a Stop) -> Tester<'a, Self::Drill> {
+        Box::new(|seed, drill, _| self.test(seed, drill, false, stop))
     }
 
     /// The options of the campaign.
@@ -62,22 +54,14 @@ pub trait Draws: Drills + Send + Sync {
     /// How many seeds the file asks for, if it has `[fuzz]`.
     fn seeds_of_file(&self) -> Option<u64>;
 
-    /// As [`System::apart`](crate::System::apart).
-    fn apart(&self) -> Option<Apart> {
-        None
-    }
-
-    /// Whether many seeds begin with the same set-up, which a process should play once.
-    fn has_setup(&self) -> bool {
-        false
+    /// How many consecutive seeds a thread should play, because they share a boot.
+    fn batch(&self) -> u64 {
+        1
     }
 }
 
-/// See [`Generator::serve`].
-pub type PlaysBatch<'a> = &'a mut dyn FnMut(&[(u64, u64)]) -> Result<Vec<Tested>, Halt>;
-
 /// See [`Generator::prober`].
-pub type Prober<'a> = Box<dyn FnMut(u64, u64, &FaultSet, &Stop) -> Option<Tested> + 'a>;
+pub type Prober<'a> = Box<dyn FnMut(u64, u64, &FaultSet, &[FaultSet]) -> Option<Tested> + 'a>;
 
 /// What ends the drills of a campaign.
 #[derive(Debug, Clone, Default)]
@@ -107,19 +91,14 @@ pub trait Generator: Send + Sync {
     /// Why one could not be played.
     fn play(&self, batch: &[(u64, u64)], fail_fast: bool, stops: &Stops) -> Result<Vec<Tested>, Halt>;
 
-    /// Lends a thread what it [plays](Self::play) all its batches with.
-    fn serve(&self, fail_fast: bool, stops: &Stops, thread: &mut dyn FnMut(PlaysBatch<'_>)) {
-        thread(&mut |batch| self.play(batch, fail_fast, stops));
-    }
-
     /// The drill of a place that has had its turn, and where it runs.
     fn drill(&self, place: u64, seed: u64) -> (Arc<dyn Drill>, &'static str);
 
     /// The same [without](Draws::without) some faults, or as it is if that is not possible.
     fn drill_without(&self, place: u64, seed: u64, faults: &FaultSet) -> (Arc<dyn Drill>, &'static str);
 
-    /// Plays such drills, by place and seed. Nothing else can be played until the result is dropped.
-    fn prober(&self) -> Prober<'_>;
+    /// Plays such drills, by place and seed. The last argument has the sets of faults that will probably follow.
+    fn prober<'a>(&'a self, stop: &'a Stop) -> Prober<'a>;
 
     /// As [`Draws::options`].
     fn options(&self) -> &FuzzOptions;
@@ -167,69 +146,37 @@ where
     }
 
     fn batch(&self) -> u64 {
-        if self.0.apart().is_some() && !has_workers(&self.0, &self.1) { SEEDS_APART } else { 1 }
-    }
-
-    fn serve(&self, fail_fast: bool, stops: &Stops, thread: &mut dyn FnMut(PlaysBatch<'_>)) {
-        if !D::MAY_FORK {
-            return thread(&mut |batch| self.play(batch, fail_fast, stops));
-        }
-
-        let draws = &self.0;
-        let start = || -> Plays<'_, Result<Vec<Tested>, String>> {
-            let mut test = tester(draws, fail_fast);
-            Box::new(move |seed| match test(seed, &draws.draw(seed), false, &stops.finish) {
-                Ok(tested) => Ok(vec![tested]),
-                Err(Halt::Stopped(_)) => Ok(vec![Tested::unjudged(seed, Fate::CutOff)]),
-                Err(halt) => Err(halt.reasons().join("; ")),
-            })
-        };
-        let served = draws.apart().filter(|_| has_workers(draws, &self.1)).map(|apart| {
-            with_worker(apart, &start, |play| {
-                thread(&mut |batch| {
-                    let played = if stops.begin.is_due() {
-                        Some(Ok(vec![Tested::unjudged(batch[0].1, Fate::NotBegun)]))
-                    } else {
-                        play(batch[0].1)
-                    };
-                    played.unwrap_or_else(|| ended_early(batch, &stops.all)).map_err(|why| unplayable(&why))
-                });
-            })
-        });
-        if !matches!(served, Some(Ok(()))) {
-            thread(&mut |batch| self.play(batch, fail_fast, stops));
-        }
+        self.0.batch()
     }
 
     fn play(&self, batch: &[(u64, u64)], fail_fast: bool, stops: &Stops) -> Result<Vec<Tested>, Halt> {
         let Self(draws, corpus) = self;
         let turns: Vec<_> = batch.iter().map(|(place, _)| corpus.turn(*place)).collect();
         let drills: Vec<_> = batch.iter().map(|(place, seed)| corpus.drill(draws, *place, *seed)).collect();
-        let play = || {
-            let (mut all, mut test): (Vec<Tested>, _) = (Vec::new(), tester(draws, fail_fast));
-            for (&(place, seed), drill) in batch.iter().zip(&drills) {
-                let is_file = corpus.file(place).is_some();
-                let has_failed = all.iter().any(|tested| tested.failure.is_some());
-                if fail_fast && has_failed || !is_file && stops.begin.is_due() || stops.all.is_due() {
-                    all.push(Tested::unjudged(seed, Fate::NotBegun));
-                    continue;
-                }
-                match test(seed, drill, corpus.is_on(), if is_file { &stops.all } else { &stops.finish }) {
-                    Ok(tested) => all.push(tested),
-                    Err(Halt::Stopped(_)) => all.push(Tested::unjudged(seed, Fate::CutOff)),
-                    Err(halt) => return Err(halt.reasons().join("; ")),
-                }
+
+        let mut played: Vec<Tested> = Vec::new();
+        for (&(place, seed), drill) in batch.iter().zip(&drills) {
+            let is_file = corpus.file(place).is_some();
+            let has_failed = played.iter().any(|tested| tested.failure.is_some());
+            if fail_fast && has_failed || !is_file && stops.begin.is_due() || stops.all.is_due() {
+                played.push(Tested::unjudged(seed, Fate::NotBegun));
+                continue;
             }
-            Ok(all)
-        };
-        let played = match draws.apart() {
-            Some(apart) if D::MAY_FORK => {
-                let said = apart(&mut || serde_json::to_vec(&play()).unwrap_or_default());
-                serde_json::from_slice(&said).unwrap_or_else(|_| ended_early(batch, &stops.all))
-            }
-            _ => play(),
-        };
-        let mut played = played.map_err(|why| unplayable(&why))?;
+
+            let stop = if is_file { &stops.all } else { &stops.finish };
+            played.push(match test(draws, seed, drill, corpus.is_on(), stop) {
+                Ok(tested) if fail_fast => tested,
+                Ok(tested) => Tested { storage: storage_cause(draws, drill, &tested, stop), ..tested },
+                Err(Halt::Stopped(_)) => Tested::unjudged(seed, Fate::CutOff),
+                Err(halt) => {
+                    return Err(Halt::Internal(format!(
+                        "a random drill cannot be played: {}",
+                        halt.reasons().join("; ")
+                    )));
+                }
+            });
+        }
+
         // The corpus hears of them first: the report asks it when to end.
         for ((turn, drill), tested) in turns.into_iter().zip(drills).zip(&mut played) {
             if let Some(reached) = tested.reached.take() {
@@ -248,12 +195,14 @@ where
         self.0.open(self.0.without(&whole, faults).unwrap_or(whole))
     }
 
-    fn prober(&self) -> Prober<'_> {
-        let mut test = self.0.tester();
-        Box::new(move |place, seed, faults, stop| {
-            let drill =
-                self.0.without(&self.1.drill(&self.0, place, seed), faults).filter(|_| !stop.is_due())?;
-            test(seed, &drill, false, stop).ok()
+    fn prober<'a>(&'a self, stop: &'a Stop) -> Prober<'a> {
+        let mut test = self.0.tester(stop);
+        Box::new(move |place, seed, faults, guesses| {
+            let whole = self.1.drill(&self.0, place, seed);
+            let without = |faults| self.0.without(&whole, faults);
+
+            let drill = without(faults).filter(|_| !stop.is_due())?;
+            test(seed, &drill, &mut guesses.iter().filter_map(without)).ok()
         })
     }
 
@@ -286,45 +235,44 @@ where
     }
 }
 
-/// Tests drills, and decides the entries of `known` that name faults: a failure is known only if it goes away without those.
-fn tester<D: Draws>(draws: &D, fail_fast: bool) -> Tester<'_, D::Drill> {
-    let mut test = draws.tester();
+/// Tests a drill, and decides the entries of `known` that name faults: a failure is known only if it goes away without those.
+fn test<D: Draws>(
+    draws: &D,
+    seed: u64,
+    drill: &D::Drill,
+    for_corpus: bool,
+    stop: &Stop,
+) -> Result<Tested, Halt> {
+    let mut tested = draws.test(seed, drill, for_corpus, stop)?;
 
-    Box::new(move |seed, drill, for_corpus, stop| {
-        let mut tested = test(seed, drill, for_corpus, stop)?;
+    while tested.failure.is_some() && !tested.suspected.is_empty() {
+        let played = draws.without(drill, &tested.left_out).unwrap_or_else(|| drill.clone());
+        let faults = draws.open(played).0.faults();
+        let suspects = tested.suspected.iter().map(|position| &draws.options().known[*position]);
+        let mut suspects = suspects.filter_map(|known| Some((&known.text, known.needs.as_ref()?)));
+        let is_untried =
+            |needs: &FaultSet| needs.is_within(&faults) && !needs.0.is_subset(&tested.left_out.0);
+        let Some((text, needs)) = suspects.find(|(_, needs)| is_untried(needs)) else { break };
 
-        while tested.failure.is_some() && !tested.suspected.is_empty() {
-            let played = draws.without(drill, &tested.left_out).unwrap_or_else(|| drill.clone());
-            let faults = draws.open(played).0.faults();
-            let suspects = tested.suspected.iter().map(|position| &draws.options().known[*position]);
-            let mut suspects = suspects.filter_map(|known| Some((&known.text, known.needs.as_ref()?)));
-            let is_untried =
-                |needs: &FaultSet| needs.is_within(&faults) && !needs.0.is_subset(&tested.left_out.0);
-            let Some((text, needs)) = suspects.find(|(_, needs)| is_untried(needs)) else { break };
+        let left_out = FaultSet(&tested.left_out.0 | &needs.0);
+        let Some(fewer) = draws.without(drill, &left_out) else { break };
+        let again = draws.test(seed, &fewer, false, stop)?;
 
-            let left_out = FaultSet(&tested.left_out.0 | &needs.0);
-            let Some(fewer) = draws.without(drill, &left_out) else { break };
-            let again = test(seed, &fewer, false, stop)?;
-
-            if again.failure.is_some() {
-                tested = Tested { left_out, ..again };
-            } else {
-                tested.failure = None;
-                tested.basis.known = Some(text.clone());
-            }
+        if again.failure.is_some() {
+            tested = Tested { left_out, ..again };
+        } else {
+            tested.failure = None;
+            tested.basis.known = Some(text.clone());
         }
+    }
 
-        if !fail_fast {
-            tested.storage = storage_cause(draws, &mut test, drill, &tested, stop);
-        }
-        Ok(tested)
-    })
+    Ok(tested)
 }
 
 /// Plays a failed drill again, to find the storage faults that it needs.
 fn storage_cause<D: Draws>(
     draws: &D,
-    test: &mut Tester<'_, D::Drill>,
+
     drill: &D::Drill,
     failed: &Tested,
     stop: &Stop,
@@ -335,30 +283,7 @@ fn storage_cause<D: Draws>(
 
     draws.storage_faults(drill, failed.culprit).into_iter().find(|suspect| {
         let fewer = draws.without(drill, &suspect.faults);
-        let again = fewer.and_then(|fewer| test(failed.seed, &fewer, false, stop).ok());
+        let again = fewer.and_then(|fewer| draws.test(failed.seed, &fewer, false, stop).ok());
         again.is_some_and(|again| again.failure.is_none())
     })
-}
-
-/// A worker draws its drills itself, so it knows nothing of a corpus.
-fn has_workers<D: Draws>(draws: &D, corpus: &Corpus<D::Drill>) -> bool {
-    draws.has_setup() && !corpus.is_on()
-}
-
-fn unplayable(why: &str) -> Halt {
-    Halt::Internal(format!("a random drill cannot be played: {why}"))
-}
-
-/// The process of a batch has said nothing.
-fn ended_early(batch: &[(u64, u64)], interrupt: &Stop) -> Result<Vec<Tested>, String> {
-    // Ctrl-C ends that process at once, and takes a moment to be noticed in this one.
-    std::thread::sleep(std::time::Duration::from_millis(200));
-    if interrupt.is_due() {
-        return Ok(batch.iter().map(|(_, seed)| Tested::unjudged(*seed, Fate::CutOff)).collect());
-    }
-    let (many, first) = (batch.len(), batch[0].1);
-    Err(format!(
-        "the process that played {many} of them from seed {first} on has ended early; play them one by one, such as --seeds {first}, to \
-         see which does that"
-    ))
 }

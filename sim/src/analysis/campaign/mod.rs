@@ -17,7 +17,6 @@ mod storage;
 mod survival;
 mod tested;
 mod unchecked;
-mod worker;
 
 pub(crate) use self::causes::{Causes, Suspect};
 pub(crate) use self::evidence::untested;
@@ -25,8 +24,9 @@ pub(crate) use self::failed::CauseGroup;
 pub use self::failed::{Failed, Found};
 pub(crate) use self::finding::{Draft, name, origin};
 pub use self::finding::{RecordedFinding, look};
-pub use self::generator::{Draws, Generator, PlaysBatch, Prober, Steered, Stops, Tester};
+pub use self::generator::{Draws, Generator, Prober, Steered, Stops, Tester};
 pub use self::kept::Kept;
+pub(crate) use self::play::play_limited;
 pub use self::play::{Job, Plan, Progress, Wish, play};
 pub(crate) use self::rate::{measure, seeds_unmeasured};
 pub(crate) use self::report::CRASH_POINT;

@@ -10,7 +10,7 @@ use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use super::generator::{Generator, PlaysBatch, Stops};
+use super::generator::{Generator, Stops};
 use super::report::Report;
 use super::tested::Fate;
 use super::tested::Tested;
@@ -104,6 +104,17 @@ pub fn play<'a>(
     spawn: &mut dyn FnMut(Job<'a>),
     watch: &mut dyn FnMut(&Progress<'_>) -> Wish,
 ) -> Result<Report, Halt> {
+    play_limited(generator, plan, None, spawn, watch)
+}
+
+/// The same, but it ends once the drills since its first failure have had this nominal cost.
+pub(crate) fn play_limited<'a>(
+    generator: &Arc<dyn Generator + 'a>,
+    plan: &Plan,
+    after_failure: Option<Duration>,
+    spawn: &mut dyn FnMut(Job<'a>),
+    watch: &mut dyn FnMut(&Progress<'_>) -> Wish,
+) -> Result<Report, Halt> {
     let all = plan.stop.within(None);
     let overtime = plan.budget.map(|budget| budget.saturating_add(GRACE.max(budget / 10)));
     let crew = Arc::new(Crew {
@@ -116,7 +127,7 @@ pub fn play<'a>(
         playing: (0..plan.jobs.max(1)).map(|_| AtomicU64::new(IDLE)).collect(),
         avoided: Mutex::default(),
     });
-    let gathered = gather(&crew, spawn, watch);
+    let gathered = gather(&crew, after_failure, spawn, watch);
     crew.closed.now();
     crew.stops.all.now();
     let mut report = gathered?;
@@ -133,6 +144,7 @@ pub fn play<'a>(
 
 fn gather<'a>(
     crew: &Arc<Crew<'a>>,
+    after_failure: Option<Duration>,
     spawn: &mut dyn FnMut(Job<'a>),
     watch: &mut dyn FnMut(&Progress<'_>) -> Wish,
 ) -> Result<Report, Halt> {
@@ -140,15 +152,14 @@ fn gather<'a>(
     let (sender, results) = channel();
     for job in 0..crew.playing.len() {
         let (crew, sender) = (Arc::clone(crew), sender.clone());
-        spawn(Box::new(move || {
-            crew.generator.serve(crew.plan.fail_fast, &crew.stops, &mut |play| crew.work(job, play, &sender))
-        }));
+        spawn(Box::new(move || crew.work(job, &sender)));
     }
     drop(sender);
     let mut report = generator.report();
     (report.seeds, report.shards, report.complete) = (plan.seeds, vec![plan.shard], true);
     // What is done and waits for a seed before it, by its place.
     let (mut early, mut next, mut asked_at) = (BTreeMap::new(), 0, now());
+    let mut cost_since_failure = Duration::ZERO;
     let take = |early: &mut BTreeMap<u64, Tested>, (first, played): Batch| {
         played.unwrap_or_else(|panic| resume_unwind(panic)).map(|all| early.extend((first..).zip(all)))
     };
@@ -164,12 +175,12 @@ fn gather<'a>(
         {
             crew.add(&mut report, next, &tested);
             next += 1;
-            if plan.fail_fast && !report.failures.is_empty() || generator.is_quiet_after(next) {
+
+            let has_failed = !report.failures.is_empty();
+            cost_since_failure += if has_failed { tested.cost.drill } else { Duration::ZERO };
+            let has_enough = plan.fail_fast || after_failure.is_some_and(|most| cost_since_failure > most);
+            if has_failed && has_enough || generator.is_quiet_after(next) {
                 crew.closed.now();
-                // Processes would outlive this one.
-                if generator.batch() > 1 {
-                    results.iter().for_each(drop);
-                }
                 return Ok(report);
             }
         }
@@ -228,8 +239,8 @@ impl Crew<'_> {
         }
 
         report.add(tested);
-        // Programs are played in batches if they have a corpus, which waits for the result of every seed.
-        if tested.storage.is_some() && self.generator.batch() == 1 {
+        // Only single seeds can be skipped, and a corpus waits for the result of every seed.
+        if tested.storage.is_some() && self.generator.batch() == 1 && self.generator.summary(0).is_none() {
             *self.avoided.lock().unwrap_or_else(PoisonError::into_inner) = report.storage.avoided();
         }
     }
@@ -240,7 +251,7 @@ impl Crew<'_> {
     }
 
     /// One thread: batch after batch, until there are no more.
-    fn work(&self, job: usize, play: PlaysBatch<'_>, results: &Sender<Batch>) {
+    fn work(&self, job: usize, results: &Sender<Batch>) {
         let Self { generator, plan, stops, .. } = self;
         while !self.closed.is_due() && !stops.all.is_due() {
             let first = self.next.fetch_add(generator.batch(), Ordering::Relaxed);
@@ -255,9 +266,16 @@ impl Crew<'_> {
                 if !is_late && self.skips(first, seed) {
                     return Ok(vec![Tested { seed, ..Tested::default() }]);
                 }
-                play(&batch)
+                generator.play(&batch, plan.fail_fast, stops)
             }));
             let results_of_batch = played.iter().flatten().flatten();
+            // All earlier seeds have been handed out, and no later one will count.
+            if plan.fail_fast
+                && results_of_batch.clone().any(|tested| tested.failure.is_some() && tested.void.is_none())
+            {
+                self.closed.now();
+            }
+
             let given_back = results_of_batch.filter(|tested| tested.fate == Fate::NotBegun).count();
             self.begun.fetch_add((batch.len() - given_back) as u64, Ordering::Relaxed);
 

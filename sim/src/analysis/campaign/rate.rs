@@ -8,7 +8,7 @@ use super::failed::Rate;
 use crate::backend::Drill;
 use crate::outcome::Failure;
 use crate::scenario::{FindingOptions, SEEDS_UNMEASURED, Variant};
-use crate::stop::{Stop, now};
+use crate::stop::Stop;
 
 /// The seeds that are measured.
 const SAMPLES_MAX: u64 = 20;
@@ -24,11 +24,11 @@ const SEEDS_MAX: u64 = 200;
 /// The accepted chance that all seeds pass although the bug is there.
 const MISS_MAX: f64 = 0.001;
 
-/// What all seeds of a finding may cost.
+/// The limit on the nominal cost of all seeds of a finding.
 const TIME_MAX: Duration = Duration::from_secs(10);
 /// The same together with the set-up of a stack, which `run` plays once for the seeds and once for the one that it reports.
 const TIME_WITH_SETUP_MAX: Duration = Duration::from_secs(18);
-/// The same for our cluster, whose findings do not depend on the machine.
+/// The same for our cluster, in inputs.
 const EFFORT_MAX: u64 = 400_000;
 
 /// Plays other seeds of a drill that ends in `failure`. Returns its table `[finding]`, and the rate if there was time for one.
@@ -40,26 +40,24 @@ pub(crate) fn measure(
     stop: &Stop,
 ) -> (String, Option<Rate>) {
     let own_seed = drill.head().seed;
-    let mut play = drill.trials(stop);
+    let variant = |index| Variant::new(own_seed, FIRST_OFFSET + index, options.jitter);
+    let mut trials = drill.trials(SAMPLES_MAX, &variant, stop);
     let mut rate = Rate { failed: 0, played: 0 };
     let mut complete = 0;
     let mut costs = Vec::new();
     let mut affordable = SEEDS_MAX;
-    let mut first_took = None;
 
     while rate.played < SAMPLES_MAX.min(affordable) && rate.failed < FAILURES_MAX && !stop.is_due() {
-        let began = now();
-        let Ok(trial) = play(Variant::new(own_seed, FIRST_OFFSET + rate.played, options.jitter)) else {
+        let Some(Ok(trial)) = trials.next() else {
             break;
         };
         rate.played += 1;
         rate.failed += u64::from(trial.failure.as_ref() == Some(failure));
         complete += u64::from(!trial.has_unfired_steps);
 
-        // The median leaves out the set-up of a stack, which all seeds share.
-        costs.push(if is_foreign { micros(began.elapsed()) } else { trial.effort });
+        costs.push(if is_foreign { micros(trial.cost.drill) } else { trial.effort });
         costs.sort_unstable();
-        let with_setup: Duration = *first_took.get_or_insert(began.elapsed());
+        let with_setup = trial.cost.setup + trial.cost.drill;
         let budget = if is_foreign { micros(time_for_seeds(with_setup)) } else { EFFORT_MAX };
         affordable = (budget / costs[(costs.len() - 1) / 2].max(1)).clamp(SEEDS_MIN, SEEDS_MAX);
     }

@@ -14,7 +14,7 @@ use crate::scenario::FaultSet;
 const FAILURES_MIN: u64 = 3;
 
 /// Faults of the storage of one service.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StorageFaults {
     pub(crate) service: String,
     pub(crate) faults: FaultSet,

@@ -12,14 +12,14 @@ use super::failed::Found;
 use super::storage::StorageFaults;
 use crate::outcome::Failure;
 use crate::record::basis::{Basis, count, merge};
-use crate::record::{ExpectationState, Record};
+use crate::record::{ExpectationState, NominalCost, Record};
 use crate::scenario::{FaultSet, FuzzOptions};
 use crate::shrink::Symptoms;
 use crate::steer::Reached;
 use crate::verdict::Waivers;
 
 /// The result of one seed.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default)]
 #[non_exhaustive]
 pub struct Tested {
     /// The seed.
@@ -51,6 +51,7 @@ pub struct Tested {
     pub(crate) facts: Option<Box<Found>>,
     pub(crate) symptoms: Symptoms,
     pub(crate) fate: Fate,
+    pub(crate) cost: NominalCost,
     /// The identities of the exits that only a `restart` policy accepted.
     pub(crate) supervised_exits: BTreeSet<String>,
     /// The steps that never fired.
@@ -70,7 +71,7 @@ pub struct Tested {
 }
 
 /// A drill's attempt at one cell of the table of situations.
-#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy)]
 pub(crate) struct Attempt {
     /// The index of the cell.
     pub(crate) cell: usize,
@@ -81,7 +82,7 @@ pub(crate) struct Attempt {
 }
 
 /// What became of a seed that was handed to a thread.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) enum Fate {
     #[default]
     Judged,
@@ -92,7 +93,7 @@ pub(crate) enum Fate {
 }
 
 /// What one drill reached, by the fields of [`Coverage`].
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default)]
 #[expect(missing_docs, reason = "those of `Coverage`")]
 pub struct Reach {
     pub events: Vec<Cow<'static, str>>,
@@ -149,6 +150,7 @@ impl Tested {
         waivers.known = unconditional.map(|known| known.pattern.as_str()).collect();
         self.facts = self.failure.as_ref().and_then(|_| Found::facts(&record)).map(Box::new);
         self.culprit = record.culprit;
+        self.cost = record.cost;
         self.liveness = record.violation.as_ref().is_some_and(|broken| broken.liveness);
         self.is_untriggered = record.violation.is_none()
             && record.unmet().next().is_some_and(|missed| missed.state == ExpectationState::NeverOpened);

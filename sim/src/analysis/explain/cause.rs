@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 use std::io::sink;
-use std::time::Duration;
 
 use firedrill_world::HostIx;
 use serde::Serialize;
@@ -10,10 +9,11 @@ use serde::Serialize;
 use super::log;
 use super::suspects::{Certainty, Experiment, Suspect, Symptoms};
 use crate::clients;
-use crate::drill::{Driver, Options, Player};
+use crate::drill::{Driver, Options};
 use crate::inspect::{Aim, Evidence, HalfOpen, Look, Loss, Moment, Process, Sync};
 use crate::model::ordering::OrderByKey;
 use crate::outcome::Entry;
+use crate::pool::{Lookahead, Pool, RunRequest};
 use crate::record::{BrokenRule, Detail, Event, EventKind, NoteKind, Record};
 use crate::say::{counted, seconds};
 use crate::scenario::{CONVERGES, DrillSpec, describe, without_steps};
@@ -61,7 +61,7 @@ pub(crate) struct Diagnosis {
 impl Diagnosis {
     /// Plays the run once more to look into it, and a few others. `None` unless the nodes are programs.
     pub(crate) fn of<S: Driver>(
-        system: &S,
+        pool: &Pool<S>,
         scenario: &DrillSpec,
         record: &Record,
         stop: &Stop,
@@ -73,18 +73,18 @@ impl Diagnosis {
         let ids = broken.map(|broken| log::ids(broken, &scenario.host_names())).unwrap_or_default();
         let look = Look { moment: Moment::End, nodes, aim: Aim::Threads, ids, repair: None };
         let streams = (&mut sink() as _, &mut sink() as _);
-        let mut evidence = system.inspect(scenario, (record.seed, stop), &look, streams).ok()?;
+        let mut evidence = pool.system.inspect(scenario, (record.seed, stop), &look, streams).ok()?;
         let Some(failed_us) = failed_us(record) else { return Some(Self { evidence, ..Self::default() }) };
         let named = broken.map(|broken| named(broken, history)).unwrap_or_default();
         let operations: Vec<&clients::Entry> = named.iter().map(|place| &history[*place]).collect();
-        let (compared_with, usual) = passing_run(system, scenario, record.seed, stop).unzip();
+        let (compared_with, usual) = passing_run(pool, scenario, record.seed, stop).unzip();
         let unusual =
             usual.as_ref().map(|usual| log::unusual(scenario, &record.story, usual, &evidence.probes));
         let mut crashes = std::mem::take(&mut evidence.crashes);
         crashes.retain(|crash| crash.crashed_us <= Some(failed_us));
 
         let replay =
-            |repair| Some(Symptoms::of(&system.play_repaired(scenario, (record.seed, stop), repair)?));
+            |repair| Some(Symptoms::of(&pool.system.play_repaired(scenario, (record.seed, stop), repair)?));
         let syncs_of_write = syncs_of_write(&evidence.syncs, &operations);
         let experiment = Experiment { scenario, record, failed_us, syncs_of_write, replay: &replay };
         let mut losses = ranked(&evidence.losses, failed_us, broken, &operations);
@@ -264,28 +264,33 @@ fn silence(
 
 /// The most similar run that passes, in words, and the shapes of its lines.
 fn passing_run<S: Driver>(
-    system: &S,
+    pool: &Pool<S>,
     scenario: &DrillSpec,
     seed: u64,
     stop: &Stop,
 ) -> Option<(String, BTreeSet<String>)> {
     let steps = scenario.steps.len();
-    let seeds = (1..=SEEDS_TRIED).map(|more| seed.wrapping_add(more));
-    let seeds = seeds.map(|other| (format!("with seed {other}"), scenario.clone(), other));
+    let seeds = (1..=SEEDS_TRIED).map(|offset| scenario.neighbour(seed, offset));
+    let seeds = seeds.map(|other| (format!("with seed {}", other.seed), other));
     let fewer = (0..steps).rev().take(STEPS_TRIED).filter(|_| steps > 1).map(|step| {
         let without = format!("without {}", describe::step(scenario, &scenario.steps[step]));
-        (without, without_steps(scenario, |kept| kept != step), seed)
+        (without, without_steps(scenario, |kept| kept != step).with_seed(seed))
     });
     let none = (steps > 0).then(|| {
-        (format!("without its {}", counted(steps, "step")), without_steps(scenario, |_| false), seed)
+        (
+            format!("without its {}", counted(steps, "step")),
+            without_steps(scenario, |_| false).with_seed(seed),
+        )
     });
-    let mut player = Player::new(system);
-    seeds.chain(fewer).chain(none).find_map(|(how, drill, seed)| {
-        let options = Options { seed: Some(seed), story: true, ..Options::default() };
+
+    let (descriptions, drills): (Vec<_>, Vec<_>) = seeds.chain(fewer).chain(none).unzip();
+    let options = Options { story: true, ..Options::default() };
+    let runs = Lookahead::new(pool, stop)
+        .batch(drills.into_iter().map(|drill| RunRequest::new(drill).with(options)));
+
+    runs.zip(descriptions).find_map(|((_, played), how)| {
         // A node that stays down prints nothing, and its run says nothing of a recovery.
-        let shapes = |record: Record| {
-            (record.has_passed() && record.down == 0).then(|| log::shapes(scenario, &record.story))
-        };
-        Some((how, player.play(&drill, (options, stop), Duration::ZERO, shapes).ok()??))
+        let record = played.ok().filter(|record| record.has_passed() && record.down == 0)?;
+        Some((how, log::shapes(scenario, &record.story)))
     })
 }

@@ -2,8 +2,9 @@
 
 use firedrill_world::HostIx;
 
-use crate::drill::{Driver, Options};
+use crate::drill::Driver;
 use crate::file::Table;
+use crate::pool::{Pool, Reuse, RunRequest};
 use crate::record::Record;
 use crate::scenario::DrillSpec;
 use crate::scenario::stack::Section;
@@ -12,7 +13,7 @@ use crate::stop::Stop;
 
 /// Plays a failed run again with the [kinder setting](crate::Note::Strict), if it has met one. Says how that ends.
 pub(crate) fn with_kinder_setting<S: Driver>(
-    system: &S,
+    pool: &Pool<S>,
     scenario: &DrillSpec,
     record: &Record,
     stop: &Stop,
@@ -44,8 +45,9 @@ pub(crate) fn with_kinder_setting<S: Driver>(
     for config in kinder.config_for.values_mut().chain([&mut kinder.config]) {
         config.merge(line.clone());
     }
-    let again =
-        system.judge(&kinder, Options { seed: Some(record.seed), ..Options::default() }, stop).ok()?;
+    let again = pool
+        .play(&RunRequest::new(kinder.clone().with_seed(record.seed)).reusing(Reuse::Record), stop)
+        .ok()?;
     let ends = match again.reported_failure() {
         _ if wanted.is(&kinder, &again) => "fails in the same way",
         Some(_) => "fails in another way",

@@ -1,9 +1,9 @@
 //! Which steps a failure of programs needs. That takes a run for each step, where the curves of `why` take thousands.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
-use crate::drill::{Driver, Firing, Options, Player};
+use crate::drill::{Driver, Firing};
+use crate::pool::{Lookahead, Pool, RunRequest};
 use crate::record::{EventKind, Record};
 use crate::scenario::{DrillSpec, without_steps};
 use crate::shrink::Wanted;
@@ -29,7 +29,7 @@ impl Restarts {
 
 /// Leaves out one step after the other, for as long as the drill fails in the same way.
 pub(crate) fn needs<S: Driver>(
-    system: &S,
+    pool: &Pool<S>,
     scenario: &DrillSpec,
     record: &Record,
     stop: &Stop,
@@ -38,12 +38,22 @@ pub(crate) fn needs<S: Driver>(
     let steps = 0..scenario.steps.len();
     let restarts = Restarts::of(scenario, record);
     let Restarts(brings_back) = &restarts;
-    let (mut player, mut gone, mut needs) = (Player::new(system), BTreeSet::new(), Needs::default());
-    for step in steps.clone().rev().filter(|step| brings_back[*step].is_empty()) {
+    let mut runs = Lookahead::new(pool, stop);
+    let mut gone = BTreeSet::new();
+    let mut needs = Needs::default();
+
+    let faults_before = |end: usize| (0..end).rev().filter(|step| brings_back[*step].is_empty());
+    for step in faults_before(steps.end) {
+        let without = |step| {
+            RunRequest::new(
+                restarts.without(scenario, &(&gone | &BTreeSet::from([step]))).with_seed(record.seed),
+            )
+        };
+        let less = without(step);
+        let played = runs.play(&less, &mut faults_before(step).map(without));
+
         gone.insert(step);
-        let less = restarts.without(scenario, &gone);
-        let options = Options { seed: Some(record.seed), ..Options::default() };
-        match player.play(&less, (options, stop), Duration::ZERO, |record| wanted.is(&less, &record)) {
+        match played.map(|record| wanted.is(&less.scenario, &record)) {
             Ok(true) => continue,
             Ok(false) | Err(_) if stop.is_due() => needs.untried.insert(0, step),
             Ok(false) | Err(_) => needs.needed.insert(0, step),

@@ -5,14 +5,15 @@
 //!
 //! No edit adds a fault or goes beyond the original time limit, so the result asks no more of a system than its campaign does.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::cause::Wanted;
 use super::plainer::{is_valid, shorter_wait};
-use crate::drill::{Driver, Options, Player, recovery};
+use crate::drill::{Driver, Options, recovery};
 use crate::fuzz::{Recovery, shape};
 use crate::model::ordering::OrderByKey;
+use crate::pool::{Lookahead, Pool, RunRequest};
 use crate::record::{Call, Record};
 use crate::scenario::{
     Breakpoint, DrillSpec, JITTER, Pattern, Start, Step, StepIx, Subject, Target, Trigger, Variant,
@@ -33,7 +34,7 @@ const ROOM: Duration = Duration::from_secs(1);
 
 /// A drill that fails as `small` does, and more reliably; `None` if no edit helps. It was shrunk from `original`.
 pub(crate) fn anchor<S: Driver>(
-    system: &S,
+    pool: &Pool<S>,
     small: &DrillSpec,
     original: &DrillSpec,
     stop: &Stop,
@@ -41,19 +42,23 @@ pub(crate) fn anchor<S: Driver>(
     if small.steps.is_empty() {
         return None;
     }
-    let traced = system.judge(small, Options { trace: true, ..Options::default() }, stop).ok()?;
+    let traced = pool
+        .play(&RunRequest::new(small.clone()).with(Options { trace: true, ..Options::default() }), stop)
+        .ok()?;
 
     // The caller confirms the result with the whole time.
     let settle_within = shorter_wait::<S>(small, &traced).or(small.settle_within);
 
     let mut search = Search {
         settle_within,
-        player: Player::new(system).with_slack(original.time_limit + JITTER * 4),
+        runs: Lookahead::new(pool, stop),
         wanted: Wanted::of(small, &traced)?,
-        recovery: recovery(system, small),
+        recovery: recovery(&pool.system, small),
         time_limit_max: original.time_limit,
         stop,
         best: small.clone(),
+        played: BTreeMap::new(),
+        next_edits: Vec::new(),
         samples: 0,
         score: 0,
     };
@@ -67,9 +72,13 @@ pub(crate) fn anchor<S: Driver>(
         search.samples = samples;
         search.score = search.sample(&search.finished(&search.best), 0).0;
 
-        search.count_from_start();
-        search.lengthen_faults();
-        search.anchor_steps(small, &traced);
+        // An edit with which every sample fails ends the search, and most others are ruled out for that by a single run.
+        for needed in [Needed::All, Needed::Gain] {
+            search.count_from_start(needed);
+            search.lengthen_faults(needed);
+            search.anchor_steps(small, &traced, needed);
+        }
+
         search.drop_steps();
         if search.score * 4 >= samples {
             break;
@@ -81,8 +90,20 @@ pub(crate) fn anchor<S: Driver>(
     (best.to_toml("") != small.to_toml("")).then_some(best)
 }
 
+/// How many samples have to fail with an edit.
+#[derive(Clone, Copy)]
+enum Needed {
+    All,
+    /// Clearly more than without it.
+    Gain,
+}
+
 struct Search<'a, S> {
-    player: Player<'a, S>,
+    /// Whether each drill that was played fails, by its text.
+    played: BTreeMap<String, bool>,
+    /// The anchors that follow, with their steps, if the current one will probably take a single run.
+    next_edits: Vec<(usize, Trigger)>,
+    runs: Lookahead<'a, S>,
     wanted: Wanted,
     recovery: Recovery,
     time_limit_max: Duration,
@@ -98,13 +119,13 @@ struct Search<'a, S> {
 
 impl<S: Driver> Search<'_, S> {
     /// A call that comes once is missed by a breakpoint that begins to count too late.
-    fn count_from_start(&mut self) {
+    fn count_from_start(&mut self, needed: Needed) {
         for index in 0..self.best.steps.len() {
             if Breakpoint::of_step(&self.best.steps[index])
                 .is_some_and(|point| point.from > Some(Duration::ZERO))
             {
                 let from_start = |point: &mut Breakpoint| point.from = Some(Duration::ZERO);
-                self.try_edit(self.score + GAIN_MIN, |drill| {
+                self.try_edit(self.threshold(needed), |drill| {
                     Breakpoint::edit(&mut drill.steps[index], from_start)
                 });
             }
@@ -124,14 +145,14 @@ impl<S: Driver> Search<'_, S> {
     }
 
     /// Gives the system time to gather some state, and its timeouts time to expire.
-    fn lengthen_faults(&mut self) {
+    fn lengthen_faults(&mut self, needed: Needed) {
         let left = self.time_limit_max.saturating_sub(self.best.time_limit);
         let more = self.best.time_limit.min(left);
         if more.is_zero() {
             return;
         }
 
-        self.try_edit(self.score + GAIN_MIN, |drill| {
+        self.try_edit(self.threshold(needed), |drill| {
             drill.time_limit += more;
             for lasts in drill.steps.iter_mut().filter_map(|step| step.lasts.as_mut()) {
                 *lasts += more.min(*lasts);
@@ -139,7 +160,7 @@ impl<S: Driver> Search<'_, S> {
         });
     }
 
-    fn anchor_steps(&mut self, small: &DrillSpec, traced: &Record) {
+    fn anchor_steps(&mut self, small: &DrillSpec, traced: &Record, needed: Needed) {
         for index in 0..self.best.steps.len() {
             let step = self.best.steps[index].clone();
             let is_repair = step.action.args.targets().any(|target| *target == Target::DOWN);
@@ -156,8 +177,12 @@ impl<S: Driver> Search<'_, S> {
             } else {
                 events(traced, &self.recovery, &step)
             };
-            for trigger in triggers {
-                self.try_edit(self.score + GAIN_MIN, |drill| wait_for(drill, index, trigger));
+            for (position, trigger) in triggers.iter().enumerate() {
+                if let Needed::All = needed {
+                    self.next_edits =
+                        triggers[position + 1..].iter().map(|later| (index, later.clone())).collect();
+                }
+                self.try_edit(self.threshold(needed), |drill| wait_for(drill, index, trigger.clone()));
             }
         }
     }
@@ -168,6 +193,13 @@ impl<S: Driver> Search<'_, S> {
             if self.best.steps.len() > 1 {
                 self.try_edit(self.score, |drill| *drill = without_steps(drill, |other| other != index));
             }
+        }
+    }
+
+    fn threshold(&self, needed: Needed) -> u64 {
+        match needed {
+            Needed::All => self.samples.max(self.score + GAIN_MIN),
+            Needed::Gain => self.score + GAIN_MIN,
         }
     }
 
@@ -209,7 +241,10 @@ impl<S: Driver> Search<'_, S> {
             }
 
             let variant = Variant::new(drill.seed, played + 1, JITTER);
-            if self.fails(&drill.variant(variant)) {
+            let of_next_edits = if played == 0 { self.first_samples_of_next_edits() } else { Vec::new() };
+            let later = (played + 2..=self.samples)
+                .map(|offset| drill.variant(Variant::new(drill.seed, offset, JITTER)));
+            if self.fails_before(&drill.variant(variant), &mut of_next_edits.into_iter().chain(later)) {
                 failed += 1;
                 first.get_or_insert(variant);
             }
@@ -217,14 +252,40 @@ impl<S: Driver> Search<'_, S> {
         (failed, first)
     }
 
+    fn first_samples_of_next_edits(&self) -> Vec<DrillSpec> {
+        let first_sample = |(index, trigger): &(usize, Trigger)| {
+            let mut edited = self.best.clone();
+            wait_for(&mut edited, *index, trigger.clone());
+            self.finished(&edited).variant(Variant::new(edited.seed, 1, JITTER))
+        };
+        self.next_edits.iter().map(first_sample).collect()
+    }
+
     fn fails(&mut self, drill: &DrillSpec) -> bool {
+        self.fails_before(drill, &mut std::iter::empty())
+    }
+
+    /// `later` are the drills that will probably be played next.
+    fn fails_before(&mut self, drill: &DrillSpec, later: &mut dyn Iterator<Item = DrillSpec>) -> bool {
         if self.stop.is_due() || !is_valid(drill, &self.recovery.dialect) {
             return false;
         }
 
-        let drill = &DrillSpec { settle_within: self.settle_within, ..drill.clone() };
-        let is_wanted = |record: Record| self.wanted.is_like(drill, &record);
-        self.player.play(drill, (Options::default(), self.stop), Duration::ZERO, is_wanted).unwrap_or(false)
+        let text = drill.to_toml("");
+        if let Some(fails) = self.played.get(&text) {
+            return *fails;
+        }
+
+        let later = later.filter(|drill| {
+            is_valid(drill, &self.recovery.dialect) && !self.played.contains_key(&drill.to_toml(""))
+        });
+        let hurried = |drill| RunRequest::new(DrillSpec { settle_within: self.settle_within, ..drill });
+        let request = hurried(drill.clone());
+        let record = self.runs.play(&request, &mut later.map(hurried));
+
+        let fails = record.is_ok_and(|record| self.wanted.is_like(&request.scenario, &record));
+        self.played.insert(text, fails);
+        fails
     }
 
     /// The drill with room for events that come later, and with the restart that it may need.

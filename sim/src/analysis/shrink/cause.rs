@@ -6,7 +6,6 @@
 use std::collections::BTreeSet;
 
 use firedrill_world::Instant;
-use serde::{Deserialize, Serialize};
 
 use crate::drill::Firing;
 use crate::outcome::Failure;
@@ -142,7 +141,7 @@ fn ignored_faults(scenario: &DrillSpec, record: &Record) -> BTreeSet<String> {
 }
 
 /// What tells apart failures of one identity, beside their faults.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Symptoms {
     /// What a failed check said.
     pub(crate) reason: Option<String>,

@@ -9,7 +9,7 @@ use firedrill_world::{HostIx, LinkSpec};
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::script::{
-    Scripted, fewer_pairs, fewer_steps, is_timed, permanent_faults, shorter_gaps, visit_moments,
+    Scripted, coarser_gaps, fewer_pairs, fewer_steps, is_timed, permanent_faults, shorter_gaps, visit_moments,
 };
 use super::tree::{Edit, Part, Shape, Stage, Tree};
 use super::values::{Unit, visit};
@@ -23,14 +23,23 @@ use crate::scenario::{
 };
 
 const HOSTS_STAGE: usize = 1;
+const NUMBERS_STAGE: usize = 7;
 const LAST_STAGE: usize = 9;
+/// Above this nominal cost of a run, the exact times of a finding are not worth their runs.
+const EXPENSIVE: Duration = Duration::from_millis(500);
 
-/// A scenario that fails, as a whole. With `keep_nodes`, every proposal has its hosts. Where runs are slow, `fails_at` is the moment
-/// of the failure.
+/// The run of a failing drill of programs.
+#[derive(Clone, Copy)]
+pub(super) struct SlowRun {
+    pub(super) fails_at: Duration,
+    pub(super) cost: Duration,
+}
+
+/// A scenario that fails, as a whole. With `keep_nodes`, every proposal has its hosts.
 pub(super) fn tree(
     scenario: DrillSpec,
     keep_nodes: bool,
-    fails_at: Option<Duration>,
+    slow: Option<SlowRun>,
     words: &Dialect,
 ) -> Tree<DrillSpec> {
     let words = words.clone();
@@ -61,8 +70,8 @@ pub(super) fn tree(
         is_fair.then_some(candidate)
     };
     let fingerprint = |scenario: &DrillSpec| xxh3_128(scenario.to_toml("").as_bytes());
-    let stage = move |scenario: &DrillSpec, number| match fails_at {
-        Some(fails_at) => frugal_stage(scenario, number, fails_at, &verbs),
+    let stage = move |scenario: &DrillSpec, number| match slow {
+        Some(slow) => frugal_stage(scenario, number, slow, &verbs),
         None => stage(scenario, number, &verbs),
     };
     Tree::new(scenario, Shape { stage: Box::new(stage), settle: Box::new(settle), fingerprint })
@@ -102,7 +111,7 @@ pub(super) fn hurried(scenario: &DrillSpec, waits: Duration) -> DrillSpec {
 fn frugal_stage(
     scenario: &DrillSpec,
     number: usize,
-    fails_at: Duration,
+    SlowRun { fails_at, cost }: SlowRun,
     verbs: &[&'static Verb],
 ) -> Stage<DrillSpec> {
     let Some(usual) = number.checked_sub(1) else {
@@ -117,7 +126,12 @@ fn frugal_stage(
         _ if usual == HOSTS_STAGE && scenario.is_stack() => {
             Stage::Parts(vec![Part::Edits(with_other_luck(scenario))])
         }
+        _ if usual == NUMBERS_STAGE && cost > EXPENSIVE => {
+            Stage::Parts(numbers(scenario, coarser_gaps(scenario)))
+        }
         Stage::Again if usual < LAST_STAGE => Stage::Parts(Vec::new()),
+        // Another round could hardly remove a step.
+        Stage::Again if cost > EXPENSIVE && scenario.steps.len() <= 2 => Stage::End,
         stage @ (Stage::Parts(_) | Stage::Again | Stage::End) => stage,
     }
 }
@@ -172,7 +186,9 @@ fn stage(scenario: &DrillSpec, number: usize, verbs: &[&'static Verb]) -> Stage<
         )],
         3 => vec![Part::Edits(simpler(scenario, verbs))],
         5 => fewer_pairs(scenario),
-        7 => numbers(scenario),
+        NUMBERS_STAGE => numbers(scenario, shorter_gaps(scenario)),
+        // Another seed would take another set-up, and displace the snapshot of this one.
+        8 if scenario.has_setup() => Vec::new(),
         8 => vec![Part::Edits(vec![Box::new(rename), Box::new(|scenario| scenario.seed = 1)])],
         4 | 6 | LAST_STAGE => return Stage::Again,
         _ => return Stage::End,
@@ -222,8 +238,8 @@ fn simpler(scenario: &DrillSpec, verbs: &[&'static Verb]) -> Vec<Edit<DrillSpec>
 }
 
 /// Times along the run, later ones first, and the numbers of steps.
-fn numbers(scenario: &DrillSpec) -> Vec<Part<DrillSpec>> {
-    let mut parts = shorter_gaps(scenario);
+fn numbers(scenario: &DrillSpec, gaps: Vec<Part<DrillSpec>>) -> Vec<Part<DrillSpec>> {
+    let mut parts = gaps;
     for (ix, step) in scenario.steps.iter().enumerate() {
         let counted = step.action.shrinkable_keys().filter_map(|key| Some((key.name, Unit::of(key)?)));
         for (key, unit) in counted.filter(|(key, _)| step.action.args.0.contains_key(key)) {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use firedrill_world::micros;
 
 use super::numbers::TIMES;
-use super::tree::Part;
+use super::tree::{Edit, Part};
 use crate::file::Form;
 use crate::scenario::{Act, Cast, Expect, Moment, Start, Step, Value, Window, earliest};
 
@@ -86,16 +86,37 @@ pub fn shorter_gaps<T: Scripted>(scenario: &T) -> Vec<Part<T>> {
         value: Box::new(move |scenario: &T| gap(scenario, rank).map_or(0, |(_, length)| micros(length))),
         floor: 0,
         grains: TIMES,
-        set: Box::new(move |scenario: &mut T, us| {
-            let Some((end, length)) = gap(scenario, rank) else { return };
-            scenario.moments_mut(&mut |moment| {
-                if *moment >= end {
-                    *moment = moment.saturating_sub(length) + Duration::from_micros(us);
-                }
-            });
-        }),
+        set: Box::new(move |scenario: &mut T, us| set_gap(scenario, rank, Duration::from_micros(us))),
     };
     (0..scenario.moments().len()).rev().map(part).collect()
+}
+
+/// The same in one to four runs for each gap, where a binary search takes about eight.
+pub(super) fn coarser_gaps<T: Scripted>(scenario: &T) -> Vec<Part<T>> {
+    const LENGTHS_S: [u64; 4] = [1, 3, 10, 30];
+
+    if scenario.has_timed_expectation() {
+        return Vec::new();
+    }
+
+    let edit = |rank: usize, length: Duration| -> Edit<T> {
+        Box::new(move |scenario| {
+            if gap(scenario, rank).is_some_and(|(_, now)| now > length) {
+                set_gap(scenario, rank, length);
+            }
+        })
+    };
+    let part = |rank| Part::Edits(LENGTHS_S.map(|seconds| edit(rank, Duration::from_secs(seconds))).into());
+    (0..scenario.moments().len()).rev().map(part).collect()
+}
+
+fn set_gap(scenario: &mut impl Scripted, rank: usize, new_length: Duration) {
+    let Some((end, length)) = gap(scenario, rank) else { return };
+    scenario.moments_mut(&mut |moment| {
+        if *moment >= end {
+            *moment = moment.saturating_sub(length) + new_length;
+        }
+    });
 }
 
 /// A moment by its rank, and the time since the one before.

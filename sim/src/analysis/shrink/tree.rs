@@ -5,7 +5,8 @@
 //! Absent: running anything, and what the thing is.
 
 use std::collections::{BTreeSet, VecDeque};
-use std::vec;
+use std::ops::Range;
+use std::rc::Rc;
 
 use super::lists::{Deletion, Pairs};
 use super::numbers::Quantity;
@@ -55,11 +56,22 @@ pub enum Stage<T> {
     End,
 }
 
-enum Running<T> {
-    List(T, Keep<T>, Deletion),
-    Pairs(T, Keep<T>, Pairs),
-    Number(T, Set<T>, Quantity),
-    Edits(vec::IntoIter<Edit<T>>, Option<Edit<T>>),
+/// The search through one part.
+#[derive(Clone)]
+struct Running<T> {
+    part: Rc<Part<T>>,
+    /// The smallest thing when it began.
+    whole: T,
+    position: Position,
+}
+
+#[derive(Clone)]
+enum Position {
+    List(Deletion),
+    Pairs(Pairs),
+    Number(Quantity),
+    /// The edits that are left, and the current one.
+    Edits(Range<usize>, Option<usize>),
 }
 
 /// What is special about the thing that is made smaller.
@@ -73,15 +85,16 @@ pub struct Shape<T> {
 }
 
 /// A thing, everything smaller that has yet to be tried, and everything that has been.
+#[derive(Clone)]
 pub struct Tree<T> {
-    shape: Shape<T>,
+    shape: Rc<Shape<T>>,
     /// What is proposed.
     current: T,
     /// The smallest that is known to fail.
     kept: T,
     /// The search under way, and those that follow it in this stage.
     search: Option<Running<T>>,
-    waiting: VecDeque<Part<T>>,
+    waiting: VecDeque<Rc<Part<T>>>,
     stage: usize,
     /// Whether something got smaller since the first stage began.
     smaller: bool,
@@ -95,7 +108,7 @@ impl<T: Clone> Tree<T> {
         let mut tree = Self {
             current: whole.clone(),
             tried: BTreeSet::from([(shape.fingerprint)(&whole)]),
-            shape,
+            shape: Rc::new(shape),
             kept: whole,
             search: None,
             waiting: VecDeque::new(),
@@ -104,6 +117,26 @@ impl<T: Clone> Tree<T> {
         };
         tree.enter();
         tree
+    }
+
+    /// The proposals that follow if the current one fails, and then none.
+    pub(super) fn if_it_fails(&self) -> impl Iterator<Item = T> {
+        self.preview(Self::simplify)
+    }
+
+    /// The proposals that follow if none fails.
+    pub(super) fn if_it_passes(&self) -> impl Iterator<Item = T> {
+        self.preview(Self::complicate)
+    }
+
+    fn preview(&self, mut step: fn(&mut Self) -> bool) -> impl Iterator<Item = T> {
+        let mut copy = None;
+        std::iter::from_fn(move || {
+            let tree = copy.get_or_insert_with(|| self.clone());
+            let has_next = step(tree);
+            step = Self::complicate;
+            has_next.then(|| tree.current())
+        })
     }
 
     /// Goes to the next proposal that was not made before. `moved` tells whether the search under way has one.
@@ -119,7 +152,7 @@ impl<T: Clone> Tree<T> {
                     self.current = self.kept.clone();
                     return false;
                 };
-                let mut search = part.begin(&self.kept);
+                let mut search = Running::begin(part, &self.kept);
                 moved = search.simplify();
                 self.search = Some(search);
             }
@@ -139,7 +172,7 @@ impl<T: Clone> Tree<T> {
         loop {
             match (self.shape.stage)(&self.kept, self.stage) {
                 Stage::Parts(parts) => {
-                    self.waiting = parts.into();
+                    self.waiting = parts.into_iter().map(Rc::new).collect();
                     return true;
                 }
                 Stage::Again if self.smaller => (self.stage, self.smaller) = (0, false),
@@ -170,53 +203,52 @@ impl<T: Clone> Search for Tree<T> {
     }
 }
 
-impl<T: Clone> Part<T> {
-    fn begin(self, kept: &T) -> Running<T> {
-        let whole = kept.clone();
-        match self {
-            Self::List(length, keep) => Running::List(whole, keep, Deletion::new(length(kept))),
-            Self::Pairs(length, keep) => Running::Pairs(whole, keep, Pairs::new(length(kept))),
-            Self::Number { value, floor, grains, set } => {
-                Running::Number(whole, set, Quantity::new(value(kept), floor, grains))
-            }
-            Self::Edits(edits) => Running::Edits(edits.into_iter(), None),
-        }
-    }
-}
-
 impl<T: Clone> Running<T> {
-    fn candidate(&self, kept: &T) -> T {
-        let changed = |whole: &T, change: &dyn Fn(&mut T)| {
-            let mut changed = whole.clone();
-            change(&mut changed);
-            changed
+    fn begin(part: Rc<Part<T>>, kept: &T) -> Self {
+        let position = match &*part {
+            Part::List(length, _) => Position::List(Deletion::new(length(kept))),
+            Part::Pairs(length, _) => Position::Pairs(Pairs::new(length(kept))),
+            Part::Number { value, floor, grains, .. } => {
+                Position::Number(Quantity::new(value(kept), *floor, grains))
+            }
+            Part::Edits(edits) => Position::Edits(0..edits.len(), None),
         };
-        match self {
-            Self::List(whole, keep, deletion) => changed(whole, &|thing| keep(thing, &deletion.current())),
-            Self::Pairs(whole, keep, pairs) => changed(whole, &|thing| keep(thing, &pairs.current())),
-            Self::Number(whole, set, quantity) => changed(whole, &|thing| set(thing, quantity.current())),
-            Self::Edits(_, edit) => changed(kept, &|thing| edit.iter().for_each(|edit| edit(thing))),
+        Self { part, whole: kept.clone(), position }
+    }
+
+    fn candidate(&self, kept: &T) -> T {
+        let mut thing =
+            if let Position::Edits(..) = self.position { kept.clone() } else { self.whole.clone() };
+        match (&*self.part, &self.position) {
+            (Part::List(_, keep), Position::List(deletion)) => keep(&mut thing, &deletion.current()),
+            (Part::Pairs(_, keep), Position::Pairs(pairs)) => keep(&mut thing, &pairs.current()),
+            (Part::Number { set, .. }, Position::Number(quantity)) => set(&mut thing, quantity.current()),
+            (Part::Edits(edits), Position::Edits(_, current)) => {
+                current.iter().for_each(|index| edits[*index](&mut thing))
+            }
+            _ => unreachable!("a position is made from its part"),
         }
+        thing
     }
 
     fn simplify(&mut self) -> bool {
-        match self {
-            Self::List(_, _, deletion) => deletion.simplify(),
-            Self::Pairs(_, _, pairs) => pairs.simplify(),
-            Self::Number(_, _, quantity) => quantity.simplify(),
-            Self::Edits(waiting, edit) => {
-                *edit = waiting.next();
-                edit.is_some()
+        match &mut self.position {
+            Position::List(deletion) => deletion.simplify(),
+            Position::Pairs(pairs) => pairs.simplify(),
+            Position::Number(quantity) => quantity.simplify(),
+            Position::Edits(left, current) => {
+                *current = left.next();
+                current.is_some()
             }
         }
     }
 
     fn complicate(&mut self) -> bool {
-        match self {
-            Self::List(_, _, deletion) => deletion.complicate(),
-            Self::Pairs(_, _, pairs) => pairs.complicate(),
-            Self::Number(_, _, quantity) => quantity.complicate(),
-            Self::Edits(..) => self.simplify(),
+        match &mut self.position {
+            Position::List(deletion) => deletion.complicate(),
+            Position::Pairs(pairs) => pairs.complicate(),
+            Position::Number(quantity) => quantity.complicate(),
+            Position::Edits(..) => self.simplify(),
         }
     }
 }

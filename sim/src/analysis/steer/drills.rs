@@ -28,6 +28,11 @@ pub trait Drills {
     /// Plays a drill. What it reached, if it passed.
     fn reach(&self, drill: &Self::Drill) -> Option<Reached>;
 
+    /// Whether runs are cheap enough to try each kept drill without each of its steps.
+    fn is_worth_shrinking(&self) -> bool {
+        true
+    }
+
     /// The text of its scenario file.
     fn write(&self, drill: &Self::Drill, name: &str, about: &str) -> String;
 }

@@ -94,7 +94,9 @@ fn shrunk<G: Drills>(
             .is_some_and(|reached| news.iter().all(|reason| reached.all().any(|one| one == reason)))
     };
     let mut least = drill.clone();
-    for step in (0..drills.outline(drill).steps.len()).rev().take_while(|_| !hurry()) {
+    for step in
+        (0..drills.outline(drill).steps.len()).rev().take_while(|_| drills.is_worth_shrinking() && !hurry())
+    {
         let mut outline = drills.outline(&least);
         // A host that nobody starts any more takes other steps with it.
         if step < outline.steps.len() {

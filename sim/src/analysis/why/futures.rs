@@ -49,6 +49,7 @@ pub(super) struct Futures<'a> {
     drill: &'a dyn Replay,
     symptom: &'a Symptom,
     jobs: usize,
+    futures_max: usize,
     stop: &'a Stop,
     progress: &'a dyn Fn(usize),
     /// Of each moment, by their numbers. `None` where a run said nothing.
@@ -60,15 +61,16 @@ impl<'a> Futures<'a> {
         drill: &'a dyn Replay,
         symptom: &'a Symptom,
         jobs: usize,
+        futures_max: usize,
         stop: &'a Stop,
         progress: &'a dyn Fn(usize),
     ) -> Self {
-        Self { drill, symptom, jobs: jobs.max(1), stop, progress, played: BTreeMap::new() }
+        Self { drill, symptom, jobs: jobs.max(1), futures_max, stop, progress, played: BTreeMap::new() }
     }
 
-    /// Whether futures were left unplayed because time was up.
+    /// Whether futures were left unplayed because of a limit.
     pub(super) fn is_cut_short(&self) -> bool {
-        self.stop.is_due() && self.all().any(|run| run.is_none())
+        self.all().count() > self.futures_max || self.stop.is_due() && self.all().any(|run| run.is_none())
     }
 
     /// Whether each of the first `count` futures of a moment fails. Those that are new are played, and keep their story from
@@ -86,7 +88,9 @@ impl<'a> Futures<'a> {
             varies_steps_until: (varied == Varied::Steps).then_some(Instant::from_micros(self.symptom.at_us)),
         };
         let new: Vec<Branch> = (self.of(varied, at_us).len()..count).map(branch).collect();
-        let runs = self.play_all(&new, story);
+        let allowed = self.futures_max.saturating_sub(self.all().count()).min(new.len());
+        let mut runs = self.play_all(&new[..allowed], story);
+        runs.resize(new.len(), None);
         self.played.entry((varied, at_us)).or_default().extend(runs);
         self.of(varied, at_us)[..count].iter().map(|run| run.as_ref().map(|run| self.fails(run))).collect()
     }

@@ -52,21 +52,21 @@ pub struct Effort {
 /// Finds out when the failure of a run became inevitable. `original` is that run [with its story](Run::with_story). `None` if it
 /// passed.
 pub fn why(drill: &dyn Replay, original: &Run, effort: Effort) -> Option<Why> {
-    until(drill, (original, drill.needs()), effort, &Stop::default(), &|_| ())
+    until(drill, (original, drill.needs()), effort, (usize::MAX, &Stop::default()), &|_| ())
 }
 
-/// The same with the futures that were played before `stop` was due. `progress` is told how many there are so far.
+/// The same with at most `futures_max` futures, and none after `stop` is due. `progress` is told how many there are so far.
 pub(crate) fn until(
     drill: &dyn Replay,
     (original, needs): (&Run, Option<Needs>),
     effort: Effort,
-    stop: &Stop,
+    (futures_max, stop): (usize, &Stop),
     progress: &dyn Fn(usize),
 ) -> Option<Why> {
     let symptom = original.symptoms.first()?;
     let cuts: BTreeSet<u64> = original.moments().flat_map(|at_us| [at_us, at_us + 1]).collect();
     let mut inquiry = Inquiry {
-        futures: Futures::new(drill, symptom, effort.jobs, stop, progress),
+        futures: Futures::new(drill, symptom, effort.jobs, futures_max, stop, progress),
         original,
         steps: drill.steps(),
         cuts: cuts.into_iter().collect(),

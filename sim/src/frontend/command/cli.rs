@@ -9,7 +9,7 @@ use clap::{Arg, Args, CommandFactory, Parser, Subcommand, value_parser};
 use super::called::name;
 use super::keep::KeepArgs;
 use super::look::LookArgs;
-use super::options::{CampaignArgs, CaseArgs, RunFormat, StoryFormat, seed, time};
+use super::options::{CampaignArgs, CaseArgs, RunFormat, StoryFormat, cores, jobs, seed, time};
 use super::topics;
 use super::why::SearchArgs;
 use crate::backend::Backend;
@@ -115,6 +115,39 @@ pub(crate) enum Command {
     Help(HelpArgs),
 }
 
+impl Command {
+    /// The value of `--jobs`, or its default.
+    pub(super) fn jobs(&self) -> usize {
+        // The runs of a test may share statics, and only those who fuzz have had a reason to say so.
+        let usual = if super::called::is_test() { 1 } else { cores() };
+        match self {
+            Self::Fuzz(args) => args.campaign.jobs(),
+            Self::Why(args) => args.search.jobs.map_or_else(cores, usize::from),
+            Self::Run(RunArgs { parallel, .. })
+            | Self::Shrink(ShrinkArgs { parallel, .. })
+            | Self::Explain(ExplainArgs { parallel, .. })
+            | Self::Report(ReportArgs { parallel, .. }) => parallel.jobs.map_or(usual, usize::from),
+            Self::Keep(_)
+            | Self::Look(_)
+            | Self::Replay(_)
+            | Self::Merge(_)
+            | Self::Init(_)
+            | Self::Validate(_)
+            | Self::List
+            | Self::Schema(_)
+            | Self::Completions(_)
+            | Self::Help(_) => 1,
+        }
+    }
+}
+
+#[derive(Debug, Clone, Args)]
+pub(crate) struct JobsArg {
+    /// Simulations to run in parallel; the result does not depend on it [default: the number of cores]
+    #[arg(long, short, value_name = "N", value_parser = jobs, allow_negative_numbers = true)]
+    jobs: Option<u16>,
+}
+
 /// `firedrill run`.
 #[derive(Debug, Clone, Args)]
 #[command(after_help = "\
@@ -160,6 +193,8 @@ pub(crate) struct RunArgs {
     /// Show every line of the timeline, even when running several drills
     #[arg(long, short)]
     pub(crate) verbose: bool,
+    #[command(flatten)]
+    pub(crate) parallel: JobsArg,
 }
 
 /// `firedrill fuzz`.
@@ -207,7 +242,7 @@ pub(crate) struct FuzzArgs {
     /// unsynced data mixed, lost, kept and torn. --seeds then selects runs by number
     #[arg(long, requires = "file", conflicts_with_all = ["steer", "corpus", "until_quiet", "seed_from_commit"])]
     pub(crate) crash_points: bool,
-    /// Real time for shrinking all findings; 0s only removes steps that never fired [default: the budget, else up to 10min per cause]
+    /// Real time for shrinking all findings; 0s only removes steps that never fired [default: the budget, else a fixed amount of simulated work]
     #[arg(long, value_name = "TIME", value_parser = time)]
     pub(crate) shrink_for: Option<Duration>,
     /// Also write an HTML report of failures and coverage
@@ -272,12 +307,14 @@ pub(crate) struct ShrinkArgs {
     /// Where to write the small drill [default: standard output]
     #[arg(long, short, value_name = "FILE")]
     pub(crate) out: Option<PathBuf>,
-    /// Real time that the search may take; most searches end within a second
-    #[arg(long, value_name = "TIME", default_value = "30s", value_parser = time)]
-    pub(crate) budget: Duration,
+    /// Real time that the search may take [default: a fixed amount of simulated work]
+    #[arg(long, value_name = "TIME", value_parser = time)]
+    pub(crate) budget: Option<Duration>,
     /// Do not remove or rename nodes
     #[arg(long)]
     pub(crate) keep_nodes: bool,
+    #[command(flatten)]
+    pub(crate) parallel: JobsArg,
 }
 
 /// `firedrill explain`.
@@ -305,6 +342,8 @@ pub(crate) struct ExplainArgs {
     /// Output format
     #[arg(long, value_enum, default_value_t = StoryFormat::Text)]
     pub(crate) format: StoryFormat,
+    #[command(flatten)]
+    pub(crate) parallel: JobsArg,
 }
 
 /// `firedrill why`.
@@ -326,7 +365,7 @@ pub(crate) struct WhyArgs {
     /// How closely to look.
     #[command(flatten)]
     pub(crate) search: SearchArgs,
-    /// Stop after this much real time, and report the result so far [default: 50s for programs, else 3min; none with --moments or --futures]
+    /// Stop after this much real time, and report the result so far [default: a fixed amount of simulated work; no limit with --moments or --futures]
     #[arg(long, value_name = "TIME", value_parser = time)]
     pub(crate) budget: Option<Duration>,
 }
@@ -348,6 +387,8 @@ pub(crate) struct ReportArgs {
     /// Where to write the report [default: a file with the scenario's name, in this folder]
     #[arg(long, short, value_name = "FILE")]
     pub(crate) out: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) parallel: JobsArg,
 }
 
 /// `firedrill replay`.

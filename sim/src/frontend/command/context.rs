@@ -51,6 +51,26 @@ impl<'a> Context<'a> {
         self.backends[self.backends.len() - 1]
     }
 
+    /// Makes copies without the streams, for other threads.
+    pub(super) fn silent(&self) -> impl Fn() -> Self + Sync + use<'a> {
+        let Self { backends, folder, .. } = *self;
+        let program = self.program.clone();
+        let settings = self.settings.clone();
+        let stop = self.stop.clone();
+
+        // A sink has no size, so nothing is leaked.
+        let sink = || Box::leak(Box::new(std::io::sink()));
+        move || Self {
+            backends,
+            folder,
+            program: program.clone(),
+            settings: settings.clone(),
+            stop: stop.clone(),
+            out: sink(),
+            err: sink(),
+        }
+    }
+
     /// The back end that a scenario is meant for.
     pub(super) fn choose(&self, source: &Source) -> Result<&'a dyn Backend, Halt> {
         let table = source.table();

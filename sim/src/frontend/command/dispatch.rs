@@ -161,8 +161,11 @@ fn dispatch(context: &mut Context<'_>, arguments: Vec<OsString>) -> Result<Exit,
         }
     }
     context.stop = Stop::on_interrupt();
+    let jobs = command.jobs();
+    context.backends.iter().for_each(|backend| backend.set_jobs(jobs));
+
     match command {
-        Command::Run(args) => running::run(context, &args),
+        Command::Run(args) => running::run(context, &args, jobs),
         Command::Fuzz(args) => fuzz::fuzz(context, &args),
         Command::Keep(args) => keep::keep(context, &args),
         Command::Shrink(args) => shrink::shrink(context, &args),

@@ -37,12 +37,22 @@ fn tell(context: &mut Context<'_>, args: &ExplainArgs) -> Result<Exit, Halt> {
         let advice = "`run --verbose` shows every line of our cluster";
         return Err(format!("--on, --from and --until are for programs and state machines; {advice}").into());
     }
-    if case.backend.is_foreign() {
-        context.play_steady(&case, "explain", &Play { story: false, ..how.clone() })?;
-    }
     let began = crate::stop::now();
     let (outcome, story) = context.guarded(&case, "explain", &how, || case.drill.explain(&how))?;
     let played = context.played(&case, "explain", outcome, None, began.elapsed())?;
+
+    if case.backend.is_foreign() && story.second_digest != Some(played.outcome.record.digest) {
+        context.play_steady(&case, "explain", &Play { story: false, may_reuse: true, ..how })?;
+
+        if story.second_digest.is_some() && played.outcome.record.void.is_none() {
+            let advice = super::called::divergence_advice(None);
+            return Err(Halt::NotDeterministic(format!(
+                "not deterministic: two runs of seed {} have different digests\n{advice}",
+                played.outcome.seed
+            )));
+        }
+    }
+
     let Context { out, err, stop, .. } = context;
     if args.format == StoryFormat::Json {
         let mut document = json::run(&played);
@@ -87,7 +97,7 @@ pub(super) fn report(context: &mut Context<'_>, args: &ReportArgs) -> Result<Exi
     let case = single_run(context, &args.case.file, args.case.seed)?;
     let to = args.out.clone().unwrap_or_else(|| PathBuf::from(format!("{}.html", case.drill.head().name)));
     files::writable(&to)?;
-    let how = Play { trace: true, ..context.how(&case, args.case.seed) };
+    let how = Play { trace: true, may_reuse: true, ..context.how(&case, args.case.seed) };
     let played = context.play(&case, "report", &how, false)?;
     played
         .outcome

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use super::called::{self, is_test};
 use super::folder::Folder;
@@ -19,33 +19,18 @@ use crate::file::refusal;
 use crate::record::identity;
 use crate::scenario::{FaultSet, FindingOptions, with_backend};
 use crate::shrink::Symptoms;
-use crate::stop::{Stop, now};
+use crate::stop::{Allowance, Stop};
 use crate::terminal::style::{FAINT, paint};
 
 /// The seeds of one rule whose causes are looked for. Each identity gets at least one.
 const SEEDS_PER_RULE: usize = 5;
 /// The seeds that `run` plays for the drill of a failing cell. That drill is long, and strikes several times.
 const CELL_SEEDS: u64 = 3;
-/// Without a budget: the runs that one cause of a foreign system may take, and the bounds on their time. A fixed time would leave
+/// Without a budget: the runs that one cause of a foreign system may take, and the bounds on their nominal cost. A fixed cost would leave
 /// the findings of a slow stack without an anchor.
 const RUNS_PER_CAUSE: u32 = 100;
 const CAUSE_TAKES_MIN: Duration = Duration::from_secs(90);
 const CAUSE_TAKES_MAX: Duration = Duration::from_secs(600);
-
-/// Real time that is shared out among the work that is left.
-#[derive(Clone, Copy)]
-struct Budget(Option<Instant>);
-
-impl Budget {
-    fn of(time: Option<Duration>) -> Self {
-        Self(time.and_then(|time| now().checked_add(time)))
-    }
-
-    fn share(self, parts: usize) -> Option<Duration> {
-        let left = self.0?.saturating_duration_since(now());
-        Some(left / u32::try_from(parts.max(1)).unwrap_or(u32::MAX))
-    }
-}
 
 /// The findings of one campaign.
 pub(super) struct Findings<'a> {
@@ -55,7 +40,7 @@ pub(super) struct Findings<'a> {
     folder: Folder<'a>,
     /// The names of the files that were written during the campaign, by seed.
     early: BTreeMap<u64, String>,
-    /// The real time of one drill of a foreign system.
+    /// The nominal cost of one drill of a foreign system.
     drill_takes: Duration,
     interrupt: Stop,
 }
@@ -78,25 +63,24 @@ impl<'a> Findings<'a> {
         (!self.folder.lost.contains(&name)).then(|| self.folder.file(&name, "toml"))
     }
 
-    /// Analyses all failures, within `budget` if there is one, and says on `progress` what it is at.
+    /// Analyses all failures, within `budget`, and says on `progress` what it is at.
     pub(super) fn analyse(
         &mut self,
         report: &mut Report,
-        budget: Option<Duration>,
+        budget: &Allowance,
         progress: &mut dyn Write,
     ) -> Result<(), Halt> {
         for failed in &report.failures {
             self.write_early(report, failed);
         }
 
-        if !report.failures.is_empty() && !self.interrupt.within(budget).is_due() {
+        if !report.failures.is_empty() && !budget.stop(&self.interrupt).is_due() {
             let line = "grouping and shrinking the failures; Ctrl-C keeps them as they are, and --shrink-for sets a limit";
             writeln!(progress, "{}", paint(FAINT, line))?;
         }
 
-        let budget = Budget::of(budget);
         for index in 0..report.failures.len() {
-            let share = Budget::of(budget.share(report.failures.len() - index));
+            let share = &budget.share(1, report.failures.len() - index);
             let failed = &report.failures[index];
             let causes = self.causes(report, failed, share, progress)?;
 
@@ -114,11 +98,11 @@ impl<'a> Findings<'a> {
         &mut self,
         report: &Report,
         failed: &Failed,
-        budget: Budget,
+        budget: &Allowance,
         progress: &mut dyn Write,
     ) -> Result<Vec<CauseGroup>, Halt> {
         let causes = Causes { generator: self.generator, report, failed };
-        let stop = self.interrupt.within(budget.share(3));
+        let stop = budget.share(1, 3).stop(&self.interrupt);
         let seeds = causes.seeds(&stop);
 
         let identities = report.failures.iter().filter(|other| other.failure == failed.failure).count();
@@ -150,7 +134,7 @@ impl<'a> Findings<'a> {
 
             let mut draft = self.draft(report, failed, seed, &suspect.left_out);
             draft.set_facts(suspect.facts.clone());
-            let stop = self.shrink(&mut draft, budget.share(suspects.len() - done), suspect.run_takes)?;
+            let stop = self.shrink(&mut draft, &budget.share(1, suspects.len() - done), suspect.run_takes)?;
 
             // Shrinking may also replace a fault by a milder one, which other seeds of this cause do not have.
             let left = draft.drill.faults();
@@ -181,10 +165,10 @@ impl<'a> Findings<'a> {
         &mut self,
         report: &Report,
         failed: &Failed,
-        budget: Budget,
+        budget: &Allowance,
     ) -> Result<Option<Found>, Halt> {
         let Some(mut draft) = self.first_draft(report, failed) else { return Ok(None) };
-        let stop = self.shrink(&mut draft, budget.share(1), Duration::ZERO)?;
+        let stop = self.shrink(&mut draft, budget, Duration::ZERO)?;
         self.finish(report, failed, draft, &stop).map(Some)
     }
 
@@ -210,17 +194,15 @@ impl<'a> Findings<'a> {
     }
 
     /// Shrinks and anchors a drill. Returns the end of its time, of which a part is left to measure it.
-    fn shrink(&self, draft: &mut Draft, budget: Option<Duration>, run_takes: Duration) -> Result<Stop, Halt> {
-        let usual = (run_takes * RUNS_PER_CAUSE).clamp(CAUSE_TAKES_MIN, CAUSE_TAKES_MAX);
-        let time = budget.or(self.backend.is_foreign().then_some(usual));
-        let [shrinking, anchoring, all] = stages(&self.interrupt, time);
-
+    fn shrink(&self, draft: &mut Draft, budget: &Allowance, run_takes: Duration) -> Result<Stop, Halt> {
+        let allowance = if let Allowance::Unlimited = budget { &usual_allowance(run_takes) } else { budget };
+        let [shrinking, anchoring, all] = stages(&self.interrupt, allowance);
         if !shrinking.is_due() {
             draft.shrink(&called::name(), &shrinking, Some(&anchoring), &self.interrupt)?;
         }
 
         // The slowest systems run out of time, and need the measurement most: it bounds what their findings cost to play.
-        Ok(if budget.is_some() { all } else { self.interrupt.clone() })
+        Ok(if matches!(budget, Allowance::Until(_)) { all } else { self.interrupt.clone() })
     }
 
     /// Measures and records a finding, and writes its files.
@@ -356,9 +338,14 @@ impl<'a> Findings<'a> {
     }
 }
 
+/// What one cause may take without a budget, if a run has this nominal cost.
+pub(super) fn usual_allowance(run_takes: Duration) -> Allowance {
+    Allowance::of_work((run_takes * RUNS_PER_CAUSE).clamp(CAUSE_TAKES_MIN, CAUSE_TAKES_MAX))
+}
+
 /// When the shrinking, the anchoring and the measuring of one finding end.
-pub(super) fn stages(interrupt: &Stop, time: Option<Duration>) -> [Stop; 3] {
-    [35, 80, 100].map(|percent| interrupt.within(time.map(|time| time / 100 * percent)))
+pub(super) fn stages(interrupt: &Stop, allowance: &Allowance) -> [Stop; 3] {
+    [35, 80, 100].map(|percent| allowance.share(percent, 100).stop(interrupt))
 }
 
 /// The finding of another wrong history of the same service that needs these faults.

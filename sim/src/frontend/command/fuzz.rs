@@ -25,13 +25,13 @@ use crate::scenario::KnownFailure;
 use crate::scenario::USUAL_SEEDS;
 use crate::scenario::stack::SETUP;
 use crate::seeds::Seeds;
-use crate::stop::now;
+use crate::stop::{Allowance, now};
 use crate::terminal::style::{BAD, FAINT, paint};
 
-/// How long a test shrinks its findings.
+/// The nominal cost for which a test shrinks its findings.
 const TEST_SHRINKS_FOR: Duration = Duration::from_secs(60);
 
-/// How long the campaign of a test goes on once it has failed. A drill in which a client hangs can take seconds on turmoil.
+/// The same for the drills of a test after its first failure. A drill in which a client hangs can take seconds on turmoil.
 const FAILED_TEST_GOES_ON: Duration = Duration::from_secs(10);
 
 /// Plays the campaign that the arguments describe.
@@ -64,6 +64,7 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
         corpus: &corpus,
         crash_points: args.crash_points,
         faults: &args.faults,
+        stop: &context.stop,
     };
     let shows_progress =
         !options.quiet && like.as_ref().is_some_and(|like| crate::backend::names_program(&like.table()));
@@ -104,8 +105,11 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
             show_hung(&*generator, &report, context.err)?;
         }
 
-        let budget =
-            args.shrink_for.or(options.budget).or(super::called::is_test().then_some(TEST_SHRINKS_FOR));
+        let budget = match args.shrink_for.or(options.budget) {
+            Some(time) => Allowance::of_real_time(time),
+            None if super::called::is_test() => Allowance::of_work(TEST_SHRINKS_FOR),
+            None => Allowance::Unlimited,
+        };
         let progress: &mut dyn Write = if options.quiet { &mut io::sink() } else { context.err };
         for KnownFailure { text, .. } in &generator.options().known {
             if !report.basis.known.contains_key(text) {
@@ -116,7 +120,7 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
             }
         }
 
-        findings.analyse(&mut report, budget, progress)?;
+        findings.analyse(&mut report, &budget, progress)?;
         findings.keep_unchecked(&mut report);
         findings.keep_exits(&mut report);
         findings.keep_failing_cells(&mut report);
@@ -181,15 +185,18 @@ fn crash_points(all: Option<u64>, asked: Option<Seeds>) -> Result<Seeds, String>
     }
 }
 
-/// A campaign proves nothing unless its drills repeat. Returns the time of one play, or zero if none was needed.
+/// A campaign proves nothing unless its drills repeat. Returns the nominal cost of one run, or zero if none was needed.
 fn repeats(backend: &dyn Backend, generator: &dyn Generator, plan: &Plan) -> Result<Duration, Halt> {
     let Some(seed) = plan.shard.nth(plan.seeds, 0).filter(|_| backend.is_foreign()) else {
         return Ok(Duration::ZERO);
     };
-    let began = now();
-
     // Most of a budget is for the campaign itself.
-    let play = Play { stop: plan.stop.within(plan.budget.map(|budget| budget / 4)), ..Play::default() };
+    let play = Play {
+        stop: plan.stop.within(plan.budget.map(|budget| budget / 4)),
+        may_reuse: true,
+        has_two_jobs: plan.jobs > 1,
+        ..Play::default()
+    };
     match replay::replay(&*generator.drill(0, seed).0, None, &play) {
         Ok((outcome, Comparison::NotDeterministic(difference))) => Err(text::parted(&outcome, &difference)),
         // Every other seed would say the same.
@@ -197,7 +204,8 @@ fn repeats(backend: &dyn Backend, generator: &dyn Generator, plan: &Plan) -> Res
             Err(format!("the stack does not come up: {}; `{} run` shows what it prints", broken.fact, name())
                 .into())
         }
-        Ok(_) | Err(Halt::Stopped(_)) => Ok(began.elapsed() / 2),
+        Ok((outcome, _)) => Ok(outcome.record.cost.setup + outcome.record.cost.drill),
+        Err(Halt::Stopped(_)) => Ok(plan.budget.unwrap_or_default() / 8),
         Err(halt) => Err(halt),
     }
 }
@@ -215,7 +223,7 @@ fn play(
         (args.campaign.quiet, args.seeds.is_some() || args.crash_points || !args.campaign.is_open_ended());
     let mut meter = Meter::new("seeds", plan.shard.count(plan.seeds), quiet, ends);
     let (mut hangs, mut announced) = (Hangs::default(), BTreeSet::new());
-    let (is_in_a_hurry, mut failed_at) = (super::called::is_test() && plan.budget.is_none(), None);
+    let after_failure = (super::called::is_test() && plan.budget.is_none()).then_some(FAILED_TEST_GOES_ON);
     let mut watch = |Progress { report, running }: &Progress<'_>| {
         for failed in report.failures.iter().filter(|failed| announced.insert(failed.identity.clone())) {
             let so_far = Report { faults: args.faults.iter().cloned().collect(), ..(*report).clone() };
@@ -240,21 +248,32 @@ fn play(
         // A foreign node that is stuck keeps its core for good, and so would the next one.
         let has_lost_a_core =
             backend.is_foreign() && report.failures.iter().any(|failed| !failed.hung.is_empty());
-        failed_at = failed_at.or_else(|| (is_in_a_hurry && !report.failures.is_empty()).then(now));
-        let has_enough = failed_at.is_some_and(|at| at.elapsed() > FAILED_TEST_GOES_ON);
         match hangs.look(running, backend.is_foreign()) {
             Some(seed) => Wish::Abandon { seed },
-            None if has_lost_a_core || has_enough => Wish::Finish,
+            None if has_lost_a_core => Wish::Finish,
             None => Wish::GoOn,
         }
     };
-    let played = campaign::play(generator, plan, &mut |job| drop(std::thread::spawn(job)), &mut watch);
+    let played = campaign::play_limited(
+        generator,
+        plan,
+        after_failure,
+        &mut |job| drop(std::thread::spawn(job)),
+        &mut watch,
+    );
     meter.clear();
     let mut report = played?;
     report.faults = args.faults.iter().cloned().collect();
     report.judge(&backend.terms(&report));
     if !quiet {
         writeln!(context.err, "{}", paint(FAINT, meter.summary(report.totals.seeds)))?;
+
+        if after_failure.is_some() && !report.complete && !report.failures.is_empty() && !plan.fail_fast {
+            writeln!(
+                context.err,
+                "note: the campaign of a test ends soon after its first failure; with --budget, it goes on"
+            )?;
+        }
     }
     Ok(report)
 }

@@ -5,6 +5,8 @@
 //! itself was.
 
 use std::collections::BTreeMap;
+use std::ops::ControlFlow;
+use std::path::Path;
 
 use super::cli::RunArgs;
 use super::context::{Case, Context};
@@ -14,15 +16,17 @@ use super::text::{self, Detail, Line, Page, Summary};
 use super::{files, json, seeds};
 use crate::backend::{Backend, Halt, Play};
 use crate::clients;
+use crate::cost::Costs;
 use crate::exit::Exit;
 use crate::file::{Found, has_extension};
+use crate::pool::in_order;
 use crate::results::{self, Format, RULES};
 use crate::terminal::style::{FAINT, count, paint};
 use crate::terminal::timeline::Fold;
 use crate::terminal::{self, wrap::width};
 
 /// Runs everything that the arguments name.
-pub(super) fn run(context: &mut Context<'_>, args: &RunArgs) -> Result<Exit, Halt> {
+pub(super) fn run(context: &mut Context<'_>, args: &RunArgs, jobs: usize) -> Result<Exit, Halt> {
     let paths = files::or(&args.paths, context.folder);
     let found = files::find(&paths)?;
     if found.is_empty() {
@@ -54,23 +58,88 @@ pub(super) fn run(context: &mut Context<'_>, args: &RunArgs) -> Result<Exit, Hal
         cases: Vec::new(),
         played: BTreeMap::new(),
     };
+
+    // Reading a file may unpack an image under a lock, which a worker process must not inherit.
+    let cases: Vec<_> = found.iter().map(|file| (file, teller.load(context, file))).collect();
+
+    // The name of a test and the costs of programs belong to this thread.
+    let jobs = if found.len() == 1 || args.verbose || super::called::is_test() { 1 } else { jobs };
+    let silent = context.silent();
+    let work = |(file, loaded): (_, Result<(Case<'_>, bool), Halt>)| {
+        (
+            file,
+            crate::cost::measured(args.verbose, || {
+                loaded.and_then(|(case, twice)| play(args, &mut silent(), &case, twice))
+            }),
+        )
+    };
+
     let mut gravest = None;
-    for (done, file) in found.iter().enumerate() {
-        let exit = match teller.drill(context, file) {
-            Ok(exit) => Some(exit),
-            Err(halt) => teller.halted(context, file, halt)?,
+    let mut left = found.len();
+    let end = in_order(cases.into_iter(), jobs, work, |(file, (played, costs)): (&Found, _)| {
+        let told = played.and_then(|played| teller.drill(context, &file.path, played, &costs));
+        let told = told.map(Some).or_else(|halt| teller.halted(context, file, halt));
+        let exit = match told.and_then(|exit| Ok(context.out.flush().map(|()| exit)?)) {
+            Ok(exit) => exit,
+            Err(halt) => return ControlFlow::Break(Err(halt)),
         };
-        context.out.flush()?;
+
         gravest = gravest.max(exit);
         if exit == Some(Exit::Interrupted) {
-            teller.summary.not_judged = found.len() - done;
-            break;
+            teller.summary.not_judged = left;
+            return ControlFlow::Break(Ok(()));
         }
-    }
+        left -= 1;
+        ControlFlow::Continue(())
+    });
+    end.break_value().transpose()?;
+
     teller.finish(context, gravest.unwrap_or(Exit::NothingRan))
 }
 
-/// Runs one drill after another and reports each as it ends.
+/// Plays the seeds of a drill. Returns the run to report.
+fn play(args: &RunArgs, context: &mut Context<'_>, case: &Case<'_>, twice: bool) -> Result<Played, Halt> {
+    let trace = args.report.is_some() || args.watch || args.format.drawn().is_some();
+    let RunArgs { seed, seeds, .. } = *args;
+    // The first of two runs can continue from the snapshot of the other seeds.
+    let may_reuse = twice && seed.is_none() && (seeds.is_some() || case.demands.finding.is_some());
+    let play = |context: &mut Context<'_>, seed| {
+        let case = case.clone().with_seed(seed);
+        context.play(&case, "run", &Play { trace, may_reuse, ..context.how(&case, seed) }, twice)
+    };
+
+    let how = context.how(case, seeds.map(|seeds| seeds.from));
+    let choice = match (&case.demands.finding, seeds) {
+        _ if seed.is_some() => return play(context, seed),
+        (Some(finding), _) => {
+            context.guarded(case, "run", &how, || seeds::of_finding(case, finding.seeds, seeds, &how.stop))?
+        }
+        (None, Some(seeds)) => {
+            context.guarded(case, "run", &how, || seeds::in_range(case, seeds, &how.stop))?
+        }
+        (None, None) => {
+            let played = play(context, None)?;
+            if played.fixed().is_none() || played.parted().is_some() {
+                return Ok(played);
+            }
+            context.guarded(case, "run", &how, || seeds::with_known_defect(case, &how.stop))?
+        }
+    };
+
+    let mut played = play(context, Some(choice.seed))?;
+    played.seeds = choice.played;
+    played.known_before = choice.known_before;
+    if played.exit() == Exit::Pass {
+        // Only a system that is not deterministic fails a seed and then passes it.
+        if let Some(failure) = choice.failure {
+            return Err(Halt::NotDeterministic(text::failed_once(choice.seed, &failure)));
+        }
+        played.outcome.record.basis.take_warnings(choice.warnings);
+    }
+    Ok(played)
+}
+
+/// Reports the drills in the order of their files.
 struct Teller<'a, 'b> {
     args: &'a RunArgs,
     format: Format,
@@ -85,18 +154,24 @@ struct Teller<'a, 'b> {
 }
 
 impl<'b> Teller<'_, 'b> {
+    /// Reads a file, and says whether it has to be played twice.
+    fn load(&mut self, context: &Context<'b>, file: &Found) -> Result<(Case<'b>, bool), Halt> {
+        let case = context.found_scenario(&file.path, file.from_folder)?;
+
+        // One run of a seed is worth nothing if the next one differs. That is a property of the system, not of the file.
+        let is_first = self.played.insert(case.backend.name(), case.backend).is_none();
+        let twice = self.args.twice || is_first && case.backend.is_foreign();
+        Ok((case, twice))
+    }
+
     fn drill(
         &mut self,
         context: &mut Context<'b>,
-        Found { path, from_folder, .. }: &Found,
+        path: &Path,
+        mut played: Played,
+        costs: &Costs,
     ) -> Result<Exit, Halt> {
         let args = self.args;
-        let case = context.found_scenario(path, *from_folder)?;
-        // One run of a seed is worth nothing if the next one differs. That is a property of the system, not of the file.
-        let is_first = self.played.insert(case.backend.name(), case.backend).is_none();
-        let twice = args.twice || is_first && case.backend.is_foreign();
-        let trace = args.report.is_some() || args.watch || args.format.drawn().is_some();
-        let mut played = self.play(context, &case, trace, twice)?;
         if args.twice {
             played.reproduce.push_str(" --twice");
         }
@@ -118,53 +193,10 @@ impl<'b> Teller<'_, 'b> {
             files::put(to, &text(&played.outcome.record.history))?;
         }
         self.tell(context, &played)?;
+        write!(context.err, "{}", text::costs::costs(costs))?;
         self.summary.add(&played);
         self.cases.push(played.case());
         Ok(played.exit())
-    }
-
-    /// Plays the seeds of a drill. Returns the run to report.
-    fn play(
-        &self,
-        context: &mut Context<'_>,
-        case: &Case<'_>,
-        trace: bool,
-        twice: bool,
-    ) -> Result<Played, Halt> {
-        let RunArgs { seed, seeds, .. } = *self.args;
-        let play = |context: &mut Context<'_>, seed| {
-            let case = case.clone().with_seed(seed);
-            context.play(&case, "run", &Play { trace, ..context.how(&case, seed) }, twice)
-        };
-
-        let how = context.how(case, seeds.map(|seeds| seeds.from));
-        let choice = match (&case.demands.finding, seeds) {
-            _ if seed.is_some() => return play(context, seed),
-            (Some(finding), _) => context
-                .guarded(case, "run", &how, || seeds::of_finding(case, finding.seeds, seeds, &how.stop))?,
-            (None, Some(seeds)) => {
-                context.guarded(case, "run", &how, || seeds::in_range(case, seeds, &how.stop))?
-            }
-            (None, None) => {
-                let played = play(context, None)?;
-                if played.fixed().is_none() || played.parted().is_some() {
-                    return Ok(played);
-                }
-                context.guarded(case, "run", &how, || seeds::with_known_defect(case, &how.stop))?
-            }
-        };
-
-        let mut played = play(context, Some(choice.seed))?;
-        played.seeds = choice.played;
-        played.known_before = choice.known_before;
-        if played.exit() == Exit::Pass {
-            // Only a system that is not deterministic fails a seed and then passes it.
-            if let Some(failure) = choice.failure {
-                return Err(Halt::NotDeterministic(text::failed_once(choice.seed, &failure)));
-            }
-            played.outcome.record.basis.take_warnings(choice.warnings);
-        }
-        Ok(played)
     }
 
     fn tell(&self, context: &mut Context<'_>, played: &Played) -> Result<(), Halt> {

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use super::context::{Case, Context};
+use crate::backend::Play;
 use crate::backend::{Halt, TrialResult};
 use crate::outcome::Failure;
 use crate::record::basis::Basis;
@@ -30,11 +31,11 @@ pub(super) struct Choice {
 /// Of a range of seeds: the first that does not go as its file says, or the last.
 pub(super) fn in_range(case: &Case<'_>, seeds: Seeds, stop: &Stop) -> Result<Choice, Halt> {
     let wanted = if case.demands.fails.is_some() { TrialResult::Known } else { TrialResult::Passed };
-    let mut play = case.drill.trials(stop);
+    let variant = |index| case.variant(seeds.from + index);
     let mut choice = Choice { seed: seeds.from, played: 1, ..Choice::default() };
 
-    while choice.seed + 1 < seeds.to {
-        let trial = play(case.variant(choice.seed))?;
+    for trial in case.drill.trials(seeds.count().saturating_sub(1), &variant, stop) {
+        let trial = trial?;
         if trial.result != wanted {
             return Ok(Choice { failure: trial.failure, ..choice });
         }
@@ -59,7 +60,12 @@ pub(super) fn of_finding(
     let least = asked.map_or(planned, |seeds| seeds.count());
     let most = if asked.is_some() { least } else { least.max(TRIES_MIN) };
 
-    let mut play = case.drill.trials(stop);
+    // Two batches, so that spare jobs do not play the further seeds, which are rarely needed.
+    let variant = |index| case.variant(first.wrapping_add(index));
+    let further = |index| variant(least + index);
+    let mut trials =
+        case.drill.trials(least, &variant, stop).chain(case.drill.trials(most - least, &further, stop));
+
     let mut choice = Choice { seed: first, ..Choice::default() };
     let mut has_passed = false;
     let mut is_known = false;
@@ -72,7 +78,7 @@ pub(super) fn of_finding(
         }
 
         let seed = first.wrapping_add(choice.played);
-        let trial = play(case.variant(seed))?;
+        let trial = trials.next().expect("there are `most` of them")?;
         choice.played += 1;
 
         match trial.result {
@@ -96,11 +102,11 @@ pub(super) fn of_finding(
 /// Of a file whose own seed does not show the defect of `fails`: a seed that does, or its own.
 pub(super) fn with_known_defect(case: &Case<'_>, stop: &Stop) -> Result<Choice, Halt> {
     let own = case.drill.head().seed;
-    let mut play = case.drill.trials(stop);
+    let variant = |index| case.variant(own.wrapping_add(index + 1));
 
-    for offset in 1..TRIES_MIN {
+    for (trial, offset) in case.drill.trials(TRIES_MIN - 1, &variant, stop).zip(1..) {
         let seed = own.wrapping_add(offset);
-        if play(case.variant(seed))?.result == TrialResult::Known {
+        if trial?.result == TrialResult::Known {
             return Ok(Choice { seed, played: offset + 1, ..Choice::default() });
         }
     }
@@ -120,6 +126,12 @@ pub(super) fn single_run<'a>(
     };
 
     let how = context.how(&case, None);
+    if case.drill.inspected().is_some() {
+        // The file's own seed usually decides. With all details, its record also serves the command that follows.
+        let detailed = Play { record: true, trace: true, story: false, may_reuse: true, ..how.clone() };
+        context.guarded(&case, "run", &how, || case.drill.play(&detailed))?;
+    }
+
     let choice = context.guarded(&case, "run", &how, || of_finding(&case, finding.seeds, None, &how.stop))?;
     if choice.seed == case.drill.head().seed {
         return Ok(case);

@@ -9,7 +9,7 @@ use super::called::name;
 use super::cli::ShrinkArgs;
 use super::context::Context;
 use super::files;
-use super::findings::stages;
+use super::findings::{stages, usual_allowance};
 use super::pace::LINE_EVERY;
 use super::seeds::single_run;
 use super::shell::quoted;
@@ -18,7 +18,7 @@ use crate::campaign::measure;
 use crate::exit::Exit;
 use crate::say::counted;
 use crate::scenario::with_backend;
-use crate::stop::{Stop, now};
+use crate::stop::{Allowance, Stop, now};
 use crate::terminal::style::{FAINT, STRONG, paint};
 
 /// The longest name of a scenario.
@@ -36,7 +36,7 @@ pub(super) fn shrink(context: &mut Context<'_>, args: &ShrinkArgs) -> Result<Exi
     let small = quoted(&args.out.as_deref().map_or("FILE".into(), Path::to_string_lossy));
     // The steps of a finding need not fire, so one that does not is no failure to shrink.
     let passes = case.demands.finding.is_some() && {
-        let how = context.how(&case, seed);
+        let how = Play { story: false, may_reuse: true, ..context.how(&case, seed) };
         context.play(&case, "run", &how, false)?.outcome.failure.is_none()
     };
     if passes {
@@ -53,7 +53,14 @@ pub(super) fn shrink(context: &mut Context<'_>, args: &ShrinkArgs) -> Result<Exi
         }
     };
     let finding = case.demands.finding.as_ref();
-    let [shrinking, anchoring, all] = stages(&context.stop, Some(args.budget));
+    let reusing = Play { may_reuse: true, ..Play::default() };
+    let allowance = match args.budget {
+        Some(time) => Allowance::of_real_time(time),
+        None => usual_allowance(
+            case.drill.play(&Play { seed, stop: context.stop.clone(), ..reusing.clone() })?.record.cost.drill,
+        ),
+    };
+    let [shrinking, anchoring, all] = stages(&context.stop, &allowance);
     let shrunk = case.drill.shrink(Shrink {
         seed,
         name: &small_name(&head.name),
@@ -68,14 +75,16 @@ pub(super) fn shrink(context: &mut Context<'_>, args: &ShrinkArgs) -> Result<Exi
         progress: &mut progress,
     });
     let shrunk = match shrunk {
-        Err(Halt::Stopped(_)) if !context.stop.is_due() => return too_slow(context, args.budget),
+        Err(Halt::Stopped(_)) if !context.stop.is_due() => {
+            return too_slow(context, args.budget.unwrap_or_default());
+        }
         shrunk => shrunk?,
     };
     let Some(Shrunk { drill, mut text, flags, runs, ended }) = shrunk else {
         return nothing_to_shrink(context, path, &head.name, seed.unwrap_or(head.seed));
     };
     if let Some(options) = finding
-        && let Some(failure) = drill.play(&Play::default())?.failure
+        && let Some(failure) = drill.play(&reusing)?.failure
     {
         text.push_str(&measure(&*drill, &failure, options, case.backend.is_foreign(), &all).0);
     } else {

@@ -1,13 +1,18 @@
 //! Shows the warnings of drills that pass under `cargo test`, which hides the output of such tests.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
+use std::ffi::OsString;
 use std::io::Write as _;
+use std::path::Path;
 
 use crate::exit::Exit;
 use crate::results::{Level, Results};
 
 thread_local! {
     static IS_HIDDEN: Cell<bool> = const { Cell::new(false) };
+    /// By the name of the file: each case of a property test has the same one in a folder of its own.
+    static SHOWN: RefCell<BTreeSet<(OsString, String)>> = const { RefCell::new(BTreeSet::new()) };
 }
 
 /// Runs a command whose output is shown only if it fails.
@@ -21,7 +26,11 @@ pub(crate) fn with_hidden_output<T>(command: impl FnOnce() -> T) -> T {
 pub(super) fn show_if_hidden(results: &Results) {
     if IS_HIDDEN.get() && results.exit == Exit::Pass {
         for (case, note) in results.findings().filter(|(_, finding)| finding.level == Level::Note) {
-            show(case.file.as_ref().unwrap_or(&results.series), &note.message);
+            let drill = case.file.as_ref().unwrap_or(&results.series);
+            let name = Path::new(drill).file_name().unwrap_or_default().to_owned();
+            if SHOWN.with_borrow_mut(|shown| shown.insert((name, note.message.clone()))) {
+                show(drill, &note.message);
+            }
         }
     }
 }

@@ -25,10 +25,10 @@ use crate::why::{Effort, Replay, Run, Why, told};
 const EFFORTS: [(u16, u16); 3] = [(40, 50), (8, 40), (4, 30)];
 /// About how many more moments it takes to close in on the jumps of a drill.
 const MOMENTS_OF_SEARCH: u32 = 30;
-/// How long people wait for an answer, unless they ask for more.
-const PATIENCE: Duration = Duration::from_secs(90);
+/// The nominal cost that the default effort stays within, if it can. A search may take twice as much.
+const PATIENCE: Duration = Duration::from_secs(180);
 /// The curves of programs rarely fit into that, and which steps they need is known long before.
-const BUDGET_OF_PROGRAMS: Duration = Duration::from_secs(50);
+const BUDGET_OF_PROGRAMS: Duration = Duration::from_secs(100);
 /// A search that takes longer says so before it begins.
 const TAKES_ITS_TIME: Duration = Duration::from_secs(10);
 
@@ -66,7 +66,7 @@ impl SearchArgs {
         err: &mut dyn Write,
     ) -> io::Result<Option<Why>> {
         let why = if original.has_failed() {
-            crate::why::why(drill, original, self.effort(drill, PATIENCE, err)?)
+            crate::why::why(drill, original, self.effort(self.time_of_future(drill), PATIENCE / 2, err)?)
         } else {
             None
         };
@@ -94,12 +94,16 @@ impl SearchArgs {
         Ok(())
     }
 
-    /// What was asked for, or as much as one future says that there is time for.
-    fn effort(&self, drill: &dyn Replay, patience: Duration, err: &mut dyn Write) -> io::Result<Effort> {
-        let jobs = self.jobs.map_or_else(cores, usize::from);
+    /// The real time that one more future adds, with all jobs at work.
+    fn time_of_future(&self, drill: &dyn Replay) -> Duration {
         let began = now();
         drill.play(Branch { at: Instant::ZERO, future: 0, varies_steps_until: None }, false);
-        let each = began.elapsed() / u32::try_from(jobs.min(cores())).unwrap_or(1);
+        began.elapsed() / u32::try_from(self.jobs.map_or_else(cores, usize::from).min(cores())).unwrap_or(1)
+    }
+
+    /// What was asked for, or as much as there is time for if `each` future takes this long.
+    fn effort(&self, each: Duration, patience: Duration, err: &mut dyn Write) -> io::Result<Effort> {
+        let jobs = self.jobs.map_or_else(cores, usize::from);
         let takes = |(moments, futures): (u16, u16)| {
             each * (u32::from(moments) + MOMENTS_OF_SEARCH) * u32::from(futures)
         };
@@ -132,9 +136,9 @@ pub(super) fn why(
     args.report.iter().try_for_each(|to| files::writable(to))?;
     // Whoever names an effort wants the same answer on every machine.
     let usual = if case.drill.inspected().is_some() { BUDGET_OF_PROGRAMS } else { PATIENCE * 2 };
-    let budget = budget.or((args.moments.is_none() && args.futures.is_none()).then_some(usual));
+    let work = (budget.is_none() && args.moments.is_none() && args.futures.is_none()).then_some(usual);
     let stop = context.stop.within(budget);
-    let how = Play { trace: true, stop: stop.clone(), ..context.how(&case, seed) };
+    let how = Play { trace: true, may_reuse: true, stop: stop.clone(), ..context.how(&case, seed) };
     let played = match context.play_steady(&case, "why", &how) {
         Err(Halt::Stopped(_)) if !context.stop.is_due() => {
             writeln!(
@@ -151,17 +155,22 @@ pub(super) fn why(
     }
     let Some(traced) = &played.outcome.traced else { return Ok(Exit::NothingRan) };
     let (drill, original) = traced.futures(&stop);
-    let patience = budget.map_or(PATIENCE, |budget| budget / 2);
+    let patience = budget.or(work).map_or(PATIENCE, |budget| budget / 2);
     let needs = drill.needs();
     let why = match original.has_failed() {
         true => {
-            let effort = args.effort(&*drill, patience, context.err)?;
+            let cost = played.outcome.record.cost.drill;
+            let each = if budget.is_some() { args.time_of_future(&*drill) } else { cost };
+            let effort = args.effort(each, patience, context.err)?;
+            let futures_max = work.map_or(u128::MAX, |work| work.as_micros() / cost.as_micros().max(1));
+            let futures_max = usize::try_from(futures_max).unwrap_or(usize::MAX);
+
             let meter = RefCell::new((Meter::new("futures", 0, false, false), &mut *context.err));
             let progress = |futures: usize| {
                 let (meter, err) = &mut *meter.borrow_mut();
                 meter.tell(futures as u64, 0, *err);
             };
-            let why = crate::why::until(&*drill, (&original, needs), effort, &stop, &progress);
+            let why = crate::why::until(&*drill, (&original, needs), effort, (futures_max, &stop), &progress);
             meter.borrow().0.clear();
             why
         }

@@ -16,7 +16,7 @@ use crate::scenario::stack::FaultVerb;
 use crate::scenario::{
     Dialect, DrillSpec, Fact, FuzzOptions, Host, InFuzz, Pattern, Subject, Verb, Window, input_seed_in,
 };
-use crate::stop::Stop;
+use crate::stop::{SharedFlag, Stop};
 use crate::system::Apart;
 
 /// The drills whose log lines a campaign aims at, beside the run without faults.
@@ -112,6 +112,10 @@ impl<D: Engine> Driver for OfTest<D> {
 
     fn own_dialect(&self) -> Dialect {
         self.driver.own_dialect()
+    }
+
+    fn shared_flag() -> Option<SharedFlag> {
+        D::shared_flag()
     }
 
     fn isolation() -> Option<Apart> {

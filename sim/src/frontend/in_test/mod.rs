@@ -8,7 +8,6 @@ mod hosts;
 mod orphans;
 mod place;
 mod test;
-mod transfer;
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
@@ -25,7 +24,6 @@ pub use self::engine::Engine;
 use self::hosts::OfTest;
 pub use self::place::Place;
 pub use self::test::Test;
-pub use self::transfer::{SentOptions, SentRecord};
 use super::variables::{SEED_VAR, var};
 use crate::campaign::{Failed, Report};
 use crate::command::{self, divergence_advice, quoted, warnings};
@@ -33,6 +31,7 @@ use crate::drill::{Driver, Options, Outcome, parting};
 use crate::exit::Exit;
 use crate::file::{self, Table, Written, list};
 use crate::fuzz::Timed;
+pub use crate::pool::{SentOptions, SentRecord};
 use crate::record::basis::Basis;
 use crate::scenario::{Action, DrillSpec, SEEDS_UNMEASURED, input_seed_in};
 use crate::seeds::{SEEDS_VAR, Seeds};
@@ -59,7 +58,6 @@ pub struct Player<D> {
     /// The test's own scenario, and the file that has it.
     scenario: DrillSpec,
     file: PathBuf,
-    warned: RefCell<BTreeSet<String>>,
 }
 
 impl<D: Engine> Player<D> {
@@ -80,7 +78,7 @@ impl<D: Engine> Player<D> {
             Ok(scenario) => scenario,
             Err(report) => panic!("{}", command::render(&report)),
         };
-        let player = Self { driver, place, scenario, file, warned: RefCell::default() };
+        let player = Self { driver, place, scenario, file };
         if let Some(arguments) = player.place.arguments() {
             Place::stop_awaiting();
             std::process::exit(player.be_the_command(arguments).code().into());
@@ -226,8 +224,13 @@ impl<D: Engine> Player<D> {
 
     /// Shows each warning for the first seed that has it.
     fn warn(&self, seed: u64, basis: &Basis) {
+        // Each test has a thread, and a property test has hundreds of drills.
+        thread_local!(static WARNED: RefCell<BTreeSet<String>> = const { RefCell::new(BTreeSet::new()) });
+
         let test = self.place.test.as_deref().unwrap_or("main");
-        for warning in basis.warnings().filter(|warning| self.warned.borrow_mut().insert(warning.clone())) {
+        for warning in
+            basis.warnings().filter(|warning| WARNED.with_borrow_mut(|warned| warned.insert(warning.clone())))
+        {
             warnings::show(&format!("{test}, seed {seed}"), &format!("warning: {warning}"));
         }
     }

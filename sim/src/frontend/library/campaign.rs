@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::campaign::{self as shared, Generator, Plan, Report, Steered, Wish};
 use crate::model::ordering::Gather;
 use crate::outcome::Failure;
+use crate::pool::Pool;
 use crate::scenario::{Demands, DrillSpec};
 use crate::seeds::{Seeds, Shard};
 use crate::steer::Corpus;
@@ -116,14 +117,20 @@ pub fn run_campaign_with<S: System>(
     limits: Limits,
     corpus: &Corpus<DrillSpec>,
 ) -> Played {
-    play(RandomDrills::plain(system.clone(), like.cloned()), seeds, limits, corpus)
+    play(RandomDrills::plain(Pool::new(system.clone(), limits.jobs()), like.cloned()), seeds, limits, corpus)
 }
 
 /// Plays the drills that the command `fuzz` would.
 #[doc(hidden)]
 pub fn aimed_campaign<S: System>(system: &S, seeds: Seeds, like: &DrillSpec) -> Played {
-    let draws =
-        RandomDrills::new(system.clone(), "", Some(like.clone()), Demands::default(), like.fuzz.clone());
+    let draws = RandomDrills::new(
+        Pool::new(system.clone(), Limits::default().jobs()),
+        "",
+        Some(like.clone()),
+        Demands::default(),
+        like.fuzz.clone(),
+        &Stop::default(),
+    );
     play(draws, seeds, Limits::default(), &Corpus::default())
 }
 

@@ -6,6 +6,7 @@ use super::outcome::Outcome;
 use crate::drill::{Driver as _, Options, Parting, Unplayed, parting};
 use crate::file::Report;
 use crate::outcome::Failure;
+use crate::pool::Pool;
 use crate::record::{Drawing, Record};
 use crate::scenario::{CHECKED, DrillSpec};
 use crate::shrink::{ShrinkLimits, Smallest, Task, search};
@@ -71,7 +72,7 @@ pub fn shrink_drill<S: System>(
 ) -> Result<Option<ShrunkDrill>, Report> {
     let stop = Stop::default().within(limits.budget);
     let task = Task { known: Some(failure), options, limits, stop: &stop, abort: &Stop::default() };
-    match search(system, scenario, &task, &mut |_, _| ()) {
+    match search(&Pool::new(system.clone(), 1), scenario, &task, &mut |_, _| ()) {
         Ok(smallest) => Ok(smallest.map(|Smallest { scenario, record, runs, finished }| ShrunkDrill {
             scenario,
             outcome: record.into(),

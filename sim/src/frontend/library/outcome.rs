@@ -4,6 +4,7 @@ use firedrill_world::{Instant, Passage, Stats};
 
 use crate::clients::{self, History, Operation};
 use crate::outcome::{Entry, ExpectationResult, Failure, Verdict, Violation};
+use crate::pool::SentRecord;
 use crate::record::{self, Beliefs, BrokenRule, Change, Expectation, Firing, Mark, Record};
 use crate::scenario::{DrillSpec, StepIx};
 use crate::verdict;
@@ -135,5 +136,12 @@ impl Outcome {
         record.restore_story(&self.story, hosts);
         record.identity = record.identify(hosts);
         record
+    }
+}
+
+impl SentRecord {
+    /// Packs as much of a record as an outcome has.
+    pub fn of(outcome: &Outcome) -> Self {
+        Self::new(outcome.record(&[]))
     }
 }

@@ -325,3 +325,18 @@ pub(super) fn inversion<R: Ord + Copy>(mut ranked: Vec<(R, &Entry)>) -> Option<[
         Some([highest.filter(|(highest, _)| *highest > rank)?, (rank, later)])
     })
 }
+
+impl Reply {
+    /// How many numbers its collections hold.
+    pub(crate) fn value_count(&self) -> usize {
+        match self {
+            Self::Values(values) => values.len(),
+            Self::List(values) => values.len(),
+            Self::Lists(lists) => lists.iter().map(Vec::len).sum(),
+            Self::Balances(balances) => balances.len(),
+            Self::Done | Self::Rejected | Self::Value(_) | Self::Token(_) | Self::Refused | Self::Unknown => {
+                0
+            }
+        }
+    }
+}

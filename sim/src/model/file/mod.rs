@@ -33,6 +33,7 @@ pub use find::{Found, Unreadable, find};
 pub use kind::{Form, Key, Kind, key, need};
 pub use nearest::nearest;
 pub use page::{Page, Written, bare};
+pub(crate) use report::SentReport;
 pub use report::{Problem, Problems, Report};
 pub use span::{SourceFile, Span};
 

@@ -10,6 +10,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use miette::{Diagnostic, LabeledSpan, NamedSource, SourceCode, SourceSpan};
+use serde::{Deserialize, Serialize};
 
 use super::span::{SourceFile, Span};
 use crate::model::ordering::OrderByKey;
@@ -254,4 +255,45 @@ fn value_end(value: &str) -> usize {
         }
     }
     value.find('\n').unwrap_or(value.len())
+}
+
+/// A [`Report`] for another process, which has its files.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct SentReport {
+    problems: Vec<SentProblem>,
+    has_run: bool,
+}
+
+#[derive(Serialize, Deserialize)]
+struct SentProblem {
+    message: String,
+    help: Option<String>,
+    labels: Vec<([usize; 3], String)>,
+}
+
+impl From<Report> for SentReport {
+    fn from(report: Report) -> Self {
+        let label = |(Span { file, start, end }, text)| ([file, start, end], text);
+        let problem = |Problem { message, help, labels, source: _ }| SentProblem {
+            message,
+            help,
+            labels: labels.into_iter().map(label).collect(),
+        };
+        Self { problems: report.problems.into_iter().map(problem).collect(), has_run: report.has_run }
+    }
+}
+
+impl SentReport {
+    pub(crate) fn open(self, files: &[SourceFile]) -> Report {
+        let label = |([file, start, end], text): ([usize; 3], String)| (Span { file, start, end }, text);
+        let problem = |SentProblem { message, help, labels }| Problem {
+            message,
+            help,
+            labels: labels.into_iter().map(label).collect(),
+            source: None,
+        };
+
+        let problems = Problems(self.problems.into_iter().map(problem).collect());
+        Report { has_run: self.has_run, ..problems.finish::<()>(files, None).expect_err("there is no value") }
+    }
 }

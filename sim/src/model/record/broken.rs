@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 
 use firedrill_world::{HostIx, Instant};
 use serde::{Deserialize, Deserializer, Serialize};
@@ -151,10 +151,11 @@ impl BrokenRule {
     }
 }
 
-/// A name as a `'static` string. Each is leaked once.
+/// A name as a `'static` string. Each is leaked, usually once.
 pub fn intern(name: &str) -> &'static str {
     static NAMES: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
-    let mut names = NAMES.lock().unwrap_or_else(PoisonError::into_inner);
+    // A lock that another thread held during a fork is never released in the child.
+    let Ok(mut names) = NAMES.try_lock() else { return name.to_owned().leak() };
 
     let interned = names.get(name).copied().unwrap_or_else(|| name.to_owned().leak());
     names.insert(interned);

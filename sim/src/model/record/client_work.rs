@@ -1,10 +1,12 @@
 //! How the faults of a run relate to the work of its clients.
 
+use serde::{Deserialize, Serialize};
+
 /// A smaller drill keeps this many replies. The first few may be only a handshake.
 const REPLIES_KEPT: usize = 8;
 
 /// What the clients of a run did around its faults.
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
 pub(crate) struct ClientWork {
     /// Whether a fault met attempted requests, or acknowledged data that is checked later.
     pub(crate) is_met: bool,

@@ -24,6 +24,6 @@ pub use self::event::{Event, EventKind, KernelNote, NoteKind};
 pub use self::expectation::{Expectation, ExpectationState};
 pub use self::legend::Drawing;
 pub(crate) use self::released::{entries, results};
-pub use self::run::{Beliefs, Change, Firing, Record};
+pub use self::run::{Beliefs, Change, Firing, NominalCost, Record};
 pub(crate) use self::run::{ProcessExit, mask_events};
 pub use self::trail::Mark;

@@ -1,6 +1,7 @@
 //! The record of one run.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use firedrill_world::{HostIx, Instant, Passage, Stats};
 use serde::{Deserialize, Serialize};
@@ -71,6 +72,8 @@ pub struct Record {
     pub(crate) kinder: Option<&'static str>,
     /// Counts of inputs and frames.
     pub stats: Stats,
+    /// What limits charge for it.
+    pub cost: NominalCost,
     /// A hash of everything that happened.
     pub digest: u64,
 
@@ -88,8 +91,18 @@ pub struct Record {
     pub(crate) calls: Vec<Call>,
 }
 
+/// The simulated work of a run, as the time that a typical core takes for it. It is the same on every machine.
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct NominalCost {
+    /// The set-up of a stack, which runs can share.
+    pub setup: Duration,
+    /// Everything after that.
+    pub drill: Duration,
+}
+
 /// An unexpected end of a process.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct ProcessExit {
     pub(crate) termination: Termination,
     /// Its identity, if only the `restart` policy kept it from failing the run.

@@ -130,6 +130,12 @@ impl DrillSpec {
         }
     }
 
+    /// The drill with the seed that is `offset` after `seed`, and with the jitter of a finding.
+    pub(crate) fn neighbour(&self, seed: u64, offset: u64) -> Self {
+        let jitter = self.finding.as_ref().map(|finding| finding.jitter).unwrap_or_default();
+        self.variant(Variant::new(seed, offset, jitter))
+    }
+
     pub(crate) fn variant(&self, Variant { seed, delay }: Variant) -> Self {
         let mut drill = self.clone().with_seed(seed);
         let postpone = |moment: &mut Duration| *moment = moment.saturating_add(delay);

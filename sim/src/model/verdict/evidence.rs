@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
+
 use super::rules::Cause;
 
 /// One fact about a run or a campaign.
@@ -61,7 +63,7 @@ pub struct Breach<'a> {
 }
 
 /// The end of a process.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Termination {
     /// Which process ended.
     pub process: Process,
@@ -76,7 +78,7 @@ pub struct Termination {
 }
 
 /// The part that a process has in a drill.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Process {
     /// The main process of a service, or a state machine.
     Service,
@@ -87,7 +89,7 @@ pub enum Process {
 }
 
 /// How a process ended.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Status {
     /// It finished its work, shut down cleanly on request, or was killed by the drill.
     Expected,
@@ -102,7 +104,7 @@ pub enum Status {
 }
 
 /// The effect of an injected fault on a program.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Strike {
     /// What the fault did.
     pub cause: Cause,
@@ -113,7 +115,7 @@ pub struct Strike {
 }
 
 /// How close a fault came to a process, the closest first.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Contact {
     /// It struck the process, or a child that then failed.
     Process,

@@ -8,8 +8,6 @@ use std::path::Path;
 use std::time::Duration;
 
 use firedrill_world::HostIx;
-use serde::Serialize;
-use serde::de::DeserializeOwned;
 
 use super::options::Options;
 use super::play::{Unplayed, Unseen, check_drill, inspect, judge, play_repaired, roles};
@@ -21,7 +19,7 @@ use crate::inspect::{Evidence, Look, Repair};
 use crate::record::Record;
 use crate::scenario::stack::FaultVerb;
 use crate::scenario::{Dialect, DrillSpec, FuzzOptions};
-use crate::stop::Stop;
+use crate::stop::{SharedFlag, Stop};
 use crate::system::{Apart, System, Words};
 
 /// The random drill of each seed.
@@ -52,6 +50,11 @@ pub trait Driver: Clone + Send + Sync + 'static {
 
     /// As [`System::apart`].
     fn isolation() -> Option<Apart> {
+        None
+    }
+
+    /// As [`Linux::shared_flag`](crate::system::Linux::shared_flag).
+    fn shared_flag() -> Option<SharedFlag> {
         None
     }
 
@@ -146,20 +149,27 @@ pub trait Driver: Clone + Send + Sync + 'static {
 
     /// As [`Self::random`], with these options in place of those of `like`.
     fn random_with(&self, like: Option<&DrillSpec>, tuning: FuzzOptions) -> Random {
-        let survey = like.and_then(|like| survey(self, like, &tuning));
+        let play = |drill| self.judge(&drill, Options::TOLD, &Stop::default());
+        let survey = like.and_then(|like| survey(self, like, &tuning, &play));
         random_drills(self, like, tuning, survey)
     }
 }
 
-/// Plays a file without faults, if its random drills can be aimed.
-pub(crate) fn survey<S: Driver>(system: &S, like: &DrillSpec, tuning: &FuzzOptions) -> Option<Survey> {
+/// Plays a file without faults, if its random drills can be aimed. `play` has to keep the story and the calls.
+pub(crate) fn survey<S: Driver>(
+    system: &S,
+    like: &DrillSpec,
+    tuning: &FuzzOptions,
+    play: &dyn Fn(DrillSpec) -> Result<Record, Unplayed>,
+) -> Option<Survey> {
     let words = S::dialect();
     if !words.capabilities.breakpoints || tuning.aim == Some(false) {
         return None;
     }
 
     // If it cannot be played, the first drill says why.
-    observe(system, &Survey::drill(like, &system.spared(like), &words), |record| Survey::of(like, &record))
+    let record = play(Survey::drill(like, &system.spared(like), &words)).ok()?;
+    Some(Survey::of(like, &record))
 }
 
 /// As [`Driver::random_with`], for a caller that has the survey.
@@ -188,21 +198,6 @@ pub(crate) fn recovery<S: Driver>(system: &S, like: &DrillSpec) -> Recovery {
     }
 }
 
-/// What `tell` makes of a run with its story and its calls. It has a process of its own, as that of a campaign has to stay small.
-pub(crate) fn observe<S: Driver, T: Serialize + DeserializeOwned>(
-    system: &S,
-    scenario: &DrillSpec,
-    tell: impl Fn(Record) -> T + Sync,
-) -> Option<T> {
-    let play = || system.judge(scenario, Options::TOLD, &Stop::default()).ok().map(&tell);
-    if !S::MAY_FORK {
-        return play();
-    }
-
-    let Some(apart) = S::isolation() else { return play() };
-    serde_json::from_slice(&apart(&mut || serde_json::to_vec(&play()).unwrap_or_default())).ok()?
-}
-
 impl<S: System> Driver for S {
     fn dialect() -> Dialect {
         Words::<S>::of_system().dialect
@@ -214,6 +209,10 @@ impl<S: System> Driver for S {
 
     fn isolation() -> Option<Apart> {
         S::apart()
+    }
+
+    fn shared_flag() -> Option<SharedFlag> {
+        S::linux()?.shared_flag()
     }
 
     fn files_of_last_run() -> BTreeMap<String, String> {

@@ -51,6 +51,11 @@ impl<'s> Events<'s> {
         }
     }
 
+    pub(super) fn forget_story(&mut self) {
+        self.keeps_story = false;
+        self.story.clear();
+    }
+
     /// Adds a line to the story.
     pub fn tell(
         &mut self,

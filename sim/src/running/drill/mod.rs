@@ -19,7 +19,6 @@ mod levers;
 mod nodes;
 mod options;
 mod play;
-mod player;
 mod recorder;
 mod repeat;
 mod settings;
@@ -41,7 +40,7 @@ pub use branch::Branch;
 pub use conductor::{Conductor, Script};
 #[doc(hidden)]
 pub use driver::{Driver, Random};
-pub(crate) use driver::{observe, random_drills, recovery, survey};
+pub(crate) use driver::{random_drills, recovery, survey};
 #[doc(hidden)]
 pub use events::Events;
 pub use expect::{Decision, Demand, Expectations, Witnesses};
@@ -49,7 +48,6 @@ pub use levers::{Levers, Run, Trace};
 #[doc(hidden)]
 pub use play::{Unplayed, Unseen};
 pub use play::{check_drill, is_outcome};
-pub(crate) use player::Player;
 pub use repeat::Parting;
 pub(crate) use repeat::parting;
 #[doc(hidden)]

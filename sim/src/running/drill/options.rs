@@ -24,6 +24,11 @@ pub struct Options {
 }
 
 impl Options {
+    /// Whether a run with these options has every detail that `other` asks for.
+    pub(crate) fn keeps_all_of(self, other: Self) -> bool {
+        self.story >= other.story && self.trace >= other.trace && self.marks >= other.marks
+    }
+
     /// Keeps everything that people are shown of a run.
     pub const TOLD: Self =
         Self { seed: None, story: true, trace: true, marks: false, inputs_max: None, branch: None };

@@ -153,7 +153,7 @@ pub(super) struct Playing<'s, S: System> {
 }
 
 /// With a limit on inputs, unless there is one.
-fn limited<S: System>(options: Options, scenario: &DrillSpec) -> Options {
+pub(super) fn limited<S: System>(options: Options, scenario: &DrillSpec) -> Options {
     Options { inputs_max: options.inputs_max.or(Some(inputs_max::<S>(scenario))), ..options }
 }
 
@@ -169,6 +169,7 @@ impl<'s, S: System> Playing<'s, S> {
     ) -> Result<Result<Self, Box<BrokenRule>>, Unplayed> {
         let settings = Settings::new(scenario).map_err(Unplayed::Invalid)?;
         let _alone = S::alone();
+        crate::cost::begin_run();
         let own = options.seed.unwrap_or(scenario.seed);
         // Only programs share their luck. To another system the key `shared_boot` may mean anything.
         let shared = S::linux().and(shared_luck(scenario, own));

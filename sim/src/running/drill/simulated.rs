@@ -21,6 +21,7 @@ use super::watchdog::Pulse;
 use crate::clients::{Clients, Reply};
 use crate::orchestrator::{NodeReport, Orchestrator, Phase};
 use crate::record::basis::Basis;
+use crate::record::trail::Trail;
 use crate::record::trail::happens;
 use crate::record::{Beliefs, BrokenRule, Call, EventKind, ProcessExit};
 use crate::running::progress;
@@ -120,6 +121,7 @@ pub(super) struct Simulated<'s, S: System> {
     orchestrator: Option<Box<dyn Orchestrator<S::Node>>>,
     /// When the drill began, by the simulator's time.
     origin: Instant,
+    setup_cost: Duration,
     /// Who has each role, as found out since the last step.
     roles: BTreeMap<String, Vec<HostIx>>,
     /// See [`Note::Strict`](crate::Note::Strict).
@@ -242,6 +244,7 @@ impl<'s, S: System> Simulated<'s, S> {
             made: Vec::new(),
             orchestrator: S::linux().map(|linux| linux.orchestrator(scenario)),
             origin: Instant::ZERO,
+            setup_cost: Duration::ZERO,
             roles: BTreeMap::new(),
             kinder: None,
             stop,
@@ -250,11 +253,25 @@ impl<'s, S: System> Simulated<'s, S> {
         }
     }
 
-    /// Goes on as the run of another scenario, which has been the same so far.
+    /// Goes on as the run of another scenario, which has been the same so far. It may keep fewer details.
     pub(super) fn adopt(&mut self, scenario: &'s DrillSpec, common: usize, options: Options, stop: &'s Stop) {
         self.events.armed.retain(|step| step.0 < common);
         self.calls.disarm(StepIx(common));
         (self.scenario, self.events.scenario, self.options, self.stop) = (scenario, scenario, options, stop);
+        self.orchestrator.iter_mut().for_each(|orchestrator| orchestrator.adopt(scenario));
+
+        if !options.story {
+            self.events.forget_story();
+        }
+        if !options.marks {
+            self.watch.trail = Trail::default();
+        }
+        if !options.trace {
+            self.calls.keep(false);
+            self.made.clear();
+            self.sim.forget_traffic();
+            self.beliefs.fill(Beliefs::new());
+        }
     }
 
     /// Takes note of what happened since the last look.

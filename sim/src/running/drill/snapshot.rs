@@ -7,10 +7,11 @@ use std::time::Duration;
 use firedrill_world::Instant;
 
 use super::options::Options;
-use super::play::{Playing, Purpose};
+use super::play::{Playing, Purpose, limited};
 use crate::record::Record;
 use crate::scenario::{
-    Breakpoint, DrillSpec, Start, Step, Trigger, Window, earliest_with_breakpoints, shared_boot, shared_luck,
+    Breakpoint, DrillSpec, SHARED_BOOT, Start, Step, Trigger, Window, earliest_with_breakpoints, shared_boot,
+    shared_luck,
 };
 use crate::stop::Stop;
 use crate::system::{Linux, System, Words};
@@ -48,19 +49,35 @@ pub(super) fn take<S: System>(
     stop: &Stop,
 ) -> Option<Box<dyn Snapshot>> {
     let linux = S::linux()?;
-    // A run borrows these. They are a few kilobytes, and campaigns take their snapshots in processes that soon end.
-    let (scenario, words, stop) = &*Box::leak(Box::new((scenario.clone(), Words::of_system(), stop.clone())));
+
+    // Details of the set-up cost little, and let every kind of run continue from it.
+    let options =
+        if at.is_zero() { Options { story: true, trace: true, marks: true, ..options } } else { options };
+    let first_options = limited::<S>(Options { branch: None, ..options }, scenario);
+
+    // A run borrows these. They are a few kilobytes, and a worker takes only a few snapshots.
+    let (scenario, words, stop) =
+        &*Box::leak(Box::new((extended(scenario, at), Words::of_system(), stop.clone())));
     let mut playing =
-        Playing::begin(system, scenario, words, Options { branch: None, ..options }, stop, Purpose::Snapshot)
-            .ok()?
-            .ok()?;
+        Playing::begin(system, scenario, words, first_options, stop, Purpose::Snapshot).ok()?.ok()?;
     let is_held = playing.hold_at(Instant::ZERO.after(at));
     is_held.then(|| Box::new(Held { scenario, options, at, playing: Some(playing), linux }) as _)
 }
 
+/// The scenario with a time limit that longer drills fit into, unless the limit matters before `at`.
+fn extended(scenario: &DrillSpec, at: Duration) -> DrillSpec {
+    const EXTENSION: Duration = Duration::from_secs(24 * 3_600);
+
+    let longer = DrillSpec { time_limit: scenario.time_limit.saturating_add(EXTENSION), ..scenario.clone() };
+    let has_no_step_acted = at.is_zero() || first_influence(scenario, 0) >= Some(at);
+    if has_no_step_acted && alike_until(scenario, &longer).is_some() { longer } else { scenario.clone() }
+}
+
 impl<S: System> Snapshot for Held<S> {
     fn fits(&self, scenario: &DrillSpec, options: Options) -> bool {
-        let kept = |options: Options| (options.story, options.trace, options.marks, options.inputs_max);
+        // A periodic check that has been started has its timeout from `settle_within`.
+        let has_periodic_checks =
+            scenario.stack.iter().flat_map(|stack| &stack.checks).any(|check| check.every.is_some());
         let seed = |scenario: &DrillSpec, options: Options| {
             let seed = options.seed.unwrap_or(scenario.seed);
             shared_luck(scenario, seed)
@@ -70,7 +87,9 @@ impl<S: System> Snapshot for Held<S> {
         alike_until(self.scenario, scenario) >= Some(self.at)
             // What would come after the time limit was not put on the agenda.
             && scenario.time_limit <= self.scenario.time_limit
-            && kept(options) == kept(self.options)
+            && self.options.keeps_all_of(options)
+ && options.inputs_max == self.options.inputs_max
+ && (!has_periodic_checks || scenario.settle_within == self.scenario.settle_within)
             && seed(scenario, options) == seed(self.scenario, self.options)
             && options.branch.is_none_or(|branch| branch.at >= Instant::ZERO.after(self.at))
     }
@@ -131,7 +150,8 @@ pub(crate) fn alike_until(one: &DrillSpec, other: &DrillSpec) -> Option<Duration
                 &it.stack,
                 it.net,
                 it.clients,
-                &it.config,
+                Vec::from_iter(it.config.entries.iter().filter(|entry| entry.key != SHARED_BOOT)),
+                &it.fails,
                 &it.config_for,
                 &it.off,
                 &it.expects,

@@ -37,7 +37,6 @@ pub(crate) use self::stack::fit_to_stack;
 pub(crate) use self::survey::{Survey, shape};
 pub(crate) use self::test_rota::{TestPairs, TestRota};
 pub(crate) use self::timed::Timed;
-pub(crate) use self::timing::EXTENSION_MAX;
 #[expect(deprecated, reason = "released items keep their paths")]
 pub use crate::compat::functions::{campaign, campaign_with, draw};
 pub use crate::library::campaign::{

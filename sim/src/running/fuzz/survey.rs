@@ -6,7 +6,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use firedrill_world::{HostIx, micros};
-use serde::{Deserialize, Serialize};
 
 use super::activity::{Activity, Routine};
 use super::draw::{at, calm_ms};
@@ -29,7 +28,7 @@ const MOMENTS_MAX: usize = 16;
 const PHRASE: (usize, usize) = (8, 48);
 
 /// When in the life of a process something happens.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Phase {
     Boot,
     Service,
@@ -37,7 +36,7 @@ pub(super) enum Phase {
 }
 
 /// Calls or lines that are alike.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone)]
 pub(super) struct Point {
     pub(super) phase: Phase,
     pub(super) operation: Operation,
@@ -54,7 +53,7 @@ impl Point {
 }
 
 /// What a run without faults has shown.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Survey {
     pub(super) points: Vec<Point>,
     pub(super) activity: Activity,

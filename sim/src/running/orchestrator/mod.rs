@@ -12,6 +12,7 @@ pub use self::report::{
 };
 use crate::clients::{Op, Reply};
 use crate::record::BrokenRule;
+use crate::scenario::DrillSpec;
 use crate::scenario::stack::Role;
 use crate::verdict::{Cause, Strike, Termination};
 
@@ -95,6 +96,9 @@ pub enum Observation {
 
 /// One run's orchestrator.
 pub trait Orchestrator<M: Machine> {
+    /// The run goes on as that of another scenario, which may allow another time for recovery.
+    fn adopt(&mut self, scenario: &DrillSpec);
+
     /// A phase begins.
     fn enter(&mut self, phase: Phase, sim: &mut Sim<M>);
 

@@ -45,6 +45,13 @@ impl Calls {
         Self { state: Arc::new(Mutex::new(state)), is_on: Arc::new(AtomicBool::new(keeps_calls)) }
     }
 
+    pub(crate) fn keep(&self, keeps_calls: bool) {
+        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        state.keeps_calls = keeps_calls;
+        state.calls.clear();
+        self.is_on.store(keeps_calls || !state.armed.is_empty() || !state.hits.is_empty(), Ordering::Relaxed);
+    }
+
     fn state(&self) -> Option<MutexGuard<'_, State>> {
         let is_on = self.is_on.load(Ordering::Relaxed);
         is_on.then(|| self.state.lock().unwrap_or_else(PoisonError::into_inner))

@@ -12,6 +12,7 @@ use crate::orchestrator::{NodeReport, Orchestrator};
 use crate::record::EventKind;
 use crate::scenario::stack::Stack;
 use crate::scenario::{Action, DrillSpec};
+use crate::stop::SharedFlag;
 
 /// The simulated kernel behind nodes of type `N`, whose configuration is `C`.
 pub trait Linux<N: Machine, C> {
@@ -33,6 +34,9 @@ pub trait Linux<N: Machine, C> {
 
     /// Does some work in a copy of this process, and returns what the work returns.
     fn in_a_copy(&self, work: &mut dyn FnMut() -> Vec<u8>) -> Vec<u8>;
+
+    /// A new flag that such a copy shares with this process.
+    fn shared_flag(&self) -> Option<SharedFlag>;
 
     /// Calls `play` twice, and returns the first system call that differs, as each run made it.
     fn first_differing_call(&self, play: &dyn Fn()) -> Option<[String; 2]>;

@@ -13,6 +13,12 @@ impl<M: Uses<S>, S: Service> Sim<M, S> {
         self.traffic = Some(Box::default());
     }
 
+    /// Ends the recording, and discards it.
+    #[doc(hidden)]
+    pub fn forget_traffic(&mut self) {
+        self.traffic = None;
+    }
+
     /// Takes the recorded frames that ended before a moment.
     pub fn take_traffic(&mut self, before: Instant) -> Vec<Passage> {
         self.traffic.as_mut().map_or_else(Vec::new, |traffic| traffic.take(before))

@@ -16,7 +16,8 @@ use crate::stack::host::{Host, Instruction};
 /// `EX_TEMPFAIL`: the check cannot tell yet.
 const TRY_AGAIN: i32 = 75;
 const TRY_AGAIN_AFTER: Duration = Duration::from_secs(1);
-const PAUSE_MAX: Duration = Duration::from_secs(120);
+/// A pause is this many times as long as the wait before it, which gives eight tries in 20 minutes.
+const PAUSE_FACTOR: u32 = 3;
 
 #[derive(Default)]
 pub(super) struct Progress {
@@ -67,7 +68,7 @@ impl Orchestration {
         // One try falls just within the usual time, so that only a slow recovery gets a warning.
         let usual = self.timeout - TRY_AGAIN_AFTER * 2;
         let deadline = if waited < usual { usual } else { self.patience };
-        waited.min(deadline - waited).clamp(TRY_AGAIN_AFTER, PAUSE_MAX)
+        (waited * PAUSE_FACTOR).min(deadline - waited).max(TRY_AGAIN_AFTER)
     }
 
     pub(super) fn advance_checks(&mut self, sim: &mut Sim) -> bool {

@@ -3,6 +3,7 @@
 
 pub(super) mod campaign;
 mod caret;
+pub(super) mod costs;
 mod errors;
 mod page;
 pub(super) mod replay;

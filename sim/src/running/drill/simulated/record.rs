@@ -1,6 +1,6 @@
 //! Gathers the record of a run that is over.
 
-use crate::record::Record;
+use crate::record::{NominalCost, Record};
 use crate::scenario::Trigger;
 use firedrill_world::{Instant, micros};
 
@@ -39,6 +39,7 @@ pub(in crate::running::drill) fn record<S: System>(
     let mut marks = std::mem::take(&mut cluster.watch.trail).into_marks();
     marks.iter_mut().for_each(|mark| mark.at = cluster.in_drill(mark.at));
     let record = Record {
+        cost: NominalCost { setup: cluster.setup_cost, drill: cluster.nominal_cost() },
         expectations: cluster.events.results(),
         violation: cluster.events.violation,
         basis: cluster.basis,

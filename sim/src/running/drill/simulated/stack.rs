@@ -77,11 +77,26 @@ impl<S: System> Simulated<'_, S> {
         }
     }
 
+    /// The cost of the set-up while that lasts, and then that of the drill. The prices are averages over the examples.
+    pub(super) fn nominal_cost(&self) -> Duration {
+        // The first calls mostly start interpreters, which compute a lot between them. Very many calls come from a tight loop.
+        const FIRST_CALLS: u64 = 50_000;
+        const FIRST_CALL_US: u64 = 40;
+        const LATER_CALL_US: u64 = 5;
+        let (start_us, input_us) = if S::linux().is_some() { (5_000, 20) } else { (100, 5) };
+
+        let calls: u64 = self.tracked.iter().map(|tracked| tracked.work.calls()).sum();
+        let calls_us =
+            calls.min(FIRST_CALLS) * FIRST_CALL_US + calls.saturating_sub(FIRST_CALLS) * LATER_CALL_US;
+        Duration::from_micros(start_us + self.watch.inputs * input_us + calls_us)
+    }
+
     /// Plays the set-up, if there is one.
     pub(in crate::running::drill) fn set_up(&mut self) -> Run {
         if !self.scenario.has_setup() {
             return Run::Continue(());
         }
+        self.calls.keep(false);
         if self.play_setup().is_break() {
             let is_of_setup = |broken: &&mut BrokenRule| broken.oracle != ASSERTION.name;
             if let Some(broken) = self.events.violation.as_mut().filter(is_of_setup) {
@@ -101,8 +116,10 @@ impl<S: System> Simulated<'_, S> {
             return Run::Break(());
         }
         self.hold.inspector.iter_mut().for_each(|inspector| inspector.begin_drill());
+        self.setup_cost = self.nominal_cost();
         (self.origin, self.watch.inputs) = (self.sim.now(), 0);
-        self.made.clear();
+        self.calls.keep(self.options.trace);
+        self.sim.take_traffic(self.origin);
         self.requests = super::requests::Requests::default();
         for tracked in &mut self.tracked {
             tracked.lives.begin_drill();

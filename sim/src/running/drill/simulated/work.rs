@@ -29,6 +29,10 @@ pub(super) struct Work {
 }
 
 impl Work {
+    pub(super) const fn calls(&self) -> u64 {
+        self.before_faults + self.since
+    }
+
     /// Adds a sample. Returns the busiest process if the host has exceeded its limit.
     pub(super) fn add(&mut self, program: &str, now: Instant, first_fault: Option<Instant>) -> Option<&str> {
         let calm_until = first_fault.map_or(now, |at| at.max(Instant::ZERO.after(CALM_MIN)));

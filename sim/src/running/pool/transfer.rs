@@ -1,15 +1,18 @@
-//! The options and the record of a run, in a form that can be sent between two processes of one test binary.
-//!
-//! Absent: beliefs and the triggers of marks, which only the event engine has.
+//! The options and the record of a run, in a form that can be sent between two processes of one binary.
 
-use firedrill_world::{HostIx, Instant, Passage, Stats};
+use std::collections::BTreeMap;
+
+use firedrill_world::{HostIx, Instant, Passage, RequestId, Stats, Trigger, Written};
 use serde::{Deserialize, Serialize};
 
 use crate::clients::{self, History, Op, Reply};
-use crate::drill::{Beliefs, Branch, Change, Firing, Mark, Options, Outcome};
+use crate::drill::{Branch, Change, Firing, Mark, Options};
+use crate::model::ordering::Gather;
 use crate::record::basis::Basis;
-use crate::record::{BrokenRule, Event, Expectation, Record, intern};
-use crate::scenario::StepIx;
+use crate::record::{
+    BrokenRule, Call, ClientWork, Event, Expectation, NominalCost, ProcessExit, Record, intern,
+};
+use crate::scenario::{DrillSpec, StepIx};
 
 /// [`Options`] for another process.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
@@ -36,11 +39,10 @@ impl From<SentOptions> for Options {
     }
 }
 
-/// A [`Record`] that has yet to be closed, for another process. The places of expectations in their file are not sent.
+/// A [`Record`] for another process, without what points into its files: `void`, and the places of expectations.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct SentRecord {
     seed: u64,
-    hosts: usize,
     workload: clients::Workload,
     operations: Vec<SentOperation>,
     expectations: Vec<Expectation>,
@@ -60,7 +62,20 @@ pub struct SentRecord {
     drill_end: Option<Instant>,
     stats: [u64; 4],
     digest: u64,
-    marks: Vec<(Instant, usize, u64)>,
+    marks: Vec<(Instant, usize, SentTrigger, u64, u64)>,
+    /// Reports leave these two out of the JSON of their types.
+    unmasked: Option<String>,
+    are_asked_for: Vec<bool>,
+    exits: Vec<ProcessExit>,
+    culprit: Option<HostIx>,
+    kind: String,
+    identity: Option<String>,
+    down: usize,
+    work: Option<ClientWork>,
+    kinder: Option<String>,
+    cost: NominalCost,
+    beliefs: Vec<BTreeMap<String, Vec<(u64, String)>>>,
+    calls: Vec<Call>,
     story: Vec<Event>,
     passages: Vec<SentPassage>,
 }
@@ -71,6 +86,32 @@ struct SentPassage([usize; 3], String, [Instant; 2], [bool; 4]);
 /// `None` stands for [`Op::ReadAll`], whose JSON has the same tag as [`Op::Read`].
 #[derive(Debug, Serialize, Deserialize)]
 struct SentOperation([usize; 2], Option<Op>, Instant, Option<(Instant, Reply)>);
+
+#[derive(Debug, Serialize, Deserialize)]
+struct SentTrigger(#[serde(with = "TriggerShape")] Trigger);
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "Trigger")]
+enum TriggerShape {
+    Boot,
+    Wake,
+    Deliver,
+    Request(#[serde(with = "RequestIdShape")] RequestId),
+    Stop,
+    Persisted(#[serde(with = "WrittenShape")] Written),
+    Answered(u64),
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "RequestId")]
+struct RequestIdShape(u64);
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "Written")]
+enum WrittenShape {
+    Durable,
+    Refused,
+}
 
 impl SentRecord {
     /// Packs a run.
@@ -86,7 +127,24 @@ impl SentRecord {
 
         Self {
             seed: run.seed,
-            hosts: run.beliefs.len(),
+            unmasked: run.violation.as_ref().and_then(|broken| broken.unmasked.clone()),
+            are_asked_for: run.basis.skipped.iter().map(|skipped| skipped.is_asked_for).collect(),
+            exits: run.exits,
+            culprit: run.culprit,
+            kind: run.kind,
+            identity: run.identity,
+            down: run.down,
+            work: run.work,
+            kinder: run.kinder.map(str::to_owned),
+            cost: run.cost,
+            calls: run.calls,
+            beliefs: run
+                .beliefs
+                .into_iter()
+                .map(|of_host| {
+                    of_host.into_iter().map(|(subject, changes)| (subject.to_owned(), changes)).gather()
+                })
+                .collect(),
             workload: run.history.workload,
             operations: run.history.entries.into_iter().map(operation).collect(),
             expectations: run.expectations,
@@ -110,15 +168,14 @@ impl SentRecord {
                 run.stats.bytes_sent,
             ],
             digest: run.digest,
-            marks: run.marks.iter().map(|it| (it.at, it.host, it.digest)).collect(),
+            marks: run
+                .marks
+                .iter()
+                .map(|it| (it.at, it.host, SentTrigger(it.trigger), it.frames, it.digest))
+                .collect(),
             story: run.story,
             passages: run.passages.into_iter().map(passage).collect(),
         }
-    }
-
-    /// Packs as much of a record as an outcome has.
-    pub fn of(outcome: &Outcome) -> Self {
-        Self::new(outcome.record(&[]))
     }
 
     /// Whether the run broke an invariant.
@@ -126,8 +183,21 @@ impl SentRecord {
         self.violation.is_some()
     }
 
+    /// Unpacks a run of this scenario.
+    pub fn open_for(self, scenario: &DrillSpec) -> Record {
+        let mut record = self.open();
+        for (expectation, expect) in record.expectations.iter_mut().zip(&scenario.expects) {
+            expectation.span = expect.span;
+        }
+        record
+    }
+
     /// Unpacks the run.
-    pub fn open(self) -> Record {
+    pub fn open(mut self) -> Record {
+        for (skipped, is_asked_for) in self.basis.skipped.iter_mut().zip(self.are_asked_for) {
+            skipped.is_asked_for = is_asked_for;
+        }
+
         let operation = |SentOperation([client, host], op, asked, reply)| clients::Entry {
             client,
             host: HostIx(host),
@@ -147,7 +217,7 @@ impl SentRecord {
             seed: self.seed,
             history,
             expectations: self.expectations,
-            violation: self.violation,
+            violation: self.violation.map(|broken| BrokenRule { unmasked: self.unmasked, ..broken }),
             basis: self.basis,
             is_abandoned: self.is_abandoned,
             events: self.events.iter().map(|name| intern(name)).collect(),
@@ -165,12 +235,33 @@ impl SentRecord {
             marks: self
                 .marks
                 .into_iter()
-                .map(|(at, host, digest)| Mark::new(at, HostIx(host), digest))
+                .map(|(at, host, SentTrigger(trigger), frames, digest)| Mark {
+                    at,
+                    host,
+                    trigger,
+                    frames,
+                    digest,
+                })
                 .collect(),
             story: self.story,
             passages: self.passages.into_iter().map(passage).collect(),
-            beliefs: vec![Beliefs::new(); self.hosts],
-            ..Record::default()
+            beliefs: self
+                .beliefs
+                .into_iter()
+                .map(|of_host| {
+                    of_host.into_iter().map(|(subject, changes)| (intern(&subject), changes)).gather()
+                })
+                .collect(),
+            exits: self.exits,
+            culprit: self.culprit,
+            kind: self.kind,
+            identity: self.identity,
+            down: self.down,
+            work: self.work,
+            kinder: self.kinder.as_deref().map(intern),
+            cost: self.cost,
+            calls: self.calls,
+            void: None,
         }
     }
 }

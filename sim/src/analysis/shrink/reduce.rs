@@ -1,0 +1,205 @@
+//! Plays the candidates of one search, and decides which are kept.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::cause::Wanted;
+use super::plainer;
+use super::search::Search;
+use crate::drill::{self, Driver, Options, alike_until};
+use crate::fuzz::Recovery;
+use crate::outcome::Failure;
+use crate::pool::{Lookahead, Pool, Reuse, RunRequest};
+use crate::record::Record;
+use crate::scenario::{DrillSpec, without_steps};
+use crate::stop::{Decided, Stop};
+
+/// How the run of a candidate ends.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Ending {
+    Passes,
+    FailsOtherwise,
+    FailsAlike,
+}
+
+/// What stays the same while a drill gets smaller.
+pub(super) struct Reducer<'a, S> {
+    pool: &'a Pool<S>,
+    wanted: &'a Wanted,
+    /// The run of the original drill.
+    first: &'a Record,
+    options: Options,
+    stop: Stop,
+    recovery: Recovery,
+    keeps_recovery: bool,
+    patience: Option<Duration>,
+}
+
+/// The result of [`Reducer::reduce`].
+pub(super) struct Reduced {
+    pub(super) drill: DrillSpec,
+    pub(super) runs: u64,
+    pub(super) is_finished: bool,
+}
+
+struct Candidates<'a, S> {
+    runs: Lookahead<'a, S>,
+    /// By the text of each drill. Drills without their steps come up again and again.
+    endings: BTreeMap<String, Ending>,
+}
+
+impl<'a, S: Driver> Reducer<'a, S> {
+    pub(super) fn new(
+        pool: &'a Pool<S>,
+        original: &DrillSpec,
+        first: &'a Record,
+        wanted: &'a Wanted,
+        options: Options,
+        stop: &Stop,
+    ) -> Self {
+        let recovery = drill::recovery(&pool.system, original);
+        Self {
+            pool,
+            wanted,
+            first,
+            options,
+            stop: stop.or_at((wanted.failure == Failure::Expectation).then_some(Decided::AllHeld)),
+            keeps_recovery: !recovery.is_missing_from(original) && wanted.failure != Failure::StepNeverFired,
+            recovery,
+            patience: S::isolation().and(patience(first)),
+        }
+    }
+
+    /// Tries at most `candidates_max` smaller drills. `progress` is told the runs and the smallest drill so far.
+    pub(super) fn reduce(
+        &self,
+        mut least: DrillSpec,
+        keep_nodes: bool,
+        candidates_max: u64,
+        progress: &mut dyn FnMut(u64, &DrillSpec),
+    ) -> Reduced {
+        let played =
+            &mut Candidates { runs: Lookahead::new(self.pool, &self.stop), endings: BTreeMap::new() };
+        let dialect = &self.recovery.dialect;
+
+        let fired = without_steps(&least, |step| !self.first.unfired.contains(&step));
+        if !self.first.unfired.is_empty()
+            && plainer::is_valid(&fired, dialect)
+            && self.ending(played, &fired, &least, &mut std::iter::once(calm(&fired))) == Ending::FailsAlike
+        {
+            least = fired;
+        }
+
+        let slow = S::isolation()
+            .map(|_| plainer::SlowRun { fails_at: fails_at(self.first), cost: self.first.cost.drill });
+        let mut tree = plainer::tree(least.clone(), keep_nodes, slow, dialect);
+        let without_faults = self.ending(played, &calm(&least), &least, &mut tree.if_it_fails());
+
+        let mut allowed = 0..candidates_max;
+        let mut has_candidate = tree.simplify();
+        while has_candidate && allowed.next().is_some() && !self.stop.is_due() {
+            let candidate = tree.current();
+
+            // A simpler step is no gain if it takes a further restart.
+            let is_kept = self.completed(&candidate).steps.len() <= self.completed(&least).steps.len()
+                && self.ending(played, &candidate, &least, &mut tree.if_it_passes()) == Ending::FailsAlike
+                && plainer::is_valid(&self.completed(&candidate), dialect)
+                && (without_faults == Ending::FailsAlike
+                    || self.ending(played, &calm(&candidate), &candidate, &mut tree.if_it_fails())
+                        <= without_faults);
+
+            // A run that was stopped says nothing of its candidate.
+            if self.stop.is_due() {
+                break;
+            }
+
+            if is_kept {
+                least = candidate;
+            }
+            progress(played.endings.len() as u64, &least);
+            has_candidate = if is_kept { tree.simplify() } else { tree.complicate() };
+        }
+
+        Reduced {
+            drill: self.completed(&least),
+            runs: played.endings.len() as u64,
+            is_finished: !has_candidate,
+        }
+    }
+
+    /// `guesses` are the candidates that will probably follow.
+    fn ending(
+        &self,
+        played: &mut Candidates<'_, S>,
+        candidate: &DrillSpec,
+        least: &DrillSpec,
+        guesses: &mut dyn Iterator<Item = DrillSpec>,
+    ) -> Ending {
+        let candidate = self.completed(candidate);
+        if !self.wanted.may_be_in(&candidate) {
+            return Ending::Passes;
+        }
+        let text = candidate.to_toml("");
+        if let Some(ending) = played.endings.get(&text) {
+            return *ending;
+        }
+
+        let mut guesses = guesses
+            .map(|guess| self.completed(&guess))
+            .filter(|guess| self.wanted.may_be_in(guess) && !played.endings.contains_key(&guess.to_toml("")))
+            .map(|guess| self.request(guess, least));
+        let record = played.runs.play(&self.request(candidate.clone(), least), &mut guesses);
+
+        let ending = record.map_or(Ending::FailsOtherwise, |record| self.classify(&candidate, &record));
+        played.endings.insert(text, ending);
+        ending
+    }
+
+    fn request(&self, mut candidate: DrillSpec, least: &DrillSpec) -> RunRequest {
+        let may_share_more = S::isolation().is_some() && !candidate.has_setup();
+        let shared = may_share_more.then(|| alike_until(&candidate, least)).flatten().unwrap_or_default();
+
+        candidate.settle_within = self.patience.or(candidate.settle_within);
+        RunRequest::new(candidate).with(self.options).reusing(Reuse::Snapshot(shared))
+    }
+
+    fn classify(&self, candidate: &DrillSpec, record: &Record) -> Ending {
+        // A run that has used up its patience would have gone on otherwise with the file's own.
+        let is_in_time = self.patience.is_none_or(|patience| aftermath(record) < patience);
+
+        if is_in_time && self.wanted.is_by_its_cause(candidate, record) {
+            Ending::FailsAlike
+        } else if (record.violation.is_some() || record.gap().is_some()) && self.stop.decided.is_none() {
+            Ending::FailsOtherwise
+        } else {
+            Ending::Passes
+        }
+    }
+
+    fn completed(&self, drill: &DrillSpec) -> DrillSpec {
+        if self.keeps_recovery { self.recovery.complete(drill) } else { drill.clone() }
+    }
+}
+
+fn calm(drill: &DrillSpec) -> DrillSpec {
+    without_steps(drill, |_| false)
+}
+
+/// When a run first failed.
+fn fails_at(record: &Record) -> Duration {
+    let missed =
+        record.expectations.iter().filter(|result| !result.has_held()).map(|result| result.at_us).min();
+    let at_us = record.reported_violation().map(|broken| broken.at_us).or(missed);
+    Duration::from_micros(at_us.unwrap_or(record.end.as_micros()))
+}
+
+/// How long a run went on after its time limit.
+fn aftermath(record: &Record) -> Duration {
+    record.drill_end.map_or(Duration::ZERO, |limit| record.end.since(limit))
+}
+
+/// How long a smaller drill gets to recover, if less than the file allows. Many have lost a node that they need, and never do.
+fn patience(original: &Record) -> Option<Duration> {
+    let patience = (aftermath(original) * 3).max(Duration::from_secs(10));
+    (patience < Duration::from_micros(original.recovers_within_us)).then_some(patience)
+}

@@ -1,0 +1,152 @@
+//! The stages of a command share their set-up, and give the same results with any number of jobs and despite dead workers.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::process::{Child, Command, Stdio};
+use std::time::Duration;
+
+use serde_json::Value;
+
+use super::{IDLE, Stack};
+
+const FUZZ: &str = "fuzz stack.toml --faults stop,pause --seeds 0..8";
+
+/// Fails if `app` starts twice. Only its set-up makes a directory.
+fn fears_a_restart(steps: &str) -> Stack {
+    Stack::new(&format!(
+        "step = [{steps}]
+service.app = {{ setup = 'mkdir marker', program = 'sh -c \"echo >>starts; exec sleep 1000\"' }}
+check = [{{ name = 'sound', after_recovery = 'test $(wc -l <starts) = 1' }}]"
+    ))
+}
+
+fn command(stack: &Stack, arguments: &str) -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_firedrill"));
+    command.args(arguments.split(' ')).current_dir(&stack.0).env_remove("GITHUB_STEP_SUMMARY");
+    command.stdout(Stdio::piped()).stderr(Stdio::null());
+    command
+}
+
+/// How often a command that fails plays the set-up, by the system calls of all its processes.
+fn setups(stack: &Stack, arguments: &str) -> usize {
+    let output = command(stack, arguments).env("FIREDRILL_STRACE", "/dev/stdout").output().unwrap();
+    assert_eq!(output.status.code(), Some(1));
+    String::from_utf8_lossy(&output.stdout).matches("mkdir(\"marker\"").count()
+}
+
+fn take_findings(stack: &Stack) -> BTreeMap<String, String> {
+    let names = fs::read_dir(stack.0.join("findings")).unwrap().map(|entry| entry.unwrap().file_name());
+    let paths = names.map(|name| format!("findings/{}", name.display()));
+    let findings = paths.map(|path| (path.clone(), stack.read(&path))).collect();
+
+    fs::remove_dir_all(stack.0.join("findings")).unwrap();
+    findings
+}
+
+/// The live children of a process.
+fn children(parent: u32) -> Vec<u32> {
+    let child = |entry: fs::DirEntry| {
+        let status = fs::read_to_string(entry.path().join("status")).ok()?;
+        let is_child = status.contains(&format!("\nPPid:\t{parent}\n")) && !status.contains("(zombie)");
+        entry.file_name().to_str()?.parse().ok().filter(|_| is_child)
+    };
+    fs::read_dir("/proc").unwrap().flatten().filter_map(child).collect()
+}
+
+/// Waits until this many workers play from their snapshots.
+fn busy_workers(command: &mut Child, count: usize) -> Vec<u32> {
+    loop {
+        assert!(command.try_wait().unwrap().is_none(), "the command has ended without {count} workers");
+
+        let mut workers = children(command.id());
+        workers.retain(|worker| !children(*worker).is_empty());
+        if workers.len() >= count {
+            return workers;
+        }
+        std::thread::sleep(Duration::from_millis(2));
+    }
+}
+
+fn signal(name: &str, process: u32) {
+    Command::new("sh").args(["-c", &format!("kill -{name} {process}")]).output().unwrap();
+}
+
+#[test]
+fn explain_plays_one_shared_set_up_and_one_for_the_determinism_check() {
+    let stack = fears_a_restart("{ at = '1s', stop = 'app' }, { at = '2s', restart = 'app' }");
+    let finding = stack.read("stack.toml") + "\nfinding.seeds = 3";
+    let stack = stack.with("finding.toml", &finding);
+
+    assert_eq!(setups(&stack, "explain finding.toml -j1"), 2);
+    assert_eq!(setups(&stack, "run finding.toml -j1"), 2);
+}
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn a_campaign_plays_further_set_ups_only_for_the_determinism_check_and_the_artifact() {
+    assert_eq!(setups(&fears_a_restart(""), &format!("{FUZZ} --fail-fast -j1")), 3);
+}
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn findings_do_not_depend_on_the_jobs_or_on_a_killed_worker() {
+    let stack = fears_a_restart("");
+    let (code, report, _) = stack.call(&format!("{FUZZ} -j1"));
+    let findings = take_findings(&stack);
+    assert!(code == 1 && report.contains("shrunk to"), "{report}");
+
+    let mut campaign = command(&stack, &format!("{FUZZ} -j3")).spawn().unwrap();
+    signal("KILL", busy_workers(&mut campaign, 1)[0]);
+
+    assert_eq!(String::from_utf8(campaign.wait_with_output().unwrap().stdout).unwrap(), report);
+    assert_eq!(take_findings(&stack), findings);
+}
+
+/// A drill that would take hours.
+fn endless() -> Stack {
+    let program = "sh -c 'while sleep 0.01; do :; done'";
+    Stack::new("").with("stack.toml", &format!("time_limit = '20h'\nservice.app.program = \"{program}\""))
+}
+
+#[test]
+fn an_interrupt_of_the_command_alone_ends_its_workers() {
+    let mut run = command(&endless(), "run stack.toml --seeds 0..9 -j2").spawn().unwrap();
+    let workers = busy_workers(&mut run, 2);
+
+    signal("INT", run.id());
+    // The output ends only when every process that inherited it has ended.
+    assert_eq!(run.wait_with_output().unwrap().status.code(), Some(130));
+    assert!(workers.iter().all(|worker| children(*worker).is_empty()));
+}
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn a_run_that_kills_every_worker_has_no_verdict() {
+    let stack = endless().with("idle.toml", &format!("service.app.{IDLE}"));
+    let mut run = command(&stack, "run idle.toml stack.toml -j2 --format json").spawn().unwrap();
+    while run.try_wait().unwrap().is_none() {
+        children(run.id()).into_iter().for_each(|worker| signal("KILL", worker));
+    }
+
+    let output = run.wait_with_output().unwrap();
+    assert_eq!(output.status.code(), Some(2));
+    assert!(String::from_utf8_lossy(&output.stdout).contains("the worker process died twice"));
+}
+
+#[test]
+fn a_folder_has_the_same_results_from_workers_as_from_the_command_itself() {
+    let stack = fears_a_restart("{ at = '1s', restart = 'app' }")
+        .with("exits.toml", "service.app = { program = 'sh -c \"sleep 3; echo oh; exit 1\"', restart = 'always' }\ntime_limit = '4s'")
+        .with("expects.toml", &format!("service.app.{IDLE}\nexpect = [{{ by = '1s', event.log = 'hello' }}]"))
+        .with("invalid.toml", "service.app.progam = 'true'");
+
+    let results = |jobs| {
+        let (_, out, _) = stack.call(&format!("run . --twice --format json -j{jobs}"));
+        let mut runs: Vec<Value> = out.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+        runs.iter_mut().for_each(|run| run["real_us"] = Value::Null);
+        runs
+    };
+    let serial = results(1);
+    assert_eq!(serial.len(), 4);
+    assert_eq!(results(3), serial);
+}
