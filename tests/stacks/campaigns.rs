@@ -48,8 +48,8 @@ fn a_campaign_sets_up_once_for_each_job() {
     let mut fuzz = std::process::Command::new(env!("CARGO_BIN_EXE_firedrill"));
     fuzz.args(["fuzz", "stack.toml", "--seeds=0..30", "--jobs=1"]).env("FIREDRILL_STRACE", "calls.txt");
     assert!(fuzz.current_dir(&stack.0).output().unwrap().status.success());
-    // One is of the run without faults, and two are of the first seed, which is played twice to see whether it repeats.
-    assert_eq!(stack.read("calls.txt").matches("mkdir(\"made-by-setup").count(), 4);
+    // The second is that of the determinism check.
+    assert_eq!(stack.read("calls.txt").matches("mkdir(\"made-by-setup").count(), 2);
 }
 
 #[test]

@@ -20,7 +20,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-EXAMPLES = HERE.parents[3] / "examples"
+ROOT = HERE.parents[3]
 PR_SET_CHILD_SUBREAPER = 36
 TO_A_FINDING = "--seeds {first}..{last} --fail-fast --shrink-for 1h"
 TWO_JOBS = "two-jobs"
@@ -80,7 +80,7 @@ def measure(binary: Path, work: Work, arguments: list[str], cores: list[int]) ->
     with tempfile.TemporaryDirectory() as folder:
         shutil.copytree(HERE, folder, dirs_exist_ok=True)
         if work.example:
-            shutil.copytree(EXAMPLES / work.example, folder, dirs_exist_ok=True)
+            shutil.copytree(ROOT / "examples" / work.example, folder, dirs_exist_ok=True)
 
         cpu_before = children_seconds()
         began = time.monotonic()
@@ -124,8 +124,13 @@ def main() -> None:
     parser.add_argument("base", type=absolute, help="the baseline for the rest, which has to draw the same drills")
     parser.add_argument("--only", nargs="+", choices=WORK, default=list(WORK))
     parser.add_argument("--first-seed", type=int, default=8_500_000_000)
-    parser.add_argument("--drills", type=absolute, help="a folder with 200 drills of the partition campaign")
+    parser.add_argument("--drills", type=absolute, help="200 saved drills for turmoil [default: draws them with cargo]")
     options = parser.parse_args()
+
+    if "turmoil" in options.only and not options.drills:
+        options.drills = ROOT / "target/partition-drills"
+        example = ["cargo", "run", "--quiet", "--package=firedrill-drills", "--example=partition_drills"]
+        subprocess.run([*example, "all", "200", options.drills], cwd=ROOT, check=True)
 
     print("| work | now | baseline | ratio | target |\n|---|---:|---:|---:|---:|")
     missed = []

@@ -6,6 +6,7 @@
 //! No edit adds a fault or goes beyond the original time limit, so the result asks no more of a system than its campaign does.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use super::cause::Wanted;
@@ -64,7 +65,8 @@ pub(crate) fn anchor<S: Driver>(
     };
 
     let plain = with_outages_as_one_step(small);
-    if search.fails(&search.finished(&plain)) {
+    let finished = search.finished(&plain);
+    if search.fails_before(&finished, &mut variants(&finished, 1..=SAMPLES[0])) {
         search.best = plain;
     }
 
@@ -242,9 +244,12 @@ impl<S: Driver> Search<'_, S> {
 
             let variant = Variant::new(drill.seed, played + 1, JITTER);
             let of_next_edits = if played == 0 { self.first_samples_of_next_edits() } else { Vec::new() };
-            let later = (played + 2..=self.samples)
-                .map(|offset| drill.variant(Variant::new(drill.seed, offset, JITTER)));
-            if self.fails_before(&drill.variant(variant), &mut of_next_edits.into_iter().chain(later)) {
+            let later = variants(drill, played + 2..=self.samples);
+            // If the screening succeeds, the drill is next played with its own seed.
+            let own = (failed == played && (played + 1) * 3 == self.samples).then(|| drill.clone());
+            if self
+                .fails_before(&drill.variant(variant), &mut of_next_edits.into_iter().chain(own).chain(later))
+            {
                 failed += 1;
                 first.get_or_insert(variant);
             }
@@ -296,6 +301,11 @@ impl<S: Driver> Search<'_, S> {
         }
         self.recovery.complete(&drill)
     }
+}
+
+/// The samples of a drill with these offsets from its own seed.
+fn variants(drill: &DrillSpec, offsets: RangeInclusive<u64>) -> impl Iterator<Item = DrillSpec> {
+    offsets.map(|offset| drill.variant(Variant::new(drill.seed, offset, JITTER)))
 }
 
 /// Writes a `kill` and its `restart` as one step with `for`, and leaves out a restart that only ends the drill.

@@ -107,6 +107,7 @@ pub(crate) fn search<S: Driver>(
     let confirm =
         |scenario: &DrillSpec| play_until(scenario, known.is_none() && S::isolation().is_some(), abort);
     let keep_nodes = limits.keep_nodes || S::HAS_FIXED_HOSTS || scenario.is_stack();
+
     let reducer = Reducer::new(pool, &least, &first, &wanted, options, stop);
     let mut reduce = |drill: DrillSpec| {
         let reduced = reducer.reduce(drill, keep_nodes, limits.runs_max, &mut |more, least| {

@@ -96,17 +96,27 @@ impl<'a, S: Driver> Reducer<'a, S> {
         let without_faults = self.ending(played, &calm(&least), &least, &mut tree.if_it_fails());
 
         let mut allowed = 0..candidates_max;
+        // Positive while most of the recent candidates were kept.
+        let mut trend: i8 = 2;
         let mut has_candidate = tree.simplify();
         while has_candidate && allowed.next().is_some() && !self.stop.is_due() {
             let candidate = tree.current();
+            let mut guesses: Box<dyn Iterator<Item = DrillSpec>> = if trend > 0 {
+                Box::new(std::iter::once_with(|| calm(&candidate)).chain(tree.if_it_fails()))
+            } else {
+                Box::new(tree.if_it_passes())
+            };
 
             // A simpler step is no gain if it takes a further restart.
             let is_kept = self.completed(&candidate).steps.len() <= self.completed(&least).steps.len()
-                && self.ending(played, &candidate, &least, &mut tree.if_it_passes()) == Ending::FailsAlike
+                && self.ending(played, &candidate, &least, &mut guesses) == Ending::FailsAlike
                 && plainer::is_valid(&self.completed(&candidate), dialect)
                 && (without_faults == Ending::FailsAlike
                     || self.ending(played, &calm(&candidate), &candidate, &mut tree.if_it_fails())
                         <= without_faults);
+
+            drop(guesses);
+            trend = (trend + if is_kept { 1 } else { -1 }).clamp(-1, 2);
 
             // A run that was stopped says nothing of its candidate.
             if self.stop.is_due() {

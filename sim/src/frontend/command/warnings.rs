@@ -2,17 +2,15 @@
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
-use std::ffi::OsString;
 use std::io::Write as _;
-use std::path::Path;
 
 use crate::exit::Exit;
 use crate::results::{Level, Results};
 
 thread_local! {
     static IS_HIDDEN: Cell<bool> = const { Cell::new(false) };
-    /// By the name of the file: each case of a property test has the same one in a folder of its own.
-    static SHOWN: RefCell<BTreeSet<(OsString, String)>> = const { RefCell::new(BTreeSet::new()) };
+    /// Each case of a property test is a campaign, and would repeat the warnings of the others.
+    static SHOWN: RefCell<BTreeSet<(String, String)>> = const { RefCell::new(BTreeSet::new()) };
 }
 
 /// Runs a command whose output is shown only if it fails.
@@ -27,8 +25,7 @@ pub(super) fn show_if_hidden(results: &Results) {
     if IS_HIDDEN.get() && results.exit == Exit::Pass {
         for (case, note) in results.findings().filter(|(_, finding)| finding.level == Level::Note) {
             let drill = case.file.as_ref().unwrap_or(&results.series);
-            let name = Path::new(drill).file_name().unwrap_or_default().to_owned();
-            if SHOWN.with_borrow_mut(|shown| shown.insert((name, note.message.clone()))) {
+            if SHOWN.with_borrow_mut(|shown| shown.insert((drill.clone(), note.message.clone()))) {
                 show(drill, &note.message);
             }
         }
