@@ -25,7 +25,7 @@ const MISSED: &str = "expect = [{ never = { event = { boots = 'a' } }, in_fuzz =
 #[rustfmt::skip]
 const FLAGS: &[Case] = &[
     ("run --seed 7 --format json", "", [(0, "\"seed\":7"); 3]),
-    ("run --seeds 0..2", "", [(0, "2 seeds played"); 3]),
+    ("run --seeds 0..2 --jobs 2", "", [(0, "2 seeds played"); 3]),
     ("run --twice --verbose", "", [(0, "twice, with identical events"); 3]),
     ("run --watch --speed 1000", "step = [{ at = '1s', isolate = 'a' }]", [(0, "isolate a"); 3]),
     ("run --quiet --report @run.html", "", [(0, "checked"); 3]),

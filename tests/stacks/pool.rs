@@ -150,3 +150,24 @@ fn a_folder_has_the_same_results_from_workers_as_from_the_command_itself() {
     assert_eq!(serial.len(), 4);
     assert_eq!(results(3), serial);
 }
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn an_explanation_that_is_interrupted_says_so() {
+    // Without its step, which `explain` tries, the drill is endless.
+    let stack = endless();
+    let text = stack.read("stack.toml") + "\nstep = [{ at = '1s', run = { on = 'app', command = 'false' } }]";
+    let stack = stack.with("stack.toml", &text);
+
+    let mut explain =
+        command(&stack, "explain stack.toml -j1").env("FIREDRILL_STRACE", "calls.txt").spawn().unwrap();
+    while fs::metadata(stack.0.join("calls.txt")).map_or(0, |file| file.len()) < 4_000_000 {
+        assert!(explain.try_wait().unwrap().is_none());
+        std::thread::sleep(Duration::from_millis(10));
+    }
+
+    signal("INT", explain.id());
+    let output = explain.wait_with_output().unwrap();
+    assert_eq!(output.status.code(), Some(130));
+    assert!(String::from_utf8_lossy(&output.stdout).contains("FAIL"));
+}

@@ -188,7 +188,7 @@ fn a_dns_failure_counts_only_after_a_lookup_and_the_table_marks_an_exit() {
     let stack = counter(&format!("faults = []\n[service.app]\nprogram = '{PYTHON} resolve db'"));
     assert_eq!(cells(&campaign(&stack, "dns_failure,restart", 5, 0), "with_exit"), ["app DNS failure"]);
 
-    let stack = edited(stack, "resolve db", "resolve 10.0.0.1");
+    let stack = edited(stack, "resolve db", "resolve 10.0.0.2");
     let (_, text, _) = stack.call("fuzz stack.toml --faults dns_failure,restart --seeds 0..5");
     assert!(text.contains("Not tried: DNS failure (app): the fault had no effect."), "{text}");
 }

@@ -34,6 +34,12 @@ pub struct Systems<S> {
     usual: Option<PathBuf>,
 }
 
+impl<S> Drop for Systems<S> {
+    fn drop(&mut self) {
+        self.pool.close();
+    }
+}
+
 /// The back end of somebody's state machines, which has a command to itself.
 pub(crate) fn state_machines<S: Driver>(system: S) -> Systems<S> {
     Systems { pool: Pool::new(system, 1), name: "system", usual: None }

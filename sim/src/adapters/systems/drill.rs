@@ -220,7 +220,7 @@ impl<S: Driver> Traced for Seen<S> {
     fn page(&self, reproduce: &str, why: Option<Why>) -> String {
         let (scenario, run) = (&*self.drill.scenario, &self.run);
         let why = why.map(|why| story::explanation::<S>(scenario, run, why));
-        let cause = Diagnosis::of(&self.drill.pool, scenario, run, &Stop::default());
+        let cause = Diagnosis::of(&self.drill.pool, scenario, run, &Stop::on_interrupt());
         let story = cause.as_ref().map(|cause| cause.story(run)).unwrap_or_default();
         let programs = cause
             .as_ref()

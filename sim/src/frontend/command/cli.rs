@@ -190,7 +190,7 @@ pub(crate) struct RunArgs {
     /// Print only failures and a summary
     #[arg(long, short, conflicts_with = "verbose")]
     pub(crate) quiet: bool,
-    /// Show every line of the timeline, even when running several drills
+    /// Show every line of the timeline, even for several drills, and the CPU time of each program
     #[arg(long, short)]
     pub(crate) verbose: bool,
     #[command(flatten)]

@@ -8,6 +8,7 @@ use serde_json::Value;
 use super::cli::{ExplainArgs, ReportArgs};
 use super::context::Context;
 use super::options::StoryFormat;
+use super::played::Played;
 use super::seeds::single_run;
 use super::text::{self, Detail, Page};
 use super::{files, json, look};
@@ -61,7 +62,7 @@ fn tell(context: &mut Context<'_>, args: &ExplainArgs) -> Result<Exit, Halt> {
         json::extend(&mut document, Value::Object(story.fields));
         story.more.into_iter().for_each(|more| json::extend(&mut document, Value::Object(more(stop).1)));
         writeln!(out, "{document}")?;
-        return Ok(played.exit());
+        return end(context, &played);
     }
     let cells = terminal::cells();
     write!(out, "{}", text::header(&played, cells))?;
@@ -89,7 +90,7 @@ fn tell(context: &mut Context<'_>, args: &ExplainArgs) -> Result<Exit, Halt> {
         played.reproduce
     )?;
     text::void(&played).map_or(Ok(()), |void| write!(err, "{void}"))?;
-    Ok(played.exit())
+    end(context, &played)
 }
 
 /// Runs the drill that the arguments name and writes its page.
@@ -113,5 +114,15 @@ pub(super) fn report(context: &mut Context<'_>, args: &ReportArgs) -> Result<Exi
         writeln!(context.out, "{verdict}  {}  {}", played.head.name, paint(FAINT, to.display()))?;
     }
     text::void(&played).map_or(Ok(()), |void| write!(context.err, "{void}"))?;
-    Ok(played.exit())
+    end(context, &played)
+}
+
+/// The exit code. An explanation that Ctrl-C has cut short must not look complete.
+fn end(context: &mut Context<'_>, played: &Played) -> Result<Exit, Halt> {
+    if !context.stop.is_due() {
+        return Ok(played.exit());
+    }
+
+    writeln!(context.err, "interrupted: the explanation lacks what further runs would have shown")?;
+    Ok(Exit::Interrupted)
 }

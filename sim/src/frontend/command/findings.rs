@@ -139,7 +139,9 @@ impl<'a> Findings<'a> {
             // Shrinking may also replace a fault by a milder one, which other seeds of this cause do not have.
             let left = draft.drill.faults();
             let needs = if left.is_within(&suspect.needs) { left } else { suspect.needs.clone() };
-            if let Some(group) = same_cause(&mut groups, &needs, suspect, !draft.found.cut_short) {
+            // Ctrl-C keeps a finding as it is, even if more shrinking might have shown it to be a duplicate.
+            let is_final = !draft.found.cut_short || self.interrupt.is_due();
+            if let Some(group) = same_cause(&mut groups, &needs, suspect, is_final) {
                 group.seeds.extend(&suspect.seeds);
                 self.folder.release(&draft.found.name);
                 continue;

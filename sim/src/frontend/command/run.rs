@@ -74,6 +74,7 @@ pub(super) fn run(context: &mut Context<'_>, args: &RunArgs, jobs: usize) -> Res
         )
     };
 
+    let began = crate::stop::now();
     let mut gravest = None;
     let mut left = found.len();
     let end = in_order(cases.into_iter(), jobs, work, |(file, (played, costs)): (&Found, _)| {
@@ -93,6 +94,7 @@ pub(super) fn run(context: &mut Context<'_>, args: &RunArgs, jobs: usize) -> Res
         ControlFlow::Continue(())
     });
     end.break_value().transpose()?;
+    teller.summary.real = began.elapsed();
 
     teller.finish(context, gravest.unwrap_or(Exit::NothingRan))
 }

@@ -21,12 +21,16 @@ const WORTH_GUESSING: Duration = Duration::from_millis(10);
 /// More than one, so that a job need not wait for the slowest run.
 const GUESSES_PER_JOB: usize = 2;
 
+/// Each guess of a search assumes that the earlier ones were right, so further jobs would mostly be wasted.
+const SEARCH_JOBS_MAX: usize = 4;
+
 type Played = std::thread::Result<Result<Record, Unplayed>>;
 
 /// The runs of one search, all of which have to keep the same details. Dropping it stops those that are under way.
 pub(crate) struct Lookahead<'a, S> {
     pool: &'a Pool<S>,
     stop: Stop,
+    jobs: usize,
     /// The real time of the last run.
     run_takes: Duration,
     started: Vec<Started>,
@@ -56,6 +60,7 @@ impl<'a, S: Driver> Lookahead<'a, S> {
         Self {
             pool,
             stop: stop.clone(),
+            jobs: pool.jobs().min(SEARCH_JOBS_MAX),
             run_takes: Duration::ZERO,
             started: Vec::new(),
             next_id: 0,
@@ -70,6 +75,7 @@ impl<'a, S: Driver> Lookahead<'a, S> {
         mut self,
         mut requests: impl Iterator<Item = RunRequest> + Clone + 'a,
     ) -> impl Iterator<Item = (RunRequest, Result<Record, Unplayed>)> + 'a {
+        self.jobs = self.pool.jobs();
         std::iter::from_fn(move || {
             let request = requests.next()?;
             let result = self.play(&request, &mut requests.clone());
@@ -83,7 +89,7 @@ impl<'a, S: Driver> Lookahead<'a, S> {
         request: &RunRequest,
         guesses: &mut dyn Iterator<Item = RunRequest>,
     ) -> Result<Record, Unplayed> {
-        let jobs = self.pool.jobs();
+        let jobs = self.jobs;
         let is_quick = S::isolation().is_none() && self.run_takes < WORTH_GUESSING;
         if jobs == 1 || is_quick || is_in_batch() || self.stop.is_due() {
             self.started.clear();

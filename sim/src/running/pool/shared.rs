@@ -29,6 +29,13 @@ struct Shared {
     workers: Workers,
 }
 
+impl<S> Pool<S> {
+    /// Ends the workers, although a run that was guessed in vain may still have a clone.
+    pub(crate) fn close(&self) {
+        self.shared.workers.close();
+    }
+}
+
 impl<S: Driver> Pool<S> {
     pub(crate) fn new(system: S, jobs: usize) -> Self {
         let pool = Self { system, shared: Arc::default() };

@@ -74,6 +74,13 @@ impl Workers {
         Some(Lease { workers: self, key, worker })
     }
 
+    /// Ends the workers and waits for them, so that their CPU time counts as that of the command. One that is still in a set-up ends
+    /// with this process.
+    pub(super) fn close(&self) {
+        let waited = self.released.wait_timeout_while(self.state(), POLL_EVERY * 5, |state| state.busy > 0);
+        waited.unwrap_or_else(PoisonError::into_inner).0.idle.clear();
+    }
+
     fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -87,7 +94,7 @@ impl Drop for Lease<'_> {
         let mut state = self.workers.state();
         state.idle.extend(worker.map(|worker| Idle { worker, last_run: self.key, last_user }));
         state.busy -= 1;
-        self.workers.released.notify_one();
+        self.workers.released.notify_all();
     }
 }
 

@@ -187,9 +187,10 @@ pub(in crate::frontend::command) struct Summary {
     pub(in crate::frontend::command) skipped: usize,
     /// Scenarios that an interrupt ended, or prevented from starting.
     pub(in crate::frontend::command) not_judged: usize,
-    /// Virtual and real time of all runs.
+    /// The virtual time of all runs.
     simulated: Duration,
-    real: Duration,
+    /// The real time of the whole command, whose runs may overlap.
+    pub(in crate::frontend::command) real: Duration,
     basis: Tally,
     systems: BTreeSet<&'static str>,
 }
@@ -198,7 +199,6 @@ impl Summary {
     pub(in crate::frontend::command) fn add(&mut self, played: &Played) {
         *(if played.exit() == Exit::Pass { &mut self.passed } else { &mut self.failed }) += 1;
         self.simulated += Duration::from_micros(played.outcome.numbers.simulated_us);
-        self.real += played.real;
         self.systems.insert(say::system(played.backend));
         self.basis.add(&played.outcome.record.basis);
     }
