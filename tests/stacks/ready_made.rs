@@ -121,14 +121,14 @@ fn a_campaign_that_keeps_failing_on_storage_suggests_the_mark_and_plays_other_dr
 }
 
 #[test]
-fn an_undecided_check_is_tried_eight_times_and_verbose_counts_its_starts() {
+fn an_undecided_check_is_tried_seven_times_and_verbose_counts_its_starts() {
     let stack = Stack::new(
         "service.db = { program = 'sleep 9999', dependency = true }\ncheck = [{ name = 'done', after_recovery = '/bin/true; exit 75' }]",
     );
 
     let (code, _, errors) = stack.call("run stack.toml --verbose");
     assert_eq!(code, 1);
-    assert!(errors.contains(" 8 starts  true on db, in checks and commands\n"), "{errors}");
+    assert!(errors.contains(" 7 starts  true on db, in checks and commands\n"), "{errors}");
     assert!(errors.contains(" 1 start   sleep on db\n"), "{errors}");
     assert!(!stack.call("run stack.toml").2.contains("CPU"));
 }

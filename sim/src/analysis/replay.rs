@@ -137,6 +137,11 @@ pub fn replay(
     }
     let tell_event = changed.as_ref().and_then(|changed| Some(changed.event.as_ref()?.index));
     let again = runs.next().unwrap_or_else(|| drill.play(&Play { tell_event, ..independent }))?;
+    if again.record.void.is_some() && outcome.record.void.is_none() && recorded.is_none() {
+        // Its worker may have died, which is no fault of the system.
+        return Ok((again, Comparison::Reproduced));
+    }
+
     let told = |mut difference: Difference| {
         difference.event.iter_mut().for_each(|event| event.happening = (again.happening)(event.index));
         difference

@@ -12,9 +12,9 @@ use serde_json::{Map, json};
 use crate::backend::{Focus, Play, Story};
 use crate::clients::{self, Answer, Call, Operation};
 use crate::drill::{Beliefs, Driver};
-use crate::explain::Diagnosis;
 use crate::explain::Restarts;
 use crate::explain::log;
+use crate::explain::{Diagnosis, is_worth_other_seeds};
 use crate::inspect::Process;
 use crate::model::ordering::OrderByKey;
 use crate::outcome::{Entry, EntryKind};
@@ -42,8 +42,7 @@ const CALLS_MAX: usize = 12;
 const LINKS_MAX: usize = 8;
 /// Seeds that show whether a failure hangs on luck.
 const OTHER_SEEDS: usize = 50;
-/// Their nominal cost: people wait for this. The rate of a finding is already in its file.
-const OTHER_SEEDS_OF_FINDING_FOR: Duration = Duration::from_secs(1);
+/// Their nominal cost: people wait for this.
 const OTHER_SEEDS_FOR: Duration = Duration::from_secs(10);
 
 /// Who held what for true.
@@ -154,8 +153,10 @@ pub(crate) fn story<S: Driver>(
     let restarts = if cause.is_some() { Restarts::of(&scenario, record) } else { Restarts::default() };
     fields.extend(cause.map(|cause| ("cause".to_owned(), json!(cause))));
     let (wanted, seed) = (Wanted::of(&scenario, record).filter(|_| record.void.is_none()), record.seed);
+    let other_seeds = if is_worth_other_seeds(&scenario, record) { OTHER_SEEDS } else { 0 };
     let more = move |stop: &Stop| {
-        let takes = wanted.map(|wanted| what_it_takes(&pool, &scenario, &restarts, (&wanted, seed), stop));
+        let takes = wanted
+            .map(|wanted| what_it_takes(&pool, &scenario, &restarts, (&wanted, seed), other_seeds, stop));
         (
             takes.as_ref().map(Takes::told).unwrap_or_default(),
             Map::from_iter([("takes".to_owned(), json!(takes))]),
@@ -373,6 +374,7 @@ fn what_it_takes<S: Driver>(
     scenario: &DrillSpec,
     restarts: &Restarts,
     (wanted, seed): (&Wanted, u64),
+    other_seeds: usize,
     stop: &Stop,
 ) -> Takes {
     let mut runs = Lookahead::new(pool, stop);
@@ -403,11 +405,12 @@ fn what_it_takes<S: Driver>(
     let first = if scenario.has_setup() { seed } else { 0 };
     let offsets =
         (0..).map(|index| first.wrapping_add(index).wrapping_sub(seed)).filter(|offset| *offset != 0);
-    let requests = offsets.take(OTHER_SEEDS).map(|offset| RunRequest::new(scenario.neighbour(seed, offset)));
-    let cost = if scenario.finding.is_some() { OTHER_SEEDS_OF_FINDING_FOR } else { OTHER_SEEDS_FOR };
+    let requests = offsets.take(other_seeds).map(|offset| RunRequest::new(scenario.neighbour(seed, offset)));
 
     let mut takes = Takes { steps, other_seeds: 0, other_seeds_that_fail: 0 };
-    for (request, played) in Lookahead::new(pool, &Allowance::of_work(cost).stop(stop)).batch(requests) {
+    for (request, played) in
+        Lookahead::new(pool, &Allowance::of_work(OTHER_SEEDS_FOR).stop(stop)).batch(requests)
+    {
         let Ok(record) = played else { break };
         takes.other_seeds += 1;
         takes.other_seeds_that_fail += usize::from(wanted.is(&request.scenario, &record));
@@ -428,7 +431,9 @@ impl Takes {
             let _ = writeln!(text, "    without {step}: {comes}");
         }
         let (seeds, same) = (counted(self.other_seeds, "other seed"), self.other_seeds_that_fail);
-        let _ = writeln!(text, "    with {seeds}: the same failure in {same}");
+        if self.other_seeds > 0 {
+            let _ = writeln!(text, "    with {seeds}: the same failure in {same}");
+        }
         text
     }
 }

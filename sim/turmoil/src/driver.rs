@@ -181,8 +181,15 @@ fn outside_runtime<T: Send>(code: impl FnOnce() -> T + Send) -> T {
 }
 
 fn record_of(scenario: &DrillSpec, played: Played) -> Record {
+    // A task that never yields has no ticks, and runs until a timeout.
+    const HANG_COST: Duration = Duration::from_secs(2);
+
     let mut record = played.record.open_for(scenario);
     record.cost.drill = played.ticks.nominal_cost(scenario.hosts.len());
+    if record.violation.as_ref().is_some_and(|broken| broken.oracle == words::PROGRESS.name) {
+        record.cost.drill += HANG_COST;
+    }
+
     record.culprit = record.violation.as_ref().and_then(|broken| broken.culprit);
     let name = record.culprit.map_or("", |host| scenario.name_of(host));
     name.trim_end_matches(|char: char| !char.is_alphabetic()).clone_into(&mut record.kind);

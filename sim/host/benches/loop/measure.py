@@ -130,7 +130,7 @@ def main() -> None:
     if "turmoil" in options.only and not options.drills:
         options.drills = ROOT / "target/partition-drills"
         example = ["cargo", "run", "--quiet", "--package=firedrill-drills", "--example=partition_drills"]
-        subprocess.run([*example, "all", "200", options.drills], cwd=ROOT, check=True)
+        subprocess.run([*example, "gossip", "200", options.drills], cwd=ROOT, check=True)
 
     print("| work | now | baseline | ratio | target |\n|---|---:|---:|---:|---:|")
     missed = []

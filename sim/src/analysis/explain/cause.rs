@@ -77,7 +77,7 @@ impl Diagnosis {
         let Some(failed_us) = failed_us(record) else { return Some(Self { evidence, ..Self::default() }) };
         let named = broken.map(|broken| named(broken, history)).unwrap_or_default();
         let operations: Vec<&clients::Entry> = named.iter().map(|place| &history[*place]).collect();
-        let (compared_with, usual) = passing_run(pool, scenario, record.seed, stop).unzip();
+        let (compared_with, usual) = passing_run(pool, scenario, record, stop).unzip();
         let unusual =
             usual.as_ref().map(|usual| log::unusual(scenario, &record.story, usual, &evidence.probes));
         let mut crashes = std::mem::take(&mut evidence.crashes);
@@ -262,15 +262,23 @@ fn silence(
         .then(|| format!("{node} answered the read at {at} s. It had received nothing {silent}."))
 }
 
+/// A finding was chosen to fail with most seeds, and its file says with how many.
+pub(crate) fn is_worth_other_seeds(scenario: &DrillSpec, record: &Record) -> bool {
+    scenario.finding.is_none() || !record.cost.is_expensive()
+}
+
 /// The most similar run that passes, in words, and the shapes of its lines.
 fn passing_run<S: Driver>(
     pool: &Pool<S>,
     scenario: &DrillSpec,
-    seed: u64,
+    record: &Record,
     stop: &Stop,
 ) -> Option<(String, BTreeSet<String>)> {
+    let seed = record.seed;
     let steps = scenario.steps.len();
-    let seeds = (1..=SEEDS_TRIED).map(|offset| scenario.neighbour(seed, offset));
+    let seeds = (1..=SEEDS_TRIED)
+        .filter(|_| is_worth_other_seeds(scenario, record))
+        .map(|offset| scenario.neighbour(seed, offset));
     let seeds = seeds.map(|other| (format!("with seed {}", other.seed), other));
     let fewer = (0..steps).rev().take(STEPS_TRIED).filter(|_| steps > 1).map(|step| {
         let without = format!("without {}", describe::step(scenario, &scenario.steps[step]));

@@ -6,6 +6,6 @@ pub(crate) mod log;
 mod needs;
 mod suspects;
 
-pub(crate) use self::cause::Diagnosis;
+pub(crate) use self::cause::{Diagnosis, is_worth_other_seeds};
 pub(crate) use self::kinder::with_kinder_setting;
 pub(crate) use self::needs::{Restarts, needs};

@@ -25,14 +25,13 @@ use crate::scenario::{
 const HOSTS_STAGE: usize = 1;
 const NUMBERS_STAGE: usize = 7;
 const LAST_STAGE: usize = 9;
-/// Above this nominal cost of a run, the exact times of a finding are not worth their runs.
-const EXPENSIVE: Duration = Duration::from_millis(500);
 
 /// The run of a failing drill of programs.
 #[derive(Clone, Copy)]
 pub(super) struct SlowRun {
     pub(super) fails_at: Duration,
-    pub(super) cost: Duration,
+    /// If so, the exact times of a finding are not worth their runs.
+    pub(super) is_expensive: bool,
 }
 
 /// A scenario that fails, as a whole. With `keep_nodes`, every proposal has its hosts.
@@ -111,7 +110,7 @@ pub(super) fn hurried(scenario: &DrillSpec, waits: Duration) -> DrillSpec {
 fn frugal_stage(
     scenario: &DrillSpec,
     number: usize,
-    SlowRun { fails_at, cost }: SlowRun,
+    SlowRun { fails_at, is_expensive }: SlowRun,
     verbs: &[&'static Verb],
 ) -> Stage<DrillSpec> {
     let Some(usual) = number.checked_sub(1) else {
@@ -126,12 +125,12 @@ fn frugal_stage(
         _ if usual == HOSTS_STAGE && scenario.is_stack() => {
             Stage::Parts(vec![Part::Edits(with_other_luck(scenario))])
         }
-        _ if usual == NUMBERS_STAGE && cost > EXPENSIVE => {
+        _ if usual == NUMBERS_STAGE && is_expensive => {
             Stage::Parts(numbers(scenario, coarser_gaps(scenario)))
         }
         Stage::Again if usual < LAST_STAGE => Stage::Parts(Vec::new()),
         // Another round could hardly remove a step.
-        Stage::Again if cost > EXPENSIVE && scenario.steps.len() <= 2 => Stage::End,
+        Stage::Again if is_expensive && scenario.steps.len() <= 2 => Stage::End,
         stage @ (Stage::Parts(_) | Stage::Again | Stage::End) => stage,
     }
 }

@@ -90,8 +90,10 @@ impl<'a, S: Driver> Reducer<'a, S> {
             least = fired;
         }
 
-        let slow = S::isolation()
-            .map(|_| plainer::SlowRun { fails_at: fails_at(self.first), cost: self.first.cost.drill });
+        let slow = S::isolation().map(|_| plainer::SlowRun {
+            fails_at: fails_at(self.first),
+            is_expensive: self.first.cost.is_expensive(),
+        });
         let mut tree = plainer::tree(least.clone(), keep_nodes, slow, dialect);
         let without_faults = self.ending(played, &calm(&least), &least, &mut tree.if_it_fails());
 

@@ -101,6 +101,13 @@ pub struct NominalCost {
     pub drill: Duration,
 }
 
+impl NominalCost {
+    /// Whether users notice each further run of this kind.
+    pub(crate) fn is_expensive(self) -> bool {
+        self.drill > Duration::from_millis(500)
+    }
+}
+
 /// An unexpected end of a process.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct ProcessExit {

@@ -16,7 +16,7 @@ use crate::stack::host::{Host, Instruction};
 /// `EX_TEMPFAIL`: the check cannot tell yet.
 const TRY_AGAIN: i32 = 75;
 const TRY_AGAIN_AFTER: Duration = Duration::from_secs(1);
-/// A pause is this many times as long as the wait before it, which gives eight tries in 20 minutes.
+/// A pause is this many times as long as the wait before it, which gives seven tries in 20 minutes.
 const PAUSE_FACTOR: u32 = 3;
 
 #[derive(Default)]
@@ -67,8 +67,11 @@ impl Orchestration {
 
         // One try falls just within the usual time, so that only a slow recovery gets a warning.
         let usual = self.timeout - TRY_AGAIN_AFTER * 2;
-        let deadline = if waited < usual { usual } else { self.patience };
-        (waited * PAUSE_FACTOR).min(deadline - waited).max(TRY_AGAIN_AFTER)
+        let deadline = if waited < usual && self.patience > self.timeout { usual } else { self.patience };
+
+        let pause = waited * PAUSE_FACTOR;
+        let is_near_deadline = (waited + pause) * 2 > deadline;
+        TRY_AGAIN_AFTER.max(if is_near_deadline { deadline - waited } else { pause })
     }
 
     pub(super) fn advance_checks(&mut self, sim: &mut Sim) -> bool {
