@@ -11,7 +11,7 @@ use std::str::FromStr;
 use tar::{EntryType, Header};
 
 use crate::error::{Error, Result};
-use crate::limits::{METADATA_BYTES_MAX, PATH_BYTES_MAX};
+use crate::limits::{METADATA_BYTES_MAX, PATH_BYTES_MAX, RECORDS_MAX};
 
 pub(crate) const BLOCK_BYTES: u64 = 512;
 
@@ -48,7 +48,7 @@ impl Entry {
             skip_padding(input, size)?;
 
             match kind {
-                b'x' => records.extend(parse_pax(&data).ok_or_else(|| Error::damaged("invalid PAX header"))?),
+                b'x' => parse_pax(&data, &mut records)?,
                 b'L' => records.push(long_name("path", &data)),
                 b'K' => records.push(long_name("linkpath", &data)),
                 _ => {}
@@ -147,17 +147,23 @@ fn read_header(input: &mut dyn Read) -> Result<Option<Header>> {
     Ok(Some(header))
 }
 
-/// Parses records of the form `LENGTH KEY=VALUE\n`, where the length counts the whole record.
-fn parse_pax(mut data: &[u8]) -> Option<Vec<Record>> {
-    let mut records = Vec::new();
+fn parse_pax(mut data: &[u8], records: &mut Vec<Record>) -> Result<()> {
     while !data.is_empty() {
-        let digits = before(b' ', data);
-        let record = data.split_off(..decimal::<usize>(digits).ok()?)?;
-        let pair = record.get(digits.len() + 1..)?.strip_suffix(b"\n")?;
-        let key = before(b'=', pair);
-        records.push(Record { key: key.to_vec(), value: pair.get(key.len() + 1..)?.to_vec() });
+        if records.len() >= RECORDS_MAX {
+            return Err(Error::too_large(format!("{RECORDS_MAX} PAX records for a file")));
+        }
+        records.push(take_record(&mut data).ok_or_else(|| Error::damaged("invalid PAX header"))?);
     }
-    Some(records)
+    Ok(())
+}
+
+/// Parses `LENGTH KEY=VALUE\n`, where the length counts the whole record.
+fn take_record(data: &mut &[u8]) -> Option<Record> {
+    let digits = before(b' ', data);
+    let record = data.split_off(..decimal::<usize>(digits).ok()?)?;
+    let pair = record.get(digits.len() + 1..)?.strip_suffix(b"\n")?;
+    let key = before(b'=', pair);
+    Some(Record { key: key.to_vec(), value: pair.get(key.len() + 1..)?.to_vec() })
 }
 
 fn long_name(key: &str, data: &[u8]) -> Record {

@@ -7,8 +7,11 @@ use std::path::{Path, PathBuf};
 
 use crate::archive::{BLOCK_BYTES, Entry};
 use crate::error::{Error, Result};
-use crate::limits::{ENTRIES_MAX, SYMLINKS_MAX};
+use crate::limits::{MEMBERS_BYTES_MAX, SYMLINKS_MAX};
 use crate::path;
+
+/// The memory for a member apart from its names: its share of the map, and the allocator's overhead.
+const MEMBER_BYTES: usize = 192;
 
 pub(crate) struct Bundle {
     path: PathBuf,
@@ -77,6 +80,7 @@ fn list_members(archive: &Path) -> Result<BTreeMap<Vec<u8>, Member>> {
     let mut file = File::open(archive).map_err(unreadable)?;
     let length = file.metadata().map_err(unreadable)?.len();
     let mut members = BTreeMap::new();
+    let mut members_bytes = 0;
 
     while let Some(entry) = Entry::read(&mut file)? {
         let name = path::normalize(&entry.path()?);
@@ -85,18 +89,23 @@ fn list_members(archive: &Path) -> Result<BTreeMap<Vec<u8>, Member>> {
         if offset.saturating_add(size) > length {
             return Err(Error::damaged(format!("the archive ends inside {}", path::quote(&name))));
         }
-        if members.len() == ENTRIES_MAX {
-            return Err(Error::too_large(format!("{ENTRIES_MAX} files in an archive")));
-        }
 
         let kind = entry.header.entry_type();
         if entry.is_file() {
+            members_bytes += MEMBER_BYTES + name.len();
             members.insert(name, Member::File { offset, size });
         } else if kind.is_symlink() || kind.is_hard_link() {
             let base = if kind.is_symlink() { path::split(&name).0 } else { b"" };
             let target = path::normalize(&[base, &entry.link_target()?].join(&b'/'));
+            members_bytes += MEMBER_BYTES + name.len() + target.len();
             members.insert(name, Member::Link(target));
         }
+        if members_bytes > MEMBERS_BYTES_MAX {
+            let limit =
+                format!("{} MiB of memory for the list of an archive's files", MEMBERS_BYTES_MAX >> 20);
+            return Err(Error::too_large(limit));
+        }
+
         file.seek(SeekFrom::Start(offset + size.next_multiple_of(BLOCK_BYTES))).map_err(unreadable)?;
     }
     Ok(members)

@@ -1,5 +1,6 @@
 //! Opens images, and unpacks the layers that the store lacks. Opening a cached image takes no lock and needs no write access.
 
+use std::collections::BTreeMap;
 use std::env;
 use std::path::PathBuf;
 
@@ -12,7 +13,8 @@ use crate::layer;
 use crate::manifest::Blob;
 use crate::source::{Identity, Source};
 use crate::store::{Store, Writer};
-use crate::tree::Change;
+use crate::tree::Tree;
+use crate::usage::Usage;
 
 /// A directory of unpacked images, which processes can share.
 #[derive(Debug)]
@@ -74,30 +76,32 @@ impl Cache {
             return Ok(None);
         }
 
-        self.load(Identity::Digest(hash)).map(Some).ok_or_else(|| {
-            Error::new(
-                format!(
-                    "image `{digest}`: files in the cache at {} are damaged or missing",
-                    self.store.root.display()
-                ),
-                "Run a drill that names the image's source, which unpacks it again",
-            )
-        })
+        let image = self.load(Identity::Digest(hash)).and_then(|image| image.ok_or_else(|| self.damaged()));
+        image.map(Some).map_err(|error| error.at(format!("image `{digest}`")))
+    }
+
+    fn damaged(&self) -> Error {
+        Error::new(
+            format!("files in the cache at {} are damaged or missing", self.store.root.display()),
+            "Run a drill that names the image's source, which unpacks it again",
+        )
     }
 
     fn open_source(&self, source: &Source, progress: &mut dyn FnMut(Progress)) -> Result<Image> {
         let identity = source.identity()?;
-        if let Some(image) = self.load(identity) {
+        if let Some(image) = self.load(identity)? {
             return Ok(image);
         }
 
         // The previous holder of the lock may have unpacked this very image.
         let mut writer = self.store.lock()?;
-        if let Some(image) = self.load(identity) {
+        if let Some(image) = self.load(identity)? {
             return Ok(image);
         }
 
-        let image = self.import(source, &mut writer, progress)?;
+        let config = self.import(source, &mut writer, progress)?;
+        let image = self.assemble(&config)?.ok_or_else(|| self.damaged())?;
+        writer.commit_config(&config.json)?;
         if let Identity::Key(key) = identity {
             writer.commit_source(key, &image.digest)?;
         }
@@ -105,41 +109,60 @@ impl Cache {
     }
 
     /// Returns an image if all of it is in the store.
-    fn load(&self, identity: Identity) -> Option<Image> {
+    fn load(&self, identity: Identity) -> Result<Option<Image>> {
         let digest = match identity {
-            Identity::Digest(digest) => digest,
-            Identity::Key(key) => self.store.source(key)?,
+            Identity::Digest(digest) => Some(digest),
+            Identity::Key(key) => self.store.source(key),
         };
 
-        let config = ConfigFile::parse(self.store.config(digest)?).ok()?;
-        let layers =
-            config.diff_ids.iter().map(|diff_id| self.store.layer(*diff_id)).collect::<Option<_>>()?;
-        Image::new(&config, layers, &self.store).ok()
+        match digest.and_then(|digest| ConfigFile::parse(self.store.config(digest)?).ok()) {
+            Some(config) => self.assemble(&config),
+            None => Ok(None),
+        }
     }
 
+    /// Applies cached layers, with one in memory at a time. Returns `None` if one is missing.
+    fn assemble(&self, config: &ConfigFile) -> Result<Option<Image>> {
+        let layers = config.diff_ids.len();
+        let mut tree = Tree::new();
+        let mut usage = Usage::default();
+
+        for (layer, &diff_id) in (1..).zip(&config.diff_ids) {
+            let Some(index) = self.store.layer(diff_id) else { return Ok(None) };
+            // The release that cached this image may have had other limits.
+            usage.add_cached_layer(index.usage);
+            let result = usage.check().and_then(|()| tree.apply(index.changes()));
+            result.map_err(|error| error.at(format!("layer {layer} of {layers}")))?;
+        }
+        Ok(Some(Image::new(config, tree, &self.store)))
+    }
+
+    /// Unpacks the layers that the store lacks, and stops as soon as the image exceeds a limit.
     fn import(
         &self,
         source: &Source,
         writer: &mut Writer,
         progress: &mut dyn FnMut(Progress),
-    ) -> Result<Image> {
+    ) -> Result<ConfigFile> {
         let (bundle, manifest) = source.fetch(writer)?;
         let layers = manifest.layers.len();
-        let mut stack = Vec::new();
+        let mut usage = Usage::default();
+        // Saves verifying a repeated layer each time.
+        let mut verified = BTreeMap::new();
 
-        for (blob, &diff_id) in manifest.layers.iter().zip(&manifest.config.diff_ids) {
-            let layer = stack.len() + 1;
-            let announce = |bytes| progress(Progress { layer, layers, bytes });
-            stack.push(match self.store.layer(diff_id) {
-                Some(changes) => changes,
-                None => import_layer(&bundle, blob, diff_id, writer, announce)
-                    .map_err(|error| error.at(format!("layer {layer} of {layers}")))?,
-            });
+        for (layer, (blob, &diff_id)) in (1..).zip(manifest.layers.iter().zip(&manifest.config.diff_ids)) {
+            let cached = verified.get(&diff_id).copied().or_else(|| Some(self.store.layer(diff_id)?.usage));
+            let result = if let Some(cached) = cached {
+                verified.insert(diff_id, cached);
+                usage.add_cached_layer(cached);
+                usage.check()
+            } else {
+                let announce = |bytes| progress(Progress { layer, layers, bytes });
+                import_layer(&bundle, blob, diff_id, writer, &mut usage, announce)
+            };
+            result.map_err(|error| error.at(format!("layer {layer} of {layers}")))?;
         }
-
-        let image = Image::new(&manifest.config, stack, &self.store)?;
-        writer.commit_config(&manifest.config.json)?;
-        Ok(image)
+        Ok(manifest.config)
     }
 }
 
@@ -148,8 +171,9 @@ fn import_layer(
     blob: &Blob,
     diff_id: ContentHash,
     writer: &mut Writer,
+    usage: &mut Usage,
     announce: impl FnOnce(u64),
-) -> Result<Vec<Change>> {
+) -> Result<()> {
     let mut file = bundle.open(&blob.name)?;
     announce(file.limit());
 
@@ -158,7 +182,5 @@ fn import_layer(
         HashingReader::new(bundle.open(&blob.name)?).finish()?.verify(digest, "digest")?;
     }
 
-    let changes = layer::unpack(&mut file, diff_id, writer)?;
-    writer.commit_layer(diff_id, &changes)?;
-    Ok(changes)
+    layer::unpack(&mut file, diff_id, writer, usage)
 }

@@ -3,10 +3,9 @@
 use std::path::PathBuf;
 
 use crate::config::{Config, ConfigFile};
-use crate::error::Result;
 use crate::hash::ContentHash;
 use crate::store::Store;
-use crate::tree::{self, Change, Node, NodeId, Tree};
+use crate::tree::{self, Node, NodeId, Tree};
 
 /// An image's configuration, and its files with all layers applied.
 #[derive(Debug)]
@@ -24,9 +23,10 @@ impl Image {
     /// The root directory.
     pub const ROOT: NodeId = tree::ROOT;
 
-    pub(crate) fn new(file: &ConfigFile, layers: Vec<Vec<Change>>, store: &Store) -> Result<Self> {
+    pub(crate) fn new(file: &ConfigFile, mut tree: Tree, store: &Store) -> Self {
+        tree.count_links();
         let digest = ContentHash::of(&file.json).to_string();
-        Ok(Self { digest, config: file.config.clone(), tree: Tree::of(layers)?, store: store.clone() })
+        Self { digest, config: file.config.clone(), tree, store: store.clone() }
     }
 
     /// The node with this ID, which must come from this image.

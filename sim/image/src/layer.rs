@@ -1,4 +1,4 @@
-//! Unpacks and verifies one layer, into a list of changes and staged file contents.
+//! Unpacks and verifies one layer, and commits its index and file contents to the store.
 //!
 //! The result does not depend on other layers, so images share it.
 
@@ -9,55 +9,76 @@ use crate::archive::{Entry, skip_padding};
 use crate::compression::decompress;
 use crate::error::{Error, Result};
 use crate::hash::{ContentHash, HashingReader};
-use crate::limits::{ENTRIES_MAX, LAYER_BYTES_MAX, NAMES_BYTES_MAX};
+use crate::index::Encoder;
+use crate::limits::LAYER_BYTES_MAX;
 use crate::path;
 use crate::sparse::Content;
 use crate::store::Writer;
 use crate::tree::{Action, Change, Kind, Node};
+use crate::usage::Usage;
 
 const WHITEOUT_PREFIX: &[u8] = b".wh.";
 const OPAQUE_WHITEOUT: &[u8] = b".wh..wh..opq";
 
-/// `diff_id` is the hash that the blob must have after decompression.
-pub(crate) fn unpack(blob: &mut dyn Read, diff_id: ContentHash, writer: &mut Writer) -> Result<Vec<Change>> {
+/// `diff_id` is the hash that the blob must have after decompression. The layer is added to `usage`, which has the lower layers.
+pub(crate) fn unpack(
+    blob: &mut dyn Read,
+    diff_id: ContentHash,
+    writer: &mut Writer,
+    usage: &mut Usage,
+) -> Result<()> {
+    let (index_path, file) = writer.create("index")?;
+    let mut index = writer.check(Encoder::new(diff_id, file))?;
+
     let mut limited = decompress(blob)?.take(LAYER_BYTES_MAX + 1);
     let mut tar = HashingReader::new(&mut limited);
-    let mut unpacker = Unpacker { input: &mut tar, writer, content_bytes: 0 };
-    let result = unpacker.changes().and_then(|changes| {
-        tar.finish()?.verify(diff_id, "diff_id")?;
-        Ok(changes)
-    });
+    let mut unpacker = Unpacker { input: &mut tar, writer, usage, content_bytes: 0 };
+    let result = unpacker.write_changes(&mut index).and_then(|()| tar.finish()?.verify(diff_id, "diff_id"));
 
     // To the reader, the limit looks like a truncated archive.
     if limited.limit() == 0 {
         return Err(layer_too_large());
     }
-    result
+    result?;
+    usage.decompressed_bytes += LAYER_BYTES_MAX + 1 - limited.limit();
+    usage.check()?;
+
+    writer.check(index.finish())?;
+    writer.commit_layer(diff_id, &index_path)
 }
 
 struct Unpacker<'a> {
     input: &'a mut dyn Read,
     writer: &'a mut Writer,
+    usage: &'a mut Usage,
+    /// The files of this layer alone.
     content_bytes: u64,
 }
 
 impl Unpacker<'_> {
-    fn changes(&mut self) -> Result<Vec<Change>> {
-        let mut changes = Vec::new();
-        let mut names_bytes = 0;
-
+    fn write_changes(&mut self, index: &mut Encoder) -> Result<()> {
         while let Some(entry) = Entry::read(self.input)? {
             let path = path::normalize(&entry.path()?);
-            names_bytes += path.len() + entry.link_target()?.len();
-            if changes.len() == ENTRIES_MAX || names_bytes > NAMES_BYTES_MAX {
-                let mebibytes = NAMES_BYTES_MAX >> 20;
-                return Err(Error::too_large(format!("{ENTRIES_MAX} files with {mebibytes} MiB of names")));
-            }
-
-            let action = self.action(&entry).map_err(|error| error.at(path::quote(&path)))?;
-            changes.push(whiteout(&path).unwrap_or(Change { path, action }));
+            let change = self.change(&entry, &path).map_err(|error| error.at(path::quote(&path)))?;
+            self.writer.check(index.push(&change))?;
         }
-        Ok(changes)
+        Ok(())
+    }
+
+    fn change<'p>(&mut self, entry: &Entry, path: &'p [u8]) -> Result<Change<'p>> {
+        let change = match whiteout(path) {
+            Some(change) => {
+                // The index does not record a whiteout's content, so a stored copy would escape the limits.
+                Content::of(entry, self.input)?.skip().map_err(Error::damaged)?;
+                skip_padding(self.input, entry.stored_size()?)?;
+                change
+            }
+            None => Change { path, action: self.action(entry)? },
+        };
+
+        self.usage.add_entry(&change);
+        self.usage.check()?;
+        Ok(change)
     }
 
     fn action(&mut self, entry: &Entry) -> Result<Action> {
@@ -96,6 +117,8 @@ impl Unpacker<'_> {
         if self.content_bytes > LAYER_BYTES_MAX {
             return Err(layer_too_large());
         }
+        self.usage.add_content(size);
+        self.usage.check()?;
 
         let content = self.writer.stage(&mut data)?;
         skip_padding(self.input, entry.stored_size()?)?;
@@ -103,11 +126,11 @@ impl Unpacker<'_> {
     }
 }
 
-fn whiteout(path: &[u8]) -> Option<Change> {
+fn whiteout(path: &[u8]) -> Option<Change<'_>> {
     let (parent, name) = path::split(path);
     let hidden = name.strip_prefix(WHITEOUT_PREFIX)?;
     let action = if name == OPAQUE_WHITEOUT { Action::Opaque } else { Action::Whiteout(hidden.to_vec()) };
-    Some(Change { path: parent.to_vec(), action })
+    Some(Change { path: parent, action })
 }
 
 /// Decodes Linux's `vfs_cap_data`: a revision, then a permitted and an inheritable word for each 32 capabilities.

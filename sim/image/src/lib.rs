@@ -37,6 +37,7 @@ mod source;
 mod sparse;
 mod store;
 mod tree;
+mod usage;
 
 pub use cache::{Cache, Progress};
 pub use config::{Config, HealthCheck};

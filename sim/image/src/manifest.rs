@@ -10,7 +10,7 @@ use crate::bundle::Bundle;
 use crate::config::{ConfigFile, Platform};
 use crate::error::{Error, Result};
 use crate::hash::ContentHash;
-use crate::limits::{MANIFESTS_MAX, METADATA_BYTES_MAX};
+use crate::limits::{CANDIDATES_BYTES_MAX, MANIFESTS_MAX, METADATA_BYTES_MAX};
 use crate::path;
 
 const OCI_INDEX: &str = "index.json";
@@ -100,7 +100,7 @@ fn from_docker(bundle: &Bundle, tag: Option<&str>) -> Result<Manifest> {
     let mut candidates = Candidates::default();
 
     for image in candidates.filter_by_tag(images, tag, |image| image.repo_tags.clone().unwrap_or_default())? {
-        let config = ConfigFile::parse(Blob::named(&image.config).read(bundle)?)?;
+        let config = ConfigFile::parse(candidates.count(Blob::named(&image.config), bundle)?.read(bundle)?)?;
         let layers = image.layers.iter().flatten().map(|name| Blob::named(name)).collect();
         if candidates.admits(&config.platform) {
             candidates.images.push(Manifest { config, layers });
@@ -160,14 +160,14 @@ fn from_oci(bundle: &Bundle, tag: Option<&str>) -> Result<Manifest> {
             return Err(Error::too_large(format!("{MANIFESTS_MAX} manifests")));
         }
 
-        let document: OciDocument = descriptor.blob().parse(bundle)?;
+        let document: OciDocument = candidates.count(descriptor.blob(), bundle)?.parse(bundle)?;
         pending.extend(document.manifests.unwrap_or_default());
         let Some(config) = document.config.filter(|config| CONFIG_TYPES.contains(&&*config.media_type))
         else {
             continue;
         };
 
-        let mut config = ConfigFile::parse(config.blob().read(bundle)?)?;
+        let mut config = ConfigFile::parse(candidates.count(config.blob(), bundle)?.read(bundle)?)?;
         if candidates.admits(&config.platform) {
             // Sometimes only the index records the variant.
             config.platform = descriptor.platform.unwrap_or(config.platform);
@@ -184,9 +184,20 @@ struct Candidates {
     images: Vec<Manifest>,
     tags: BTreeSet<String>,
     other_platforms: BTreeSet<String>,
+    json_bytes: u64,
 }
 
 impl Candidates {
+    /// Counts a document that is about to be read.
+    fn count(&mut self, blob: Blob, bundle: &Bundle) -> Result<Blob> {
+        self.json_bytes += bundle.open(&blob.name)?.limit();
+        if self.json_bytes > CANDIDATES_BYTES_MAX {
+            let limit = format!("{} MiB for all manifests and configurations", CANDIDATES_BYTES_MAX >> 20);
+            return Err(blob.locate(Error::too_large(limit)));
+        }
+        Ok(blob)
+    }
+
     fn filter_by_tag<T>(
         &mut self,
         mut entries: Vec<T>,

@@ -42,6 +42,15 @@ impl<'a> Content<'a> {
         let extents = extents(&map, size, stored).ok_or_else(invalid_map)?;
         Ok(Self { size, input, extents, position: 0 })
     }
+
+    /// Consumes the stored data, without expanding the holes.
+    pub(crate) fn skip(self) -> io::Result<()> {
+        let stored = self.extents.iter().map(|extent| extent.end - extent.start).sum();
+        if io::copy(&mut self.input.take(stored), &mut io::sink())? < stored {
+            return Err(truncated());
+        }
+        Ok(())
+    }
 }
 
 impl Read for Content<'_> {
@@ -53,7 +62,7 @@ impl Read for Content<'_> {
             self.input.take(extent.end - self.position).read(buffer)?
         };
         if count == 0 && self.position < self.size && !buffer.is_empty() {
-            return Err(io::Error::other("the archive ends inside this file"));
+            return Err(truncated());
         }
 
         self.position += count as u64;
@@ -145,6 +154,10 @@ fn check_count(extents: u64) -> Result<()> {
         return Err(Error::too_large(format!("{EXTENTS_MAX} extents for a sparse file")));
     }
     Ok(())
+}
+
+fn truncated() -> io::Error {
+    io::Error::other("the archive ends inside this file")
 }
 
 fn invalid_map() -> Error {

@@ -23,8 +23,8 @@ use std::time::{Duration, SystemTime};
 
 use crate::error::{Error, Result};
 use crate::hash::{ContentHash, HashingReader};
-use crate::index;
-use crate::tree::{Action, Change, Kind, Node};
+use crate::index::{INDEX_BYTES_MAX, Index};
+use crate::tree::{Action, Kind, Node};
 
 /// Changes whenever the same layer would be stored differently.
 const VERSION: &str = "v1";
@@ -52,16 +52,21 @@ impl Store {
     }
 
     /// The changes of a layer, if all its files are intact.
-    pub(crate) fn layer(&self, diff_id: ContentHash) -> Option<Vec<Change>> {
-        let changes = index::decode(diff_id, &fs::read(self.path(LAYERS, diff_id)).ok()?)?;
-        for change in &changes {
+    pub(crate) fn layer(&self, diff_id: ContentHash) -> Option<Index> {
+        let path = self.path(LAYERS, diff_id);
+        if fs::metadata(&path).ok()?.len() > INDEX_BYTES_MAX as u64 {
+            return None;
+        }
+
+        let index = Index::parse(diff_id, fs::read(path).ok()?)?;
+        for change in index.changes() {
             if let Action::Add(Node { kind: Kind::File { content, size }, .. }) = change.action
                 && self.intact_size(content) != Some(size)
             {
                 return None;
             }
         }
-        Some(changes)
+        Some(index)
     }
 
     pub(crate) fn has_config(&self, digest: ContentHash) -> bool {
@@ -152,7 +157,7 @@ impl Writer {
         Ok(content)
     }
 
-    pub(crate) fn commit_layer(&mut self, diff_id: ContentHash, changes: &[Change]) -> Result<()> {
+    pub(crate) fn commit_layer(&mut self, diff_id: ContentHash, index: &Path) -> Result<()> {
         for content in std::mem::take(&mut self.staged) {
             let staged = self.store.path(STAGING, content);
             let size = self.check(fs::metadata(&staged))?.len();
@@ -162,7 +167,7 @@ impl Writer {
                 self.check(fs::rename(staged, self.store.content_path(content)))?;
             }
         }
-        self.commit(LAYERS, diff_id, &index::encode(diff_id, changes))
+        self.check(fs::rename(index, self.store.path(LAYERS, diff_id)))
     }
 
     pub(crate) fn commit_config(&self, json: &[u8]) -> Result<()> {
@@ -203,7 +208,8 @@ impl Writer {
         self.check(fs::rename(path, self.store.path(directory, name)))
     }
 
-    fn check<T>(&self, result: io::Result<T>) -> Result<T> {
+    /// Reports a failure as one to write to the cache.
+    pub(crate) fn check<T>(&self, result: io::Result<T>) -> Result<T> {
         result.map_err(|why| Error::unwritable(&self.store.root, why))
     }
 }

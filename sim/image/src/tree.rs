@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::error::{Error, Result};
 use crate::hash::ContentHash;
-use crate::limits::{ENTRIES_MAX, SYMLINKS_MAX};
+use crate::limits::{ENTRIES_MAX, SYMLINKS_MAX, TREE_BYTES_MAX};
 use crate::path;
 
 /// Identifies a node within its image. Hard links share one.
@@ -15,6 +15,11 @@ use crate::path;
 pub struct NodeId(usize);
 
 pub(crate) const ROOT: NodeId = NodeId(0);
+
+/// The memory for a directory's first entry: `BTreeMap` allocates a node with room for eleven.
+const FIRST_ENTRY_BYTES: usize = 384;
+/// The memory for each further entry, if the map's nodes are as empty as they can be.
+const ENTRY_BYTES: usize = 80;
 
 /// An inode of an image.
 #[derive(Debug)]
@@ -57,8 +62,8 @@ pub enum Kind {
 }
 
 /// What an entry of a layer does at a normalized path.
-pub(crate) struct Change {
-    pub(crate) path: Vec<u8>,
+pub(crate) struct Change<'a> {
+    pub(crate) path: &'a [u8],
     pub(crate) action: Action,
 }
 
@@ -76,6 +81,8 @@ pub(crate) enum Action {
 pub(crate) struct Tree {
     /// Includes nodes that have lost their names.
     nodes: Vec<Node>,
+    /// An estimate of the memory that nodes have allocated. What they free is not subtracted.
+    heap_bytes: usize,
 }
 
 /// Where a path leads: the last node that exists, and the names below it that do not.
@@ -85,46 +92,42 @@ struct Resolved {
 }
 
 impl Tree {
-    /// Applies layers, lowest first.
-    pub(crate) fn of(layers: Vec<Vec<Change>>) -> Result<Self> {
-        let mut tree = Self { nodes: vec![implicit_directory()] };
-        let count = layers.len();
+    pub(crate) fn new() -> Self {
+        Self { nodes: vec![implicit_directory()], heap_bytes: 0 }
+    }
 
-        for (number, changes) in (1..).zip(layers) {
-            // Whiteouts hide only lower layers, wherever they are in the archive.
-            tree.apply_whiteouts(&changes);
-            for Change { path, action } in changes {
-                let result = match action {
-                    Action::Add(node) => tree.add(&path, node),
-                    Action::HardLink(target) => tree.hard_link(&path, &target),
-                    Action::Whiteout(_) | Action::Opaque => Ok(()),
-                };
-                result
-                    .map_err(|error| error.at(path::quote(&path)).at(format!("layer {number} of {count}")))?;
-            }
+    /// Applies the next higher layer.
+    pub(crate) fn apply<'a>(&mut self, changes: impl Iterator<Item = Change<'a>> + Clone) -> Result<()> {
+        // Whiteouts hide only lower layers, wherever they are in the archive.
+        self.apply_whiteouts(changes.clone());
+        for Change { path, action } in changes {
+            let result = match action {
+                Action::Add(node) => self.add(path, node),
+                Action::HardLink(target) => self.hard_link(path, &target),
+                Action::Whiteout(_) | Action::Opaque => Ok(()),
+            };
+            result.map_err(|error| error.at(path::quote(path)))?;
         }
-
-        tree.count_links();
-        Ok(tree)
+        Ok(())
     }
 
     pub(crate) fn node(&self, id: NodeId) -> &Node {
         &self.nodes[id.0]
     }
 
-    fn apply_whiteouts(&mut self, changes: &[Change]) {
-        let (whiteouts, additions): (Vec<_>, Vec<_>) =
-            changes.iter().partition(|change| matches!(change.action, Action::Whiteout(_) | Action::Opaque));
-        if whiteouts.is_empty() {
+    fn apply_whiteouts<'a>(&mut self, changes: impl Iterator<Item = Change<'a>> + Clone) {
+        let is_whiteout = |change: &Change<'_>| matches!(change.action, Action::Whiteout(_) | Action::Opaque);
+        let whiteouts = changes.clone().filter(is_whiteout);
+        if whiteouts.clone().next().is_none() {
             return;
         }
 
         // All are resolved before any is applied, so that their order does not matter.
-        let added = additions.iter().map(|change| &change.path[..]).collect();
+        let added = changes.filter(|change| !is_whiteout(change)).map(|change| change.path).collect();
         let directories: Vec<_> =
-            whiteouts.iter().map(|change| self.lower_directory(&change.path, &added)).collect();
+            whiteouts.clone().map(|change| self.lower_directory(change.path, &added)).collect();
 
-        for (change, directory) in whiteouts.iter().zip(directories) {
+        for (change, directory) in whiteouts.zip(directories) {
             let Some(entries) = directory.and_then(|id| self.entries_mut(id)) else { continue };
             if let Action::Whiteout(name) = &change.action {
                 entries.remove(name);
@@ -187,7 +190,22 @@ impl Tree {
     fn insert(&mut self, directory: NodeId, name: Vec<u8>, id: NodeId) -> Result<()> {
         let entries =
             self.entries_mut(directory).ok_or_else(|| Error::damaged("a parent is not a directory"))?;
-        entries.insert(name, id);
+        let entry_bytes = if entries.is_empty() { FIRST_ENTRY_BYTES } else { ENTRY_BYTES };
+        let name_bytes = allocation_bytes(&name);
+        if entries.insert(name, id).is_none() {
+            self.charge(entry_bytes + name_bytes)?;
+        }
+        Ok(())
+    }
+
+    fn charge(&mut self, bytes: usize) -> Result<()> {
+        self.heap_bytes += bytes;
+        if self.heap_bytes > TREE_BYTES_MAX {
+            return Err(Error::too_large(format!(
+                "{} MiB of memory for the directories and links of all layers together",
+                TREE_BYTES_MAX >> 20
+            )));
+        }
         Ok(())
     }
 
@@ -195,6 +213,10 @@ impl Tree {
         if self.nodes.len() == ENTRIES_MAX {
             return Err(Error::too_large(format!("{ENTRIES_MAX} files in all layers together")));
         }
+        if let Kind::Symlink(target) = &node.kind {
+            self.charge(allocation_bytes(target))?;
+        }
+
         self.nodes.push(node);
         Ok(NodeId(self.nodes.len() - 1))
     }
@@ -251,7 +273,8 @@ impl Tree {
         }
     }
 
-    fn count_links(&mut self) {
+    /// Completes the tree after its last layer.
+    pub(crate) fn count_links(&mut self) {
         let mut pending = vec![ROOT];
         while let Some(id) = pending.pop() {
             self.nodes[id.0].links += 1;
@@ -266,6 +289,11 @@ impl Tree {
     fn entries_mut(&mut self, id: NodeId) -> Option<&mut BTreeMap<Vec<u8>, NodeId>> {
         if let Kind::Directory(entries) = &mut self.nodes[id.0].kind { Some(entries) } else { None }
     }
+}
+
+/// The size of the chunk in which glibc's `malloc` keeps these bytes.
+fn allocation_bytes(bytes: &[u8]) -> usize {
+    (bytes.len() + 8).next_multiple_of(16).max(32)
 }
 
 /// A directory for which no layer has an entry.

@@ -10,5 +10,6 @@ mod damage;
 mod engines;
 mod fixture;
 mod layers;
+mod limits;
 mod reference;
 mod sources;
