@@ -96,7 +96,7 @@ impl Repository {
                 let output = self.shell(script).envs(variables).output().unwrap();
                 log += &printed(&output);
                 failed.extend((!output.status.success()).then(|| step["name"].as_str().unwrap().to_owned()));
-            } else if is_due && step["uses"] == "actions/upload-artifact@v4" {
+            } else if is_due && step["uses"] == "actions/upload-artifact@v7" {
                 uploaded = self.sh(&format!("find {} -type f | sort", step["with"]["path"]));
             }
         }

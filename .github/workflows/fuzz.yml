@@ -56,14 +56,14 @@ jobs:
             echo "shards=$SHARDS"
             echo "list=$(seq 1 "$SHARDS" | jq --compact-output --slurp .)"
           } >> "$GITHUB_OUTPUT"
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - name: Rust
         run: |
           rustup toolchain install stable --profile minimal
           rustup default stable
-      - uses: actions/cache@v4
+      - uses: actions/cache@v5
         with:
           path: |
             ~/.cargo/registry/index
@@ -75,7 +75,7 @@ jobs:
         env:
           # An overflow is a finding, and a published binary would let it wrap around.
           CARGO_PROFILE_DIST_OVERFLOW_CHECKS: "true"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: firedrill
           path: target/dist/firedrill
@@ -93,10 +93,10 @@ jobs:
         shard: ${{ fromJSON(needs.build.outputs.list) }}
     steps:
       # The commit decides the seeds where none are given.
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: firedrill
           path: bin
@@ -105,7 +105,7 @@ jobs:
           chmod +x bin/firedrill
           echo "$PWD/bin" >> "$GITHUB_PATH"
       # A cache never changes, so each night saves a new one and begins with the latest.
-      - uses: actions/cache@v4
+      - uses: actions/cache@v5
         with:
           path: corpus
           key: corpus-${{ matrix.profile }}-${{ matrix.engine }}-${{ matrix.shard }}-${{ github.run_id }}
@@ -127,13 +127,13 @@ jobs:
             SEEDS="$first..$((first + (1 << 48)))"
             firedrill fuzz --profile "$PROFILE" --engine "$ENGINE" --seeds "$SEEDS" --seed-from-commit --corpus corpus --until-quiet=50000 --shard "$SHARD" --budget "$BUDGET" --keep found --format json > report.json
           fi
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:
           name: report-${{ matrix.profile }}-${{ matrix.engine }}-${{ matrix.shard }}
           path: report.json
           if-no-files-found: warn
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: ${{ failure() }}
         with:
           name: found-${{ matrix.profile }}-${{ matrix.engine }}-${{ matrix.shard }}
@@ -145,10 +145,10 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: firedrill
           path: bin
@@ -172,10 +172,10 @@ jobs:
       security-events: write
     steps:
       # Code scanning shows findings beside the files of the commit.
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: firedrill
           path: bin
@@ -183,7 +183,7 @@ jobs:
         run: |
           chmod +x bin/firedrill
           echo "$PWD/bin" >> "$GITHUB_PATH"
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           pattern: report-${{ matrix.profile }}-${{ matrix.engine }}-*
           path: reports
@@ -191,17 +191,22 @@ jobs:
         # Only the last step judges, and only it writes the summary.
         run: |
           unset GITHUB_STEP_SUMMARY
+          # If only one artifact matches, it is downloaded without a folder of its own.
+          if [ -f reports/report.json ]; then
+            mkdir reports/only
+            mv reports/report.json reports/only
+          fi
           # A shard that ended before it could write is missing, and told as such.
           find reports -name report.json -empty -delete
           firedrill merge reports/*/report.json --format json > campaign.json || [ -s campaign.json ]
           firedrill merge reports/*/report.json --format junit > campaign.xml || [ -s campaign.xml ]
           firedrill merge reports/*/report.json --format sarif > campaign.sarif || [ -s campaign.sarif ]
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:
           name: campaign-${{ matrix.profile }}-${{ matrix.engine }}
           path: campaign.*
-      - uses: github/codeql-action/upload-sarif@v3
+      - uses: github/codeql-action/upload-sarif@v4
         if: ${{ !cancelled() }}
         # A repository without code scanning still has its campaign judged.
         continue-on-error: true

@@ -19,15 +19,35 @@ jobs:
     strategy:
       matrix:
         include:
-          # The oldest Ubuntu there is: binaries need at least the C library that they were built with.
-          - { target: x86_64-unknown-linux-gnu, runner: ubuntu-22.04 }
-          - { target: aarch64-unknown-linux-gnu, runner: ubuntu-22.04-arm }
+          # Binaries need at least the glibc that they were built with. The container keeps that at 2.35 on any runner.
+          - { target: x86_64-unknown-linux-gnu, runner: ubuntu-24.04, image: "ubuntu:22.04" }
+          - { target: aarch64-unknown-linux-gnu, runner: ubuntu-24.04-arm, image: "ubuntu:22.04" }
           - { target: aarch64-apple-darwin, runner: macos-15 }
           - { target: x86_64-apple-darwin, runner: macos-15-intel }
     runs-on: ${{ matrix.runner }}
+    container:
+      # Without an image, as on macOS, the job runs on the runner itself.
+      image: ${{ matrix.image || '' }}
+      # The binary is tried on a drill of a program, so it gets the privileges of the nightly drills in ci.yml.
+      options: --init --privileged
     timeout-minutes: 90
+    defaults:
+      run:
+        shell: bash
     steps:
-      - uses: actions/checkout@v4
+      - name: Prepare the container
+        if: runner.os == 'Linux'
+        env:
+          DEBIAN_FRONTEND: noninteractive
+        run: |
+          apt-get update
+          # perl has shasum.
+          apt-get install -y --no-install-recommends build-essential ca-certificates curl git jq perl
+          # The checkout belongs to the runner's user, and the job runs as root.
+          git config --global --add safe.directory "$GITHUB_WORKSPACE"
+          curl --proto '=https' --tlsv1.2 -fsS https://sh.rustup.rs | sh -s -- -y --default-toolchain none
+          echo "$HOME/.cargo/bin" >> "$GITHUB_PATH"
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - name: Rust
@@ -48,7 +68,7 @@ jobs:
         run: |
           .ci/package target/pgo/dist/firedrill out "$TARGET"
           .ci/package target/dist/firedrilld out "$TARGET"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.target }}
           path: out
@@ -61,7 +81,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           path: out
           merge-multiple: true

@@ -1,5 +1,5 @@
 # firedrill is built once, and then taken from the cache. Change the key to build it again.
-- uses: actions/cache/restore@v4
+- uses: actions/cache/restore@v5
   id: cache
   with:
     path: ~/.cargo/bin/firedrill
@@ -13,7 +13,7 @@
     rustup toolchain install stable --profile minimal
     cargo +stable install --locked --git "$FIREDRILL_GIT"@REV@ firedrill-cli
 # Saved at once, so that a job with a finding fills the cache too.
-- uses: actions/cache/save@v4
+- uses: actions/cache/save@v5
   if: ${{ steps.cache.outputs.cache-hit != 'true' }}
   with:
     path: ~/.cargo/bin/firedrill
