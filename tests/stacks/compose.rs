@@ -1,6 +1,7 @@
 //! Stacks from Compose files. Most tests read saved output, and one calls Compose itself.
 
 use std::fs;
+use std::process::Command;
 
 use serde_json::{Value, json};
 
@@ -21,7 +22,7 @@ pub(super) fn stack(services: &Value, more: &str) -> Stack {
     stack.with("compose.json", &output.to_string()).with_image(&json!({}), "")
 }
 
-fn volume(target: &str, is_read_only: bool) -> Value {
+pub(super) fn volume(target: &str, is_read_only: bool) -> Value {
     json!([{ "type": "volume", "source": "static", "target": target, "read_only": is_read_only }])
 }
 
@@ -42,35 +43,17 @@ fn a_one_shot_service_hands_its_volume_on() {
 }
 
 #[test]
-fn nobody_gets_a_separate_copy_of_a_shared_volume_silently() {
-    if !has_busybox() {
-        return;
-    }
-
-    let user = |volumes: Value| service("sleep 100", json!({ "volumes": volumes }));
-    let services = json!({ "a": user(volume("/x", false)), "b": user(volume("/y", true)) });
-    stack(&services, "").assert_refused("run stack.toml", "`a`, `b` share the writable volume `static`");
-    stack(&services, "omit = ['b']\n[service.a]\nreplicas = 2")
-        .assert_refused("run stack.toml", "the replicas of `a` share");
-    stack(&services, "separate = ['static']").run(0);
-
-    let source = user(json!([{ "type": "bind", "source": ".", "target": "/src" }]));
-    let run = stack(&json!({ "a": source, "b": source }), "").run(0);
-    assert_has(&run["basis"], "`a`, `b` each have their own copy of the bind mount /src");
-}
-
-#[test]
 fn a_key_that_is_not_simulated_is_an_error_unless_the_drill_accepts_that() {
     if !has_busybox() {
         return;
     }
 
-    let services = json!({ "web": service("sleep 100", json!({ "network_mode": "host", "ports": [{ "target": 80 }] })) });
+    let services = json!({ "web": service("sleep 100", json!({ "network_mode": "host", "tty": true })) });
     let refused = stack(&services, "");
     refused.assert_refused("run stack.toml", "`network_mode` of the service `web` is not simulated");
     refused.assert_refused(
         "init --compose compose.json --force",
-        "no effect in a drill: ports. stack.toml does not run",
+        "no effect in a drill: tty. stack.toml does not run",
     );
 
     stack(&services, "ignore = ['web.network_mode']").run(0);
@@ -132,15 +115,9 @@ fn init_writes_a_drill_of_a_compose_file() {
     let (code, out, err) = stack.call("init --compose compose.yaml --force");
     assert!(code == 0 && out.contains("No data is checked"), "{out}{err}");
     let drill = stack.read("stack.toml");
-    assert!(
-        drill.contains("\n[service.db]\ndependency = true") && !drill.contains("[service.web]"),
-        "{drill}"
-    );
+    assert!(out.contains("under test: db, web"), "{out}");
 
-    let stack = stack.with(
-        "stack.toml",
-        &drill.replace("dependency = true\n", "").replace("kill = \"db\"", "kill = \"web\""),
-    );
+    let stack = stack.with("stack.toml", &drill.replace("kill = \"db\"", "kill = \"web\""));
     let run = stack.run(0);
     // The first health check, and a second for each of three hosts.
     assert_has(&run["timeline"], "took 10.");
@@ -163,16 +140,20 @@ fn init_does_not_take_mounted_code_for_a_dependency_and_its_drill_says_that_it_c
     }
 
     let source = json!([{ "type": "bind", "source": ".", "target": "/src", "read_only": true }]);
-    let services = json!({
+    let mut services = json!({
         "db": service("sleep 100", json!({ "volumes": source })),
         "web": service("sh app", json!({ "volumes": source, "working_dir": "/src" })),
         "worker": service("sh /src/app", json!({ "volumes": source })),
     });
+    services.as_object_mut().unwrap().values_mut().for_each(|service| service["image"] = "nginx".into());
     let stack = stack(&services, "").with("app", "sleep 100");
     assert_eq!(stack.call("init --compose compose.json --force").0, 0);
 
     let drill = stack.read("stack.toml");
     assert_eq!(Vec::from_iter(drill.lines().filter(|line| line.starts_with("[service."))), ["[service.db]"]);
+
+    let local = stack.read("compose.json").replace("nginx", "image.tar");
+    let stack = stack.with("compose.json", &local);
     assert_has(&stack.run(0)["basis"], "no client or check looks at the data");
 
     let filled = stack.with("stack.toml", &format!("{drill}[[check]]\nname = 'c'\nafter_recovery = 'true'"));
@@ -218,8 +199,96 @@ fn init_keeps_an_application_under_test_that_the_project_does_not_build() {
     let prebuilt = json!({
         "db": { "image": "postgres:15" },
         "web": { "image": "shop/web:1", "depends_on": after("db") },
-        "proxy": { "image": "shop/proxy:1", "depends_on": after("web") },
+        "proxy": { "build": {}, "depends_on": after("web") },
         "worker": { "image": "shop/worker:1" },
     });
     assert_eq!(marked(prebuilt), "[service.db]");
+}
+
+#[test]
+fn init_recognises_one_shot_services_and_tools() {
+    let own = |script: &str| json!({ "image": "shop/app", "command": ["sh", "-c", script] });
+    let services = json!({
+    "adminer": { "image": "adminer" },
+    "db": { "image": "postgres" },
+    "db-seed": { "image": "postgres", "command": ["/load"] },
+    "migration-service": { "image": "shop/mover" },
+    "schema": own("sleep 5; ./manage.py migrate; exit 0"),
+    "setup": own("./setup; tail -f /dev/null"),
+    "shop": own("./manage.py migrate && gunicorn shop"),
+    });
+    let stack =
+        Stack::new("").with("compose.json", &json!({ "name": "test", "services": services }).to_string());
+
+    let (_, out, _) = stack.call("init --compose compose.json --force");
+    for line in [
+        "under test: migration-service, setup, shop\n",
+        "only warn: db\n",
+        "before the drill: db-seed, schema\n",
+        "faster drills: adminer\n",
+    ] {
+        assert!(out.contains(line), "{out}");
+    }
+    assert!(stack.read("stack.toml").contains("[service.schema]\nends = true"));
+}
+
+#[test]
+fn an_omitted_service_may_keep_the_keys_that_init_wrote() {
+    if !has_busybox() {
+        return;
+    }
+
+    let after = json!({ "tool": { "condition": "service_started" } });
+    let services = json!({ "tool": service("false", json!({})), "web": service("sleep 100", json!({ "depends_on": after })) });
+
+    stack(&services, "omit = ['tool']\n[service.tool]\ndependency = true").run(0);
+}
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn the_workflow_provides_the_variables_and_the_images() {
+    if !works("docker compose version || docker-compose version") {
+        return;
+    }
+
+    let stack = Stack::new("")
+        .with("compose.yaml", "services: { web: { build: ., env_file: app.env } }")
+        .with("docker-compose.override.yml", "services: { db: { image: postgres } }")
+        .with(".env", "A=private")
+        .with("app.env", "B=private")
+        .with("app.env.example", "B=example\n");
+    assert!(stack.call("init --compose compose.yaml --force").1.contains("only warn: db"));
+
+    let text = stack.read(".github/workflows/drills.yml");
+    assert!(!text.contains("private") && text.contains("secrets.DRILL_APP_ENV"), "{text}");
+
+    let workflow: Value = serde_saphyr::from_str(&text).unwrap();
+    let step = |name: &str, secret: &str| {
+        let mut steps = workflow["jobs"]["drills"]["steps"].as_array().unwrap().iter();
+        let step = steps.find(|step| step["name"].as_str().is_some_and(|own| own.ends_with(name))).unwrap();
+        let script = format!("docker() {{ echo \"$*\" >>calls; }}\n{}", step["run"].as_str().unwrap());
+        Command::new("bash")
+            .args(["-ec", &script])
+            .env("CONTENT", secret)
+            .current_dir(&stack.0)
+            .output()
+            .unwrap()
+            .status
+            .success()
+    };
+
+    for file in [".env", "app.env"] {
+        fs::remove_file(stack.0.join(file)).unwrap();
+    }
+    assert!(!step("DRILL_ENV", ""));
+    assert!(step("DRILL_ENV", "A='$x'") && step("DRILL_APP_ENV", "") && step("images", ""));
+
+    assert_eq!(stack.read(".env") + &stack.read("app.env"), "A='$x'\nB=example\n");
+    for verb in ["pull", "build"] {
+        assert!(
+            stack
+                .read("calls")
+                .contains(&format!("compose --file compose.yaml --file docker-compose.override.yml {verb}"))
+        );
+    }
 }

@@ -17,7 +17,7 @@ services:
     command:
       - sh
       - -ec
-      - echo = $$(wget -qO- db.internal/two) $$(cat /run/secrets/token) $$PASSWORD $$(cat token) $$(cat modules/one) {node} "it's"; sleep 1000
+      - echo = $$(wget -qO- db.internal/two) $$(cat /run/secrets/token) $$PASSWORD $$(cat token) $$(cat modules/one) {node} "it's"; httpd -f -p 8000
     env_file: .env
     working_dir: /app
     volumes: [.:/app, /app/modules]

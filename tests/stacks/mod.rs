@@ -9,6 +9,7 @@ mod campaigns;
 mod causes;
 mod checks;
 mod compose;
+mod compose_start;
 mod diagnostics;
 mod drivers;
 mod failover;
@@ -24,6 +25,7 @@ mod services;
 mod shorthand;
 mod situations;
 mod suspects;
+mod volumes;
 mod work;
 
 use std::fs;

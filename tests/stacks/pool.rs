@@ -171,3 +171,19 @@ fn an_explanation_that_is_interrupted_says_so() {
     assert_eq!(output.status.code(), Some(130));
     assert!(String::from_utf8_lossy(&output.stdout).contains("FAIL"));
 }
+
+#[test]
+fn an_interrupt_keeps_the_finding_that_is_being_shrunk() {
+    let stack = fears_a_restart("");
+    let mut campaign = command(&stack, &format!("{FUZZ} --fail-fast -j1")).spawn().unwrap();
+    while fs::read_dir(stack.0.join("findings")).map_or(0, Iterator::count) == 0 {
+        assert!(campaign.try_wait().unwrap().is_none());
+        std::thread::sleep(Duration::from_millis(1));
+    }
+
+    signal("INT", campaign.id());
+    assert!(!campaign.wait_with_output().unwrap().status.success());
+
+    let (code, out, _) = stack.call("run findings -q");
+    assert!(code == 1 && out.contains("sound"), "{out}");
+}

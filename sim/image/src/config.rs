@@ -30,6 +30,8 @@ pub struct Config {
     pub stop_signal: Option<String>,
     /// The mount points of volumes, sorted.
     pub volumes: Vec<String>,
+    /// The TCP ports of `EXPOSE`.
+    pub exposed_ports: Vec<u16>,
     /// The health check, unless it is absent or disabled.
     pub health_check: Option<HealthCheck>,
 }
@@ -125,6 +127,7 @@ struct RawConfig {
     working_dir: Option<String>,
     stop_signal: Option<String>,
     volumes: Option<BTreeMap<String, IgnoredAny>>,
+    exposed_ports: Option<BTreeMap<String, IgnoredAny>>,
     healthcheck: Option<RawHealthCheck>,
     shell: Option<Vec<String>>,
 }
@@ -137,6 +140,8 @@ impl RawConfig {
         let shell = self.shell.filter(|shell| !shell.is_empty());
         let shell = shell.unwrap_or_else(|| vec!["/bin/sh".into(), "-c".into()]);
 
+        let exposed = self.exposed_ports.unwrap_or_default().into_keys();
+
         Ok(Config {
             entrypoint: self.entrypoint.unwrap_or_default(),
             cmd: self.cmd.unwrap_or_default(),
@@ -145,6 +150,7 @@ impl RawConfig {
             working_dir: non_empty(self.working_dir),
             stop_signal: non_empty(self.stop_signal),
             volumes: self.volumes.unwrap_or_default().into_keys().collect(),
+            exposed_ports: exposed.filter_map(|port| port.trim_end_matches("/tcp").parse().ok()).collect(),
             health_check: self.healthcheck.unwrap_or_default().resolve(&shell)?,
         })
     }

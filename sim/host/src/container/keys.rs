@@ -8,14 +8,14 @@ use firedrill_image::Image;
 use serde::Deserialize;
 
 use super::account::Account;
-use super::{Container, Root, images};
+use super::{Container, Root, SharedMount, Volume, images};
 use crate::fs::FileSystem;
 use crate::kernel::capabilities::{ALL, Capability};
 use crate::kernel::credentials::Credentials;
 use crate::stack::program::Words;
 
 /// The keys that mean nothing without an image.
-pub(crate) const NAMES: [&str; 11] = [
+pub(crate) const NAMES: [&str; 16] = [
     "image",
     "entrypoint",
     "user",
@@ -25,6 +25,11 @@ pub(crate) const NAMES: [&str; 11] = [
     "mounts",
     "volumes",
     "tmpfs",
+    "shared_volumes",
+    "read_only_paths",
+    "expose",
+    "wait_for_listener",
+    "group_add",
     "cap_add",
     "cap_drop",
 ];
@@ -69,6 +74,16 @@ pub(crate) struct Keys {
     #[serde(default)]
     tmpfs: Vec<String>,
     #[serde(default)]
+    shared_volumes: BTreeMap<String, SharedKeys>,
+    #[serde(default)]
+    read_only_paths: Vec<PathBuf>,
+    #[serde(default)]
+    expose: Vec<u16>,
+    #[serde(default)]
+    wait_for_listener: bool,
+    #[serde(default)]
+    group_add: Vec<String>,
+    #[serde(default)]
     cap_add: Vec<String>,
     #[serde(default)]
     cap_drop: Vec<String>,
@@ -109,26 +124,71 @@ impl TryFrom<String> for RealPath {
     }
 }
 
+/// An entry of `shared_volumes`.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields, expecting = "a table such as { name = \"media\" }")]
+struct SharedKeys {
+    name: Option<String>,
+    source: Option<String>,
+    #[serde(default)]
+    subpath: PathBuf,
+    #[serde(default)]
+    nocopy: bool,
+}
+
+impl SharedKeys {
+    fn into_mount(self) -> Result<SharedMount, String> {
+        let volume = match (self.name, self.source) {
+            (Some(name), None) => Volume::Name(name),
+            // Docker creates a missing source as an empty directory.
+            (None, Some(source)) if !Path::new(&source).exists() => Volume::Source(source.into()),
+            (None, Some(source)) => Volume::Source(RealPath::try_from(source)?.0),
+            _ => return Err("each entry of `shared_volumes` needs either `name` or `source`".to_owned()),
+        };
+
+        let subpath: PathBuf =
+            self.subpath.components().filter(|component| *component != Component::CurDir).collect();
+        if !subpath.components().all(|component| matches!(component, Component::Normal(_))) {
+            return Err(format!(
+                "the `subpath` {} leaves its volume; write a relative path without `..`",
+                subpath.display()
+            ));
+        }
+        Ok(SharedMount { volume, subpath, nocopy: self.nocopy })
+    }
+}
+
 impl Keys {
     /// Returns also the rest of the command line, which has placeholders.
     pub(crate) fn into_container(self) -> Result<(Container, Vec<String>), String> {
         let Source(source, image) = self.image;
         let config = &image.config;
 
-        // As in Docker, another entry point discards the command of the image.
+        // As in Docker, another entry point discards the command of the image, and one empty word stands for no entry point.
+        let entrypoint = if config.entrypoint == [""] { &[] } else { &config.entrypoint[..] };
         let args = match (&self.entrypoint, &self.program) {
+            (Some(Words(words)), None) if words.is_empty() => config.cmd.clone(),
             (Some(_), _) => Vec::new(),
-            (None, Some(_)) => config.entrypoint.clone(),
-            (None, None) => [&config.entrypoint[..], &config.cmd].concat(),
+            (None, Some(_)) => entrypoint.to_vec(),
+            (None, None) => [entrypoint, &config.cmd].concat(),
         };
-        let own_args: Vec<String> =
-            [self.entrypoint, self.program].into_iter().flatten().flat_map(|words| words.0).collect();
+        let own_args: Vec<String> = [self.entrypoint.filter(|words| words.0 != [""]), self.program]
+            .into_iter()
+            .flatten()
+            .flat_map(|words| words.0)
+            .collect();
         if args.is_empty() && own_args.is_empty() {
             return Err(format!("the image {source} has no command; name one in `program`"));
         }
 
         let mounts = self.mounts.into_iter().map(|(target, real)| Ok((mount_point(&target)?, real.0)));
+        let shared = self
+            .shared_volumes
+            .into_iter()
+            .map(|(target, keys)| Ok((mount_point(&target)?, keys.into_mount()?)));
         let root = Root {
+            shared: shared.collect::<Result<_, String>>()?,
+            read_only: self.read_only_paths,
             image: Arc::clone(&image),
             working_dir: Path::new("/")
                 .join(self.working_dir.as_ref().or(config.working_dir.as_ref()).map_or("", String::as_str)),
@@ -142,13 +202,31 @@ impl Keys {
             tmpfs: self.tmpfs.iter().map(|path| mount_point(path)).collect::<Result<_, _>>()?,
         };
 
+        if let Some(path) = root.read_only.iter().find(|path| path.is_relative()) {
+            return Err(format!(
+                "`read_only_paths` has {}; write an absolute path in the container",
+                path.display()
+            ));
+        }
+
         let mut files = FileSystem::default();
         files.format_container(&root, 0);
         let [passwd, group] =
             ["/etc/passwd", "/etc/group"].map(|path| files.read_text(Path::new(path)).unwrap_or_default());
         let user = self.user.as_ref().or(config.user.as_ref());
-        let Account { uid, gid, groups, home } =
+        let Account { uid, gid, mut groups, home } =
             Account::find(user.map_or("", String::as_str), &passwd, &group)?;
+        for name in &self.group_add {
+            groups.push(Account::find(&format!("0:{name}"), &passwd, &group)?.gid);
+        }
+
+        let mut awaited_ports = if self.wait_for_listener {
+            [&self.expose[..], &config.exposed_ports].concat()
+        } else {
+            Vec::new()
+        };
+        awaited_ports.sort_unstable();
+        awaited_ports.dedup();
 
         let stop_signal = self.stop_signal.as_ref().or(config.stop_signal.as_ref());
         let container = Container {
@@ -160,6 +238,7 @@ impl Keys {
             hostname: self.hostname,
             stop_signal: stop_signal.map_or(Ok(libc::SIGTERM), |name| signal(name))?,
             has_init: self.init,
+            awaited_ports,
         };
         Ok((container, own_args))
     }

@@ -6,8 +6,8 @@ mod account;
 pub(crate) mod images;
 pub(crate) mod keys;
 
-use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use firedrill_image::Image;
@@ -24,6 +24,35 @@ pub(crate) struct Root {
     /// Directories that are created if the image lacks them.
     pub(crate) volumes: Vec<PathBuf>,
     pub(crate) tmpfs: Vec<PathBuf>,
+    /// These take the place of any mount or volume at the same path.
+    pub(crate) shared: BTreeMap<PathBuf, SharedMount>,
+    /// Mount points, or `/`.
+    pub(crate) read_only: Vec<PathBuf>,
+}
+
+impl Root {
+    /// Each comes after those that contain it.
+    pub(crate) fn mount_points(&self) -> BTreeSet<&Path> {
+        let all = self.mounts.keys().chain(&self.volumes).chain(&self.tmpfs).chain(self.shared.keys());
+        all.map(PathBuf::as_path).collect()
+    }
+}
+
+/// What identifies a shared volume.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Volume {
+    Name(String),
+    /// A path of the real machine, whose files it starts with.
+    Source(PathBuf),
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct SharedMount {
+    pub(crate) volume: Volume,
+    /// The part of the volume that is mounted. It has only normal components.
+    pub(crate) subpath: PathBuf,
+    /// Whether an empty volume does without the files of the image.
+    pub(crate) nocopy: bool,
 }
 
 impl PartialEq for Root {
@@ -33,6 +62,8 @@ impl PartialEq for Root {
             && self.mounts == other.mounts
             && self.volumes == other.volumes
             && self.tmpfs == other.tmpfs
+            && self.shared == other.shared
+            && self.read_only == other.read_only
     }
 }
 
@@ -49,4 +80,6 @@ pub(crate) struct Container {
     pub(crate) stop_signal: i32,
     /// Whether an init process reaps orphans and passes signals on. Otherwise the program has PID 1.
     pub(crate) has_init: bool,
+    /// The TCP ports on one of which the set-up waits for a listener.
+    pub(crate) awaited_ports: Vec<u16>,
 }

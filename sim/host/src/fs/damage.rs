@@ -11,8 +11,9 @@ impl FileSystem {
     pub(crate) fn shown_path(&self, mut ino: Ino) -> String {
         let mut names = Vec::new();
         while ino != Self::ROOT && ino != self.aliased[0] {
-            names.push(super::shown(&self[ino].name));
-            ino = self[ino].parent;
+            let (parent, name) = self.location(ino);
+            names.push(super::shown(name));
+            ino = parent;
         }
         names.extend((ino != self.aliased[0]).then(Default::default));
         names.reverse();

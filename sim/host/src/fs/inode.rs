@@ -11,6 +11,15 @@ use crate::abi::{Nanos, PAGE, Stat, Timespec};
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Ino(pub(super) usize);
 
+impl Ino {
+    /// Marks the indexes of inodes on shared volumes, which are the same for all hosts.
+    pub(super) const SHARED: usize = 1 << 62;
+
+    pub(crate) const fn is_shared(self) -> bool {
+        self.0 & Self::SHARED != 0
+    }
+}
+
 /// One component of a path.
 pub(crate) type Name = Vec<u8>;
 
@@ -97,6 +106,11 @@ pub(crate) struct Inode {
     pub(crate) capabilities: u64,
     pub(crate) uid: u32,
     pub(crate) gid: u32,
+    /// Whether every user has the rights of its owner. That holds for bind mounts until `chown`, as on Docker Desktop: the real
+    /// owner differs between machines, and must not decide a run.
+    pub(crate) is_owned_by_all: bool,
+    /// The number of the shared volume that it is on.
+    pub(crate) volume: Option<u32>,
     pub(crate) atime: Nanos,
     pub(crate) mtime: Nanos,
     pub(crate) ctime: Nanos,
@@ -126,6 +140,8 @@ impl Inode {
             body,
             permissions,
             capabilities: 0,
+            is_owned_by_all: false,
+            volume: None,
             uid,
             gid,
             atime: time,
@@ -165,8 +181,17 @@ impl Inode {
         self.pin.clone()
     }
 
+    /// Whether a power loss can take its changes back.
+    pub(super) const fn is_journaled(&self) -> bool {
+        !self.is_volatile && self.volume.is_none()
+    }
+
     /// `st_dev`: nothing can be renamed or linked from one device to another.
     pub(crate) const fn device(&self) -> u64 {
+        if let Some(volume) = self.volume {
+            return 0x810 + volume as u64;
+        }
+
         match (self.holds_assertions, self.is_volatile) {
             (true, _) => 0x18,
             (false, true) => 0x17,

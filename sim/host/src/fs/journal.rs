@@ -320,7 +320,7 @@ impl FileSystem {
         saved: usize,
         change: impl FnOnce(&mut Self) -> Pages,
     ) {
-        if self[ino].is_volatile {
+        if !self[ino].is_journaled() {
             change(self);
             return;
         }
@@ -338,7 +338,7 @@ impl FileSystem {
     /// A page of a view has become dirty.
     pub(crate) fn mark_dirty_in_memory(&mut self, ino: Ino) {
         (self[ino].mtime, self[ino].ctime) = (self.now, self.now);
-        if !self[ino].is_volatile {
+        if self[ino].is_journaled() {
             self.journal.dirty_in_memory.insert(ino);
             self.journal.tick();
         }
@@ -351,7 +351,7 @@ impl FileSystem {
 
     /// What `fsync` of an inode has to wait for; `None` if that is durable already.
     pub(crate) fn begin_sync(&mut self, ino: Ino, scope: Scope) -> Option<Sync> {
-        if self[ino].is_volatile {
+        if !self[ino].is_journaled() {
             return None;
         }
 
@@ -408,7 +408,7 @@ impl FileSystem {
             Sync::File { ino, began, .. } => self.journal.keep_file(ino, began),
             Sync::Parts(parts) => parts.into_iter().for_each(|part| self.journal.keep_part(part)),
             Sync::Directory(ino, began) => {
-                let parent = |ino: &Ino| (*ino != Self::ROOT).then(|| self[*ino].parent);
+                let parent = |ino: &Ino| (*ino != Self::ROOT && !ino.is_shared()).then(|| self[*ino].parent);
                 let lineage: Vec<Ino> = std::iter::successors(Some(ino), parent).collect();
                 self.journal.keep_directory(&lineage, began);
             }

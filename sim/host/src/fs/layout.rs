@@ -1,15 +1,10 @@
 //! What a new disk has in place of the real machine's devices, accounts, names and time zone.
 
-use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
-use firedrill_image::{Image, Kind};
-
 use super::base::age;
-use super::inode::Lower;
-use super::{Body, Data, Device, Directory, FileSystem, Ino, Inode, Name, Pin};
-use crate::container::Root;
+use super::{Body, Data, Device, Directory, FileSystem, Ino, Inode};
 use crate::net::dns;
 
 /// The user and the group that programs run as, unless the drill asks for root.
@@ -85,48 +80,8 @@ impl FileSystem {
         }
     }
 
-    /// Sets up the disk of a container. What it gets of the real machine belongs to `owner`.
-    pub(crate) fn format_container(&mut self, root: &Root, owner: u32) {
-        self.root = Some(root.clone());
-        self.add(super::lower::inode_of(&root.image, Image::ROOT));
-        self[Self::ROOT].links = 1;
-        self.mount_kernel();
-
-        self.owner = owner;
-        for (target, source) in &root.mounts {
-            self.bind(source, target);
-        }
-        for path in &root.volumes {
-            self.mount_volume(path, root);
-        }
-        self.mount_volatile();
-
-        let working_dir = self.make_directories(&root.working_dir);
-        self.aliased.push(working_dir);
-    }
-
-    /// A volume begins with what the image has at its path, also within a mount: `node_modules` is often kept that way.
-    fn mount_volume(&mut self, path: &Path, root: &Root) {
-        if root.mounts.contains_key(path) {
-            return;
-        }
-        let ino = self.make_directories(path);
-        if !root.mounts.keys().any(|target| path.starts_with(target)) {
-            return;
-        }
-
-        let child = |id, name: &OsStr| match &root.image.node(id).kind {
-            Kind::Directory(entries) => entries.get(name.as_bytes()).copied(),
-            Kind::File { .. } | Kind::Symlink(_) | Kind::Fifo | Kind::Device => None,
-        };
-        let lower = path.iter().skip(1).try_fold(Image::ROOT, child).map(Lower::Image);
-        if let Some(directory) = self.directory(ino) {
-            directory.lower = lower;
-        }
-    }
-
     /// What every node has in place of the files below its disk.
-    fn mount_kernel(&mut self) {
+    pub(super) fn mount_kernel(&mut self) {
         for path in ["/proc", "/sys"] {
             self.install(Path::new(path), Body::Generated, 0o555);
         }
@@ -168,16 +123,10 @@ impl FileSystem {
             return;
         };
 
-        self.mount_tmpfs(shared_memory, Directory::default(), 0o1777);
-        for path in &root.tmpfs {
-            self.mount_tmpfs(path, Directory::default(), 0o1777);
-            for (target, source) in root.mounts.iter().filter(|(target, _)| target.starts_with(path)) {
-                self.bind(source, target);
-            }
-        }
+        self.remount_tmpfs(&root);
     }
 
-    fn mount_tmpfs(&mut self, path: &Path, directory: Directory, permissions: u32) {
+    pub(super) fn mount_tmpfs(&mut self, path: &Path, directory: Directory, permissions: u32) {
         let (parent, name) = self.mount_point(path);
         if let Some(old) = self.lookup(parent, &name).filter(|old| self[*old].is_volatile) {
             let names: Vec<_> =
@@ -187,27 +136,6 @@ impl FileSystem {
 
         let ino = self.install_in(parent, &name, Body::Directory(directory), permissions);
         self[ino].is_volatile = true;
-    }
-
-    /// Shows a real file or directory at a path.
-    fn bind(&mut self, source: &Path, target: &Path) {
-        let (parent, name) = self.mount_point(target);
-        let pin = source
-            .parent()
-            .zip(source.file_name())
-            .and_then(|(directory, name)| self.add_real(directory, name.as_bytes()));
-        self.set_entry(parent, &name, pin.as_ref().map(Pin::ino));
-    }
-
-    /// The entry that a mount replaces. Like Linux, it follows a symbolic link.
-    pub(super) fn mount_point(&mut self, path: &Path) -> (Ino, Name) {
-        match self.find(path).filter(|ino| *ino != Self::ROOT && self[*ino].links == 1) {
-            Some(ino) => (self[ino].parent, self[ino].name.clone()),
-            None => (
-                self.make_directories(path.parent().unwrap_or(path)),
-                path.file_name().unwrap_or_default().as_bytes().to_vec(),
-            ),
-        }
     }
 
     pub(crate) fn read_text(&mut self, path: &Path) -> Option<String> {
@@ -235,14 +163,26 @@ impl FileSystem {
         self.install_in(parent, path.file_name().unwrap_or_default().as_bytes(), body, permissions)
     }
 
-    fn install_in(&mut self, parent: Ino, name: &[u8], body: Body, permissions: u32) -> Ino {
+    pub(super) fn install_in(&mut self, parent: Ino, name: &[u8], body: Body, permissions: u32) -> Ino {
         let pin = self.add(Inode::new(body, permissions, (self.owner, self.owner), age()));
+        self.place(parent, name, pin.ino());
+        pin.ino()
+    }
+
+    /// Makes a directory on the device of its parent.
+    pub(super) fn make_directory(&mut self, parent: Ino, name: &[u8]) -> Ino {
+        let mut inode =
+            Inode::new(Body::Directory(Directory::default()), 0o755, (self.owner, self.owner), age());
+        inode.volume = self[parent].volume;
+        inode.is_owned_by_all = self[parent].is_owned_by_all;
+
+        let pin = self.add(inode);
         self.set_entry(parent, name, Some(pin.ino()));
         pin.ino()
     }
 
     /// The directory with a path, which is absolute or from the working directory. What is missing is made.
-    fn make_directories(&mut self, path: &Path) -> Ino {
+    pub(super) fn make_directories(&mut self, path: &Path) -> Ino {
         self.walk(path, true).expect("what is missing is made")
     }
 
@@ -260,7 +200,7 @@ impl FileSystem {
         while let Some(name) = left.pop() {
             let found = match &*name {
                 b"" | b"." => Some(at),
-                b".." => Some(self[at].parent),
+                b".." => Some(self.location(at).0),
                 name => self.lookup(at, name),
             };
             match found.map(|ino| (ino, &self[ino].body)) {
@@ -271,7 +211,7 @@ impl FileSystem {
                     links += 1;
                 }
                 _ if !makes_directories => return found.filter(|_| left.is_empty()),
-                _ => at = self.install_in(at, &name, Body::Directory(Directory::default()), 0o755),
+                _ => at = self.make_directory(at, &name),
             }
         }
         Some(at)

@@ -26,18 +26,32 @@ pub(crate) struct Lock {
 #[derive(Debug, Default)]
 pub(crate) struct Locks(Vec<Lock>);
 
+impl Lock {
+    /// Whether the two exclude each other if their holders differ.
+    fn excludes(&self, other: &Self) -> bool {
+        let is_whole = |lock: &Self| matches!(lock.holder, Holder::Whole(_));
+
+        self.ino == other.ino
+            && is_whole(self) == is_whole(other)
+            && (self.is_exclusive || other.is_exclusive)
+            && self.range.start < other.range.end
+            && other.range.start < self.range.end
+    }
+}
+
 impl Locks {
     /// The first lock that is in the way.
     pub(crate) fn conflict(&self, wanted: &Lock) -> Option<&Lock> {
-        let is_whole = |lock: &Lock| matches!(lock.holder, Holder::Whole(_));
-        self.0.iter().find(|held| {
-            held.ino == wanted.ino
-                && held.holder != wanted.holder
-                && is_whole(held) == is_whole(wanted)
-                && (held.is_exclusive || wanted.is_exclusive)
-                && held.range.start < wanted.range.end
-                && wanted.range.start < held.range.end
-        })
+        self.0.iter().find(|held| held.holder != wanted.holder && held.excludes(wanted))
+    }
+
+    /// The same for a lock that another host wants, whose process IDs mean nothing here.
+    pub(crate) fn foreign_conflict(&self, wanted: &Lock) -> Option<&Lock> {
+        self.0.iter().find(|held| held.excludes(wanted))
+    }
+
+    pub(crate) fn on_shared_volumes(&self) -> Self {
+        Self(self.0.iter().filter(|lock| lock.ino.is_shared()).cloned().collect())
     }
 
     /// Takes a lock that nothing is in the way of, in place of what its holder has there.

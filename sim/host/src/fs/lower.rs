@@ -14,6 +14,11 @@ use crate::abi::{Nanos, SECOND};
 
 impl FileSystem {
     pub(crate) fn lookup(&mut self, parent: Ino, name: &[u8]) -> Option<Ino> {
+        self.mounts.get(parent, name).or_else(|| self.lookup_unmounted(parent, name))
+    }
+
+    /// Ignores the mount table.
+    pub(super) fn lookup_unmounted(&mut self, parent: Ino, name: &[u8]) -> Option<Ino> {
         let directory = self.directory(parent)?;
         if let Some(known) = directory.entries.get(name) {
             return *known;
@@ -24,7 +29,9 @@ impl FileSystem {
                 self.temporary.note_miss(&real, name);
                 return None;
             }
-            Lower::Real(real) => self.add_real(&real, name),
+            Lower::Real(real) => self
+                .real_inode(&real, name)
+                .map(|inode| self.add(Inode { volume: self[parent].volume, ..inode })),
             Lower::Image(id) => self.add_of_image(id, name),
         };
         let ino = pin.as_ref().map(Pin::ino);
@@ -32,7 +39,7 @@ impl FileSystem {
         ino
     }
 
-    pub(super) fn add_real(&mut self, directory: &Path, name: &[u8]) -> Option<Pin> {
+    pub(super) fn real_inode(&mut self, directory: &Path, name: &[u8]) -> Option<Inode> {
         let mut inode = base::inode(directory, name, self.owner)?;
         if let Body::Symlink(target) = &inode.body {
             self.temporary.show_target(directory, target);
@@ -42,8 +49,9 @@ impl FileSystem {
         if self.root.is_some() {
             inode.uid = self.owner;
             inode.gid = self.owner;
+            inode.is_owned_by_all = true;
         }
-        Some(self.add(inode))
+        Some(inode)
     }
 
     fn add_of_image(&mut self, directory: NodeId, name: &[u8]) -> Option<Pin> {
@@ -78,13 +86,22 @@ impl FileSystem {
     pub(crate) fn list(&mut self, parent: Ino) -> Vec<(Name, Ino)> {
         let lower = self.directory(parent).and_then(|directory| directory.lower.clone());
         for name in lower.as_ref().and_then(|lower| self.names_in(lower)).unwrap_or_default() {
-            self.lookup(parent, &name);
+            self.lookup_unmounted(parent, &name);
         }
 
         let Some(directory) = self.directory(parent) else { return Vec::new() };
         // The drill may still refer to a hidden entry.
         directory.lower = lower.filter(|lower| matches!(lower, Lower::Real(real) if is_temporary(real)));
-        directory.entries.iter().filter_map(|(name, ino)| Some((name.clone(), (*ino)?))).collect()
+        self.known_entries(parent)
+    }
+
+    /// The entries that have been looked up or made so far.
+    pub(super) fn known_entries(&self, ino: Ino) -> Vec<(Name, Ino)> {
+        if let Body::Directory(directory) = &self[ino].body {
+            self.mounts.entries(ino, directory)
+        } else {
+            Vec::new()
+        }
     }
 
     /// Sorted, so that the indexes of inodes do not depend on the real file system.

@@ -12,7 +12,9 @@ mod journal;
 mod layout;
 pub(crate) mod locks;
 mod lower;
+mod mounts;
 mod records;
+mod shared;
 mod temporary;
 mod tree;
 
@@ -35,6 +37,7 @@ pub(crate) use self::journal::{Fate, Loss, Lost, LostKind, Promises, Protection,
 pub(crate) use self::layout::{ALIASES, ASSERTIONS, USER, working_directory};
 use self::records::Records;
 pub(crate) use self::records::Writer;
+pub(crate) use self::shared::{KernelState, Volumes};
 use crate::abi::{Nanos, PAGE, Stat, require};
 use crate::net::TimeWait;
 
@@ -72,6 +75,7 @@ impl fmt::Debug for Disk {
 }
 
 /// A change that inotify reports.
+#[derive(Clone)]
 pub(crate) struct Event {
     pub(crate) ino: Ino,
     pub(crate) mask: u32,
@@ -84,6 +88,11 @@ pub(crate) struct Event {
 pub(crate) struct FileSystem {
     inodes: Vec<Option<Box<Inode>>>,
     base: Base,
+    mounts: mounts::Mounts,
+    /// The index of its host, if that mounts a shared volume.
+    pub(crate) sharing_host: Option<usize>,
+    /// `Some` while they are attached.
+    pub(crate) volumes: Option<Box<Volumes>>,
     /// What lies below the disk of a container, in place of the real machine.
     pub(crate) root: Option<crate::container::Root>,
     /// The files of its image that have several names.
@@ -125,13 +134,29 @@ impl Index<Ino> for FileSystem {
     type Output = Inode;
 
     fn index(&self, ino: Ino) -> &Inode {
-        self.inodes[ino.0].as_ref().expect("it is linked or pinned")
+        let slot = match &self.volumes {
+            Some(volumes) if ino.is_shared() => &volumes.inodes[ino.0 - Ino::SHARED],
+            _ => &self.inodes[ino.0],
+        };
+        slot.as_ref().expect("it is linked or pinned")
     }
 }
 
 impl IndexMut<Ino> for FileSystem {
     fn index_mut(&mut self, ino: Ino) -> &mut Inode {
-        self.inodes[ino.0].as_mut().expect("it is linked or pinned")
+        slot(&mut self.inodes, &mut self.volumes, ino).as_mut().expect("it is linked or pinned")
+    }
+}
+
+/// Takes the fields and not the file system, so that callers can borrow its other fields.
+fn slot<'f>(
+    inodes: &'f mut [Option<Box<Inode>>],
+    volumes: &'f mut Option<Box<Volumes>>,
+    ino: Ino,
+) -> &'f mut Option<Box<Inode>> {
+    match volumes {
+        Some(volumes) if ino.is_shared() => &mut volumes.inodes[ino.0 - Ino::SHARED],
+        _ => &mut inodes[ino.0],
     }
 }
 
@@ -143,10 +168,18 @@ impl FileSystem {
         if self.orphans.len() > 2 * self.orphans_kept + 16 {
             self.sweep();
         }
-        let ino = Ino(self.inodes.len());
+
+        let (inodes, mark) = match inode.volume {
+            Some(_) => {
+                (&mut self.volumes.as_mut().expect("the host has attached its volumes").inodes, Ino::SHARED)
+            }
+            None => (&mut self.inodes, 0),
+        };
+
+        let ino = Ino(inodes.len() | mark);
         inode.pin = Pin(Arc::new(ino));
         let pin = inode.pin();
-        self.inodes.push(Some(Box::new(inode)));
+        inodes.push(Some(Box::new(inode)));
         self.orphans.insert(ino);
         pin
     }
@@ -154,7 +187,7 @@ impl FileSystem {
     /// Frees files that have neither a link nor a pin. Directories stay, as working directories and parents have no pins.
     fn sweep(&mut self) {
         self.orphans.retain(|ino| {
-            let slot = &mut self.inodes[ino.0];
+            let slot = slot(&mut self.inodes, &mut self.volumes, *ino);
             let Some(inode) = slot.as_ref().filter(|inode| inode.links == 0 && !inode.is_directory()) else {
                 return false;
             };
@@ -178,8 +211,12 @@ impl FileSystem {
 
     pub(crate) fn stat(&mut self, ino: Ino) -> Stat {
         if self[ino].number == 0 {
-            self.last_number += 1;
-            self[ino].number = self.last_number + 1;
+            let last = match &mut self.volumes {
+                Some(volumes) if ino.is_shared() => &mut volumes.last_number,
+                _ => &mut self.last_number,
+            };
+            *last += 1;
+            self[ino].number = *last + 1;
         }
         self[ino].stat()
     }
@@ -190,6 +227,11 @@ impl FileSystem {
 
     /// Changes an entry that was looked up, without the journal. Returns what it was.
     fn set_entry(&mut self, parent: Ino, name: &[u8], new: Option<Ino>) -> Option<Ino> {
+        assert!(
+            new.is_none_or(|new| new.is_shared() == parent.is_shared()),
+            "only a mount leads to another device"
+        );
+
         let directory = self.directory(parent)?;
         let old = if new.is_none() && directory.lower.is_none() {
             directory.entries.remove(name)
@@ -220,7 +262,7 @@ impl FileSystem {
             (self[*parent].mtime, self[*parent].ctime) = (self.now, self.now);
             old.into_iter().chain(*new).for_each(|ino| self[ino].ctime = self.now);
         }
-        if !self[entries[0].0].is_volatile {
+        if self[entries[0].0].is_journaled() {
             self.note_names(undo, entries[entries.len() - 1].2, told);
         }
     }
@@ -268,13 +310,10 @@ impl FileSystem {
         while let Some((path, is_outside, ino)) = left.pop() {
             let (path, is_outside) =
                 if ino == self.aliased[0] { (Vec::new(), false) } else { (path, is_outside) };
-            if let Body::Directory(directory) = &self[ino].body {
-                let entries =
-                    directory.entries.iter().filter(|_| !self[ino].is_volatile && !seen.contains(&ino));
-                left.extend(entries.filter_map(|(name, entry)| {
-                    Some(([&path[..], std::slice::from_ref(name)].concat(), is_outside, (*entry)?))
-                }));
-                seen.insert(ino);
+            if !self[ino].is_volatile && seen.insert(ino) {
+                for (name, entry) in self.known_entries(ino) {
+                    left.push(([&path[..], &[name]].concat(), is_outside, entry));
+                }
             }
             // Installed files have their real times, which may be any.
             let is_real = self.data(ino).is_some_and(|data| data.real.is_some() && !data.is_changed);
@@ -288,7 +327,7 @@ impl FileSystem {
     /// Whether `ino` is `ancestor` or lies below it.
     pub(crate) fn is_within(&self, mut ino: Ino, ancestor: Ino) -> bool {
         while ino != ancestor && ino != Self::ROOT {
-            ino = self[ino].parent;
+            ino = self.location(ino).0;
         }
         ino == ancestor
     }
@@ -299,7 +338,9 @@ impl FileSystem {
 
     /// Changes the bytes of a regular file.
     fn edit<T: Default>(&mut self, ino: Ino, change: impl FnOnce(&mut Data, &mut Base) -> T) -> T {
-        let Some(Inode { body: Body::File(data), .. }) = self.inodes[ino.0].as_deref_mut() else {
+        let Some(Inode { body: Body::File(data), .. }) =
+            slot(&mut self.inodes, &mut self.volumes, ino).as_deref_mut()
+        else {
             return T::default();
         };
         let before = data.allocated.size();
@@ -318,7 +359,7 @@ impl FileSystem {
     /// When we may not read it.
     pub(crate) fn real_file(&mut self, ino: Ino) -> Result<Option<RealFile>, Errno> {
         let Some(Inode { body: Body::File(Data { real: Some(real), is_changed: false, .. }), .. }) =
-            self.inodes[ino.0].as_deref()
+            slot(&mut self.inodes, &mut self.volumes, ino).as_deref()
         else {
             return Ok(None);
         };
@@ -430,7 +471,7 @@ impl FileSystem {
 
     /// Tells the watchers of an inode and of its directory.
     pub(crate) fn report(&mut self, ino: Ino, mask: u32) {
-        if self.events.is_some() {
+        if self.events.is_some() || ino.is_shared() {
             let (parent, name) = (self[ino].parent, self[ino].name.clone());
             if ino != Self::ROOT && !name.is_empty() {
                 self.report_entry(parent, &name, ino, mask, 0);
@@ -444,16 +485,25 @@ impl FileSystem {
     }
 
     fn report_own(&mut self, ino: Ino, mask: u32) {
-        self.events
-            .iter_mut()
-            .for_each(|events| events.push(Event { ino, mask, name: Name::new(), cookie: 0 }));
+        self.emit(ino, mask, &[], 0);
     }
 
     fn report_entry(&mut self, parent: Ino, name: &[u8], ino: Ino, mask: u32, cookie: u32) {
         let mask = mask | self.directory_bit(ino);
-        self.events
-            .iter_mut()
-            .for_each(|events| events.push(Event { ino: parent, mask, name: name.to_vec(), cookie }));
+        self.emit(parent, mask, name, cookie);
+    }
+
+    fn emit(&mut self, ino: Ino, mask: u32, name: &[u8], cookie: u32) {
+        let event = || Event { ino, mask, name: name.to_vec(), cookie };
+
+        if let Some(events) = &mut self.events {
+            events.push(event());
+        }
+        if ino.is_shared()
+            && let Some((host, volumes)) = self.sharing_host.zip(self.volumes.as_mut())
+        {
+            volumes.broadcast(host, &event());
+        }
     }
 
     fn report_unlinked(&mut self, ino: Ino) {

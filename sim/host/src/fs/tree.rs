@@ -13,6 +13,7 @@ pub(crate) struct Tree {
     body: Body,
     permissions: u32,
     owner: (u32, u32),
+    is_owned_by_all: bool,
     mtime: Nanos,
     /// `None` for a name of the real directory that was removed.
     children: Vec<(Name, Option<Self>)>,
@@ -38,29 +39,24 @@ impl FileSystem {
             );
         }
 
-        let Inode { permissions, uid, gid, mtime, .. } = self[ino];
-        Tree { body, permissions, owner: (uid, gid), mtime, children }
+        let Inode { permissions, uid, gid, mtime, is_owned_by_all, .. } = self[ino];
+        Tree { body, permissions, owner: (uid, gid), mtime, is_owned_by_all, children }
     }
 
     /// Replaces what is at a path. The mounts below it stay.
     pub(crate) fn mount_tree(&mut self, path: &Path, tree: &Tree) {
         let Some(root) = self.root.clone() else { return };
-        let mount_points = root.mounts.keys().chain(&root.volumes).chain(&root.tmpfs);
-        let nested = mount_points.filter(|inner| inner.starts_with(path) && *inner != path);
-        let nested: Vec<_> = nested.filter_map(|inner| Some((inner, self.find(inner)?))).collect();
-
-        let (parent, name) = self.mount_point(path);
-        self.add_tree(parent, &name, tree);
-        for (inner, ino) in nested {
-            let (parent, name) = self.mount_point(inner);
-            self.set_entry(parent, &name, Some(ino));
-        }
+        self.replace_mount(path, &root, |fs| {
+            let (parent, name) = fs.mount_point(path);
+            fs.add_tree(parent, &name, tree);
+        });
         self.aliased[0] = self.find(&root.working_dir).unwrap_or(self.aliased[0]);
     }
 
     fn add_tree(&mut self, parent: Ino, name: &[u8], tree: &Tree) {
         let pin = self.add(Inode::new(tree.body.clone(), tree.permissions, tree.owner, tree.mtime));
-        self.set_entry(parent, name, Some(pin.ino()));
+        self[pin.ino()].is_owned_by_all = tree.is_owned_by_all;
+        self.place(parent, name, pin.ino());
 
         for (name, child) in &tree.children {
             match child {

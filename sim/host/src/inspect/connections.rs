@@ -183,7 +183,7 @@ pub(super) fn half_open(sim: &mut Sim<Host>) -> Vec<HalfOpen> {
 
     // Reading a command line at every wait would be slow, so a process that has ended keeps only its name.
     for connection in &mut found {
-        if let Some(kernel) = sim.machine_mut(connection.host).map(Host::kernel)
+        if let Some(kernel) = &mut sim.machine_mut(connection.host).map(Host::kernel)
             && living(kernel).contains(&connection.pid)
         {
             connection.command = command_line(kernel, connection.pid);

@@ -208,7 +208,7 @@ pub(super) fn write(
         })
     };
     let (mut all, mut core) = (Vec::new(), None);
-    if let Some(kernel) = held.sim.machine_mut(host).map(Host::kernel) {
+    if let Some(kernel) = &mut held.sim.machine_mut(host).map(Host::kernel) {
         all = living(kernel).into_iter().map(|pid| (pid, command_line(kernel, pid))).collect();
         let found = all.iter().find(|(pid, command)| {
             is_wanted(*pid, command) && (wanted.is_some() || kernel.processes[pid].job.is_none())

@@ -151,7 +151,7 @@ impl Export {
 /// The files, directories and symbolic links that programs have made or changed.
 fn write_files(held: &mut Held<'_, Host>, host: HostIx, directory: &Path) -> io::Result<()> {
     fs::create_dir(directory)?;
-    let Some(kernel) = held.sim.machine_mut(host).map(Host::kernel) else { return Ok(()) };
+    let Some(kernel) = &mut held.sim.machine_mut(host).map(Host::kernel) else { return Ok(()) };
     kernel.write_back_all_views();
     let disk: &mut FileSystem = &mut kernel.fs;
     let changed = disk.changed();

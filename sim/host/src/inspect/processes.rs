@@ -79,7 +79,7 @@ pub(super) fn running(sim: &mut Sim<Host>, nodes: &[HostIx]) -> Vec<Process> {
     let mut all = Vec::new();
     for host in nodes {
         let now = sim.clock(*host).unwrap_or_default().instant;
-        let Some(kernel) = sim.machine_mut(*host).map(Host::kernel) else { continue };
+        let Some(kernel) = &mut sim.machine_mut(*host).map(Host::kernel) else { continue };
         for pid in living(kernel) {
             let tids = kernel.processes[&pid].threads.clone();
             let told = |tid| {
@@ -103,8 +103,13 @@ fn wait(kernel: &Kernel, tid: Tid, now: Instant) -> (String, Option<u64>) {
     let object = |(channel, _): &(Channel, u64)| match channel {
         Channel::Socket(id) => Some(socket(kernel, *id)),
         Channel::Locks(ino) => {
-            let holder =
-                kernel.processes[&thread.pid].blocked_by.map(|pid| format!(" that process {pid} holds"));
+            let holder = kernel.processes[&thread.pid].blocked_by.map(|(host, pid)| {
+                if host == kernel.net.hosts.own_index() {
+                    format!(" that process {pid} holds")
+                } else {
+                    format!(" that process {pid} of {} holds", kernel.net.hosts.name(host))
+                }
+            });
             Some(format!("a lock on {}{}", kernel.fs.shown_path(*ino), holder.unwrap_or_default()))
         }
         Channel::Futex(_) => Some("a mutex or a condition".to_owned()),

@@ -85,7 +85,7 @@ impl Credentials {
     }
 
     pub(crate) const fn owns(&self, inode: &Inode) -> bool {
-        self.can(Capability::FOWNER) || self.user.effective == inode.uid
+        self.can(Capability::FOWNER) || self.user.effective == inode.uid || inode.is_owned_by_all
     }
 
     /// Whether permissions grant `wanted`, of `R_OK`, `W_OK` and `X_OK`.
@@ -99,8 +99,9 @@ impl Credentials {
         let is_runnable = wanted & libc::X_OK == 0 || inode.is_directory() || inode.permissions & 0o111 != 0;
         let only_reads = wanted == libc::R_OK || inode.is_directory() && wanted & libc::W_OK == 0;
         let may_read_all = only_reads && self.can(Capability::DAC_READ_SEARCH);
+        let owner = if inode.is_owned_by_all { self.user.effective } else { inode.uid };
         require(
-            may_read_all || is_runnable && self.is_granted(inode.permissions, (inode.uid, inode.gid), wanted),
+            may_read_all || is_runnable && self.is_granted(inode.permissions, (owner, inode.gid), wanted),
             Errno::ACCESS,
         )
     }

@@ -35,6 +35,16 @@ impl Kernel {
         }))
     }
 
+    /// A kernel wakes only its own threads, so two hosts cannot share a futex.
+    fn claim_futex(&mut self, word: Addr) -> Result<(), Errno> {
+        let region = self.memory.borrow().regions(self.current.space, word..word + 1).pop();
+        let Some(file) = region.filter(|region| region.is_shared).and_then(|region| region.file) else {
+            return Ok(());
+        };
+
+        self.claim_endpoint(file.pin.ino(), "a futex in")
+    }
+
     fn wake_futex(&mut self, channel: Channel, most: u32, bits: u32) -> u64 {
         let woken: Vec<Tid> = self.scheduler.waiters(channel, bits).take(most as usize).collect();
         woken.iter().for_each(|tid| self.complete(*tid, Ok(0)));
@@ -47,6 +57,10 @@ impl Kernel {
         let clock =
             if operation & libc::FUTEX_CLOCK_REALTIME == 0 { ClockId::Monotonic } else { ClockId::Wall };
         let channel = self.futex_channel(word, is_private)?;
+        if !is_private && self.fs.volumes.is_some() {
+            self.claim_futex(word)?;
+        }
+
         // Linux wakes one when it is asked for none.
         let most = value.cast_signed().max(1).cast_unsigned();
         match operation & !(libc::FUTEX_PRIVATE_FLAG | libc::FUTEX_CLOCK_REALTIME) {

@@ -24,6 +24,7 @@ mod path;
 pub(crate) mod process;
 mod procfs;
 mod scheduler;
+mod sharing;
 pub(crate) mod signal;
 mod spin;
 mod strikes;
@@ -53,8 +54,9 @@ pub(crate) use self::path::{Follow, Lookup, Place};
 use self::process::{Process, Thread};
 pub(crate) use self::procfs::RESIDENT;
 pub(crate) use self::scheduler::{Call, Channel, OnSignal, Wait};
+pub(crate) use self::sharing::Attached;
 pub(crate) use self::timers::{Setting, Target, TimerId};
-use crate::abi::{ANY, IN, Pid, SigInfo, Tid};
+use crate::abi::{IN, Pid, SigInfo, Tid};
 use crate::container::Container;
 use crate::file::Files;
 use crate::fs::locks::{Holder, Locks};
@@ -204,6 +206,7 @@ pub(crate) struct Kernel {
     strikes: strikes::Strikes,
     promises: Promises,
     pub(crate) locks: Locks,
+    has_synced_shared_file: bool,
     pub(crate) net: Network,
     pub(crate) files: Files,
     pub(crate) ipc: ipc::Ipc,
@@ -233,6 +236,7 @@ impl Kernel {
     pub(crate) fn boot(launch: &Launch, node: Node, mut rng: Rng, now: Now) -> (Self, Loss) {
         let Disk { mut fs, time_wait } =
             std::mem::take(&mut *launch.disk.lock().unwrap_or_else(PoisonError::into_inner));
+        fs.attach_volumes();
         if !fs.is_formatted() {
             fs.format(node.user, &launch.folder);
         }
@@ -270,6 +274,7 @@ impl Kernel {
             strikes: strikes::Strikes::default(),
             promises: node.promises,
             locks: Locks::default(),
+            has_synced_shared_file: false,
             files: Files::default(),
             ipc: ipc::Ipc::default(),
             processes: IdMap::new(),
@@ -290,6 +295,7 @@ impl Kernel {
         kernel.net.time_wait = time_wait;
         kernel.install_names();
         kernel.interrupt_assertions(|_| true);
+        kernel.detach_volumes();
         (kernel, lost)
     }
 
@@ -327,6 +333,7 @@ impl Kernel {
         while let Some(packet) = self.faults.arrivals.take_due(self.clock.now()) {
             self.net.deliver(&packet);
         }
+        self.receive_shared_changes();
         self.evict_due_pages();
         self.net.fire_timers();
         self.fire_timers();
@@ -413,7 +420,7 @@ impl Kernel {
     /// Gives up all locks of a holder on a file.
     pub(crate) fn unlock(&mut self, ino: crate::fs::Ino, holder: Holder) {
         if self.locks.unlock(ino, holder, &(0..u64::MAX)) {
-            self.notify(Channel::Locks(ino), ANY);
+            self.notify_lock_waiters(ino);
         }
     }
 
@@ -429,6 +436,7 @@ impl Kernel {
 impl Drop for Kernel {
     /// The power is gone, unless the programs have ended. Dirty pages join what the disk may or may not have.
     fn drop(&mut self) {
+        self.fs.attach_volumes();
         if !std::thread::panicking() {
             self.processes.keys().for_each(|pid| crate::inspect::note_interruption(self, *pid));
             self.net.note_power_off();
@@ -442,6 +450,7 @@ impl Drop for Kernel {
         for eviction in &self.faults.evictions {
             self.fs.evict(eviction.ino, 0..u64::MAX);
         }
+        self.leave_volumes();
         let disk = Disk { fs: std::mem::take(&mut self.fs), time_wait: self.net.take_time_wait() };
         *self.disk.lock().unwrap_or_else(PoisonError::into_inner) = disk;
     }

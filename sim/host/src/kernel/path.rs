@@ -155,7 +155,7 @@ impl Kernel {
             return Ok(Some(directory.clone()));
         }
         if name == b".." {
-            return Ok(Some(directory.with(self.fs[ino].parent)));
+            return Ok(Some(directory.with(self.fs.location(ino).0)));
         }
         let is_alias = |level: &usize| {
             ALIASES[*level].as_bytes() == name
@@ -266,8 +266,9 @@ impl Kernel {
             if ino == FileSystem::ROOT {
                 break;
             }
-            names.push(&self.fs[ino].name);
-            ino = self.fs[ino].parent;
+            let (parent, name) = self.fs.location(ino);
+            names.push(name);
+            ino = parent;
         }
         names.reverse();
         [b"/", &names.join(&b'/')[..]].concat()
@@ -321,6 +322,10 @@ impl Kernel {
     /// Fails unless the current process has these permissions, of `R_OK`, `W_OK` and `X_OK`.
     pub(crate) fn check_access(&mut self, place: &Place, wanted: i32) -> Result<(), Errno> {
         if let Some(ino) = place.ino() {
+            // Writing to a device, a FIFO or a socket changes no file system.
+            if wanted & libc::W_OK != 0 && matches!(self.fs[ino].kind(), libc::S_IFREG | libc::S_IFDIR) {
+                require(!self.fs.is_read_only(ino), Errno::ROFS)?;
+            }
             return self.credentials().check(&self.fs[ino], wanted);
         }
         require((self.stat(place).mode >> 6).cast_signed() & wanted == wanted, Errno::ACCESS)
@@ -375,6 +380,7 @@ impl Kernel {
                 Rc::new(Regular::new(pin, place, writes, &self.fs))
             }
             (libc::S_IFIFO, Some(pin), _) => {
+                self.claim_endpoint(pin.ino(), "the FIFO")?;
                 let known = self.files.fifos.get(&pin.ino()).and_then(std::rc::Weak::upgrade);
                 let is_unheard = known.as_ref().is_none_or(|pipe| pipe.readers.open.get() == 0);
                 require(

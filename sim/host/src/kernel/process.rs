@@ -104,8 +104,8 @@ pub(crate) struct Process {
     pub(crate) children_cpu_time: Nanos,
     /// What it was refused last, and when.
     pub(crate) refused: Option<(Instant, String)>,
-    /// Whose record lock it waits for.
-    pub(crate) blocked_by: Option<Pid>,
+    /// The host and the process whose record lock it waits for.
+    pub(crate) blocked_by: Option<(usize, Pid)>,
     pub(super) crash_signals: CrashSignals,
 }
 

@@ -111,6 +111,8 @@ pub struct Hosts {
     balanced: Vec<(String, Vec<usize>)>,
     /// Further names, each with the service that it stands for.
     pub(crate) aliases: Vec<(String, String)>,
+    /// Names that only the name server knows. They depend on the name of the checkout, which `/etc/hosts` must not.
+    pub(crate) container_names: Vec<(String, HostIx)>,
     /// Whether random drills may give a name another address.
     pub(crate) may_move: bool,
 }
@@ -118,7 +120,14 @@ pub struct Hosts {
 impl Hosts {
     /// Names and addresses, and which of them is its own.
     pub const fn new(names: Arc<[(String, Ipv4Addr)]>, own: HostIx) -> Self {
-        Self { names, own, balanced: Vec::new(), aliases: Vec::new(), may_move: false }
+        Self {
+            names,
+            own,
+            balanced: Vec::new(),
+            aliases: Vec::new(),
+            container_names: Vec::new(),
+            may_move: false,
+        }
     }
 
     /// Gives each of these services an address of its own, as a load balancer has.
@@ -208,7 +217,7 @@ impl Hosts {
     }
 
     /// Those of hosts, then of services with several, then aliases.
-    pub(super) fn all_names(&self) -> Vec<(&str, Ipv4Addr)> {
+    fn all_names(&self) -> Vec<(&str, Ipv4Addr)> {
         let mut names: Vec<_> = self.names.iter().map(|(name, address)| (name.as_str(), *address)).collect();
         names.extend(self.balancers().map(|(address, (name, _))| (name.as_str(), address)));
 
@@ -216,6 +225,12 @@ impl Hosts {
             let address = names.iter().find(|(name, _)| name == service).map(|(_, address)| *address);
             names.extend(address.map(|address| (alias.as_str(), address)));
         }
+        names
+    }
+
+    pub(super) fn dns_names(&self) -> Vec<(&str, Ipv4Addr)> {
+        let mut names = self.all_names();
+        names.extend(self.container_names.iter().map(|(name, host)| (name.as_str(), self.names[host.0].1)));
         names
     }
 

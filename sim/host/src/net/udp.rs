@@ -165,7 +165,7 @@ impl Network {
 
     fn answer_query(&mut self, packet: &Packet, query: &[u8], marks: Marks) {
         let reply = if self.resolves_names {
-            let answer = super::dns::answer(query, &self.hosts.all_names(), self.hosts.may_move);
+            let answer = super::dns::answer(query, &self.hosts.dns_names(), self.hosts.may_move);
             answer.map(|answer| Packet {
                 from: packet.to,
                 to: packet.from,

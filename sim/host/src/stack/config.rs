@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use base64::prelude::{BASE64_STANDARD, Engine as _};
 use firedrill::HostIx;
 use firedrill::file::{Problems, Table, Value, configured};
 use firedrill::scenario::stack::{RoleProbe, Section, Service, Stack};
 use firedrill::text::Secrets;
 use serde::Deserialize;
 
+use super::exchange::{Around, Exchange, Speaks};
 use super::health::{HealthCheck, HealthKeys};
 use super::placeholders::{self, Syntax};
 use super::program::CommandLine;
@@ -40,6 +40,9 @@ pub struct Config {
     pub(crate) setup: Option<String>,
     #[serde(default)]
     pub(crate) restart: Restart,
+    #[serde(default)]
+    pub(crate) restart_backoff: bool,
+    pub(crate) restart_limit: Option<u32>,
     /// The defaults of these three depend on the form of the file, so each has a method.
     default_env: Option<bool>,
     stop_grace: Option<Grace>,
@@ -79,6 +82,9 @@ pub struct Config {
     /// With one, `ready` has its text.
     #[serde(skip)]
     pub(super) health: Option<HealthCheck>,
+    /// The ports of `wait_for_listener`, unless the drill has a `ready` of its own.
+    #[serde(skip)]
+    pub(super) awaited_ports: Vec<u16>,
     /// Requests whose answers say what the program is up to, by names for people.
     #[serde(default)]
     pub(crate) state: BTreeMap<String, Exchange>,
@@ -198,9 +204,27 @@ impl Config {
             let of_image =
                 self.container().and_then(|container| container.root.image.config.health_check.as_ref());
             self.health = HealthCheck::new(self.health_check.clone(), of_image.filter(|_| !self.ends))?;
-            self.ready = self.health.as_ref().map(|health| Probe::Run(health.text()));
+
+            // Only a set-up can tell a server from a worker whose image exposes a port.
+            if let Some(container) = self.container()
+                && !self.ends
+                && !self.starts_at_boot()
+            {
+                self.awaited_ports = container.awaited_ports.clone();
+            }
+
+            self.ready = match &self.health {
+                Some(health) => Some(Probe::Run(health.text())),
+                None => (!self.awaited_ports.is_empty()).then_some(Probe::Listener),
+            };
         }
         Ok(())
+    }
+
+    /// Whether the set-up goes on without the probe if that never succeeds.
+    pub(crate) fn is_probe_optional(&self) -> bool {
+        matches!(self.ready, Some(Probe::Listener))
+            || self.health.as_ref().is_some_and(|health| health.is_optional)
     }
 
     pub(crate) fn secrets(&self) -> Secrets {
@@ -280,6 +304,7 @@ pub(crate) struct Member {
     pub(crate) secrets: Secrets,
     /// Further names, each with its service.
     pub(crate) aliases: Vec<(String, String)>,
+    pub(crate) container_names: Vec<(String, HostIx)>,
     pub(crate) roles: BTreeMap<String, Probe>,
 }
 
@@ -303,6 +328,7 @@ impl Member {
             services: stack.services.iter().map(replicas).collect(),
             secrets: stack.composed.secrets.clone(),
             aliases: stack.aliases.clone(),
+            container_names: stack.container_names(),
             roles: roles.collect(),
         }
     }
@@ -326,6 +352,8 @@ pub(crate) enum Probe {
     Request(Exchange),
     Run(String),
     Port(u16),
+    /// Other hosts can connect to one of [`Config::awaited_ports`].
+    Listener,
 }
 
 impl Probe {
@@ -433,105 +461,6 @@ impl TryFrom<String> for Grace {
                 Err(format!("`stop_grace` must be a duration such as \"30s\", or \"unlimited\": {why}"))
             }
         }
-    }
-}
-
-/// What stands before and behind a value.
-#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
-#[serde(try_from = "String")]
-pub(crate) struct Around {
-    before: String,
-    behind: String,
-    is_base64: bool,
-}
-
-impl TryFrom<String> for Around {
-    type Error = String;
-
-    fn try_from(text: String) -> Result<Self, String> {
-        let is_base64 = text.contains("{value:base64}");
-        let (before, behind) = text
-            .split_once(if is_base64 { "{value:base64}" } else { "{value}" })
-            .filter(|(before, _)| !before.is_empty())
-            .ok_or("write the pattern around {value} in a response, such as '\"value\":{value}'")?;
-        Ok(Self { before: before.to_owned(), behind: behind.to_owned(), is_base64 })
-    }
-}
-
-impl Around {
-    /// The value in an answer.
-    pub(crate) fn find(&self, answer: &str) -> Option<u64> {
-        let Self { before, behind, is_base64 } = self;
-        let is_digit = |char: char| {
-            char.is_ascii_digit() || *is_base64 && (char.is_ascii_alphabetic() || "+/=".contains(char))
-        };
-        let after = answer.split(before.as_str()).skip(1);
-        after
-            .filter_map(|rest| {
-                let (digits, rest) = rest.split_at(rest.len() - rest.trim_start_matches(is_digit).len());
-                let digits = if *is_base64 { BASE64_STANDARD.decode(digits).ok()? } else { digits.into() };
-                String::from_utf8(digits).ok()?.parse().ok().filter(|_| rest.starts_with(behind.as_str()))
-            })
-            .next()
-    }
-}
-
-/// Something that a client sends, and how it speaks.
-#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
-#[serde(try_from = "String")]
-pub(crate) struct Exchange {
-    /// As the file has it.
-    pub(crate) text: String,
-    /// None for the first port at which the program listens.
-    pub(crate) port: Option<u16>,
-    pub(crate) speaks: Speaks,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Speaks {
-    Http {
-        method: String,
-        path: String,
-        body: String,
-    },
-    /// A line, which is answered by a line.
-    Lines(String),
-    /// A command in the protocol of Redis.
-    Redis(Vec<String>),
-}
-
-impl TryFrom<String> for Exchange {
-    type Error = String;
-
-    /// Reads `PUT /keys/{key} {value}`, `GET :8080/health`, `REDIS :6379 SET {key} {value}` or `TCP :11211 get {key}`.
-    fn try_from(whole: String) -> Result<Self, String> {
-        const EXAMPLES: &str = "write for example \"PUT /keys/{key} {value}\", \"GET :8080/health\" or \"REDIS :6379 GET {key}\"";
-        let (method, rest) = whole.split_once(' ').ok_or(EXAMPLES)?;
-        let (target, body) = rest.split_once(' ').unwrap_or((rest, ""));
-        let (port, path) = match target.strip_prefix(':') {
-            Some(target) => {
-                let end = target.find('/').unwrap_or(target.len());
-                let port = target[..end]
-                    .parse()
-                    .map_err(|_| format!("{:?} is not a port; {EXAMPLES}", &target[..end]))?;
-                (Some(port), &target[end..])
-            }
-            None => (None, target),
-        };
-        let text = if port.is_some() && path.is_empty() { body } else { rest };
-        let speaks = match method {
-            "TCP" => Speaks::Lines(text.to_owned()),
-            "REDIS" => {
-                let words = shlex::split(text).filter(|words| !words.is_empty());
-                Speaks::Redis(words.ok_or("REDIS needs a command, with balanced quotes")?)
-            }
-            "GET" | "PUT" | "POST" | "DELETE" | "PATCH" | "HEAD" if path.starts_with('/') => {
-                Speaks::Http { method: method.to_owned(), path: path.to_owned(), body: body.to_owned() }
-            }
-            _ => return Err(EXAMPLES.to_owned()),
-        };
-        placeholders::check(rest, Syntax::Request, &["key", "value", "length"])?;
-        Ok(Self { text: whole, port, speaks })
     }
 }
 

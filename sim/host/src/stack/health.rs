@@ -9,6 +9,7 @@ use super::config::Period;
 
 const INTERVAL: Duration = Duration::from_secs(30);
 const TIMEOUT: Duration = Duration::from_secs(30);
+const RETRIES: u32 = 3;
 const START_INTERVAL: Duration = Duration::from_secs(5);
 
 /// `health_check`
@@ -21,6 +22,8 @@ pub(super) struct HealthKeys {
     timeout: Option<Period>,
     start_period: Option<Period>,
     start_interval: Option<Period>,
+    retries: Option<u32>,
+    optional: bool,
     disable: bool,
 }
 
@@ -31,6 +34,8 @@ pub(super) struct HealthCheck {
     pub(super) interval: Duration,
     start_period: Duration,
     start_interval: Duration,
+    retries: u32,
+    pub(super) is_optional: bool,
 }
 
 impl HealthCheck {
@@ -48,6 +53,7 @@ impl HealthCheck {
             (Some(script), None, _) => vec!["/bin/sh".to_owned(), "-c".to_owned(), script],
             (None, Some(command), _) if !command.is_empty() => command,
             (None, None, Some(image)) => image.command.clone(),
+            (None, None, None) if keys.optional => return Ok(None),
             _ => return Err(
                 "`health_check` needs either `run` with a shell command, or `command` with a list of words"
                     .to_owned(),
@@ -66,6 +72,12 @@ impl HealthCheck {
             start_interval: own(keys.start_interval)
                 .or(image.map(|image| image.start_interval))
                 .unwrap_or(START_INTERVAL),
+            retries: keys
+                .retries
+                .filter(|retries| *retries > 0)
+                .or(image.map(|image| image.retries))
+                .unwrap_or(RETRIES),
+            is_optional: keys.optional,
         }))
     }
 
@@ -79,6 +91,15 @@ impl HealthCheck {
 
     /// The pause before the next check of a program that is not healthy yet, and has run for so long.
     pub(super) fn pause(&self, uptime: Duration) -> Duration {
-        if uptime < self.start_period { self.start_interval } else { self.interval }
+        let pause = if uptime < self.start_period { self.start_interval } else { self.interval };
+
+        // An hourly check that nothing awaits must not hold up the drill.
+        if self.is_optional { pause.min(INTERVAL) } else { pause }
+    }
+
+    /// The longest time after which Docker declares a new container unhealthy.
+    pub(super) fn deadline(&self) -> Duration {
+        let attempt = self.interval.saturating_add(self.timeout);
+        self.start_period.saturating_add(attempt.saturating_mul(self.retries))
     }
 }

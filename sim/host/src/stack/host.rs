@@ -4,6 +4,7 @@ mod ending;
 mod guest;
 mod read_only;
 mod requests;
+mod startup;
 mod state;
 mod supervisor;
 
@@ -25,11 +26,13 @@ pub(super) use self::supervisor::Instruction;
 use self::supervisor::{Life, Supervisor};
 use super::assertion;
 use super::commands::{Command, Commands, title};
-use super::config::{Config, Exchange, Probe, Restart};
+use super::config::{Config, Probe, Restart};
+use super::exchange::Exchange;
 use super::faults::Order;
 use super::visit::{Purpose, Told, Visit};
 use crate::fs::{Disk, Loss};
 use crate::inspect::recording::{capture, record};
+use crate::kernel::Attached;
 use crate::kernel::{End, Kernel, Launch, Line, Node, earliest};
 use crate::net::packet::{Packet, is_for_many};
 use crate::sim::proof::Proof;
@@ -128,7 +131,7 @@ impl Host {
         (supervisor.may_prepare, supervisor.may_start, supervisor.keeps_probing) =
             (is_free, is_free, is_free);
         let mut host = Self {
-            next_probe: (matches!(config.ready, Some(Probe::Request(_) | Probe::Port(_)))
+            next_probe: (matches!(config.ready, Some(Probe::Request(_) | Probe::Port(_) | Probe::Listener))
                 || !config.state.is_empty())
             .then_some(now.instant),
             state: vec![StateAnswer::default(); config.state.len()],
@@ -163,8 +166,8 @@ impl Host {
         self.orders.push((id, action.map_or(Order::End, Order::of)));
     }
 
-    pub(crate) const fn kernel(&mut self) -> &mut Kernel {
-        &mut self.kernel
+    pub(crate) fn kernel(&mut self) -> Attached<'_> {
+        self.kernel.attached()
     }
 
     pub(super) fn unfinished_lines(&self) -> Vec<String> {
@@ -182,6 +185,7 @@ impl Host {
     /// Comes before every input.
     fn catch_up(&mut self, now: Now, effects: &mut Effects<Self>) {
         self.reports.clear();
+        self.kernel.fs.attach_volumes();
         self.kernel.set_time(now);
         if self.lost.is_none() && self.orders.is_empty() && self.supervisor.instructions.is_empty() {
             return;
@@ -280,6 +284,7 @@ impl Host {
             (Life::Unstarted, _) | (_, None) => "its program has not started".to_owned(),
             (_, Some(Probe::Request(Exchange { text, .. }))) => format!("{text}: {}", self.probed),
             (_, Some(Probe::Port(port))) => format!("nothing listens on port {port}"),
+            (_, Some(Probe::Listener)) => self.describe_missing_listener(),
             (_, Some(Probe::Run(command))) => format!("`{}`: {}", title(command), self.probed),
         }
     }
@@ -348,6 +353,10 @@ impl Host {
         let is_lingering = self.departs_by.is_some() && self.kernel.net.is_any_lingering();
         if self.departs_by.take_if(|latest| *latest <= now.instant || !is_lingering).is_some() {
             effects.depart();
+        }
+
+        if self.kernel.detach_volumes() {
+            self.report(NodeReport::VolumeChanged, effects);
         }
     }
 

@@ -34,6 +34,14 @@ pub(crate) const KEYS: &[(&str, &str)] = &[
          the program one second after it ends [default: no].",
     ),
     (
+        "restart_backoff",
+        "Whether restarts back off as under Docker: from 100 ms, doubling up to a minute, until the program has run for 10 s.",
+    ),
+    (
+        "restart_limit",
+        "How often the program is restarted after a failure of its own, in one boot of its host [default: unlimited].",
+    ),
+    (
         "stop_grace",
         "How long `stop` waits after SIGTERM before it kills the program [default: 30s; with [nodes], \"unlimited\"].",
     ),
@@ -94,8 +102,8 @@ pub(crate) const KEYS: &[(&str, &str)] = &[
     (
         "health_check",
         "A Docker-style health check, instead of `ready`. Its keys are `run` or `command`, `interval`, \
-         `timeout`, `start_period` and `start_interval`. They override the image's health check, and \
-         `disable` turns it off.",
+         `timeout`, `start_period`, `start_interval` and `retries`. They override the image's health check, and \
+         `disable` turns it off. With `optional`, the set-up warns and goes on if it never succeeds.",
     ),
     ("state", "Named requests whose responses show the program's state, such as its role."),
     ("write", "The request with which clients write {value} to {key}, such as \"PUT /keys/{key} {value}\"."),
@@ -132,6 +140,18 @@ pub(crate) const KEYS: &[(&str, &str)] = &[
     ),
     ("volumes", "Directories to create if the image lacks them."),
     ("tmpfs", "Directories that are empty at each start."),
+    (
+        "shared_volumes",
+        "Mounts that several hosts share while they run, such as { \"/media\" = { name = \"media\" } }. Each has a `name` or a local \
+         `source`, and optionally `subpath` and `nocopy`.",
+    ),
+    ("read_only_paths", "Mount points that are read-only. \"/\" stands for the image's own files."),
+    (
+        "wait_for_listener",
+        "Whether the set-up waits for a listener on a port that the image or `expose` names, unless there is a `ready`.",
+    ),
+    ("expose", "TCP ports for `wait_for_listener`, besides those of the image."),
+    ("group_add", "Supplementary groups of the container's user."),
     ("cap_add", "Capabilities to add to Docker's defaults."),
     ("cap_drop", "Capabilities to drop, or \"ALL\"."),
 ];

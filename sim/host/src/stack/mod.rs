@@ -6,6 +6,7 @@ mod commands;
 pub(crate) mod config;
 mod dependencies;
 mod environment;
+mod exchange;
 mod faults;
 mod health;
 pub(crate) mod host;

@@ -25,6 +25,7 @@ use super::assertion::quoted;
 use super::commands::TIMEOUT;
 use super::host::{Host, Instruction, Seen};
 use super::last_words::LastWords;
+use crate::fs::Volumes;
 
 type Sim = firedrill_world::Sim<Host>;
 
@@ -186,6 +187,9 @@ impl Orchestration {
         match report {
             NodeReport::Booted if self.phase == Phase::Setup => {}
             NodeReport::Booted => {
+                if self.setup.unprobed.contains(&host) {
+                    instruct(sim, host, Instruction::DropProbe);
+                }
                 instruct(sim, host, self.start());
                 if self.phase > Phase::Drill {
                     self.end_faults_on(host, sim);
@@ -197,6 +201,7 @@ impl Orchestration {
             | NodeReport::Started
             | NodeReport::Worked(_)
             | NodeReport::Requested
+            | NodeReport::VolumeChanged
             | NodeReport::Served => {}
             NodeReport::Terminated(terminated) => self.hear_termination(host, terminated, sim),
             NodeReport::Hidden(path) => {
@@ -427,6 +432,10 @@ impl Orchestrator<Host> for Orchestration {
             self.hear(host, report, sim);
         }
         self.attribute_crashes();
+
+        for host in Volumes::take_hosts_to_wake() {
+            sim.change_machine(HostIx(host), |_| {});
+        }
         std::mem::take(&mut self.observations)
     }
 

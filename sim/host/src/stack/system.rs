@@ -6,6 +6,7 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::{Arc, Mutex};
 
 use firedrill::orchestrator::{ASSERTS, RAN};
+use firedrill::scenario::stack::Stack;
 use firedrill::scenario::stack::{ASSERTION, CHECK, COMMAND, SETUP};
 use firedrill::system::Linux;
 use firedrill::{About, Answer, Apart, Belief, Boot, Clients, Invariants, Note, Role, Sort, System, Words};
@@ -39,10 +40,12 @@ impl System for Programs {
         let (mut hosts, config) = (Hosts::new(names, boot.host), boot.config.clone());
         hosts.balance(config.member.iter().flat_map(|member| member.services.clone()));
         hosts.aliases = config.member.iter().flat_map(|member| member.aliases.clone()).collect();
+        hosts.container_names =
+            config.member.iter().flat_map(|member| member.container_names.clone()).collect();
         hosts.may_move = config.member.as_ref().is_some_and(|member| member.has_failover);
         let place = Place::of(&hosts, &config);
         let of_image = config.container().into_iter().flat_map(|container| container.args.clone());
-        let disk = boot.recovered.last().cloned().unwrap_or_else(|| new_disk(&config, &place));
+        let disk = boot.recovered.last().cloned().unwrap_or_else(|| new_disk(&config, &place, &hosts));
         let launch = Launch {
             program: Arc::clone(&config.program.program),
             args: of_image.chain(config.program.args.iter().map(|arg| place.fill(arg))).collect(),
@@ -168,6 +171,7 @@ impl System for Programs {
     /// Programs may depend on their addresses, which are the same in every run only if no other run has some.
     fn alone() -> Box<dyn Any> {
         crate::fs::forget_opened();
+        crate::fs::Volumes::reset();
         Box::new(Alone::wait())
     }
 
@@ -194,17 +198,27 @@ impl System for Programs {
 }
 
 /// A disk with the files that the configuration gives.
-fn new_disk(config: &Config, place: &Place<'_>) -> SharedDisk {
+fn new_disk(config: &Config, place: &Place<'_>, hosts: &Hosts) -> SharedDisk {
     let mut disk = Disk::default();
     match config.container() {
         Some(container) => {
             crate::fs::note_image(&container.source, &container.root.image.digest);
+            crate::fs::note_image(&Stack::image_key(hosts.own_name()), &container.root.image.digest);
+
+            disk.fs.sharing_host = (!container.root.shared.is_empty()).then_some(hosts.own_index());
+            disk.fs.attach_volumes();
             disk.fs.format_container(&container.root, container.credentials.user.real);
+
+            // Otherwise the set-up does this, in the order of the dependencies.
+            if config.starts_at_boot() {
+                disk.fs.populate_volumes();
+            }
         }
         None => disk.fs.format(config.user(), &folder()),
     }
     for (name, text) in &config.files {
         disk.fs.install_file(name.as_ref(), &place.fill(text));
     }
+    disk.fs.detach_volumes();
     Arc::new(Mutex::new(disk))
 }

@@ -5,7 +5,8 @@ use std::net::SocketAddr;
 
 use firedrill_world::{Duration, Instant, RequestId};
 
-use super::config::{Config, Exchange, Speaks};
+use super::config::Config;
+use super::exchange::{Exchange, Speaks};
 use crate::net::packet::{Body, Packet, Segment};
 use crate::net::tcp::{Stream, Tuning};
 
@@ -347,7 +348,7 @@ mod tests {
         assert_eq!((line(b"$2\r\n"), line(b"$-1\r\n")), (None, Some((404, String::new()))));
         assert_eq!(line(b"-READONLY You can't write\r\n"), Some((400, String::new())));
         assert_eq!(line(b"-ERR timeout\r\n"), Some((500, String::new())), "it may have been done");
-        let around = crate::stack::config::Around::try_from("\"value\":\"{value}\"".to_owned()).unwrap();
+        let around = crate::stack::exchange::Around::try_from("\"value\":\"{value}\"".to_owned()).unwrap();
         let answer = "{\"node\":{\"value\":\"x\",\"value\":\"17\",\"createdIndex\":9}}";
         assert_eq!((around.find(answer), around.find("{\"value\":17}")), (Some(17), None));
         assert_eq!(

@@ -52,7 +52,9 @@ impl Subject {
 
     /// The inode that a call changes. `None` for a pipe or a socket, whose attributes nobody looks at.
     fn inode(self, k: &mut Kernel) -> Result<Option<Ino>, Errno> {
-        self.place(k)?.map(|place| place.ino().ok_or(Errno::PERM)).transpose()
+        let Some(place) = self.place(k)? else { return Ok(None) };
+        let ino = place.ino().ok_or(Errno::PERM)?;
+        require(!k.fs.is_read_only(ino), Errno::ROFS).map(|()| Some(ino))
     }
 }
 
@@ -91,7 +93,9 @@ pub(super) fn statx(k: &mut Kernel, subject: Subject, into: Addr) -> SysResult {
 pub(super) fn statfs(k: &mut Kernel, subject: Subject, into: Addr) -> SysResult {
     /// `ST_VALID`
     const HAS_FLAGS: u64 = 0x20;
-    let kind = match subject.place(k)?.map(|place| place.ino()) {
+    let ino = subject.place(k)?.map(|place| place.ino());
+    let is_read_only = ino.flatten().is_some_and(|ino| k.fs.is_read_only(ino));
+    let kind = match ino {
         Some(Some(ino)) if k.fs[ino].is_volatile => libc::TMPFS_MAGIC,
         Some(Some(_)) => libc::EXT4_SUPER_MAGIC,
         _ => libc::PROC_SUPER_MAGIC,
@@ -99,7 +103,7 @@ pub(super) fn statfs(k: &mut Kernel, subject: Subject, into: Addr) -> SysResult 
     let (blocks, free) = (DISK_BYTES / PAGE, k.free_bytes() / PAGE);
     let sizes =
         Statfs { blocks, bfree: free, bavail: free, files: blocks / 4, ffree: free / 4, ..Statfs::default() };
-    let flags = HAS_FLAGS | libc::ST_RELATIME;
+    let flags = HAS_FLAGS | libc::ST_RELATIME | when(is_read_only, libc::ST_RDONLY);
     done(k.write(
         into,
         &Statfs {
@@ -152,11 +156,14 @@ pub(super) fn chmod(k: &mut Kernel, subject: Subject, mode: u32) -> SysResult {
 pub(super) fn chown(k: &mut Kernel, subject: Subject, user: u32, group: u32) -> SysResult {
     let Some(ino) = subject.inode(k)? else { return Ok(0) };
     let (own, inode) = (k.credentials(), &k.fs[ino]);
-    let keeps_user = user == UNCHANGED || own.owns(inode) && user == inode.uid;
+    let keeps_user = user == UNCHANGED
+        || own.owns(inode) && user == inode.uid
+        || inode.is_owned_by_all && user == own.user.effective;
     let may_take_group = group == UNCHANGED || own.owns(inode) && (group == inode.gid || own.is_in(group));
     require(own.can(Capability::CHOWN) || keeps_user && may_take_group, Errno::PERM)?;
     k.fs.note_attributes(ino);
     let inode = &mut k.fs[ino];
+    inode.is_owned_by_all &= user == UNCHANGED;
     inode.uid = if user == UNCHANGED { inode.uid } else { user };
     inode.gid = if group == UNCHANGED { inode.gid } else { group };
     if !inode.is_directory() {
@@ -264,6 +271,7 @@ pub(super) fn setxattr(
 ) -> SysResult {
     only(flags, libc::XATTR_CREATE | libc::XATTR_REPLACE)?;
     let (ino, name) = attribute(k, subject, name, W_OK)?;
+    require(!k.fs.is_read_only(ino), Errno::ROFS)?;
     require(value.is_none_or(|(_, length)| length <= XATTR_BYTES_MAX), Errno::TOOBIG)?;
     let value = value.map(|(at, length)| k.read_array::<u8>(at, length as usize)).transpose()?;
     k.fs.note_attributes(ino);

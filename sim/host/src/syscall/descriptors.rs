@@ -179,17 +179,21 @@ fn add_seals(k: &mut Kernel, file: &OpenFile, new: i32) -> Result<(), Errno> {
 /// Takes a lock, or waits for those that are in the way.
 fn take_lock(k: &mut Kernel, lock: Lock, waits: bool) -> SysResult {
     k.process_mut().blocked_by = None;
-    let Some(other) = k.locks.conflict(&lock).map(|other| other.holder) else {
+    let Some((host, other)) = k.conflicting_lock(&lock).map(|(host, other)| (host, other.holder)) else {
         // It may weaken one that others wait for.
-        k.notify(Channel::Locks(lock.ino), ANY);
+        k.notify_lock_waiters(lock.ino);
         k.locks.lock(lock);
         return Ok(0);
     };
     require(waits, Errno::AGAIN)?;
-    if let (Holder::Process(own), Holder::Process(holder)) = (lock.holder, other) {
-        let chain = std::iter::successors(Some(holder), |pid| k.processes.get(pid)?.blocked_by);
-        require(chain.take(k.processes.len()).all(|pid| pid != own), Errno::DEADLK)?;
-        k.process_mut().blocked_by = Some(holder).filter(|_| !k.is_interrupted());
+    if let (Holder::Process(_), Holder::Process(holder)) = (lock.holder, other) {
+        require(!k.would_deadlock((host, holder)), Errno::DEADLK)?;
+        k.process_mut().blocked_by = (!k.is_interrupted()).then_some((host, holder));
+    }
+    if host != k.net.hosts.own_index()
+        && let Some(own) = k.shared_state()
+    {
+        own.awaited.insert(lock.ino);
     }
     Err(Wait::on(Channel::Locks(lock.ino), ANY, None).into())
 }
@@ -233,19 +237,26 @@ fn lock_record(k: &mut Kernel, file: &OpenFile, command: i32, at: Addr) -> SysRe
     let lock =
         Lock { ino, holder, range: start.min(end)..start.max(end), is_exclusive: kind == libc::F_WRLCK };
     if matches!(command, libc::F_GETLK | libc::F_OFD_GETLK) {
-        let found =
-            k.locks.conflict(&lock).map_or(Flock { kind: libc::F_UNLCK as i16, ..asked }, |other| Flock {
+        let found = k.conflicting_lock(&lock).map_or(
+            Flock { kind: libc::F_UNLCK as i16, ..asked },
+            |(host, other)| Flock {
                 kind: (if other.is_exclusive { libc::F_WRLCK } else { libc::F_RDLCK }) as i16,
                 start: other.range.start.cast_signed(),
                 length: when(other.range.end != u64::MAX, other.range.end - other.range.start).cast_signed(),
-                pid: if let Holder::Process(pid) = other.holder { pid } else { -1 as Pid },
+                // Linux reports 0 for a process of another PID namespace.
+                pid: if let Holder::Process(pid) = other.holder {
+                    when(host == k.net.hosts.own_index(), pid)
+                } else {
+                    -1 as Pid
+                },
                 ..Flock::default()
-            });
+            },
+        );
         return done(k.write(at, &found));
     }
     if kind == libc::F_UNLCK {
         k.locks.unlock(ino, holder, &lock.range);
-        k.notify(Channel::Locks(ino), ANY);
+        k.notify_lock_waiters(ino);
         return Ok(0);
     }
     require(if lock.is_exclusive { file.is_writable() } else { file.is_readable() }, Errno::BADF)?;
@@ -339,6 +350,11 @@ pub(super) fn inotify_add_watch(k: &mut Kernel, fd: Fd, path: Addr, mask: u32) -
         Some(ino) => k.fs[ino].pin(),
         None => anonymous_file(k, Vec::new(), 0),
     };
+    if pin.ino().is_shared()
+        && let Some(own) = k.shared_state()
+    {
+        *own.watches.entry(pin.ino()).or_default() |= mask & libc::IN_ALL_EVENTS | libc::IN_DELETE_SELF;
+    }
     Ok(inotify.watch(pin, mask)? as u64)
 }
 

@@ -27,6 +27,7 @@ fn lookup(k: &mut Kernel, (at, path): (Fd, Addr)) -> Result<Lookup, Errno> {
 fn changeable(k: &mut Kernel, directory: &Place) -> Result<Ino, Errno> {
     let ino = directory.ino().ok_or(Errno::ACCESS)?;
     require(k.fs[ino].links > 0, Errno::NOENT)?;
+    require(!k.fs.is_read_only(ino), Errno::ROFS)?;
     k.credentials().check(&k.fs[ino], W_OK | X_OK)?;
     k.check_write(ino).map(|()| ino)
 }
@@ -46,6 +47,7 @@ fn new_inode(k: &mut Kernel, parent: Ino, body: Body, mode: u32) -> Pin {
         Inode::new(body, permissions, (own.uid, if inherits { directory.gid } else { own.gid }), k.fs.now);
     (inode.parent, inode.is_volatile) = (parent, directory.is_volatile);
     inode.holds_assertions = directory.holds_assertions;
+    inode.volume = directory.volume;
     k.fs.add(inode)
 }
 
@@ -192,6 +194,7 @@ fn removable(k: &mut Kernel, lookup: &Lookup) -> Result<(Ino, Ino), Errno> {
             && (k.fs[*ino].name != lookup.name || k.fs[*ino].is_volatile != k.fs[parent].is_volatile)
     };
     let ino = found.ino().filter(|ino| !is_mounted(ino)).ok_or(Errno::BUSY)?;
+    require(!k.fs.is_mount_point(parent, &lookup.name) && !k.fs.is_read_only(ino), Errno::BUSY)?;
     let is_protected =
         k.fs[parent].permissions & libc::S_ISVTX != 0 && !own.owns(&k.fs[parent]) && !own.owns(&k.fs[ino]);
     require(!is_protected, Errno::PERM).map(|()| (parent, ino))

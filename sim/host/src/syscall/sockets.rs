@@ -76,7 +76,10 @@ pub(super) fn read_target(k: &mut Kernel, id: SocketId, at: Addr, length: i32) -
         Address::Unix(path) => {
             let place = k.resolve_path(Fd::CWD, &path, true)?;
             k.check_access(&place, libc::W_OK)?;
-            Target::Unix(UnixKey::Path(place.ino().ok_or(Errno::CONNREFUSED)?))
+
+            let ino = place.ino().ok_or(Errno::CONNREFUSED)?;
+            k.check_endpoint(ino, "the Unix socket")?;
+            Target::Unix(UnixKey::Path(ino))
         }
     })
 }
@@ -114,7 +117,10 @@ pub(super) fn bind(k: &mut Kernel, fd: Fd, at: Addr, length: i32) -> SysResult {
         let lookup = k.lookup(Fd::CWD, path, Follow::No)?;
         require(lookup.found.is_none(), Errno::ADDRINUSE)?;
         require(k.net.local_address(id) == Address::Unix(Vec::new()), Errno::INVAL)?;
-        key = names::create(k, &lookup, Body::Socket, 0o777)?.ino().map(UnixKey::Path);
+        if let Some(ino) = names::create(k, &lookup, Body::Socket, 0o777)?.ino() {
+            k.claim_endpoint(ino, "the Unix socket")?;
+            key = Some(UnixKey::Path(ino));
+        }
     }
     done(k.net.bind(id, address, key))
 }

@@ -4,6 +4,7 @@
 //! command ends with the error; files written until then stay, and are reported.
 
 mod compose;
+mod compose_roles;
 mod driver;
 mod package;
 mod source;
@@ -95,15 +96,10 @@ enum Became {
 
 /// Writes the files and prints what to do next.
 pub(super) fn init(context: &mut Context<'_>, args: &InitArgs) -> Result<Exit, Halt> {
-    let (starter, subject, translation) = match &args.compose {
-        Some(file) => {
-            let (starter, translation) = compose::starter(file)?;
-            (starter, Subject::Programs(compose::DRILL), translation)
-        }
-        None => {
-            let (starter, subject) = choose(context, args);
-            (starter, subject, Default::default())
-        }
+    let plan = args.compose.as_deref().map(compose::Plan::new).transpose()?;
+    let (starter, subject) = match &plan {
+        Some(plan) => (plan.starter(), Subject::Programs(compose::DRILL)),
+        None => choose(context, args),
     };
     let Starter { mut templates, next, program, advice } = starter;
     let folder = args.folder.as_deref().unwrap_or(Path::new(""));
@@ -132,7 +128,8 @@ pub(super) fn init(context: &mut Context<'_>, args: &InitArgs) -> Result<Exit, H
         )?;
     }
 
-    let workflow = workflow(subject, source.git());
+    let workflow =
+        workflow(subject, source.git(), plan.as_ref().map(compose::Plan::workflow_steps).as_deref());
     let workflow_path = workflow.path;
     templates.push(workflow);
     let kept = write_all(&templates, folder, args.force, out)?;
@@ -160,7 +157,7 @@ pub(super) fn init(context: &mut Context<'_>, args: &InitArgs) -> Result<Exit, H
     if let Some(note) = note_on_location(folder) {
         writeln!(out, "{note}")?;
     }
-    Ok(compose::report(&translation, out)?)
+    Ok(plan.map_or(Ok(Exit::Pass), |plan| plan.report(out))?)
 }
 
 fn choose<'a>(context: &Context<'_>, args: &'a InitArgs) -> (Starter, Subject<'a>) {

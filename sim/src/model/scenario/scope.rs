@@ -10,7 +10,7 @@ use super::claim::claim;
 use super::dialect::Dialect;
 use super::model::{Fact, Pattern, Subject};
 use super::scene::{Ids, Scene};
-use super::stack::Stack;
+use super::stack::{SYMBOL_MARK, Stack};
 use super::steps::Triggers;
 use super::values::Names;
 use super::verb::Verb;
@@ -97,7 +97,9 @@ impl Names for Scope<'_> {
             }
             return Some(Target::Hosts(hosts));
         };
-        if let Some(symbol) = self.words.symbol(text) {
+        if let Some(symbol) = self.words.symbol(text.strip_prefix(SYMBOL_MARK).unwrap_or(text))
+            && self.stack.service(text).is_none()
+        {
             return Some(Target::Symbol(symbol.into()));
         }
         if let Some(host) = self.hosts.iter().position(|host| host == text) {

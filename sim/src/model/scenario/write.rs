@@ -4,6 +4,7 @@
 
 use firedrill_world::HostIx;
 
+use super::args::Target;
 use super::breakpoint::Trigger;
 use super::clients::write_clients;
 use super::header::SEED_DEFAULT;
@@ -11,6 +12,7 @@ use super::model::{Campaign, Expect, Fact, Host, Moment, Pattern, Start, Step, S
 use super::net::write_net;
 use super::spec::DrillSpec;
 use super::stack;
+use super::stack::SYMBOL_MARK;
 use crate::file::{Page, Table, Written as Text, bare};
 
 impl DrillSpec {
@@ -99,6 +101,12 @@ impl DrillSpec {
                 if !after.is_zero() {
                     page.entry("after", &Text::duration(*after));
                 }
+            }
+        }
+        let mut action = action.clone();
+        for target in action.args.targets_mut() {
+            if let Some(service) = self.stack.as_ref().and_then(|stack| stack.service(target.symbol()?)) {
+                *target = Target::Symbol(format!("{SYMBOL_MARK}{}", service.name).into());
             }
         }
         page.entry(action.verb.name, &action.written(|host| self.name_of(host)));

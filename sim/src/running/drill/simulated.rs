@@ -280,6 +280,8 @@ impl<'s, S: System> Simulated<'s, S> {
         // A process that ends by itself has lived and spoken before; one that was killed may be back already.
         let (left, killed): (Vec<_>, Vec<_>) =
             std::mem::take(&mut self.watch.down).into_iter().partition(|(_, graceful)| *graceful);
+        // A host that goes down releases its locks on shared volumes, and cannot report that.
+        let has_lost_host = !killed.is_empty() || !left.is_empty();
         killed.into_iter().for_each(|(host, _)| self.events.ended(now, host, false));
         for host in std::mem::take(&mut self.watch.booted) {
             self.events.booted(now, host);
@@ -302,7 +304,7 @@ impl<'s, S: System> Simulated<'s, S> {
         self.note_basis();
         self.tell_events();
         self.note_calls();
-        if !self.watch.events.is_empty() || !self.watch.reports.is_empty() {
+        if has_lost_host || !self.watch.events.is_empty() || !self.watch.reports.is_empty() {
             self.hear_orchestrator();
         }
         for (host, _) in left {

@@ -32,6 +32,8 @@ pub enum NodeReport {
     Restarts,
     /// It has not ended on `SIGTERM` in time, and is killed.
     Unstopped,
+    /// It has released a lock or changed a file that another host waits for, on a shared volume.
+    VolumeChanged,
     /// A program has declared or evaluated an assertion.
     Assertion(Assertion),
     /// A line in the file of assertions is none, for this reason.
@@ -129,6 +131,10 @@ pub enum BlindSpot {
     UnfinishedChild(String),
     /// `env` sends assertions to a place where nobody reads them.
     RedirectedAssertions,
+    /// The program has failed while a service that it depends on was booting, and gets another start.
+    EarlyStart,
+    /// A program has synced a file that no power loss affects.
+    SharedSync,
     /// The process of this name was killed inside the handler of a fatal signal.
     HangingHandler(String),
     /// A thread repeats a failing or empty system call without sleeping.

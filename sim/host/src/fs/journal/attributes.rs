@@ -33,7 +33,7 @@ impl FileSystem {
 
     /// Comes before a change of an inode's attributes.
     pub(crate) fn note_attributes(&mut self, ino: Ino) {
-        if self[ino].is_volatile {
+        if !self[ino].is_journaled() {
             return;
         }
 

@@ -1,5 +1,6 @@
 //! The end of a node's program, and the crashes of its other processes: what is reported, and what becomes of the node.
 
+use firedrill::orchestrator::BlindSpot;
 use firedrill::orchestrator::{NodeReport, Terminated};
 use firedrill::record::{KernelNote, NoteKind};
 use firedrill::verdict::{Cause, Evidence, Process, Ruling, Status, Termination, Waivers, judge};
@@ -31,9 +32,15 @@ impl Host {
         let is_own = matches!(ruling, Ruling::Counts(_));
 
         // Another attempt of a client could pass, and hide what this one found.
-        let is_final =
-            is_own && (termination.process == Process::Client || self.config.restart == Restart::AfterFault);
+        let is_final = is_own
+            && (termination.process == Process::Client
+                || self.config.restart == Restart::AfterFault
+                || self.exceeds_restart_limit());
         termination.is_restarted = self.restarts(&end, is_final, now);
+        if self.supervisor.is_held && termination.status == Status::Failure {
+            // It gets a warning of its own.
+            termination.status = Status::Expected;
+        }
 
         if !termination.is_restarted {
             if matches!(ruling, Ruling::Excused(cause) if cause != Cause::Stopped) {
@@ -59,7 +66,9 @@ impl Host {
         self.report(NodeReport::Terminated(terminated), effects);
 
         if termination.is_restarted {
-            if is_own && was_meant {
+            if self.supervisor.is_held {
+                self.report(NodeReport::BlindSpot(BlindSpot::EarlyStart), effects);
+            } else if is_own && was_meant {
                 self.report(NodeReport::Restarts, effects);
             }
             self.kernel.stay_up();

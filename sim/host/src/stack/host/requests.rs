@@ -7,7 +7,8 @@ use firedrill_world::{Effects, Now, RequestId};
 use super::{Ask, CLIENTS, Host, NO_PORT, PROBE_EVERY, PROBE_READY_EVERY};
 use crate::inspect::recording::capture;
 use crate::net::packet::{Body, Packet};
-use crate::stack::config::{Exchange, Probe, Speaks};
+use crate::stack::config::Probe;
+use crate::stack::exchange::{Exchange, Speaks};
 use crate::stack::placeholders::{self, Syntax};
 use crate::stack::visit::{Purpose, Told, Visit};
 
@@ -90,6 +91,8 @@ impl Host {
         self.visits.retain(|visit| !matches!(visit.purpose, Purpose::Probe | Purpose::State(_)));
         if let Some(Probe::Port(port)) = self.config.ready {
             self.is_ready = self.kernel.net.listens_on(port);
+        } else if let Some(Probe::Listener) = self.config.ready {
+            self.is_ready = self.has_awaited_listener();
         }
         if let Some(Probe::Request(exchange)) = self.config.ready.clone()
             && self.visit(now, Purpose::Probe, &exchange).is_err()

@@ -19,6 +19,10 @@ use crate::stack::visit::Purpose;
 /// Tells clients that faults are over.
 const DRILL_OVER: &str = "/run/drill-over";
 const RESTART_AFTER: Duration = Duration::from_secs(1);
+/// The delays of Docker's restart manager. A program that has run for long enough begins with the first one again.
+const BACKOFF_FIRST: Duration = Duration::from_millis(100);
+const BACKOFF_MAX: Duration = Duration::from_secs(60);
+const BACKOFF_RESETS_AFTER: Duration = Duration::from_secs(10);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The orchestrator watches the first set-up, and the time for recovery limits a later one.
 const SETUP_TIMEOUT: Duration = Duration::from_secs(86_400);
@@ -33,6 +37,10 @@ pub(in crate::stack) enum Instruction {
         clients: usize,
         keeps_probing: bool,
     },
+    /// Whether a service that it depends on is still booting.
+    SetEarly(bool),
+    /// Its optional probe has not succeeded in the set-up, and so says nothing about recovery.
+    DropProbe,
     BeginDrill,
     EndFaults,
     /// Another host has failed over to this address.
@@ -94,6 +102,14 @@ pub(super) struct Supervisor {
     is_recovering: bool,
     /// See [`Instruction::BackOff`].
     pub(super) backoff: Duration,
+    /// The last delay under `restart_backoff`.
+    restart_delay: Duration,
+    /// The restarts that count against `restart_limit`.
+    restarts: u32,
+    /// See [`Instruction::SetEarly`].
+    is_early: bool,
+    /// Whether the program has failed while it was early, and waits for another start.
+    pub(super) is_held: bool,
 }
 
 /// A program that ends in the same way after each restart.
@@ -110,7 +126,8 @@ impl Host {
         let Supervisor { life, last_end, identical_ends, has_used_network, .. } = &self.supervisor;
         let crash_loop =
             CrashLoop { exits: *identical_ends, how: last_end, has_used_network: *has_used_network };
-        matches!(life, Life::RestartsAt(_)).then_some(crash_loop)
+        // With a back-off, all attempts until the deadline cost little.
+        (matches!(life, Life::RestartsAt(_)) && !self.config.restart_backoff).then_some(crash_loop)
     }
 
     pub(in crate::stack) fn instruct(&mut self, instruction: Instruction) {
@@ -184,10 +201,20 @@ impl Host {
                 self.kernel.install_names();
             }
             Instruction::Lost(hosts) => self.kernel.net.hosts.stop_balancing(&hosts),
+            Instruction::SetEarly(is_early) => {
+                self.supervisor.is_early = is_early;
+                self.supervisor.is_held &= is_early;
+            }
+            Instruction::DropProbe => self.drop_probe(),
             Instruction::BeginDrill => self.kernel.draw_turns(),
             Instruction::BackOff(pause) => self.supervisor.backoff = pause,
             Instruction::EndFaults => {
                 self.supervisor.is_recovering = true;
+                if let Life::RestartsAt(at) = &mut self.supervisor.life
+                    && self.config.restart_backoff
+                {
+                    *at = now.instant.after(RESTART_AFTER).min(*at);
+                }
                 self.kernel.fs.install_file(DRILL_OVER.as_ref(), "");
                 // A probe that hangs by now must not count by its last success.
                 if self.is_running() && self.has_ready_command() {
@@ -214,7 +241,7 @@ impl Host {
                     }
                     Some(Probe::Request(exchange))
                         if self.visit(now, Purpose::Role(number), &exchange).is_ok() => {}
-                    Some(Probe::Request(_) | Probe::Port(_)) | None => {
+                    Some(Probe::Request(_) | Probe::Port(_) | Probe::Listener) | None => {
                         self.report(NodeReport::Ended(Task::Role(number), Ending::default()), effects)
                     }
                 }
@@ -259,7 +286,7 @@ impl Host {
                     self.add_command(command);
                     return true;
                 }
-                if !self.supervisor.may_start {
+                if !self.supervisor.may_start || self.supervisor.is_held {
                     return false;
                 }
             }
@@ -305,6 +332,32 @@ impl Host {
         }
     }
 
+    fn next_restart_delay(&mut self, now: Instant) -> Duration {
+        let supervisor = &mut self.supervisor;
+
+        // The back-off must not use up the time for recovery.
+        if !self.config.restart_backoff || supervisor.is_recovering {
+            return RESTART_AFTER.max(supervisor.backoff);
+        }
+
+        if supervisor.started_at.is_some_and(|started| now.since(started) >= BACKOFF_RESETS_AFTER) {
+            supervisor.restart_delay = Duration::ZERO;
+        }
+        supervisor.restart_delay = (supervisor.restart_delay * 2).clamp(BACKOFF_FIRST, BACKOFF_MAX);
+        supervisor.restart_delay
+    }
+
+    /// Counts a failure that no fault explains. Returns whether `restart_limit` allows no further restart.
+    pub(super) fn exceeds_restart_limit(&mut self) -> bool {
+        // Programs start much faster here than under Docker, and would use up their attempts while a database boots.
+        if self.supervisor.is_early {
+            return false;
+        }
+
+        self.supervisor.restarts += 1;
+        self.config.restart_limit.is_some_and(|limit| self.supervisor.restarts > limit)
+    }
+
     /// The program has ended. Returns whether it is started again.
     pub(super) fn restarts(&mut self, end: &End, is_final: bool, now: Instant) -> bool {
         let restarts = match (self.config.restart, end) {
@@ -313,10 +366,15 @@ impl Host {
             (restart, End::Exit(0)) => restart != Restart::OnFailure && !self.config.ends,
             (_, End::Exit(_) | End::Signal(_) | End::Crash(_)) => true,
         };
+
+        // Under Docker this is a race, and a user who loses it runs `up` again.
+        self.supervisor.is_held = !restarts && self.supervisor.is_early && matches!(end, End::Exit(1..));
+
         self.supervisor.life = match (restarts, self.supervisor.life) {
+            _ if self.supervisor.is_held => Life::Unstarted,
             (false, _) => Life::Ended,
             (true, Life::Unstarted) => Life::Unstarted,
-            (true, _) => Life::RestartsAt(now.after(RESTART_AFTER.max(self.supervisor.backoff))),
+            (true, _) => Life::RestartsAt(now.after(self.next_restart_delay(now))),
         };
         self.commands.cancel(Task::Ready, &mut self.kernel);
 
@@ -327,7 +385,7 @@ impl Host {
         supervisor.identical_ends = if is_identical { supervisor.identical_ends + 1 } else { 1 };
         supervisor.last_end = how;
 
-        restarts
+        restarts || supervisor.is_held
     }
 
     /// The node may be down when the run ends, so the orchestrator keeps track of what it has not finished.

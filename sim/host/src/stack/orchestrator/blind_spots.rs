@@ -27,6 +27,19 @@ pub(super) fn finding(host: &str, spot: &BlindSpot) -> Observation {
                 "`{program}` on {host} repeats a failing or empty `{call}` without sleeping, so the simulator slowed it down"
             ),
         ),
+        BlindSpot::EarlyStart => Observation::Warning(
+            "depends_on",
+            format!(
+                "{host} failed while a service that it depends on was booting, and got a second start, which Docker would not give it; \
+                 use `condition: service_healthy` or a restart policy"
+            ),
+        ),
+        BlindSpot::SharedSync => Observation::Warning(
+            "shared_volume",
+            format!(
+                "{host} syncs files on a shared volume, where a power loss loses nothing; to test that, give it a `separate` volume"
+            ),
+        ),
         BlindSpot::RedirectedAssertions => Observation::Missed(
             ASSERTION.name,
             format!(

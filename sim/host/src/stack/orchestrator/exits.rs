@@ -106,6 +106,18 @@ impl Orchestration {
         if is_main && code == Some(0) && self.stack.has_setup && !self.is_set_up() {
             fact.push_str("; if it runs only once, as a migration does, give its service `ends = true` and `faults = []`");
         }
+        if is_main
+            && code == Some(0)
+            && termination.status == Status::Failure
+            && self.stack.is_composed(host)
+            && self.is_set_up()
+        {
+            let name = &self.names[host.0];
+            let advice = format!(
+                "{name} exited with code 0; if it runs only once, give it `ends = true` and `faults = []`"
+            );
+            self.observations.push(Observation::Warning("compose", advice));
+        }
         fact.push_str(&substitutions);
         fact.extend(self.dependency_that_is_down(host, sim));
 

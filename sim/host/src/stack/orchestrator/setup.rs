@@ -1,18 +1,24 @@
 //! Brings a stack up: each service after those it depends on, and then the clients' disks and the driver.
 
+use std::collections::BTreeSet;
 use std::sync::PoisonError;
 
-use firedrill::orchestrator::Task;
+use firedrill::orchestrator::{Observation, Task};
 use firedrill::say::time;
-use firedrill::scenario::stack::{SETUP, START_WITHIN, Section, Service, Stack, VolumeCopy};
+use firedrill::scenario::stack::{Condition, SETUP, START_WITHIN, Section, Service, Stack, VolumeCopy};
 use firedrill_world::{Duration, HostIx, Instant};
 
 use super::{Orchestration, Sim, instruct};
 use crate::stack::commands::Command;
-use crate::stack::host::Instruction;
+use crate::stack::dependencies::dependencies;
+use crate::stack::host::{Host, Instruction};
 
 /// How long a program without `ready` gets to start.
 const SETTLES: Duration = Duration::from_secs(1);
+/// How long the set-up waits for a listener or an optional health check, unless `start_within` is set. It allows for two checks at
+/// Docker's default interval.
+const OPTIONAL_WITHIN: Duration = Duration::from_secs(65);
+
 /// After so many identical exits a program is taken never to start. One that has used the network gets more attempts: many exit
 /// until a server answers, and leave the retry to their supervisor.
 const IDENTICAL_EXITS_MAX: u32 = 5;
@@ -21,22 +27,39 @@ const IDENTICAL_EXITS_WITH_NETWORK_MAX: u32 = 30;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Stage {
     Waits,
-    /// When it began, and when it was last seen not to be ready.
-    Starts(Instant, Instant),
+    Starts(Start),
     Bootstraps(HostIx),
     Done,
 }
 
-/// The stage of each service.
-pub(super) struct Progress(Vec<Stage>);
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Start {
+    /// When a host was last seen without its program started.
+    unstarted: Instant,
+    /// Deadlines count from here: from its start, or from when its dependencies were set up.
+    began: Instant,
+    /// When it was last seen not to be ready.
+    lagged: Instant,
+    /// When it last seemed to be in its first boot.
+    booted: Instant,
+    /// Whether a service that it depends on is not set up yet.
+    is_early: bool,
+}
+
+pub(super) struct Progress {
+    /// The stage of each service.
+    stages: Vec<Stage>,
+    /// The hosts whose optional probe was given up.
+    pub(super) unprobed: BTreeSet<HostIx>,
+}
 
 impl Progress {
     pub(super) fn new(stack: &Stack) -> Self {
-        Self(vec![Stage::Waits; stack.services.len()])
+        Self { stages: vec![Stage::Waits; stack.services.len()], unprobed: BTreeSet::new() }
     }
 
     pub(super) fn note_bootstrap(&mut self, host: HostIx) {
-        self.0
+        self.stages
             .iter_mut()
             .filter(|stage| **stage == Stage::Bootstraps(host))
             .for_each(|stage| *stage = Stage::Done);
@@ -63,7 +86,7 @@ fn laggard(service: &Service, sim: &Sim) -> Option<(HostIx, String)> {
             Some(command) => format!("its `{command}` has not ended"),
             None if service.section == Section::Client => return None,
             None if node.has_work() => "its program `ends`, and has not".to_owned(),
-            None if node.is_ready() => return None,
+            None if node.is_ready() || node.fails_optional_probe() => return None,
             None => node.probed(),
         };
         Some((*host, why))
@@ -72,9 +95,13 @@ fn laggard(service: &Service, sim: &Sim) -> Option<(HostIx, String)> {
 
 impl Orchestration {
     pub(super) fn advance_setup(&mut self, sim: &mut Sim) -> bool {
+        if self.setup.stages.iter().all(|stage| *stage == Stage::Waits) {
+            self.populate_volumes(sim);
+        }
+
         for place in 0..self.stack.services.len() {
             match self.next_stage(place, sim) {
-                Ok(stage) => self.setup.0[place] = stage,
+                Ok(stage) => self.setup.stages[place] = stage,
                 Err((host, mut why)) => {
                     why.extend(self.dependency_that_is_down(host, sim));
                     self.fail(SETUP, host, &why);
@@ -85,7 +112,7 @@ impl Orchestration {
     }
 
     pub(super) fn is_set_up(&self) -> bool {
-        self.setup.0.iter().all(|stage| *stage == Stage::Done)
+        self.setup.stages.iter().all(|stage| *stage == Stage::Done)
     }
 
     /// A clause about the exits of a host, if more restarts are pointless.
@@ -96,7 +123,7 @@ impl Orchestration {
 
         let is_hopeless = if crash_loop.has_used_network {
             // It may be waiting for a service that `depends_on` does not name.
-            let mut others = self.setup.0.iter().enumerate().filter(|(other, _)| *other != place);
+            let mut others = self.setup.stages.iter().enumerate().filter(|(other, _)| *other != place);
             crash_loop.exits >= IDENTICAL_EXITS_WITH_NETWORK_MAX
                 && others.all(|(_, stage)| matches!(stage, Stage::Waits | Stage::Done))
         } else {
@@ -115,7 +142,7 @@ impl Orchestration {
     }
 
     fn copy_volume(&self, copy: &VolumeCopy, reader: &Service, sim: &mut Sim) -> Option<()> {
-        let mut services = self.stack.services.iter().zip(&self.setup.0);
+        let mut services = self.stack.services.iter().zip(&self.setup.stages);
         let (writer, _) =
             services.find(|(service, stage)| service.name == copy.writer && **stage == Stage::Done)?;
         let tree = sim.machine_mut(writer.hosts[0])?.kernel().fs.copy_tree(copy.source.as_ref())?;
@@ -126,53 +153,150 @@ impl Orchestration {
         Some(())
     }
 
-    fn next_stage(&self, place: usize, sim: &mut Sim) -> Result<Stage, (HostIx, String)> {
-        let (service, stage, now) = (&self.stack.services[place], self.setup.0[place], sim.now());
+    /// Compose creates containers in the order of their dependencies, and the first image with files for a volume fills it.
+    fn populate_volumes(&self, sim: &mut Sim) {
+        let mut hosts: Vec<HostIx> = self.hosts().collect();
+        hosts.sort_by_key(|host| dependencies(&self.stack, *host).len());
+
+        for host in hosts {
+            if let Some(node) = sim.machine_mut(host) {
+                node.kernel().fs.populate_volumes();
+            }
+        }
+    }
+
+    fn may_start(&self, service: &Service, now: Instant) -> bool {
+        service.depends_on.iter().all(|other| {
+            let condition = self.stack.composed.condition(&service.name, &self.stack.services[*other].name);
+
+            match (self.setup.stages[*other], condition) {
+                (Stage::Done, _) => true,
+                (Stage::Starts(start), Some(Condition::Started)) => now.since(start.unstarted) >= SETTLES,
+                (Stage::Starts(start), Some(Condition::Healthy)) => now.since(start.lagged) >= SETTLES,
+                _ => false,
+            }
+        })
+    }
+
+    fn is_early(&self, service: &Service) -> bool {
+        service.depends_on.iter().any(|other| self.setup.stages[*other] != Stage::Done)
+    }
+
+    /// Fails if a host that is not ready has run out of time.
+    fn check_deadline(
+        &self,
+        place: usize,
+        host: HostIx,
+        why: &str,
+        waited: Duration,
+        sim: &Sim,
+    ) -> Result<(), String> {
+        let mut within = self.stack.services[place].start_within;
+        if !self.stack.services[place].has_start_within() {
+            within = within.max(sim.machine(host).and_then(Host::health_deadline).unwrap_or_default());
+        }
+
+        if waited > within {
+            return Err(format!(
+                "is not ready within {}: {why}; if it needs longer, raise `start_within`",
+                time(within)
+            ));
+        }
+        match self.hopeless_crash_loop(place, host, sim) {
+            Some(exits) => Err(format!("is not ready within {}: {why}; {exits}", time(waited))),
+            None => Ok(()),
+        }
+    }
+
+    fn watch_start(
+        &mut self,
+        place: usize,
+        mut start: Start,
+        sim: &mut Sim,
+    ) -> Result<Stage, (HostIx, String)> {
+        let service = &self.stack.services[place];
+        let now = sim.now();
+
+        if start.is_early {
+            start.began = now;
+            start.is_early = self.is_early(service);
+            if !start.is_early {
+                service.hosts.iter().for_each(|host| _ = instruct(sim, *host, Instruction::SetEarly(false)));
+            }
+        }
+
+        let nodes = || service.hosts.iter().filter_map(|host| sim.machine(*host));
+        if !nodes().all(Host::has_started) {
+            start.unstarted = now;
+        }
+
+        if let Some((host, why)) = laggard(service, sim) {
+            self.check_deadline(place, host, &why, now.since(start.began), sim).map_err(|why| (host, why))?;
+            return Ok(Stage::Starts(Start { lagged: now, ..start }));
+        }
+
+        let patience = if service.has_start_within() { service.start_within } else { OPTIONAL_WITHIN };
+        let booting = nodes().find_map(Host::sign_of_booting);
+        if start.is_early || booting.is_some() && now.since(start.began) < patience {
+            start.booted = now;
+        }
+        if now.since(start.lagged.max(start.booted)) < SETTLES {
+            return Ok(Stage::Starts(start));
+        }
+
+        if let Some(why) = booting {
+            let warning = format!(
+                "the set-up went on without {} after {}: {why}; if it needs longer, set `start_within`, and if it is no server, \
+                 `wait_for_listener = false`",
+                service.name,
+                time(patience)
+            );
+            self.observations.push(Observation::Warning("ready", warning));
+
+            // This holds for all replicas, because the one that listens may change with a failover.
+            if nodes().any(Host::fails_optional_probe) {
+                self.setup.unprobed.extend(&service.hosts);
+                service.hosts.iter().for_each(|host| _ = instruct(sim, *host, Instruction::DropProbe));
+            }
+        }
+
+        let Some(text) = &service.bootstrap else { return Ok(Stage::Done) };
+        instruct(
+            sim,
+            service.hosts[0],
+            Instruction::Run(Command::new(Task::Bootstrap, text, service.start_within)),
+        );
+        Ok(Stage::Bootstraps(service.hosts[0]))
+    }
+
+    fn next_stage(&mut self, place: usize, sim: &mut Sim) -> Result<Stage, (HostIx, String)> {
+        let service = &self.stack.services[place];
+        let stage = self.setup.stages[place];
+        let now = sim.now();
         let first = service.hosts[0];
+
         Ok(match stage {
-            Stage::Waits if service.depends_on.iter().all(|other| self.setup.0[*other] == Stage::Done) => {
+            Stage::Waits if self.may_start(service, now) => {
                 for copy in self.stack.composed.copies.iter().filter(|copy| copy.reader == service.name) {
                     self.copy_volume(copy, service, sim).ok_or_else(|| {
                         let VolumeCopy { writer, target, .. } = copy;
                         (first, format!("cannot get {target} from {writer}; keep that in its `depends_on`, and its host up"))
                     })?;
                 }
+                let is_early = self.is_early(service);
                 for host in &service.hosts {
+                    if is_early {
+                        instruct(sim, *host, Instruction::SetEarly(true));
+                    }
                     instruct(
                         sim,
                         *host,
                         if service.section == Section::Client { Instruction::Prepare } else { self.start() },
                     );
                 }
-                Stage::Starts(now, now)
+                Stage::Starts(Start { unstarted: now, began: now, lagged: now, booted: now, is_early })
             }
-            Stage::Starts(began, lagged) => match (laggard(service, sim), &service.bootstrap) {
-                (Some((host, why)), _) if now.since(began) > service.start_within => {
-                    let within = time(service.start_within);
-                    return Err((
-                        host,
-                        format!(
-                            "is not ready within {within}: {why}; if it needs longer, raise `start_within`"
-                        ),
-                    ));
-                }
-                (Some((host, why)), _) => {
-                    if let Some(exits) = self.hopeless_crash_loop(place, host, sim) {
-                        return Err((
-                            host,
-                            format!("is not ready within {}: {why}; {exits}", time(now.since(began))),
-                        ));
-                    }
-                    Stage::Starts(began, now)
-                }
-                (None, _) if now.since(lagged) < SETTLES => stage,
-                (None, Some(text)) => {
-                    let command = Command::new(Task::Bootstrap, text, service.start_within);
-                    instruct(sim, first, Instruction::Run(command));
-                    Stage::Bootstraps(first)
-                }
-                (None, None) => Stage::Done,
-            },
+            Stage::Starts(start) => self.watch_start(place, start, sim)?,
             Stage::Bootstraps(_) if sim.machine(first).is_none() => {
                 return Err((first, "has ended, so its `bootstrap` cannot run".to_owned()));
             }

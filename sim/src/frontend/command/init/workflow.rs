@@ -92,10 +92,11 @@ fn install(source: Option<&Git>) -> String {
         .replace("@URL@", url.as_deref().unwrap_or("${{ vars.FIREDRILL_GIT }}"))
 }
 
-pub(super) fn workflow(subject: Subject<'_>, source: Option<&Git>) -> Template {
+/// `build` has the steps that provide the user's programs, if those are known.
+pub(super) fn workflow(subject: Subject<'_>, source: Option<&Git>, build: Option<&str>) -> Template {
     let install = match subject {
         Subject::Cluster(_) => install(source),
-        Subject::Programs(_) => install(source) + "# Build or install your programs here.",
+        Subject::Programs(_) => install(source) + build.unwrap_or("# Build or install your programs here."),
         Subject::StateMachine | Subject::Turmoil(_) => {
             "# cargo fetches firedrill, as Cargo.toml says.".to_owned()
         }

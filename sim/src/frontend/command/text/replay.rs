@@ -13,6 +13,7 @@ use crate::command::called::divergence_advice;
 use crate::exit::Exit;
 use crate::outcome::{Applied, Failure};
 use crate::replay::{Comparison, Difference, EventDifference, FaultDifference};
+use crate::scenario::stack::Stack;
 use crate::terminal::style::{BAD, FAINT, GOOD, STRONG, count, moment, paint};
 use crate::terminal::wrap::{hanging, labelled};
 
@@ -50,7 +51,7 @@ impl Replayed {
         recorded
             .filter(has_changed)
             .map(|(path, _)| path.as_str())
-            .filter(|path| !pinned.contains(path))
+            .filter(|path| !pinned.contains(path) && !Stack::is_image_key(path))
             .collect()
     }
 
@@ -58,7 +59,7 @@ impl Replayed {
     fn pinned_images(&self) -> Vec<&str> {
         let recorded = self.recorded.iter().flat_map(|recorded| &recorded.files);
         recorded
-            .filter(|(_, hash)| self.outcome.files.contains_key(*hash))
+            .filter(|(name, hash)| self.outcome.files.contains_key(*hash) && !Stack::is_image_key(name))
             .map(|(name, _)| name.as_str())
             .collect()
     }

@@ -3,17 +3,21 @@
 //! Compose itself resolves the file. Its output becomes `[service.NAME]` tables, below those of the drill. They hold values of `.env`,
 //! so they exist only in memory: a drill that is written again has `[compose]` in their place.
 
+mod images;
 mod model;
 mod project;
 mod secrets;
 mod service;
 mod sharing;
 mod variables;
+mod volumes;
 
 use serde_json::Value as Json;
 
+pub(crate) use self::images::Purpose;
+use self::model::says_what_to_run;
 pub(crate) use self::model::{Choices, Obstacle, Translation};
-pub use self::model::{Composed, VolumeCopy};
+pub use self::model::{Composed, Condition, VolumeCopy};
 pub(crate) use self::project::Project;
 use crate::file::{
     Entry, Fields, Key, Kind, Node, Problems, Span, Table, Value, key, need, suggestion, texts,
@@ -35,14 +39,13 @@ pub(super) const KEYS: &[Key] = &[
     key(
         "separate",
         Kind::TEXTS,
-        "Shared volumes, or targets of shared bind mounts, that may be replaced by a separate copy on each \
-         host.",
+        "Shared volumes, or targets of shared bind mounts, of which each host gets a separate copy on its own disk.",
     ),
 ];
 
 pub(crate) fn translate(project: &Project, choices: &Choices<'_>) -> Translation {
     let mut translation = Translation::default();
-    for (name, definition) in project.services().filter(|(name, _)| !choices.omit.contains(name)) {
+    for (name, definition) in project.services().filter(|(name, _)| choices.keeps(name, project)) {
         service::translate(name, definition, project, choices, &mut translation);
     }
 
@@ -52,6 +55,7 @@ pub(crate) fn translate(project: &Project, choices: &Choices<'_>) -> Translation
         .map(|name| format!("the variable {name} is not set, so Compose has left it blank"));
     translation.composed.warnings.extend(unset);
 
+    service::drop_ambiguous_aliases(&mut translation);
     sharing::resolve(project, choices, &mut translation);
     translation.composed.secrets = Secrets::new(secrets::find(project));
     translation
@@ -101,7 +105,7 @@ pub(super) fn expand(sections: &mut Table, problems: &mut Problems) -> Option<Co
     }
 
     let translation = translate(&project, &Choices { omit, ignore, separate, overrides });
-    for Obstacle { what, help } in translation.obstacles {
+    for Obstacle { what, help, .. } in translation.obstacles {
         problems.add(span, what, "in this Compose file").help(help);
     }
 
@@ -110,12 +114,20 @@ pub(super) fn expand(sections: &mut Table, problems: &mut Problems) -> Option<Co
         Table { span, entries: vec![Entry { key: "service".to_owned(), key_span: span, node: services }] };
     expanded.merge(std::mem::take(sections));
     *sections = expanded;
+    drop_overrides_of_omitted(sections, &project, &translation.composed);
+
     Some(translation.composed)
 }
 
-fn says_what_to_run(entry: &Entry) -> bool {
-    let Value::Table(keys) = &entry.node.value else { return false };
-    ["program", "image", "use"].iter().any(|key| keys.get(key).is_some())
+/// `init` has written keys for services that the user may omit later. Only a table that says what to run replaces such a service.
+fn drop_overrides_of_omitted(sections: &mut Table, project: &Project, composed: &Composed) {
+    let services = sections.entries.iter_mut().find(|entry| entry.key == "service");
+    let Some(Value::Table(services)) = services.map(|entry| &mut entry.node.value) else { return };
+
+    let is_omitted = |name: &str| {
+        !composed.services.contains_key(name) && project.services().any(|(known, _)| known == name)
+    };
+    services.entries.retain(|entry| !is_omitted(&entry.key) || says_what_to_run(entry));
 }
 
 /// A value that stands in no file. Messages about it point to `span`.

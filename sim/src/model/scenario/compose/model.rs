@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value as Json};
 
-use crate::file::{Table, Value};
+use super::project::Project;
+use crate::file::{Entry, Table, Value};
 use crate::text::Secrets;
 
 /// What a drill says about its Compose file.
@@ -18,6 +19,25 @@ pub(crate) struct Choices<'t> {
 }
 
 impl Choices<'_> {
+    /// Whether a service of the Compose file is in the drill.
+    pub(super) fn keeps(&self, name: &str, project: &Project) -> bool {
+        let definition = &project.json["services"][name];
+        let is_scaled_away = definition["scale"] == 0 || definition["deploy"]["replicas"] == 0;
+        let is_wanted = self.overridden(name, "replicas").is_some()
+            || self.ignores(name, "scale")
+            || self.ignores(name, "deploy.replicas");
+
+        !definition.is_null() && !self.omit.contains(&name) && (!is_scaled_away || is_wanted)
+    }
+
+    pub(super) fn replaces(&self, service: &str) -> bool {
+        self.overrides.and_then(|all| all.get(service)).is_some_and(says_what_to_run)
+    }
+
+    pub(super) fn ignores(&self, service: &str, key: &str) -> bool {
+        self.ignore.contains(&format!("{service}.{key}").as_str())
+    }
+
     pub(super) fn service(&self, name: &str) -> Option<&Table> {
         if let Value::Table(keys) = &self.overrides?.get(name)?.node.value { Some(keys) } else { None }
     }
@@ -29,6 +49,7 @@ impl Choices<'_> {
 
 /// Something in a Compose file that a drill cannot honour.
 pub(crate) struct Obstacle {
+    pub(crate) service: String,
     pub(crate) what: String,
     pub(crate) help: String,
 }
@@ -43,6 +64,33 @@ pub struct Composed {
     pub copies: Vec<VolumeCopy>,
     /// For the verdict.
     pub warnings: Vec<String>,
+    /// The services that come from the file, by name.
+    pub(crate) services: BTreeMap<String, ComposedService>,
+}
+
+#[derive(Debug, Clone, Default)]
+pub(crate) struct ComposedService {
+    /// `PROJECT-SERVICE`, unless the file has a `container_name`.
+    pub(crate) container_prefix: Option<String>,
+    /// The dependencies that need not be set up completely.
+    pub(super) conditions: BTreeMap<String, Condition>,
+}
+
+/// How far a dependency has to be before a service starts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Condition {
+    /// `service_started`
+    Started,
+    /// `service_healthy`
+    Healthy,
+}
+
+impl Composed {
+    /// `None` if the dependency has to be set up completely.
+    pub fn condition(&self, service: &str, dependency: &str) -> Option<Condition> {
+        self.services.get(service)?.conditions.get(dependency).copied()
+    }
 }
 
 #[derive(Default)]
@@ -52,6 +100,8 @@ pub(crate) struct Translation {
     pub(crate) obstacles: Vec<Obstacle>,
     /// The keys that have no effect in a drill, and need none.
     pub(crate) harmless: BTreeSet<String>,
+    /// For each volume that hosts share while they run, where they mount it.
+    pub(crate) shared: Vec<String>,
     pub(crate) composed: Composed,
 }
 
@@ -67,4 +117,9 @@ pub struct VolumeCopy {
     pub reader: String,
     /// Where that gets it.
     pub target: String,
+}
+
+pub(super) fn says_what_to_run(entry: &Entry) -> bool {
+    let Value::Table(keys) = &entry.node.value else { return false };
+    ["program", "image", "use"].iter().any(|key| keys.get(key).is_some())
 }

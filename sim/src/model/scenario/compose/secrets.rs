@@ -41,7 +41,7 @@ pub(super) fn find(project: &Project) -> Vec<String> {
     for (_, secret) in fields(&project.json["secrets"]) {
         let content = std::fs::read_to_string(text(&secret["file"]))
             .ok()
-            .or_else(|| std::env::var(secret["environment"].as_str()?).ok());
+            .or_else(|| project.variable(secret["environment"].as_str()?));
         secrets.extend(content.iter().flat_map(|content| content.lines()).map(str::to_owned));
     }
 

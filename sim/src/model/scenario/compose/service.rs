@@ -1,23 +1,38 @@
 //! Translates one service of a Compose file into the keys of `[service.NAME]`. A key that is not known to be harmless is refused.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use serde_json::{Map, Value as Json, json};
 
-use super::model::{Choices, Obstacle, Translation};
+use super::model::{Choices, ComposedService, Condition, Obstacle, Translation};
 use super::project::{Project, fields, items, text};
+use super::volumes::{Mount, Source, mounts};
 
 /// Keys about the real machine, the engine or limits of resources. Without them a program behaves the same, or is allowed more.
 const HARMLESS: &str = "annotations attach blkio_config cgroup_parent cpu_count cpu_percent cpu_period cpu_quota cpu_shares cpus \
-    cpuset deploy.labels deploy.mode deploy.placement deploy.resources deploy.rollback_config deploy.update_config develop dns expose \
-    healthcheck.retries labels logging mem_limit mem_reservation mem_swappiness memswap_limit networks oom_kill_disable oom_score_adj \
-    pids_limit platform ports profiles pull_policy security_opt shm_size stdin_open tty ulimits";
+    cpuset deploy.labels deploy.mode deploy.placement deploy.resources deploy.rollback_config deploy.update_config develop dns dns_opt dns_search \
+    labels logging mem_limit mem_reservation mem_swappiness memswap_limit networks oom_kill_disable oom_score_adj \
+    pids_limit platform profiles pull_policy security_opt shm_size stdin_open tty ulimits";
+
+/// Settings of the kernel that raise a limit, or that the simulated network has anyway.
+const HARMLESS_SYSCTLS: [&str; 5] = [
+    "net.core.somaxconn",
+    "net.ipv4.ip_unprivileged_port_start",
+    "net.ipv4.tcp_syncookies",
+    "net.ipv6.conf.all.disable_ipv6",
+    "vm.overcommit_memory",
+];
+
+/// A longer range of ports is for data connections, which do not show that a server is up.
+const PORTS_OF_A_RANGE_MAX: usize = 32;
 
 struct Service<'a> {
     name: &'a str,
     project: &'a Project,
     choices: &'a Choices<'a>,
     keys: Map<String, Json>,
+    composed: ComposedService,
     translation: &'a mut Translation,
 }
 
@@ -28,23 +43,62 @@ pub(super) fn translate(
     choices: &Choices<'_>,
     translation: &mut Translation,
 ) {
-    let mut service = Service { name, project, choices, keys: Map::new(), translation };
+    let mut service = Service {
+        name,
+        project,
+        choices,
+        keys: Map::new(),
+        composed: ComposedService::default(),
+        translation,
+    };
     // The name that `docker compose build` gives it.
-    service.set("image", format!("{}-{name}", text(&project.json["name"])));
+    let prefixed = format!("{}-{name}", text(&project.json["name"]));
+    service.set("image", prefixed.as_str());
+    service.composed.container_prefix = definition["container_name"].is_null().then_some(prefixed);
+
+    service.set("restart_backoff", true);
+    service.set("wait_for_listener", true);
+
     for (key, value) in fields(definition) {
         service.add(key, value);
     }
 
-    let is_awaited = project
+    let is_health_required = project.services().any(|(other, definition)| {
+        let entry = &definition["depends_on"][name];
+        choices.keeps(other, project) && entry["condition"] == "service_healthy" && entry["required"] != false
+    });
+    if !is_health_required && choices.overridden(name, "health_check").is_none() {
+        service.set_within("health_check", "optional", true);
+    }
+
+    if project
         .services()
-        .any(|(_, other)| other["depends_on"][name]["condition"] == "service_completed_successfully");
-    if is_awaited {
+        .any(|(_, other)| other["depends_on"][name]["condition"] == "service_completed_successfully")
+    {
         service.set("ends", true);
         service.set("faults", json!([]));
     }
 
-    let keys = service.keys;
+    let Service { keys, composed, .. } = service;
     translation.services.insert(name.to_owned(), keys);
+    translation.composed.services.insert(name.to_owned(), composed);
+}
+
+/// Docker lets several containers have one name, and the networks of a drill are one. The service of that name, or the first, keeps it.
+pub(super) fn drop_ambiguous_aliases(translation: &mut Translation) {
+    let mut taken: BTreeSet<String> = translation.services.keys().map(|name| name.to_lowercase()).collect();
+    taken.insert("localhost".to_owned());
+
+    for (name, keys) in &mut translation.services {
+        let Some(Json::Array(aliases)) = keys.get_mut("aliases") else { continue };
+
+        for alias in aliases.extract_if(.., |alias| !taken.insert(text(alias).to_lowercase())) {
+            translation
+                .composed
+                .warnings
+                .push(format!("the name {alias} of `{name}` is not unique, and does not lead there"));
+        }
+    }
 }
 
 impl Service<'_> {
@@ -56,42 +110,79 @@ impl Service<'_> {
         self.keys.entry(table).or_insert(json!({}))[key] = value.into();
     }
 
-    fn push(&mut self, list: &str, item: &str) {
+    fn push(&mut self, list: &str, item: impl Into<Json>) {
+        let item = item.into();
         if let Json::Array(list) = self.keys.entry(list).or_insert(json!([]))
-            && !list.iter().any(|known| known == item)
+            && !list.contains(&item)
         {
-            list.push(item.into());
+            list.push(item);
         }
     }
 
     fn refuse(&mut self, key: &str, why: &str) {
         let name = self.name;
-        if !self.choices.ignore.contains(&format!("{name}.{key}").as_str()) {
-            self.translation.obstacles.push(Obstacle {
-                what: format!("`{key}` of the service `{name}` {why}"),
+        if !self.choices.ignores(name, key) {
+            self.translation.obstacles.push(Obstacle { service: name.to_owned(), what: format!("`{key}` of the service `{name}` {why}"),
                 help: format!("in [compose], write ignore = [\"{name}.{key}\"] to run it without that, or omit = [\"{name}\"]"),
             });
+        }
+    }
+
+    fn warn(&mut self, key: &str, what: &str) {
+        if !self.choices.ignores(self.name, key) {
+            self.translation.composed.warnings.push(format!("`{key}` of `{}` {what}", self.name));
         }
     }
 
     fn add(&mut self, key: &str, value: &Json) {
         match (key, value) {
             ("build", _) => {}
+            ("read_only" | "privileged" | "group_add", _) if self.choices.ignores(self.name, key) => {}
+            ("read_only", Json::Bool(true)) => self.push("read_only_paths", "/"),
+            ("privileged", Json::Bool(true)) => {
+                self.push("cap_add", "ALL");
+                self.warn(key, "grants all capabilities, but no devices");
+            }
+            ("group_add", Json::Array(groups)) => {
+                groups.iter().for_each(|group| self.push(key, plain(group)))
+            }
+            ("network_mode", _) if *value == "bridge" => _ = self.translation.harmless.insert(key.to_owned()),
+            ("extra_hosts", _) if is_only_gateway(value) => {
+                self.warn(key, "names the real machine, which a drill cannot reach")
+            }
+            ("sysctls", _) if fields(value).all(|(name, _)| HARMLESS_SYSCTLS.contains(&name)) => {
+                _ = self.translation.harmless.insert(key.to_owned())
+            }
+            ("expose", Json::Array(ports)) => {
+                ports.iter().for_each(|ports| _ = self.add_ports(&plain(ports)))
+            }
+            ("ports", Json::Array(ports)) => {
+                for port in ports.iter().filter(|port| port["protocol"] != "udp") {
+                    self.add_ports(&plain(&port["target"]));
+                }
+            }
+            // As in Docker, the command of the image stays.
+            ("command", Json::Array(words)) if words.is_empty() => {}
             ("image" | "user" | "working_dir" | "stop_signal" | "init" | "cap_add" | "cap_drop", _) => {
                 self.set(key, value.clone())
             }
             ("stop_grace_period", _) => self.set("stop_grace", value.clone()),
-            ("scale" | "deploy.replicas", _) if *value == 0 => self.refuse(key, "is 0"),
+            ("scale" | "deploy.replicas", _) if *value == 0 => {}
             ("scale" | "deploy.replicas", _) => self.set("replicas", value.clone()),
             ("command", Json::Array(words)) => self.set("program", command_line(words)),
             ("entrypoint", Json::Array(words)) => self.set(key, command_line(words)),
             ("environment", Json::Object(_)) => {
                 fields(value).for_each(|(name, value)| self.set_within("env", name, literal(text(value))))
             }
-            ("restart", Json::String(policy)) => self.add_restart(policy),
-            ("deploy.restart_policy", _) => self.add_restart(text(&value["condition"])),
+            ("restart", Json::String(policy)) => {
+                let (policy, limit) = policy.split_once(':').unwrap_or((policy, ""));
+                self.add_restart(policy, limit.parse().ok());
+            }
+            ("deploy.restart_policy", _) => {
+                self.add_restart(text(&value["condition"]), value["max_attempts"].as_u64())
+            }
             ("depends_on", Json::Object(_)) => {
-                fields(value).for_each(|(other, _)| self.add_dependency(other))
+                fields(value).for_each(|(other, entry)| self.add_dependency(other, entry))
             }
             ("deploy" | "healthcheck", Json::Object(_)) => {
                 fields(value).for_each(|(inner, value)| self.add(&format!("{key}.{inner}"), value))
@@ -102,6 +193,7 @@ impl Service<'_> {
                 | "healthcheck.timeout"
                 | "healthcheck.start_period"
                 | "healthcheck.start_interval"
+                | "healthcheck.retries"
                 | "healthcheck.disable",
                 _,
             ) => {
@@ -114,7 +206,7 @@ impl Service<'_> {
             ("container_name", Json::String(name)) => self.add_alias(name),
             ("networks", Json::Object(networks)) => self.add_networks(networks),
             ("links", _) => {}
-            ("volumes", Json::Array(volumes)) => volumes.iter().for_each(|volume| self.add_volume(volume)),
+            ("volumes", _) => mounts(self.name, self.project).iter().for_each(|mount| self.add_mount(mount)),
             ("tmpfs", Json::Array(paths)) => {
                 paths.iter().for_each(|path| self.push(key, text(path).split(':').next().unwrap_or_default()))
             }
@@ -130,21 +222,51 @@ impl Service<'_> {
         }
     }
 
-    fn add_restart(&mut self, policy: &str) {
+    /// Takes `80`, `80/tcp` or `80-82`, and skips other protocols.
+    fn add_ports(&mut self, written: &str) -> Option<()> {
+        let range = written.trim_end_matches("/tcp");
+        let (first, last) = range.split_once('-').unwrap_or((range, range));
+
+        for port in (first.parse::<u16>().ok()?..=last.parse().ok()?).take(PORTS_OF_A_RANGE_MAX) {
+            self.push("expose", port);
+        }
+        Some(())
+    }
+
+    fn add_restart(&mut self, policy: &str, limit: Option<u64>) {
         let restart = match policy {
             "no" | "none" => "no",
-            _ if policy.starts_with("on-failure") => "on-failure",
+            "on-failure" => "on-failure",
             _ => "always",
         };
         self.set("restart", restart);
+
+        if let Some(limit @ 1..) = limit
+            && restart == "on-failure"
+            && self.choices.overridden(self.name, "restart").is_none()
+        {
+            self.set("restart_limit", limit);
+        }
     }
 
-    fn add_dependency(&mut self, other: &str) {
-        let is_in_file =
-            self.project.services().any(|(name, _)| name == other) && !self.choices.omit.contains(&other);
-        if is_in_file || self.choices.service(other).is_some() {
+    fn add_dependency(&mut self, other: &str, entry: &Json) {
+        let is_in_file = self.choices.keeps(other, self.project);
+        if is_in_file || self.choices.replaces(other) {
             self.push("depends_on", other);
         }
+
+        // Where the drill itself says what to wait for, that counts.
+        let is_overridden = ["ready", "health_check", "bootstrap", "ends"]
+            .iter()
+            .any(|key| self.choices.overridden(other, key).is_some())
+            || self.choices.overridden(self.name, "depends_on").is_some();
+        let condition = match text(&entry["condition"]) {
+            _ if is_overridden || !is_in_file => return,
+            "service_started" => Condition::Started,
+            "service_healthy" if entry["required"] != false => Condition::Healthy,
+            _ => return,
+        };
+        self.composed.conditions.insert(other.to_owned(), condition);
     }
 
     fn add_health_test(&mut self, test: &[Json]) {
@@ -174,6 +296,15 @@ impl Service<'_> {
         for (key, value) in networks.values().flat_map(fields) {
             match key {
                 "aliases" => items(value).iter().for_each(|alias| self.add_alias(text(alias))),
+                // The host gets another address, which matters only if somebody uses this one.
+                "ipv4_address" | "ipv6_address"
+                    if self.project.json["services"].to_string().matches(text(value)).count() == 1 =>
+                {
+                    self.warn(
+                        &format!("networks.{key}"),
+                        "is not kept, so the service can be reached only by name",
+                    )
+                }
                 _ => self.add(&format!("networks.{key}"), value),
             }
         }
@@ -187,35 +318,25 @@ impl Service<'_> {
         }
     }
 
-    fn add_volume(&mut self, volume: &Json) {
-        let source = text(&volume["source"]);
-        let target = text(&volume["target"]);
-        let is_of_machine = source == "/"
-            || source.ends_with(".sock")
-            || ["/proc", "/sys", "/dev"].iter().any(|top| Path::new(source).starts_with(top));
+    fn add_mount(&mut self, mount: &Mount<'_>) {
+        let target = mount.target;
 
-        match text(&volume["type"]) {
-            "tmpfs" => self.push("tmpfs", target),
-            "volume" if !volume["volume"]["subpath"].is_null() => {
-                self.refuse("volumes", "has a `subpath`, which is not simulated")
-            }
-            "volume" if !self.project.json["volumes"][source]["driver_opts"].is_null() => {
-                self.refuse("volumes", &format!("has `{source}`, whose `driver_opts` are not simulated"));
-            }
-            "volume" => self.push("volumes", target),
-            "bind" if is_of_machine => self.refuse(
-                "volumes",
-                &format!("mounts {source}, but a drill has no access to the real machine"),
-            ),
-            "bind" if Path::new(source).exists() => self.set_within("mounts", target, source),
-            "bind" => {
+        match &mount.source {
+            Source::Refused(why) => return self.refuse("volumes", why),
+            Source::Tmpfs => self.push("tmpfs", target),
+            Source::Named(..) | Source::Anonymous => self.push("volumes", target),
+            Source::Bind(path) if path.exists() => self.set_within("mounts", target, path.to_string_lossy()),
+            Source::Bind(_) => {
                 let name = self.name;
                 self.translation.composed.warnings.push(format!(
                     "the source of {target} in `{name}` does not exist, so that is an empty directory"
                 ));
                 self.push("volumes", target);
             }
-            kind => self.refuse("volumes", &format!("has one of the type {kind:?}, which is not simulated")),
+        }
+
+        if mount.is_read_only {
+            self.push("read_only_paths", target);
         }
     }
 
@@ -225,7 +346,7 @@ impl Service<'_> {
         let target = Path::new(directory).join(reference["target"].as_str().unwrap_or(name));
         let target = target.to_string_lossy();
         let definition = &self.project.json[key][name];
-        let of_variable = || std::env::var(definition["environment"].as_str()?).ok();
+        let of_variable = || self.project.variable(definition["environment"].as_str()?);
 
         if let Some(file) = definition["file"].as_str() {
             self.set_within("mounts", &target, file);
@@ -235,6 +356,19 @@ impl Service<'_> {
             self.refuse(key, &format!("has `{name}`, which is neither a file nor an exported variable"));
         }
     }
+}
+
+/// A string or a number, without quotes.
+fn plain(value: &Json) -> String {
+    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
+}
+
+/// Whether all `extra_hosts` stand for the Docker host, as debuggers want.
+fn is_only_gateway(hosts: &Json) -> bool {
+    items(hosts)
+        .iter()
+        .chain(fields(hosts).map(|(_, address)| address))
+        .all(|host| text(host).ends_with("host-gateway"))
 }
 
 fn command_line(words: &[Json]) -> String {

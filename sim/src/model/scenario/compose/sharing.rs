@@ -1,64 +1,100 @@
-//! Volumes that several hosts mount. Each host has a disk of its own, so nobody sees what another one writes later.
+//! Decides what becomes of a volume or a real directory that several hosts mount.
+//!
+//! Hosts share it live if one can write while another runs. A volume that one-shot services only prepare is copied instead: that keeps
+//! the files of a database on its own disk, where a power loss reaches them.
 
 use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
 
 use serde_json::{Value as Json, json};
 
-use super::model::{Choices, Obstacle, Translation, VolumeCopy};
+use super::images::Purpose;
+use super::model::{Choices, Translation, VolumeCopy};
 use super::project::{Project, items, text};
+use super::volumes::{Mount, Source, mounts};
 use crate::file::Value;
 use crate::model::ordering::OrderByKey;
 
 /// A service that mounts a volume.
 struct User<'p> {
     service: &'p str,
-    target: &'p str,
-    is_bind: bool,
-    may_write: bool,
+    mount: Mount<'p>,
+    /// The name of the volume. `None` for the real machine.
+    volume: Option<String>,
+    /// What it mounts of that.
+    path: PathBuf,
     ends: bool,
     has_replicas: bool,
 }
 
+impl User<'_> {
+    /// Whether this is where a database keeps its files.
+    fn is_data_directory(&self, project: &Project) -> bool {
+        let Mount { target, is_read_only, .. } = self.mount;
+        let is_store =
+            Purpose::of(text(&project.json["services"][self.service]["image"])) == Some(Purpose::Store);
+        let is_for_data = ["/var/lib", "/var/opt", "/bitnami"].iter().any(|top| target.starts_with(top))
+            || target.contains("data");
+
+        is_store && is_for_data && !is_read_only && !self.ends && !self.path.is_file()
+    }
+}
+
 pub(super) fn resolve(project: &Project, choices: &Choices<'_>, translation: &mut Translation) {
-    for (source, users) in users_by_source(project, choices, translation) {
-        let is_separate = choices
-            .separate
-            .iter()
-            .any(|name| *name == source || users.iter().any(|user| user.target == *name));
-        if is_separate {
-            continue;
-        }
+    let users = users(project, choices, translation);
 
-        let (mut writers, others): (Vec<&User<'_>>, Vec<_>) =
-            users.iter().partition(|user| user.ends && user.may_write && !user.has_replicas);
-        let is_shared_live =
-            others.iter().any(|user| user.may_write && (others.len() > 1 || user.has_replicas));
+    let mut groups: BTreeMap<_, Vec<&User<'_>>> = BTreeMap::new();
+    for user in &users {
+        groups.entry((&user.volume, top(user, &users, project, translation))).or_default().push(user);
+    }
 
-        // Each writer hands the volume on to the next one.
-        writers.order_by_key(|writer| {
-            users.iter().filter(|other| waits_for(writer.service, other.service, translation)).count()
-        });
-        let mut handovers: Vec<_> = writers.windows(2).map(|pair| (pair[0], pair[1])).collect();
-        handovers
-            .extend(writers.last().into_iter().flat_map(|last| others.iter().map(|reader| (*last, *reader))));
+    for ((_, top), group) in groups {
+        let is_one_host = group.iter().all(|user| user.service == group[0].service && !user.has_replicas);
+        let is_private = is_one_host && (group.len() == 1 || group[0].volume.is_none());
+        let is_constant = group.iter().all(|user| user.mount.is_read_only && user.volume.is_none());
 
-        let mut is_too_late = false;
-        for (writer, reader) in handovers {
-            is_too_late |= !add_copy(writer, reader, translation);
-        }
-        if is_shared_live || is_too_late {
-            report_sharing(source, &users, translation);
+        if !is_private && !is_constant && !hand_over(&group, translation) {
+            share(top, &group, translation);
         }
     }
 }
 
-fn users_by_source<'p>(
-    project: &'p Project,
-    choices: &Choices<'_>,
-    translation: &Translation,
-) -> BTreeMap<&'p str, Vec<User<'p>>> {
-    let mut users: BTreeMap<_, Vec<_>> = BTreeMap::new();
-    for (service, definition) in project.services() {
+/// The outermost mounted directory that contains what a user mounts.
+fn top<'u>(
+    user: &'u User<'_>,
+    all: &'u [User<'_>],
+    project: &Project,
+    translation: &mut Translation,
+) -> &'u Path {
+    let mut around: Vec<_> = all
+        .iter()
+        .filter(|other| other.volume == user.volume && user.path.starts_with(&other.path))
+        .collect();
+    around.order_by_key(|other| &other.path);
+    let outermost = around[0];
+
+    // Many projects mount the whole checkout for its code, and keep the files of their database inside it.
+    let database = around.iter().find(|other| other.volume.is_none() && other.is_data_directory(project));
+    let Some(database) = database.filter(|database| database.path != outermost.path) else {
+        return &outermost.path;
+    };
+
+    if std::ptr::eq(*database, user) && outermost.service != user.service {
+        let target = user.mount.target;
+        translation.composed.warnings.push(format!(
+            "{target} of `{}` is on its own disk, so `{}` does not see it change below {}; if that is fine, add \
+             separate = [\"{target}\"] to [compose]",
+            user.service, outermost.service, outermost.mount.target
+        ));
+    }
+    &database.path
+}
+
+fn users<'p>(project: &'p Project, choices: &Choices<'_>, translation: &Translation) -> Vec<User<'p>> {
+    let mut users = Vec::new();
+    let mut separate = choices.separate.clone();
+
+    for (service, _) in project.services() {
         let Some(keys) = translation.services.get(service) else { continue };
         let ends = choices
             .overridden(service, "ends")
@@ -68,19 +104,49 @@ fn users_by_source<'p>(
             None => keys.get("replicas").is_some_and(|count| *count != 1),
         };
 
-        for volume in items(&definition["volumes"]) {
-            let Some(source) = volume["source"].as_str() else { continue };
-            users.entry(source).or_default().push(User {
-                service,
-                target: text(&volume["target"]),
-                is_bind: volume["type"] == "bind",
-                may_write: volume["read_only"] != true,
-                ends,
-                has_replicas,
-            });
+        for mount in mounts(service, project) {
+            let (volume, path) = match mount.source.clone() {
+                Source::Named(name, subpath) => (Some(name), subpath),
+                Source::Bind(path) => (None, path),
+                Source::Anonymous | Source::Tmpfs | Source::Refused(_) => continue,
+            };
+            if choices.separate.contains(&mount.target) {
+                separate.push(mount.written);
+            }
+            users.push(User { service, mount, volume, path, ends, has_replicas });
         }
     }
+
+    users.retain(|user| !separate.contains(&user.mount.written));
     users
+}
+
+/// Arranges for each one-shot service to leave a copy to the next user. Returns whether that is all the sharing there is.
+fn hand_over(users: &[&User<'_>], translation: &mut Translation) -> bool {
+    let (mut writers, others): (Vec<&User<'_>>, Vec<&User<'_>>) =
+        users.iter().partition(|user| user.ends && !user.mount.is_read_only && !user.has_replicas);
+    writers.order_by_key(|writer| {
+        users.iter().filter(|other| waits_for(writer.service, other.service, translation)).count()
+    });
+    let Some(last) = writers.last() else { return false };
+
+    let mut handovers: Vec<_> = writers.windows(2).map(|pair| (pair[0], pair[1])).collect();
+    handovers.extend(others.iter().map(|reader| (*last, *reader)));
+
+    let is_written_live =
+        others.iter().any(|user| !user.mount.is_read_only && (others.len() > 1 || user.has_replicas));
+    let is_too_late = writers
+        .iter()
+        .any(|writer| others.iter().any(|reader| waits_for(writer.service, reader.service, translation)))
+        || handovers.iter().any(|(writer, reader)| writer.service == reader.service);
+    if is_written_live || is_too_late || users.iter().any(|user| user.path != last.path) {
+        return false;
+    }
+
+    for (writer, reader) in handovers {
+        add_copy(writer, reader, translation);
+    }
+    true
 }
 
 /// Whether a service is the other one, or starts after it.
@@ -99,44 +165,38 @@ fn waits_for(service: &str, other: &str, translation: &Translation) -> bool {
     found.contains(&other)
 }
 
-/// Returns whether the reader can wait for the writer.
-fn add_copy(writer: &User<'_>, reader: &User<'_>, translation: &mut Translation) -> bool {
-    if waits_for(writer.service, reader.service, translation) {
-        return false;
-    }
-
+fn add_copy(writer: &User<'_>, reader: &User<'_>, translation: &mut Translation) {
     let keys = translation.services.entry(reader.service.to_owned()).or_default();
     if let Json::Array(dependencies) = keys.entry("depends_on").or_insert(json!([])) {
         dependencies.push(writer.service.into());
     }
+    if let Some(service) = translation.composed.services.get_mut(reader.service) {
+        service.conditions.remove(writer.service);
+    }
+
     translation.composed.copies.push(VolumeCopy {
         writer: writer.service.to_owned(),
-        source: writer.target.to_owned(),
+        source: writer.mount.target.to_owned(),
         reader: reader.service.to_owned(),
-        target: reader.target.to_owned(),
+        target: reader.mount.target.to_owned(),
     });
-    true
 }
 
-/// A shared bind mount is mostly source code that nobody writes to, so it only gets a warning.
-fn report_sharing(source: &str, users: &[User<'_>], translation: &mut Translation) {
-    let name = |user: &User<'_>| {
-        format!("{}`{}`", if user.has_replicas { "the replicas of " } else { "" }, user.service)
-    };
-    let names = users.iter().map(name).collect::<Vec<_>>().join(", ");
+fn share(top: &Path, users: &[&User<'_>], translation: &mut Translation) {
+    let mut places = Vec::new();
 
-    if let Some(User { target, .. }) = users.iter().find(|user| user.is_bind) {
-        translation.composed.warnings.push(format!(
-            "{names} each have their own copy of the bind mount {target}; if none reads what another writes there, add \
-             separate = [\"{target}\"] to [compose]"
-        ));
-    } else {
-        translation.obstacles.push(Obstacle {
-            what: format!("{names} share the writable volume `{source}` while they run, which is not simulated"),
-            help: format!(
-                "if one only fills it, give that service `ends = true`, and mount it read-only in the others; or write \
-                 separate = [\"{source}\"] in [compose] to give each its own; or `omit` all but one"
-            ),
-        });
+    for user in users {
+        let within = user.path.strip_prefix(top).expect("the top contains all mounts of its group");
+        let mount = match &user.volume {
+            Some(name) => {
+                json!({ "name": name, "subpath": user.path.to_string_lossy(), "nocopy": user.mount.nocopy })
+            }
+            None => json!({ "source": top.to_string_lossy(), "subpath": within.to_string_lossy() }),
+        };
+
+        let keys = translation.services.entry(user.service.to_owned()).or_default();
+        keys.entry("shared_volumes").or_insert(json!({}))[user.mount.target] = mount;
+        places.push(format!("{}:{}", user.service, user.mount.target));
     }
+    translation.shared.push(places.join(", "));
 }

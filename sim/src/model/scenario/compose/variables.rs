@@ -37,7 +37,7 @@ fn read(path: &Path) -> String {
 }
 
 /// The words below each `env_file` of a Compose file. Most of those that are no path name no file either.
-fn named_files(yaml: &str) -> Vec<&str> {
+pub(super) fn named_files(yaml: &str) -> Vec<&str> {
     let mut found = Vec::new();
     let mut block = None;
     for line in yaml.lines().filter(|line| !line.trim().is_empty() && !line.trim_start().starts_with('#')) {

@@ -22,13 +22,16 @@ pub(crate) use self::keys::{TOP_OF_PROGRAMS, WORKLOADS};
 pub(crate) use self::nodes::{Surroundings, refuse_misplaced_setup};
 pub(crate) use self::read::{read, sections};
 pub(super) use self::write::{source, write_sections};
-pub use super::compose::{Composed, VolumeCopy};
+pub use super::compose::{Composed, Condition, VolumeCopy};
 use super::words::InvariantRow;
 use crate::file::{Entry, Node, Span, Table, Value};
 use crate::scenario::workload::Workload;
 
 /// Begins a target that means one replica of a service: `any web`.
 pub(crate) const ANY_OF: &str = "any ";
+
+/// Begins a target such as `@next` where a service has the name of that symbol.
+pub(crate) const SYMBOL_MARK: char = '@';
 
 /// The stack comes up.
 pub const SETUP: InvariantRow =
@@ -115,6 +118,11 @@ impl Service {
         matches!(verb, "failover" | "read_only")
     }
 
+    /// Whether the file sets `start_within`.
+    pub fn has_start_within(&self) -> bool {
+        self.table.get("start_within").is_some()
+    }
+
     pub(crate) fn has_read_only_mode(&self) -> bool {
         self.table.get("read_only_mode").is_some()
     }
@@ -195,6 +203,35 @@ impl Stack {
 
     pub(crate) fn service(&self, name: &str) -> Option<&Service> {
         self.services.iter().find(|service| service.name == name)
+    }
+
+    /// Whether a host belongs to a service of the Compose file.
+    pub fn is_composed(&self, host: HostIx) -> bool {
+        self.service_of(host).is_some_and(|service| self.composed.services.contains_key(&service.name))
+    }
+
+    /// The names that Compose gives to containers, such as `shop-db-1`.
+    pub fn container_names(&self) -> Vec<(String, HostIx)> {
+        let mut names = Vec::new();
+        for service in &self.services {
+            let composed = self.composed.services.get(&service.name);
+            let Some(prefix) = composed.and_then(|composed| composed.container_prefix.as_ref()) else {
+                continue;
+            };
+            names.extend(
+                service.hosts.iter().zip(1..).map(|(host, number)| (format!("{prefix}-{number}"), *host)),
+            );
+        }
+        names
+    }
+
+    /// The key under which an artifact records the image of a host. The name of the image may depend on the checkout.
+    pub fn image_key(host: &str) -> String {
+        format!("config_for.{host}.image")
+    }
+
+    pub(crate) fn is_image_key(key: &str) -> bool {
+        key.starts_with("config_for.") && key.ends_with(".image")
     }
 
     /// The service that `[nodes]` stands for, if the file has that.
@@ -289,9 +326,12 @@ impl Stack {
             config.entries.retain(|entry| entry.key != keys::FAULTS.name);
         }
 
+        // The artifacts of 0.1.3 have only the name of the image.
+        let pinned =
+            self.hosts.get(host.0).and_then(|(name, _)| self.pinned_images.get(&Self::image_key(name)));
         for entry in config.entries.iter_mut().filter(|entry| entry.key == "image") {
             if let Value::Text(image) = &mut entry.node.value
-                && let Some(digest) = self.pinned_images.get(image)
+                && let Some(digest) = pinned.or(self.pinned_images.get(image))
             {
                 image.clone_from(digest);
             }

@@ -116,12 +116,20 @@ impl Stack {
     }
 
     fn check_name(&self, name: &str, span: Span, problems: &mut Problems) {
-        let mut taken = self.names().chain(SYMBOLS.iter().map(|symbol| symbol.name)).chain(["localhost"]);
-        if let Err(why) = id(name) {
+        let mut taken = self.names().chain(["localhost"]);
+
+        // The drill cannot rename a service of the Compose file.
+        let is_composed = self.composed.services.contains_key(name);
+        let is_symbol = !is_composed && SYMBOLS.iter().any(|symbol| symbol.name == name);
+        let begins_with_digit = name.starts_with(|char: char| char.is_ascii_digit());
+
+        if let Err(why) =
+            id(&if is_composed && begins_with_digit { format!("a{name}") } else { name.to_owned() })
+        {
             problems
                 .add(span, format!("{name:?} cannot be a name: {why}"), "here")
                 .help(format!("a name is {}", Kind::ID.wants));
-        } else if taken.any(|taken| taken == name) {
+        } else if is_symbol || taken.any(|taken| taken == name) {
             problems
                 .add(span, format!("the name `{name}` is taken"), "means something else")
                 .help("choose another: services, their hosts, clients, roles and targets such as `any` share their names");

@@ -1,0 +1,215 @@
+//! The mounts of a container: bind mounts, volumes, tmpfs, and which of them are read-only.
+//!
+//! Most mounts are ordinary directory entries. The mount table has those that cross between the container's disk and a
+//! [shared volume](super::shared), which other containers must not see.
+//!
+//! Absent: a separate identity for each mount. A shared directory that one container mounts twice has one path, and is writable if either
+//! mount is.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::os::unix::ffi::OsStrExt;
+use std::path::{Path, PathBuf};
+
+use firedrill_image::{Image, NodeId};
+
+use super::inode::Lower;
+use super::lower::inode_of;
+use super::{Body, Directory, FileSystem, Ino, Name, Pin};
+use crate::container::{Root, Volume};
+
+#[derive(Default)]
+pub(super) struct Mounts {
+    /// What is mounted in each directory. These entries hide those of the directory itself.
+    table: BTreeMap<Ino, BTreeMap<Name, Pin>>,
+    /// Where this container has the root of each shared mount.
+    locations: BTreeMap<Ino, (Ino, Name)>,
+    /// Whether each mount is writable, by its root. Empty if all are.
+    writable: BTreeMap<Ino, bool>,
+    /// The directories of the image that volumes cover, by mount point.
+    covered: BTreeMap<PathBuf, NodeId>,
+    /// Shared volumes, each with the directory of the image that it starts from.
+    pub(super) to_populate: Vec<(Ino, NodeId)>,
+}
+
+impl Mounts {
+    pub(super) fn get(&self, parent: Ino, name: &[u8]) -> Option<Ino> {
+        self.table.get(&parent)?.get(name).map(Pin::ino)
+    }
+
+    /// The known entries of a directory as this container sees them, in the order of their names.
+    pub(super) fn entries(&self, ino: Ino, directory: &Directory) -> Vec<(Name, Ino)> {
+        let own = directory.entries.iter().filter_map(|(name, entry)| Some((name.clone(), (*entry)?)));
+        let Some(mounted) = self.table.get(&ino) else { return own.collect() };
+
+        let mut all: BTreeMap<Name, Ino> = own.collect();
+        all.extend(mounted.iter().map(|(name, pin)| (name.clone(), pin.ino())));
+        all.into_iter().collect()
+    }
+}
+
+impl FileSystem {
+    /// Sets up the disk of a container. What it gets of the real machine belongs to `owner`.
+    pub(crate) fn format_container(&mut self, root: &Root, owner: u32) {
+        self.root = Some(root.clone());
+        self.add(inode_of(&root.image, Image::ROOT));
+        self[Self::ROOT].links = 1;
+        self.mount_kernel();
+
+        for path in root.mount_points() {
+            if let Some(Directory { lower: Some(Lower::Image(id)), .. }) =
+                self.find(path).and_then(|ino| self.directory(ino))
+            {
+                let id = *id;
+                self.mounts.covered.insert(path.to_owned(), id);
+            }
+        }
+
+        self.owner = owner;
+        self.mount_tmpfs(Path::new("/dev/shm"), Directory::default(), 0o1777);
+        for path in root.mount_points() {
+            self.mount(path, root);
+        }
+        self.note_read_only_mounts(root);
+
+        let working_dir = self.make_directories(&root.working_dir);
+        self.aliased.push(working_dir);
+    }
+
+    /// Empties each tmpfs of a container. The mounts inside keep their files.
+    pub(super) fn remount_tmpfs(&mut self, root: &Root) {
+        let tmpfs: BTreeSet<&Path> =
+            root.tmpfs.iter().map(PathBuf::as_path).chain([Path::new("/dev/shm")]).collect();
+
+        for path in tmpfs {
+            self.replace_mount(path, root, |fs| fs.mount_tmpfs(path, Directory::default(), 0o1777));
+        }
+    }
+
+    /// Replaces what is at a path. The mounts below that path stay.
+    pub(super) fn replace_mount(&mut self, path: &Path, root: &Root, replace: impl FnOnce(&mut Self)) {
+        let mut nested = Vec::new();
+        for inner in root.mount_points().into_iter().filter(|inner| inner.starts_with(path) && *inner != path)
+        {
+            nested.extend(self.find(inner).map(|ino| (inner, self[ino].pin())));
+        }
+
+        replace(self);
+
+        for (inner, pin) in nested {
+            if self.find(inner) != Some(pin.ino()) {
+                self.mounts.locations.remove(&pin.ino());
+                self.mount_at(inner, pin.ino());
+            }
+        }
+        self.note_read_only_mounts(root);
+    }
+
+    fn mount(&mut self, path: &Path, root: &Root) -> Option<()> {
+        let covered = self.mounts.covered.get(path).copied();
+
+        if let Some(shared) = root.shared.get(path)
+            && let Some(ino) = self.open_volume(shared)
+        {
+            if matches!(shared.volume, Volume::Name(_)) && !shared.nocopy {
+                self.mounts.to_populate.extend(covered.map(|id| (ino, id)));
+            }
+            self.mount_at(path, ino);
+        } else if let Some(source) = root.mounts.get(path) {
+            let inode = self.real_inode(source.parent()?, source.file_name()?.as_bytes())?;
+            let pin = self.add(inode);
+            self.mount_at(path, pin.ino());
+        } else if root.tmpfs.iter().any(|tmpfs| tmpfs == path) {
+            self.mount_tmpfs(path, Directory::default(), 0o1777);
+        } else if !root.mount_points().iter().any(|outer| path.starts_with(outer) && *outer != path) {
+            self.make_directories(path);
+        } else if let Some(id) = covered {
+            // A volume begins with the files of the image even inside another mount: `node_modules` is often kept that way.
+            let pin = self.add(inode_of(&root.image, id));
+            self.mount_at(path, pin.ino());
+        } else {
+            let (parent, name) = self.mount_point(path);
+            self.install_in(parent, &name, Body::Directory(Directory::default()), 0o755);
+        }
+        Some(())
+    }
+
+    fn mount_at(&mut self, path: &Path, ino: Ino) {
+        let (parent, name) = self.mount_point(path);
+        self.place(parent, &name, ino);
+    }
+
+    /// Shows an inode under a name, to this host alone.
+    pub(super) fn place(&mut self, parent: Ino, name: &[u8], ino: Ino) {
+        if !ino.is_shared() && !parent.is_shared() && !self.is_mount_point(parent, name) {
+            self.set_entry(parent, name, Some(ino));
+            return;
+        }
+
+        if !ino.is_shared() {
+            let inode = &mut self[ino];
+            inode.links = 1;
+            inode.parent = parent;
+            inode.name = name.to_vec();
+        } else if !self.mounts.locations.keys().any(|outer| self.is_within(ino, *outer)) {
+            self.mounts.locations.insert(ino, (parent, name.to_vec()));
+        }
+
+        let pin = self[ino].pin();
+        self.mounts.table.entry(parent).or_default().insert(name.to_vec(), pin);
+    }
+
+    pub(crate) fn is_mount_point(&self, parent: Ino, name: &[u8]) -> bool {
+        self.mounts.get(parent, name).is_some()
+    }
+
+    /// The directory and the name under which this host has an inode.
+    pub(crate) fn location(&self, ino: Ino) -> (Ino, &[u8]) {
+        match self.mounts.locations.get(&ino) {
+            Some((parent, name)) => (*parent, name),
+            None => (self[ino].parent, &self[ino].name),
+        }
+    }
+
+    /// The entry that a mount replaces. Like Linux, it follows a symbolic link.
+    pub(super) fn mount_point(&mut self, path: &Path) -> (Ino, Name) {
+        if let Some(ino) = self.find(path).filter(|ino| *ino != Self::ROOT && self[*ino].links == 1) {
+            let (parent, name) = self.location(ino);
+            return (parent, name.to_vec());
+        }
+
+        let parent = self.make_directories(path.parent().unwrap_or(path));
+        (parent, path.file_name().unwrap_or_default().as_bytes().to_vec())
+    }
+
+    fn note_read_only_mounts(&mut self, root: &Root) {
+        if root.read_only.is_empty() {
+            return;
+        }
+
+        let mut paths = root.mount_points();
+        paths.extend(root.read_only.iter().map(PathBuf::as_path));
+        paths.extend(["/", "/dev"].map(Path::new));
+
+        self.mounts.writable.clear();
+        for path in paths {
+            let Some(ino) = self.find(path) else { continue };
+            *self.mounts.writable.entry(ino).or_default() |=
+                !root.read_only.iter().any(|listed| listed == path);
+        }
+    }
+
+    /// Whether a change of this inode fails with `EROFS`.
+    pub(crate) fn is_read_only(&self, ino: Ino) -> bool {
+        let is_anonymous = self[ino].is_volatile && self[ino].links == 0;
+        if self.mounts.writable.is_empty() || is_anonymous {
+            return false;
+        }
+
+        let lineage = std::iter::successors(Some(ino), |ino| (*ino != Self::ROOT).then(|| self[*ino].parent));
+        let same_device = lineage.take_while(|above| above.is_shared() == ino.is_shared());
+        let mut mounts = same_device.filter_map(|above| self.mounts.writable.get(&above).copied());
+
+        let is_writable = if ino.is_shared() { mounts.max() } else { mounts.next() };
+        is_writable == Some(false)
+    }
+}

@@ -1,0 +1,247 @@
+//! Volumes that services share while they run, and read-only mounts.
+
+use std::fs;
+use std::process::Command;
+
+use serde_json::{Value, json};
+
+use super::compose::{service, stack, volume};
+use super::images::{has_busybox, printed};
+use super::{Stack, assert_has, has_python};
+
+/// `a` has the volume at /x, and `b` at /deep/y. Their scripts start with the drill.
+fn pair(a: &str, b: &str, more: &str) -> Stack {
+    let user = |script: &str, target| {
+        service(
+            &format!("sleep 1.5; {script}; sleep 1000"),
+            json!({ "volumes": volume(target, false), "working_dir": target }),
+        )
+    };
+    stack(&json!({ "a": user(a, "/x"), "b": user(b, "/deep/y") }), more)
+}
+
+/// Two clients that run the Python of this machine in one volume.
+fn python_pair(a: &str, b: &str) -> Stack {
+    let client = |name: &str, command: &str| {
+        format!(
+            "[client.{name}]
+image = 'image.tar'
+program = 'sh /start'
+files.'/start' = '''alias python='/usr/bin/python3 -S'\n{command}\n'''
+mounts = {{ '/usr' = '/usr', '/lib' = '/lib', '/lib64' = '/lib64', '/test' = '.' }}
+shared_volumes.'/{name}'.name = 'data'
+working_dir = '/{name}'
+"
+        )
+    };
+
+    let clients = client("a", a) + &client("b", b);
+    Stack::new(&format!("liveness.settle_within = '1h'\nservice.idle.program = 'sleep 9999'\n{clients}"))
+        .with_image(&json!({}), "")
+}
+
+fn bind(source: &str, target: &str) -> Value {
+    json!({ "type": "bind", "source": source, "target": target })
+}
+
+#[test]
+fn a_power_loss_of_every_container_loses_nothing_in_their_volume() {
+    if !has_busybox() {
+        return;
+    }
+
+    let writer = "test -e done || { mkdir d; echo one >d/new; mv d/new done; }";
+    let reader = "sleep 0.1; echo = $(cat done); cd -P d/../..; echo = $PWD $(ls)";
+    let run =
+        pair(writer, reader, "[config]\npower_loss = 'lost'\n[[step]]\nat = '1s'\nrestart = ['a', 'b']")
+            .run(0);
+
+    assert_eq!(printed(&run), ["0 b one", "0 b /deep y", "2 b one", "2 b /deep y"]);
+}
+
+#[test]
+fn separate_gives_each_host_its_own_volume() {
+    if !has_busybox() {
+        return;
+    }
+
+    assert_eq!(
+        printed(&pair("touch a", "sleep 1; touch b; echo = *", "separate = ['static']").run(0)),
+        ["1 b b"]
+    );
+}
+
+#[test]
+fn the_first_image_by_dependencies_fills_a_volume_that_others_may_only_read() {
+    if !has_busybox() {
+        return;
+    }
+
+    let after = json!({ "web": { "condition": "service_started" } });
+    let services = json!({
+    "proxy": service("echo = $(ls /srv) $(touch /srv/new 2>&1); sleep 100", json!({ "volumes": volume("/srv", true), "depends_on": after })),
+    "web": service("touch /app/made; sleep 100", json!({ "volumes": volume("/app", false) })),
+    });
+
+    assert_eq!(
+        printed(&stack(&services, "").with_image(&json!({}), "mkdir srv; touch srv/welcome").run(0)),
+        ["0 proxy made modules two touch: /srv/new: Read-only file system"]
+    );
+}
+
+#[test]
+fn bind_mounts_that_overlap_are_shared_except_for_what_is_mounted_inside() {
+    if !has_busybox() {
+        return;
+    }
+
+    let private = json!({ "type": "volume", "target": "/app/modules" });
+    let services = json!({
+    "a": service("cd /app; echo up >media/load; touch modules/own; echo = modules/*; sleep 100", json!({ "volumes": [bind("src", "/app"), private] })),
+    "b": service("sleep 2.5; echo = $(cat /media/load); sleep 100", json!({ "volumes": [bind("src/media", "/media")] })),
+    "c": service("sleep 3.5; echo = $(find /all -type f); sleep 100", json!({ "volumes": [bind("./src/", "/all")] })),
+    });
+    let stack = stack(&services, "");
+    fs::create_dir_all(stack.0.join("src/media")).unwrap();
+
+    assert_eq!(printed(&stack.run(0)), ["0 a modules/one modules/own", "1 b up", "2 c /all/media/load"]);
+    assert!(!stack.0.join("src/media/load").exists());
+}
+
+#[test]
+fn a_database_inside_a_mounted_checkout_keeps_its_own_disk() {
+    if !has_busybox() {
+        return;
+    }
+
+    let mut db = service(
+        "sleep 1.5; echo = has $(cat /data/row); echo row >/data/row; sleep 100",
+        json!({ "volumes": [bind("./db", "/data")] }),
+    );
+    db["image"] = "redis".into();
+    let services =
+        json!({ "db": db, "web": service("sleep 100", json!({ "volumes": [bind(".", "/app")] })) });
+    let run = stack(
+        &services,
+        "[service.db]\nimage = 'image.tar'\ndependency = true\n[[step]]\nat = '1s'\nrestart = 'db'",
+    )
+    .run(0);
+
+    assert_eq!(printed(&run), ["0 db has", "2 db has"]);
+    assert_has(&run["basis"], "/data of `db` is on its own disk");
+}
+
+#[test]
+fn a_read_only_container_writes_only_to_its_mounts() {
+    if !has_busybox() {
+        return;
+    }
+
+    let script = "echo = $(for d in / /app /run /dev /dev/shm /x; do touch $d/f 2>/dev/null && echo $d; done) $(chmod 0 /app/two 2>&1); sleep 100";
+    let services = json!({ "a": service(script, json!({ "read_only": true, "tmpfs": ["/run"], "volumes": volume("/x", false) })) });
+
+    let run = stack(&services, "[[step]]\nat = '1s'\nrestart = 'a'").run(0);
+    assert_eq!(
+        printed(&run),
+        [0, 1]
+            .map(|second| format!("{second} a /run /dev /dev/shm /x chmod: /app/two: Read-only file system"))
+    );
+    assert_eq!(
+        printed(&stack(&services, "ignore = ['a.read_only']").run(0)),
+        ["0 a / /app /run /dev /dev/shm /x"]
+    );
+}
+
+#[test]
+fn a_fifo_between_two_containers_has_no_verdict() {
+    if !has_busybox() {
+        return;
+    }
+
+    pair("mkfifo pipe; cat pipe", "sleep 1; echo >pipe", "")
+        .assert_refused("run stack.toml", "shares the FIFO pipe with a");
+    pair("mkfifo pipe; cat pipe & echo >pipe", "true", "").run(0);
+}
+
+#[test]
+fn a_unix_socket_between_two_containers_has_no_verdict() {
+    if !has_busybox() || !has_python() {
+        return;
+    }
+
+    let start = "python -c 'import _socket, time; s = _socket.socket(1)";
+    python_pair(
+        &format!("{start}; s.bind(\"sock\"); s.listen(); time.sleep(2)'"),
+        &format!("sleep 1; {start}; s.connect(\"sock\")'"),
+    )
+    .assert_refused("run stack.toml", "shares the Unix socket sock with a");
+}
+
+#[test]
+fn a_lock_blocks_another_container_until_its_holder_unlocks_or_dies() {
+    if !has_busybox() || !has_python() {
+        return;
+    }
+
+    let lock = "python -c 'import fcntl, time; f = open(\"lock\", \"w\"); fcntl.flock(f, 2); print(\"= locked\"); time.sleep(3)'";
+    let stack = python_pair(lock, &format!("sleep 1; {lock}"));
+    assert_eq!(printed(&stack.run(0)), ["0 a locked", "3 b locked"]);
+
+    let killed = stack.read("stack.toml") + "[[step]]\nat = '2s'\nkill = 'a'\nfor = '2s'";
+    assert_eq!(
+        printed(&stack.with("stack.toml", &killed).run(0)),
+        ["0 a locked", "2 b locked", "5 a locked"]
+    );
+}
+
+#[test]
+fn record_locks_of_two_containers_detect_their_deadlock() {
+    if !has_busybox() || !has_python() {
+        return;
+    }
+
+    let cross = |own: u8| {
+        format!(
+            "python -c 'import fcntl, time; f = open(\"lock\", \"w\"); fcntl.lockf(f, 2, 1, {own}); time.sleep(1 + {own}); \
+             fcntl.lockf(f, 2, 1, 1 - {own})'; echo = $?"
+        )
+    };
+
+    let mut ends = printed(&python_pair(&cross(0), &cross(1)).run(0));
+    ends.sort();
+    assert_eq!(ends, ["2 a 0", "2 b 1"]);
+}
+
+#[test]
+fn inotify_reports_what_another_container_does() {
+    if !has_busybox() || !has_python() {
+        return;
+    }
+
+    let watch = "python -c 'import ctypes, os; c = ctypes.CDLL(None); fd = c.inotify_init(); c.inotify_add_watch(fd, b\".\", 0x80); \
+                 print(\"=\", os.read(fd, 99)[16:20].decode())'";
+
+    assert_eq!(printed(&python_pair(watch, "touch new; sleep 2; mv new done; sleep 2").run(0)), ["2 a done"]);
+}
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn seeded_operations_of_two_services_agree_with_two_native_processes() {
+    if !has_busybox() || !has_python() {
+        return;
+    }
+
+    let seeds = std::env::var("FIREDRILL_TEST_CALLS").unwrap_or("0..10".to_owned()).replace("..", " ");
+    let stack = python_pair(
+        &format!("sleep 1; python /test/operations.py compare {seeds}"),
+        "python /test/operations.py serve",
+    )
+    .with("operations.py", include_str!("volume_operations.py"));
+
+    let mut native = Command::new("/usr/bin/python3");
+    native.args(["operations.py", "record"]).args(seeds.split(' ')).current_dir(&stack.0);
+    let expected = String::from_utf8(native.output().unwrap().stdout).unwrap();
+    assert!(expected.contains("EAGAIN"), "no locks conflict: {expected}");
+
+    assert_has(&stack.with("expected", &expected).run(0)["timeline"], "= agreed");
+}
