@@ -82,6 +82,7 @@ fn only_an_awaited_health_check_has_to_pass_and_it_gets_its_interval() {
     assert_has(&with(health("false", "30s"), "started").run(0)["basis"], "its health check fails");
     assert_has(&with(health("false", "30s"), "healthy").run(3)["violation"], "db is not ready");
     assert_has(&with(health("true", "1h0m0s"), "started").run(0)["timeline"], "took 3");
+    assert_has(&with(json!({ "test": ["CMD", "curl"] }), "started").run(0)["basis"], "`curl` is missing");
     with(health("true", "5m0s"), "healthy").run(0);
 }
 

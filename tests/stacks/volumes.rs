@@ -245,3 +245,57 @@ fn seeded_operations_of_two_services_agree_with_two_native_processes() {
 
     assert_has(&stack.with("expected", &expected).run(0)["timeline"], "= agreed");
 }
+
+#[test]
+fn a_check_sees_the_volume_from_a_client_or_from_a_finished_job() {
+    if !has_busybox() {
+        return;
+    }
+
+    let check = "[[check]]\nname = 'clean'\nafter_recovery = 'test ! -e /v/bad'";
+    let web = |volumes: Value| service("sleep 2; touch /v/bad; sleep 100", json!({ "volumes": volumes }));
+    let from_client = |volumes, mount: &str| {
+        stack(
+            &json!({ "web": web(volumes) }),
+            &format!(
+                "[client.c]\nimage = 'image.tar'\nprogram = 'sleep 1'\nshared_volumes.'/v'.{mount}\n{check}"
+            ),
+        )
+    };
+
+    assert_has(&from_client(volume("/v", false), "name = 'static'").run(1)["violation"], "clean");
+    assert_has(&from_client(json!([bind(".", "/v")]), "source = '.'").run(1)["violation"], "clean");
+    from_client(volume("/v", false), "name = 'statik'")
+        .assert_refused("run stack.toml", "nothing else mounts");
+
+    let mut services = json!({ "job": service("true", json!({ "volumes": volume("/v", false) })), "web": web(volume("/v", false)) });
+    services["web"]["depends_on"] = json!({ "job": { "condition": "service_completed_successfully" } });
+    assert_has(&stack(&services, check).run(1)["violation"], "clean");
+}
+
+#[test]
+fn a_job_that_nothing_awaits_runs_beside_the_users_of_its_volume() {
+    if !has_busybox() {
+        return;
+    }
+
+    let job = "until test -e up; do sleep 1; done; echo = done; exit";
+
+    assert_eq!(printed(&pair(job, "touch up", "[service.a]\nends = true").run(0)), ["0 a done"]);
+}
+
+#[test]
+fn a_subpath_is_resolved_when_its_container_starts() {
+    if !has_busybox() {
+        return;
+    }
+
+    let mut part = volume("/app/config", true);
+    part[0]["volume"] = json!({ "subpath": "made" });
+    let services = json!({
+    "a": service("echo = generated >/v/made; sleep 100", json!({ "volumes": volume("/v", false) })),
+    "b": service("cat /app/config; sleep 100", json!({ "volumes": part, "depends_on": { "a": { "condition": "service_started" } } })),
+    });
+
+    assert_eq!(printed(&stack(&services, "").run(0)), ["0 b generated"]);
+}

@@ -1,6 +1,7 @@
 //! The keys of a service that has an `image`.
 
 use std::collections::BTreeMap;
+use std::num::NonZeroU16;
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 
@@ -78,7 +79,7 @@ pub(crate) struct Keys {
     #[serde(default)]
     read_only_paths: Vec<PathBuf>,
     #[serde(default)]
-    expose: Vec<u16>,
+    expose: Vec<NonZeroU16>,
     #[serde(default)]
     wait_for_listener: bool,
     #[serde(default)]
@@ -138,16 +139,18 @@ struct SharedKeys {
 
 impl SharedKeys {
     fn into_mount(self) -> Result<SharedMount, String> {
-        let volume = match (self.name, self.source) {
-            (Some(name), None) => Volume::Name(name),
+        let (volume, base) = match (self.name, self.source) {
+            (Some(name), None) => (Volume::Name(name), PathBuf::new()),
             // Docker creates a missing source as an empty directory.
-            (None, Some(source)) if !Path::new(&source).exists() => Volume::Source(source.into()),
-            (None, Some(source)) => Volume::Source(RealPath::try_from(source)?.0),
+            (None, Some(source)) if source.starts_with('/') && !Path::new(&source).exists() => {
+                (Volume::Machine, source.into())
+            }
+            (None, Some(source)) => (Volume::Machine, RealPath::try_from(source)?.0),
             _ => return Err("each entry of `shared_volumes` needs either `name` or `source`".to_owned()),
         };
 
-        let subpath: PathBuf =
-            self.subpath.components().filter(|component| *component != Component::CurDir).collect();
+        let components = base.components().skip(1).chain(self.subpath.components());
+        let subpath: PathBuf = components.filter(|component| *component != Component::CurDir).collect();
         if !subpath.components().all(|component| matches!(component, Component::Normal(_))) {
             return Err(format!(
                 "the `subpath` {} leaves its volume; write a relative path without `..`",
@@ -221,7 +224,7 @@ impl Keys {
         }
 
         let mut awaited_ports = if self.wait_for_listener {
-            [&self.expose[..], &config.exposed_ports].concat()
+            self.expose.iter().map(|port| port.get()).chain(config.exposed_ports.clone()).collect()
         } else {
             Vec::new()
         };

@@ -42,8 +42,8 @@ impl Root {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Volume {
     Name(String),
-    /// A path of the real machine, whose files it starts with.
-    Source(PathBuf),
+    /// The files of the real machine. All bind mounts are parts of this one volume, so those that overlap agree.
+    Machine,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

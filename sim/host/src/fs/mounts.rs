@@ -77,12 +77,39 @@ impl FileSystem {
 
     /// Empties each tmpfs of a container. The mounts inside keep their files.
     pub(super) fn remount_tmpfs(&mut self, root: &Root) {
-        let tmpfs: BTreeSet<&Path> =
-            root.tmpfs.iter().map(PathBuf::as_path).chain([Path::new("/dev/shm")]).collect();
+        let shared_memory = Path::new("/dev/shm");
+        let mut tmpfs: BTreeSet<&Path> = root.tmpfs.iter().map(PathBuf::as_path).collect();
+        if !root.shared.contains_key(shared_memory) {
+            tmpfs.insert(shared_memory);
+        }
 
         for path in tmpfs {
             self.replace_mount(path, root, |fs| fs.mount_tmpfs(path, Directory::default(), 0o1777));
         }
+    }
+
+    /// Docker resolves the source of each mount when a container starts, and another one may have created or replaced it.
+    pub(crate) fn resolve_shared_mounts(&mut self) {
+        let Some(root) = self.sharing_host.and_then(|_| self.root.clone()) else { return };
+
+        for (path, mount) in &root.shared {
+            if let Some(ino) = self.open_volume(mount)
+                && self.find(path) != Some(ino)
+            {
+                self.replace_mount(path, &root, |fs| fs.mount_at(path, ino));
+                self.aliased[0] = self.make_directories(&root.working_dir);
+            }
+        }
+    }
+
+    /// The lines of `/proc/mounts` for shared volumes.
+    pub(crate) fn shared_mount_lines(&self) -> String {
+        let paths = self.root.iter().flat_map(|root| root.shared.keys());
+        paths
+            .map(|path| {
+                format!("/dev/sdb {} ext4 rw,relatime 0 0\n", path.to_string_lossy().replace(' ', "\\040"))
+            })
+            .collect()
     }
 
     /// Replaces what is at a path. The mounts below that path stay.
@@ -107,7 +134,9 @@ impl FileSystem {
     fn mount(&mut self, path: &Path, root: &Root) -> Option<()> {
         let covered = self.mounts.covered.get(path).copied();
 
+        // Another service may have to create a subpath first.
         if let Some(shared) = root.shared.get(path)
+            && (shared.volume == Volume::Machine || shared.subpath.as_os_str().is_empty())
             && let Some(ino) = self.open_volume(shared)
         {
             if matches!(shared.volume, Volume::Name(_)) && !shared.nocopy {

@@ -9,6 +9,7 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::ffi::OsStrExt;
+use std::path::Path;
 use std::sync::Arc;
 
 use firedrill_image::{Image, Kind, NodeId};
@@ -98,6 +99,9 @@ impl FileSystem {
             None => self.create_volume(&mount.volume)?,
         };
 
+        if mount.volume == Volume::Machine {
+            self.temporary.show_target(Path::new("/"), mount.subpath.as_os_str().as_bytes());
+        }
         for name in mount.subpath.iter().map(OsStrExt::as_bytes) {
             ino = self.lookup_unmounted(ino, name).unwrap_or_else(|| self.make_directory(ino, name));
         }
@@ -105,13 +109,11 @@ impl FileSystem {
     }
 
     fn create_volume(&mut self, volume: &Volume) -> Option<Ino> {
-        let empty = || Inode::new(Body::Directory(Directory::default()), 0o755, (0, 0), age());
-        let mut inode = match volume {
-            Volume::Name(_) => empty(),
-            Volume::Source(path) => self
-                .real_inode(path.parent()?, path.file_name()?.as_bytes())
-                .unwrap_or_else(|| Inode { is_owned_by_all: true, ..empty() }),
-        };
+        let is_real = *volume == Volume::Machine;
+        let directory = Directory::over(is_real.then(|| Path::new("/").into()));
+
+        let mut inode = Inode::new(Body::Directory(directory), 0o755, (0, 0), age());
+        inode.is_owned_by_all = is_real;
         inode.volume = Some(self.volumes.as_ref()?.roots.len() as u32);
         inode.links = 1;
 

@@ -204,7 +204,8 @@ impl Kernel {
                 self.log("no process is a fork of its parent, so none is a worker")
             }
             (None, Blow::CorruptFile(part) | Blow::TruncateFile(part, _)) if !part.is_empty() => {
-                self.log(&format!("no file that programs have written has {part} in its path"));
+                let except = if self.fs.sharing_host.is_some() { ", except on shared volumes" } else { "" };
+                self.log(&format!("no file that programs have written has {part} in its path{except}"));
             }
             (None, _) => {}
         }

@@ -322,7 +322,7 @@ impl Kernel {
             "cgroup" => "0::/\n".to_owned(),
             "children" => self.children_of(pid).iter().map(|child| format!("{child} ")).collect(),
             "io" => "rchar wchar syscr syscw read_bytes write_bytes cancelled_write_bytes".split(' ').map(|name| format!("{name}: 0\n")).collect(),
-            "mounts" => MOUNTS.to_owned(),
+            "mounts" => MOUNTS.to_owned() + &self.fs.shared_mount_lines(),
             "mountinfo" => "1 0 8:1 / / rw,relatime - ext4 /dev/sda1 rw\n2 1 0:22 / /proc rw - proc proc rw\n3 1 0:23 / /dev/shm rw - tmpfs tmpfs rw\n4 1 0:23 / /run rw - tmpfs tmpfs rw\n".to_owned(),
             "oom_score_adj" => format!("{}\n", process.settings.get(&Inherited::OOM_SCORE_ADJ).map_or(0, |score| score.cast_signed())),
             "limits" => {

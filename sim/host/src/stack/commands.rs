@@ -25,6 +25,8 @@ pub(super) struct Command {
     pub(super) args: Option<Vec<String>>,
     /// What was replaced in the text, for the message of a failure.
     pub(super) substitutions: String,
+    /// Whether the drill goes on if its program cannot be started. It then never ends.
+    pub(super) may_be_missing: bool,
     pub(super) delay: Duration,
     pub(super) timeout: Duration,
     /// The step that has an effect if it succeeds, or fails the drill.
@@ -37,6 +39,7 @@ impl Command {
             task,
             text: text.to_owned(),
             args: None,
+            may_be_missing: false,
             substitutions: String::new(),
             delay: Duration::ZERO,
             timeout,
@@ -164,7 +167,12 @@ impl Commands {
         let now = kernel.clock.now();
         for (_, command) in self.waiting.extract_if(.., |(due, _)| *due <= now) {
             let args = command.args.clone().unwrap_or_else(|| command_line(&command.text, kernel));
-            let Some((job, _)) = start(&args, false, launch, kernel) else { continue };
+            let started = if command.may_be_missing {
+                kernel.start_job(&args, launch, false).ok()
+            } else {
+                start(&args, false, launch, kernel)
+            };
+            let Some((job, _)) = started else { continue };
             let deadline = Some(now.after(command.timeout));
             self.running.insert(
                 job,

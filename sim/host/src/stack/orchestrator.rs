@@ -349,6 +349,8 @@ impl Orchestrator<Host> for Orchestration {
         if phase == Phase::Recovery {
             self.checks.faults_end = Some(sim.now());
             self.warn_of_silence();
+        } else if phase == Phase::Checks {
+            self.return_volumes(sim);
         }
         if let Some(how) =
             self.unknown_dequeue.as_ref().filter(|_| phase == Phase::Checks && !self.has_dequeued)

@@ -30,14 +30,25 @@ impl Host {
         self.is_running() && !self.is_ready() && self.config.is_probe_optional()
     }
 
-    /// Why the program may still be in its first boot. The set-up waits for this only for a while.
+    /// Why the program may still be in its first boot, and how to skip that wait.
     pub(in crate::stack) fn sign_of_booting(&self) -> Option<String> {
-        if self.config.health.is_some() && self.fails_optional_probe() {
-            return Some(format!("its health check fails, {}", self.probed()));
+        if let Some(health) = &self.config.health
+            && self.fails_optional_probe()
+        {
+            let how = if self.probed.is_empty() {
+                format!("as `{}` is missing or has not ended", health.args[0])
+            } else {
+                self.probed()
+            };
+            return Some(format!(
+                "its health check fails, {how}; to do without it, set `health_check.disable = true`"
+            ));
         }
 
         let lacks_listener = !self.config.awaited_ports.is_empty() && !self.has_awaited_listener();
-        lacks_listener.then(|| self.describe_missing_listener())
+        lacks_listener.then(|| {
+            self.describe_missing_listener() + "; if it is no server, set `wait_for_listener = false`"
+        })
     }
 
     /// How long Compose would wait for the health check.

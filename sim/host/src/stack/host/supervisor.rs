@@ -283,6 +283,7 @@ impl Host {
                     return false;
                 }
                 if let Some(command) = self.supervisor.prelude.pop_front() {
+                    self.kernel.fs.resolve_shared_mounts();
                     self.add_command(command);
                     return true;
                 }
@@ -325,7 +326,8 @@ impl Host {
             let health = self.config.health.as_ref();
             let timeout = health.map_or(PROBE_TIMEOUT, |health| health.timeout);
             let args = health.map(|health| health.args.clone());
-            let command = Command { delay, args, ..Command::new(Task::Ready, text, timeout) };
+            let may_be_missing = health.is_some_and(|health| health.is_optional);
+            let command = Command { delay, args, may_be_missing, ..Command::new(Task::Ready, text, timeout) };
             self.commands.cancel(Task::Ready, &mut self.kernel);
             self.add_command(command);
             self.is_ready = false;

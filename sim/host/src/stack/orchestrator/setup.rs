@@ -5,7 +5,9 @@ use std::sync::PoisonError;
 
 use firedrill::orchestrator::{Observation, Task};
 use firedrill::say::time;
-use firedrill::scenario::stack::{Condition, SETUP, START_WITHIN, Section, Service, Stack, VolumeCopy};
+use firedrill::scenario::stack::{
+    CHECK, Condition, SETUP, START_WITHIN, Section, Service, Stack, VolumeCopy,
+};
 use firedrill_world::{Duration, HostIx, Instant};
 
 use super::{Orchestration, Sim, instruct};
@@ -153,6 +155,40 @@ impl Orchestration {
         Some(())
     }
 
+    /// A check on the host of a one-shot service has to see what became of the volume that it handed over.
+    pub(super) fn return_volumes(&mut self, sim: &mut Sim) {
+        let host_of = |name: &str| {
+            self.stack.services.iter().find(|service| service.name == name).map(|service| service.hosts[0])
+        };
+        let checks_on = |host| self.stack.checks.iter().filter(move |check| Some(check.host) == host);
+
+        let copies = &self.stack.composed.copies;
+        if copies.iter().all(|copy| checks_on(host_of(&copy.writer)).next().is_none()) {
+            return;
+        }
+
+        for copy in copies.iter().rev().filter(|copy| copy.may_change) {
+            let writer = host_of(&copy.writer);
+            let mut copy_back = || {
+                let mut reader = sim.machine_mut(host_of(&copy.reader)?)?.kernel();
+                reader.write_back_all_views();
+                let tree = reader.fs.copy_tree(copy.target.as_ref())?;
+                drop(reader);
+
+                sim.machine_mut(writer?)?.kernel().fs.mount_tree(copy.source.as_ref(), &tree);
+                Some(())
+            };
+
+            if copy_back().is_none() || checks_on(writer).any(|check| check.every.is_some()) {
+                let VolumeCopy { writer, source, reader, .. } = copy;
+                let why = format!(
+                    "{writer} has an old copy of {source}, which {reader} has taken over; run the check on another host"
+                );
+                self.observations.push(Observation::Missed(CHECK.name, why));
+            }
+        }
+    }
+
     /// Compose creates containers in the order of their dependencies, and the first image with files for a volume fills it.
     fn populate_volumes(&self, sim: &mut Sim) {
         let mut hosts: Vec<HostIx> = self.hosts().collect();
@@ -246,8 +282,7 @@ impl Orchestration {
 
         if let Some(why) = booting {
             let warning = format!(
-                "the set-up went on without {} after {}: {why}; if it needs longer, set `start_within`, and if it is no server, \
-                 `wait_for_listener = false`",
+                "the set-up went on without {} after {}: {why}; if it needs longer, set `start_within`",
                 service.name,
                 time(patience)
             );

@@ -130,7 +130,7 @@ impl Plan {
 
         writeln!(out)?;
         for places in &translation.shared {
-            writeln!(out, "These share their files, of which a power loss loses nothing: {places}.")?;
+            writeln!(out, "These share their files: {places}.")?;
         }
         if !translation.harmless.is_empty() {
             let keys = Vec::from_iter(translation.harmless.iter().map(String::as_str)).join(", ");

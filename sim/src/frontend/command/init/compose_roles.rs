@@ -10,7 +10,8 @@ use crate::scenario::compose::{Project, Purpose, Translation};
 
 /// Words in the name or the command of a service that runs once.
 const ONE_SHOT_WORDS: &str = "alembic bootstrap chmod chown collectstatic configurator createbucket createbuckets fixtures flyway init \
-    initdb initializer liquibase loaddata mc migrate migration migrations migrator mongoimport mongorestore psql seed seeder seeds setup";
+    initdb initializer liquibase loaddata mc migrate migration migrations migrator mongoimport mongorestore permissions \
+    psql seed seeder seeds setup";
 
 /// Words that show that a service stays, whatever else it does.
 const SERVER_WORDS: &str =

@@ -19,6 +19,7 @@ use self::model::says_what_to_run;
 pub(crate) use self::model::{Choices, Obstacle, Translation};
 pub use self::model::{Composed, Condition, VolumeCopy};
 pub(crate) use self::project::Project;
+pub(super) use self::volumes::refuse_unshared;
 use crate::file::{
     Entry, Fields, Key, Kind, Node, Problems, Span, Table, Value, key, need, suggestion, texts,
 };
@@ -104,7 +105,10 @@ pub(super) fn expand(sections: &mut Table, problems: &mut Problems) -> Option<Co
         }
     }
 
-    let translation = translate(&project, &Choices { omit, ignore, separate, overrides });
+    let translation = translate(
+        &project,
+        &Choices { omit, ignore, separate, overrides, shared: volumes::shared_entries(sections) },
+    );
     for Obstacle { what, help, .. } in translation.obstacles {
         problems.add(span, what, "in this Compose file").help(help);
     }

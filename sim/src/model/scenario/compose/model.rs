@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Map, Value as Json};
 
 use super::project::Project;
+use super::volumes::SharedEntry;
 use crate::file::{Entry, Table, Value};
 use crate::text::Secrets;
 
@@ -16,6 +17,8 @@ pub(crate) struct Choices<'t> {
     pub(super) separate: Vec<&'t str>,
     /// The drill's own `[service.NAME]` tables.
     pub(super) overrides: Option<&'t Table>,
+    /// The `shared_volumes` of the drill's own services and clients.
+    pub(super) shared: Vec<SharedEntry<'t>>,
 }
 
 impl Choices<'_> {
@@ -117,6 +120,8 @@ pub struct VolumeCopy {
     pub reader: String,
     /// Where that gets it.
     pub target: String,
+    /// Whether the reader can write to it.
+    pub may_change: bool,
 }
 
 pub(super) fn says_what_to_run(entry: &Entry) -> bool {

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use serde_json::{Value as Json, json};
 
 use super::images::Purpose;
-use super::model::{Choices, Translation, VolumeCopy};
+use super::model::{Choices, Condition, Translation, VolumeCopy};
 use super::project::{Project, items, text};
 use super::volumes::{Mount, Source, mounts};
 use crate::file::Value;
@@ -48,13 +48,19 @@ pub(super) fn resolve(project: &Project, choices: &Choices<'_>, translation: &mu
         groups.entry((&user.volume, top(user, &users, project, translation))).or_default().push(user);
     }
 
-    for ((_, top), group) in groups {
+    for ((volume, top), group) in groups {
+        let is_shared_with_drill = choices.shared.iter().any(|entry| match volume {
+            Some(name) => entry.name == Some(name),
+            None => {
+                entry.source.as_ref().is_some_and(|source| source.starts_with(top) || top.starts_with(source))
+            }
+        });
         let is_one_host = group.iter().all(|user| user.service == group[0].service && !user.has_replicas);
         let is_private = is_one_host && (group.len() == 1 || group[0].volume.is_none());
         let is_constant = group.iter().all(|user| user.mount.is_read_only && user.volume.is_none());
 
-        if !is_private && !is_constant && !hand_over(&group, translation) {
-            share(top, &group, translation);
+        if is_shared_with_drill || !is_private && !is_constant && !hand_over(&group, translation) {
+            share(&group, translation);
         }
     }
 }
@@ -90,7 +96,7 @@ fn top<'u>(
     &database.path
 }
 
-fn users<'p>(project: &'p Project, choices: &Choices<'_>, translation: &Translation) -> Vec<User<'p>> {
+fn users<'p>(project: &'p Project, choices: &Choices<'_>, translation: &mut Translation) -> Vec<User<'p>> {
     let mut users = Vec::new();
     let mut separate = choices.separate.clone();
 
@@ -115,6 +121,16 @@ fn users<'p>(project: &'p Project, choices: &Choices<'_>, translation: &Translat
             }
             users.push(User { service, mount, volume, path, ends, has_replicas });
         }
+    }
+
+    for name in choices
+        .separate
+        .iter()
+        .filter(|name| users.iter().all(|user| ![user.mount.written, user.mount.target].contains(name)))
+    {
+        translation.composed.warnings.push(format!(
+            "`separate` has {name:?}, which is neither a volume nor a mount point of any service"
+        ));
     }
 
     users.retain(|user| !separate.contains(&user.mount.written));
@@ -143,6 +159,20 @@ fn hand_over(users: &[&User<'_>], translation: &mut Translation) -> bool {
         return false;
     }
 
+    // A job that nothing awaits may itself wait for a reader. With this condition, a reader that needs its files gets a second start.
+    let is_awaited = |(writer, reader): &(&User<'_>, &User<'_>)| {
+        translation.services[writer.service].contains_key("ends")
+            || waits_for(reader.service, writer.service, translation)
+    };
+    if !handovers.iter().all(is_awaited) {
+        for (writer, reader) in handovers {
+            if !waits_for(reader.service, writer.service, translation) {
+                add_dependency(reader.service, writer.service, Some(Condition::Started), translation);
+            }
+        }
+        return false;
+    }
+
     for (writer, reader) in handovers {
         add_copy(writer, reader, translation);
     }
@@ -165,33 +195,40 @@ fn waits_for(service: &str, other: &str, translation: &Translation) -> bool {
     found.contains(&other)
 }
 
-fn add_copy(writer: &User<'_>, reader: &User<'_>, translation: &mut Translation) {
-    let keys = translation.services.entry(reader.service.to_owned()).or_default();
+fn add_dependency(service: &str, other: &str, condition: Option<Condition>, translation: &mut Translation) {
+    let keys = translation.services.entry(service.to_owned()).or_default();
     if let Json::Array(dependencies) = keys.entry("depends_on").or_insert(json!([])) {
-        dependencies.push(writer.service.into());
+        dependencies.push(other.into());
     }
-    if let Some(service) = translation.composed.services.get_mut(reader.service) {
-        service.conditions.remove(writer.service);
-    }
+
+    let conditions = &mut translation.composed.services.entry(service.to_owned()).or_default().conditions;
+    match condition {
+        Some(condition) => conditions.insert(other.to_owned(), condition),
+        None => conditions.remove(other),
+    };
+}
+
+fn add_copy(writer: &User<'_>, reader: &User<'_>, translation: &mut Translation) {
+    add_dependency(reader.service, writer.service, None, translation);
 
     translation.composed.copies.push(VolumeCopy {
         writer: writer.service.to_owned(),
         source: writer.mount.target.to_owned(),
         reader: reader.service.to_owned(),
         target: reader.mount.target.to_owned(),
+        may_change: !reader.mount.is_read_only,
     });
 }
 
-fn share(top: &Path, users: &[&User<'_>], translation: &mut Translation) {
+fn share(users: &[&User<'_>], translation: &mut Translation) {
     let mut places = Vec::new();
 
     for user in users {
-        let within = user.path.strip_prefix(top).expect("the top contains all mounts of its group");
         let mount = match &user.volume {
             Some(name) => {
                 json!({ "name": name, "subpath": user.path.to_string_lossy(), "nocopy": user.mount.nocopy })
             }
-            None => json!({ "source": top.to_string_lossy(), "subpath": within.to_string_lossy() }),
+            None => json!({ "source": user.path.to_string_lossy() }),
         };
 
         let keys = translation.services.entry(user.service.to_owned()).or_default();

@@ -4,7 +4,8 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value as Json;
 
-use super::project::{Project, items, text};
+use super::project::{Project, fields, items, text};
+use crate::file::{Entry, Problems, Span, Table, Value};
 
 /// Every container has these anyway.
 const USUAL_DEVICES: [&str; 4] = ["/dev/null", "/dev/random", "/dev/urandom", "/dev/shm"];
@@ -61,10 +62,73 @@ fn source(volume: &Json, project: &Project) -> Source {
         "tmpfs" => Source::Tmpfs,
         "bind" => bind(Path::new(name)),
         "volume" if name.is_empty() => Source::Anonymous,
-        "volume" if options.is_null() => Source::Named(name.to_owned(), subpath.into()),
+        "volume" if options.is_null() => Source::Named(first_key(name, project).to_owned(), subpath.into()),
         "volume" if is_bound => bind(&Path::new(text(&options["device"])).join(subpath)),
         "volume" => Source::Refused(format!("has `{name}`, whose `driver_opts` are not simulated")),
         kind => Source::Refused(format!("has one of the type {kind:?}, which is not simulated")),
+    }
+}
+
+/// Several keys of `volumes` may have the same `name`.
+fn first_key<'p>(key: &'p str, project: &'p Project) -> &'p str {
+    let name = &project.json["volumes"][key]["name"];
+    fields(&project.json["volumes"])
+        .find(|(_, other)| !name.is_null() && other["name"] == *name)
+        .map_or(key, |(first, _)| first)
+}
+
+/// An entry of `shared_volumes`.
+pub(super) struct SharedEntry<'t> {
+    pub(super) name: Option<&'t str>,
+    pub(super) source: Option<PathBuf>,
+    span: Span,
+    has_replicas: bool,
+}
+
+/// Those of all services and clients, and of the driver.
+pub(super) fn shared_entries(sections: &Table) -> Vec<SharedEntry<'_>> {
+    fn entries(entry: &Entry) -> &[Entry] {
+        if let Value::Table(table) = &entry.node.value { &table.entries } else { &[] }
+    }
+    fn get<'t>(entry: &'t Entry, key: &str) -> Option<&'t Entry> {
+        entries(entry).iter().find(|inner| inner.key == key)
+    }
+    fn string<'t>(entry: &'t Entry, key: &str) -> Option<&'t str> {
+        if let Value::Text(text) = &get(entry, key)?.node.value { Some(text) } else { None }
+    }
+
+    let named = ["service", "client"].into_iter().filter_map(|key| sections.get(key)).flat_map(entries);
+
+    let mut found = Vec::new();
+    for service in named.chain(sections.get("driver")) {
+        for mount in get(service, "shared_volumes").into_iter().flat_map(entries) {
+            found.push(SharedEntry {
+                name: string(mount, "name"),
+                source: string(mount, "source").and_then(|source| Path::new(source).canonicalize().ok()),
+                span: mount.node.span,
+                has_replicas: get(service, "replicas").is_some(),
+            });
+        }
+    }
+    found
+}
+
+/// A misspelt name would give a check an empty volume, in which it finds nothing wrong.
+pub(in crate::model::scenario) fn refuse_unshared(sections: &Table, problems: &mut Problems) {
+    let all = shared_entries(sections);
+
+    for entry in all.iter().filter(|entry| !entry.has_replicas) {
+        if let Some(name) = entry.name
+            && all.iter().filter(|other| other.name == entry.name).count() == 1
+        {
+            problems
+                .add(
+                    entry.span,
+                    format!("nothing else mounts the shared volume `{name}`"),
+                    "would not be shared",
+                )
+                .help("correct the name, or use `volumes` for a directory of this host alone");
+        }
     }
 }
 

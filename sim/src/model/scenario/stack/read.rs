@@ -26,6 +26,7 @@ pub(crate) fn read(sections: &Table, file: Surroundings<'_>, problems: &mut Prob
     let mut expanded = sections.clone();
     let Some(composed) = compose::expand(&mut expanded, problems) else { return stack };
     stack.composed = composed;
+    compose::refuse_unshared(&expanded, problems);
     super::defaults::expand(&mut expanded, problems);
 
     let top = Fields::open(&expanded, STACK_TOP, "a stack", sections.span, problems);
