@@ -44,7 +44,7 @@ fn does_its_job(name: &str, variable: &str) {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn postgresql_with_a_replica() {
     does_its_job("postgresql", IN_CI);
 }
