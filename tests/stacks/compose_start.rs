@@ -202,3 +202,18 @@ fn an_artifact_finds_its_image_after_the_project_is_renamed_and_rebuilt() {
     stack.json(&format!("replay {artifact}"), 0);
     stack.json(&format!("run {}", artifact.replace(".json", ".toml")), 0);
 }
+
+#[test]
+fn a_drill_of_0_1_3_runs_although_it_relied_on_waiting_for_health() {
+    if !has_busybox() {
+        return;
+    }
+
+    let services = json!({
+    "db": service("sleep 5; httpd -f", json!({ "healthcheck": health("nc localhost 80 </dev/null", "2s") })),
+    "web": service("nc db 80 </dev/null; echo = connected; sleep 9999", json!({ "depends_on": after("db", "started") })),
+    });
+    let run = stack(&services, "").with("stack.toml", include_str!("compose-0.1.3.txt")).run(0);
+
+    assert_eq!(printed(&run), ["0 web connected"]);
+}

@@ -50,13 +50,13 @@ fn a_power_loss_of_every_container_loses_nothing_in_their_volume() {
         return;
     }
 
-    let writer = "test -e done || { mkdir d; echo one >d/new; mv d/new done; }";
+    let writer = "test -e done || { echo = writes; mkdir d; echo one >d/new; mv d/new done; }";
     let reader = "sleep 0.1; echo = $(cat done); cd -P d/../..; echo = $PWD $(ls)";
     let run =
         pair(writer, reader, "[config]\npower_loss = 'lost'\n[[step]]\nat = '1s'\nrestart = ['a', 'b']")
             .run(0);
 
-    assert_eq!(printed(&run), ["0 b one", "0 b /deep y", "2 b one", "2 b /deep y"]);
+    assert_eq!(printed(&run), ["0 a writes", "0 b one", "0 b /deep y", "2 b one", "2 b /deep y"]);
 }
 
 #[test]
