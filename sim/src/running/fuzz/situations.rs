@@ -79,6 +79,8 @@ pub(super) enum Length {
 pub(super) enum Replicas {
     /// A choice for each strike: one replica, a role, or several.
     Varying,
+    /// The holder of a role, such as the leader. If there is none, or the strike needs a host's name, this is `Varying`.
+    RoleHolder,
     /// The same one throughout the drill.
     One,
     All,
@@ -294,10 +296,13 @@ pub(super) const SITUATIONS: &[Situation] = &[
         ..LASTING
     },
     Situation { name: "full disk", values: |action, _| action.with("state", "full"), ..DISK },
+    // Unlike a paused leader, one with a stalled disk keeps running its timers while the others replace it.
     Situation {
         name: "stalled disk",
         values: |action, _| action.with("state", "stalled"),
         strikes: 2,
+        length: Length::Long,
+        replicas: Replicas::RoleHolder,
         ..DISK
     },
     Situation { name: "failed sync", verbs: &["fail_sync"], ..DISK },

@@ -130,7 +130,7 @@ impl Aim<'_> {
         let host = match pair.situation.replicas {
             Replicas::All => return Target::Hosts(pair.hosts.clone()),
             Replicas::One => return Target::Hosts(vec![in_turn(round)]),
-            Replicas::Varying => in_turn(round + u64::from(slot.index)),
+            Replicas::Varying | Replicas::RoleHolder => in_turn(round + u64::from(slot.index)),
         };
 
         // The steps that follow have to name the same hosts.
@@ -141,11 +141,14 @@ impl Aim<'_> {
         let watched = if let Start::AfterEvent(trigger, _) = start { trigger.hosts() } else { Vec::new() };
         let is_own_call = !watched.is_empty() && watched.iter().all(|host| pair.hosts.contains(host));
 
-        match self.draw.between((1, 6)) {
+        let choice = self.draw.between((1, 6));
+        let wants_role = matches!(choice, 2 | 3) || pair.situation.replicas == Replicas::RoleHolder;
+        if wants_role && !roles.is_empty() && !needs_names {
+            return Target::Symbol(self.draw.one_of(&roles).name.clone().into());
+        }
+
+        match choice {
             1 => Target::Hosts(pair.hosts.clone()),
-            2 | 3 if !roles.is_empty() && !needs_names => {
-                Target::Symbol(self.draw.one_of(&roles).name.clone().into())
-            }
             2..=5 if is_own_call && watched.len() == 1 => Target::Hosts(watched),
             2..=5 if is_own_call && !needs_names => Target::THERE,
             _ => Target::Hosts(vec![host]),
