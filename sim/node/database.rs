@@ -12,9 +12,10 @@ use std::time::Duration;
 use firedrill_core::netting::machine::ANSWER_PATIENCE;
 use firedrill_core::netting::store::memory::LedgerState;
 use firedrill_core::netting::store::{Answer, Request};
+use firedrill_core::netting::takeover::{Heartbeat, Roster, Snapshot};
 use firedrill_core::time::WallTime;
-use firedrill_runtime::StoreError;
-use firedrill_runtime::node::backend::{CreditTerms, Instance, Position, Query, StoreState};
+use firedrill_runtime::node::backend::{CreditTerms, Instance, Position, Query, RequestFailure, StoreState};
+use firedrill_runtime::{StoreError, StoreFuture};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
@@ -33,6 +34,7 @@ type Transaction = Box<dyn FnOnce(&mut Tables) + Send>;
 #[derive(Default)]
 pub(crate) struct Tables {
     pub(crate) ledger: LedgerState,
+    pub(crate) roster: Roster,
     pub(crate) settings: BTreeMap<&'static str, String>,
 }
 
@@ -117,8 +119,26 @@ impl Connection for Database {
         Instance::default()
     }
 
-    fn execute<'a>(&'a self, request: Request, _: &'a Position) -> Query<'a, Answer> {
-        Box::pin(self.transact(move |tables| tables.ledger.handle(wall_clock(), &request)))
+    fn execute<'a>(
+        &'a self,
+        request: Request,
+        _: &'a Position,
+    ) -> StoreFuture<'a, Result<Answer, RequestFailure>> {
+        let transaction = self.transact(move |Tables { ledger, roster, .. }| {
+            if roster.list.as_ref().is_some_and(|list| !list.admits(ledger, &request)) {
+                return Err(RequestFailure::Isolated);
+            }
+            Ok(ledger.handle(wall_clock(), &request))
+        });
+        Box::pin(async { transaction.await.unwrap_or(Err(RequestFailure::Store)) })
+    }
+
+    fn report_presence(&self, heartbeat: Heartbeat) -> Query<'_, Snapshot> {
+        Box::pin(self.transact(move |Tables { roster, .. }| {
+            let at = wall_clock();
+            roster.apply(at, &heartbeat);
+            Snapshot { at, roster: roster.clone() }
+        }))
     }
 
     fn read<T: Send + 'static>(

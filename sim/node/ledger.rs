@@ -8,6 +8,7 @@ use firedrill_core::issuance::decimal::Decimal;
 use firedrill_core::netting::names::{Account, Currency, Key};
 use firedrill_core::netting::store::memory::LedgerState;
 use firedrill_core::netting::store::{Accounts, Answer, Line, Request, Unavailable};
+use firedrill_core::netting::takeover::{Heartbeat, Snapshot};
 use firedrill_core::time::WallTime;
 use firedrill_runtime::node::Transfer;
 use firedrill_runtime::node::backend::{
@@ -26,7 +27,11 @@ pub trait Connection: Send + Sync + 'static {
     fn instance(&self) -> Instance;
 
     /// Carries out a request of the netting. A database that can lose transactions counts them in `position`.
-    fn execute<'a>(&'a self, request: Request, position: &'a Position) -> Query<'a, Answer>;
+    fn execute<'a>(
+        &'a self,
+        request: Request,
+        position: &'a Position,
+    ) -> StoreFuture<'a, Result<Answer, RequestFailure>>;
 
     /// Runs a transaction that changes nothing. It receives the ledger and the database's clock.
     fn read<T: Send + 'static>(
@@ -36,6 +41,9 @@ pub trait Connection: Send + Sync + 'static {
 
     /// As [`LedgerBackend::heartbeat`].
     fn heartbeat(&self) -> Query<'_, ()>;
+
+    /// As [`LedgerBackend::report_presence`].
+    fn report_presence(&self, heartbeat: Heartbeat) -> Query<'_, Snapshot>;
 
     /// As [`LedgerBackend::examine`].
     fn examine<'a>(&'a self, position: &'a Position) -> Query<'a, Option<StoreState>>;
@@ -116,7 +124,7 @@ impl<C: Connection> LedgerBackend for SimLedger<C> {
     fn execute(&self, request: Request) -> StoreFuture<'_, Result<Answer, RequestFailure>> {
         Box::pin(async {
             self.pass_gate().await.map_err(|_| RequestFailure::Isolated)?;
-            self.connection.execute(request, &self.position).await.map_err(|_| RequestFailure::Store)
+            self.connection.execute(request, &self.position).await
         })
     }
 
@@ -124,6 +132,13 @@ impl<C: Connection> LedgerBackend for SimLedger<C> {
         Box::pin(async {
             self.pass_gate().await?;
             self.connection.heartbeat().await
+        })
+    }
+
+    fn report_presence(&self, heartbeat: Heartbeat) -> Query<'_, Snapshot> {
+        Box::pin(async {
+            self.pass_gate().await?;
+            self.connection.report_presence(heartbeat).await
         })
     }
 

@@ -35,11 +35,12 @@ use std::fmt;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use firedrill_core::config::Config;
+use firedrill_core::config::{Config, Options};
 use firedrill_core::id::NodeId;
 use firedrill_core::netting::store::memory::LedgerState;
+use firedrill_core::netting::takeover::Setup;
 use firedrill_core::rng::Seed;
-use firedrill_runtime::node::backend::Stores;
+use firedrill_runtime::node::backend::{Stores, takeover_timeout};
 use firedrill_runtime::{Node, StartError};
 use firedrill_turmoil::{Context, Rng};
 use turmoil::Sim;
@@ -80,7 +81,21 @@ impl SimStore {
     /// # Panics
     /// Outside of a host or a client.
     pub async fn open(&self, config: &Config) -> Result<Node, StartError> {
+        self.open_with_options(config, &Options::default()).await
+    }
+
+    /// Like [`open`](Self::open), with `netting.takeover_after_ms`, which a run cannot turn off again. Other options are ignored.
+    ///
+    /// # Errors
+    /// As [`open`](Self::open).
+    ///
+    /// # Panics
+    /// As [`open`](Self::open).
+    pub async fn open_with_options(&self, config: &Config, options: &Options) -> Result<Node, StartError> {
         let mut stores = Stores::default();
+        if let Some(timeout) = takeover_timeout(config, options).map_err(StartError::Store)? {
+            stores.takeover = Some(Setup { timeout, list: self.database.lock().tables.roster.list.clone() });
+        }
         if config.issuance.is_some() {
             let disk = self.disks.borrow_mut().entry(config.cluster.node_id.clone()).or_default().clone();
             stores.rows = Some(Box::new(disk));

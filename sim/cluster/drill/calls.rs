@@ -10,13 +10,14 @@ use firedrill_core::netting::machine::{Call, CallId};
 use firedrill_core::netting::movement::Movement;
 use firedrill_core::netting::names::Scope;
 use firedrill_core::netting::store::{Answer, Post, Request};
+use firedrill_core::placement::Placement;
 use firedrill_core::time::Instant;
 use firedrill_runtime::node::backend::in_memory;
 use firedrill_runtime::node::{CallError, Cursor, StatementQuery};
 
-use super::call_words;
 use super::cluster::Cluster;
 use super::observer::Observer;
+use super::{call_words, words};
 use crate::engine::api::{CallNumber, ClientAction, Observation, Operation, Reply, Response};
 use crate::engine::{Cause, Flow, HostState, Step};
 use crate::oracles::World;
@@ -37,6 +38,8 @@ pub(super) struct Calls {
     narrated: BTreeMap<CallNumber, String>,
     /// Responses that the clients have not read yet.
     pub(super) responses: Vec<(CallNumber, Response)>,
+    /// A new node list of take-over that the drill has not read yet.
+    pub(super) shared_list: Option<Placement>,
 }
 
 impl Calls {
@@ -89,6 +92,15 @@ impl Observer<'_> {
             self.timeline.tell_node(at, host, EntryKind::Event, text);
         } else if let Observation::Status(status) = &observation {
             self.timeline.tell_node(at, host, EntryKind::Event, || call_words::status(status));
+        } else if let Observation::Heartbeat(commit) = &observation
+            && let Some(list) = &commit.after.roster.list
+            && commit.after.roster.list != commit.before.list
+        {
+            self.timeline.tell_node(at, host, EntryKind::Event, || {
+                let nodes = words::list(list.placement.nodes().iter().map(|node| node.as_str()));
+                format!("writes version {} of the node list: {nodes}", list.version)
+            });
+            self.calls.shared_list = Some(list.placement.clone());
         }
 
         self.judge(|model, world| model.observe(world, at, host, &observation));

@@ -1,7 +1,8 @@
 //! What a drill does with money: its clients' calls, and the list of nodes that write scopes.
 //!
 //! The list changes with `add_node` and `remove_node`. Each running node gets the new one at a random moment later, as
-//! if operators handed it out, and so do clients; a node that boots has it at once.
+//! if operators handed it out, and so do clients; a node that boots has it at once. With take-over, nodes get the
+//! list from the store instead.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,7 +16,7 @@ use firedrill_core::placement::Placement;
 use firedrill_world::{Rng, Seed};
 
 use super::calls::CallOptions;
-use super::clients::{Clients, PATIENCE, PAUSE, Turn};
+use super::clients::{Clients, PATIENCE, PAUSE, Turn, pick};
 use super::cluster::{Cluster, add};
 use super::tasks::Due;
 use crate::engine::HostState;
@@ -38,6 +39,7 @@ pub(super) struct Money {
     hosts: BTreeMap<NodeId, HostIx>,
     /// Whether it is another than nodes boot with.
     changed: bool,
+    has_takeover: bool,
     rng: Rng,
 }
 
@@ -57,6 +59,7 @@ impl Money {
             list,
             hosts: nets().map(|(ix, host)| (host.id.clone(), HostIx(ix))).collect(),
             changed: false,
+            has_takeover: scenario.steps.iter().any(|step| step.action.is("takeover")),
             rng: seed.fork("lists").rng(),
         }
     }
@@ -99,14 +102,17 @@ impl Cluster<'_, '_> {
 
     /// A client asks, for the first time or again.
     pub(super) fn ask(&mut self, workload: usize, wish: u64, agenda: &mut Agenda<Due>) {
+        let balanced = if self.money.has_takeover { self.any_running_node() } else { None };
         let Money { clients, hosts, known, .. } = &mut self.money;
         let Some(clients) = clients.get_mut(workload).and_then(Option::as_mut) else { return };
         let now = self.engine.now();
         let Some((call, scope, sent_to)) = clients.call(now, wish) else { return };
         let sent = sent_to.and_then(|id| NodeId::new(&id).ok()).and_then(|id| hosts.get(&id).copied());
         let owner = known.as_ref().and_then(|list| hosts.get(list.owner_of(&scope)).copied());
-        let asked =
-            sent.or(owner).and_then(|host| self.call(host, Operation::Core(call), CallOptions::default()));
+        let asked = sent
+            .or(balanced)
+            .or(owner)
+            .and_then(|host| self.call(host, Operation::Core(call), CallOptions::default()));
 
         let Some(clients) = &mut self.money.clients[workload] else { return };
         if let Some(call) = asked {
@@ -117,9 +123,20 @@ impl Cluster<'_, '_> {
         add(agenda, again, Due::Client(workload, wish));
     }
 
+    /// The choice of a load balancer.
+    fn any_running_node(&mut self) -> Option<HostIx> {
+        let mut hosts: Vec<HostIx> = self.money.hosts.values().copied().collect();
+        hosts.retain(|host| self.engine.state(*host) == HostState::Up);
+        (!hosts.is_empty()).then(|| pick(&mut self.money.rng, &hosts))
+    }
+
     /// Lets clients read what nodes replied.
     pub(super) fn take_replies(&mut self, agenda: &mut Agenda<Due>) {
         let now = self.engine.now();
+        if let Some(list) = self.observer.calls.shared_list.take() {
+            self.money.list = Some(list);
+        }
+
         for (call, reply) in std::mem::take(&mut self.observer.calls.responses) {
             self.caller.received(&reply);
             for (ix, clients) in self.money.clients.iter_mut().enumerate() {
@@ -136,7 +153,7 @@ impl Cluster<'_, '_> {
     /// A verb may change the list.
     pub(super) fn listed_by(&mut self, action: &Action, agenda: &mut Agenda<Due>) {
         let joins = action.is("add_node");
-        if !joins && !action.is("remove_node") {
+        if self.money.has_takeover || (!joins && !action.is("remove_node")) {
             return;
         }
         let hosts = action.args.hosts("target");

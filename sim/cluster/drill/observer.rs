@@ -245,6 +245,7 @@ impl<'s> Observer<'s> {
         engine.with_store(&mut |store| settled = self.oracles.settled(&self.world, engine.now(), store));
         if let Some(model) = &self.calls.model {
             model.calls_ended(&self.world, engine.now()).map_err(|violation| violation.fact)?;
+            model.list_converged(&self.world, engine.now()).map_err(|violation| violation.fact)?;
         }
         settled
     }
@@ -268,6 +269,7 @@ impl<'s> Observer<'s> {
             self.violated(*violation);
         }
         self.judge(|model, world| model.calls_ended(world, engine.now()));
+        self.judge(|model, world| model.list_converged(world, engine.now()));
     }
 
     #[cold]
@@ -424,6 +426,10 @@ impl Watch for Observer<'_> {
         if let Some(model) = &mut self.calls.model {
             let caller = transaction.host.or(self.calls.current.map(|(host, _)| host));
             model.committed(&self.world, caller, transaction);
+            if let Err(violation) = model.check_owner(&self.world, transaction) {
+                self.violated(*violation);
+                return Flow::Stop;
+            }
         }
         self.inputs += 1;
         self.expectations.stored(transaction.at, transaction.store);

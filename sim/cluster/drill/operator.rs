@@ -45,6 +45,7 @@ impl Cluster<'_, '_> {
                 self.standing.begin(token, Effect::StateFolder(hosts.to_vec()));
                 self.inject(hosts.iter().map(|&host| ExtraFault::StateFolder { host, accepts_losses: false }))
             }
+            "takeover" => self.inject([ExtraFault::Takeover]),
             "backup_store" => self.inject([ExtraFault::Backup]),
             "tamper_balance" => {
                 let Some(Ok(account)) = args.text("account").map(Account::new) else { return Vec::new() };

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use firedrill_core::id::{CounterName, NodeId};
 use firedrill_core::netting::machine::{self as netting, Call};
+use firedrill_core::netting::takeover::{Heartbeat, NodeList, Roster, Snapshot};
 use firedrill_core::node::{MemberView, Node};
 use firedrill_runtime::MemberEvent;
 use firedrill_runtime::node::{
@@ -14,6 +15,9 @@ use firedrill_runtime::node::{
 
 /// How long a follower of the feed waits for a settlement.
 pub(crate) const FEED_WAIT: Duration = Duration::from_secs(1);
+
+/// The `netting.takeover_after_ms` of drills.
+pub(crate) const TAKEOVER_AFTER: Duration = Duration::from_secs(5);
 
 /// Identifies a call within a run. The movements of a batch have consecutive numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -103,6 +107,18 @@ pub enum Observation {
     },
     /// The readiness of a node with netting has changed. Unlike that of other nodes, it does not follow from the core alone.
     Ready(bool),
+    /// The store has committed a take-over heartbeat of the node.
+    Heartbeat(Box<HeartbeatCommit>),
+    /// A crash has taken the store back to this node list. The host does not matter.
+    ListRestored(Option<NodeList>),
+}
+
+/// The transaction of a take-over heartbeat.
+#[derive(Debug)]
+pub struct HeartbeatCommit {
+    pub(crate) heartbeat: Heartbeat,
+    pub(crate) before: Roster,
+    pub(crate) after: Snapshot,
 }
 
 /// What the handle reports about its node at one instant.

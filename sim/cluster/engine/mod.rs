@@ -293,6 +293,8 @@ pub enum ExtraFault {
     ForeignFrames(HostIx),
     /// This host has a state folder from now on. Its operator may accept whatever the cluster's ledger has lost.
     StateFolder { host: HostIx, accepts_losses: bool },
+    /// Nodes that start from now on have take-over enabled. At time 0, that includes the first boots.
+    Takeover,
 }
 
 /// Where the store URL of a node can lead.

@@ -19,11 +19,13 @@ use firedrill_core::netting::movement::Movement;
 use firedrill_core::netting::names::{Account, Currency, Scope, SessionId};
 use firedrill_core::netting::store::memory::LedgerState;
 use firedrill_core::netting::store::{Answer, Phase, Request, Unavailable};
+use firedrill_core::netting::takeover::{Heartbeat, Roster, Setup, Snapshot};
 use firedrill_core::time::WallTime;
 use firedrill_world::{Arrival, FaultId, HostClock, HostIx, Instant, Rng, Seed, Service, micros};
 
+use super::api::{HeartbeatCommit, Observation, TAKEOVER_AFTER};
 use super::{StoreFault, clocks};
-use crate::sabotage::Store;
+use crate::sabotage::{RosterRules, Sabotage, Store, store_of};
 use crate::scenario::model::{StoreSpec, StoreState};
 
 /// A way through a quiet network, one way.
@@ -64,6 +66,16 @@ pub(in crate::engine) struct Struck {
     pub(in crate::engine) lost: Option<LedgerState>,
     /// How many of those transactions were writes.
     pub(in crate::engine) lost_writes: usize,
+    /// The node list that remains after such a loss, if any node uses take-over.
+    pub(in crate::engine) list: Option<Observation>,
+}
+
+/// What became of a take-over heartbeat.
+pub(in crate::engine) struct HeartbeatArrival {
+    pub(in crate::engine) commit: Option<Observation>,
+    pub(in crate::engine) answer: Option<Snapshot>,
+    /// The sender gets neither an answer nor an error.
+    pub(in crate::engine) hangs: bool,
 }
 
 /// Something that was done to the ledger.
@@ -99,6 +111,8 @@ struct Backup {
     changes: Vec<Change>,
     /// How many of the changes are durable, where that is not all, and the fault by which.
     synced: Option<(usize, Option<FaultId>)>,
+    /// The roster when the first of the other changes was made.
+    roster: Roster,
 }
 
 impl Backup {
@@ -110,7 +124,7 @@ impl Backup {
 
     /// What a crash leaves, and by which fault; `None` if it loses nothing.
     fn restore(self, store: Store) -> Option<(LedgerState, Option<FaultId>)> {
-        let Self { mut ledger, changes, synced } = self;
+        let Self { mut ledger, changes, synced, .. } = self;
         let (durable, fault) = synced?;
         for change in changes.into_iter().take(durable) {
             change.repeat(&mut ledger, store);
@@ -126,6 +140,8 @@ pub struct StoreServer {
     /// Changes that were not taken yet, if somebody follows them.
     journal: Option<Vec<Change>>,
     store: Store,
+    roster: Roster,
+    roster_rules: RosterRules,
     clock: HostClock,
     ways: Vec<Way>,
     /// From the first unsynced write on, while a host finds the store unsynced.
@@ -141,11 +157,13 @@ pub struct StoreServer {
 
 impl StoreServer {
     /// An empty store, used by this many hosts.
-    pub(in crate::engine) fn new(hosts: usize, seed: &Seed, store: Store) -> Self {
+    pub(in crate::engine) fn new(hosts: usize, seed: &Seed, sabotage: Option<&'static Sabotage>) -> Self {
         Self {
             ledger: Arc::default(),
             journal: None,
-            store,
+            store: store_of(sabotage),
+            roster: Roster::default(),
+            roster_rules: RosterRules::of(sabotage),
             clock: HostClock::new(firedrill_world::WallTime::AT_START),
             ways: vec![Way::GOOD; hosts],
             backup: None,
@@ -195,6 +213,8 @@ impl StoreServer {
                 self.crash = Some(fault);
                 self.back_at = now.after(Duration::from_millis(self.rng.between(BACK_MS.0, BACK_MS.1)));
                 let lost_writes = self.backup.as_ref().map_or(0, Backup::unsynced_writes);
+                let durable_roster =
+                    self.backup.as_ref().map(|backup| backup.roster.clone()).unwrap_or_default();
                 if let Some((mut synced, by)) =
                     self.backup.take().and_then(|backup| backup.restore(self.store))
                 {
@@ -202,7 +222,11 @@ impl StoreServer {
                     synced.altered.clone_from(&self.ledger.altered);
                     self.note(|| Change::Restored(Box::new(synced.clone())));
                     let lost = std::mem::replace(Arc::make_mut(&mut self.ledger), synced);
-                    struck = Struck { felt: [Some(fault), by], lost: Some(lost), lost_writes };
+
+                    let had_takeover = !self.roster.nodes.is_empty();
+                    self.roster = durable_roster;
+                    let list = had_takeover.then(|| Observation::ListRestored(self.roster.list.clone()));
+                    struck = Struck { felt: [Some(fault), by], lost: Some(lost), lost_writes, list };
                 }
             }
             StoreFault::ClockStep(by_us) => {
@@ -259,6 +283,48 @@ impl StoreServer {
             return None;
         }
         Some(Arc::make_mut(&mut self.ledger))
+    }
+
+    /// The node list and the heartbeats of take-over.
+    pub(in crate::engine) const fn roster(&self) -> &Roster {
+        &self.roster
+    }
+
+    /// What a node with take-over finds as it starts.
+    pub(in crate::engine) fn takeover_setup(&self) -> Setup {
+        Setup { timeout: TAKEOVER_AFTER, list: self.roster.list.clone() }
+    }
+
+    /// Whether the node list admits a request.
+    pub(in crate::engine) fn admits(&self, request: &Request) -> bool {
+        !self.roster_rules.checks_owners
+            || self.roster.list.as_ref().is_none_or(|list| list.admits(&self.ledger, request))
+    }
+
+    /// A heartbeat of take-over has arrived.
+    pub(in crate::engine) fn heartbeat(
+        &mut self,
+        now: Instant,
+        host: HostIx,
+        heartbeat: Heartbeat,
+        mark: &mut dyn FnMut(FaultId),
+    ) -> HeartbeatArrival {
+        let mut arrival = HeartbeatArrival { commit: None, answer: None, hangs: false };
+
+        if self.query(now, host, true, mark).is_some() {
+            let at = self.wall(now);
+            let before = self.roster.clone();
+            (self.roster_rules.apply)(&mut self.roster, at, heartbeat.clone());
+            let after = Snapshot { at, roster: self.roster.clone() };
+
+            // An ambiguous store can also lose the answer.
+            arrival.answer = self.query(now, host, true, mark).map(|_| after.clone());
+            arrival.commit =
+                Some(Observation::Heartbeat(Box::new(HeartbeatCommit { heartbeat, before, after })));
+        }
+
+        arrival.hangs = arrival.answer.is_none() && self.rng.between(0, 3) == 0;
+        arrival
     }
 
     /// How often the store has crashed.
@@ -371,6 +437,10 @@ impl Service for StoreServer {
             return Arrival { heard: self.broken(now, ticket), ..nothing };
         }
         felt(self.clock_fault);
+        if !self.admits(request) {
+            let heard = (!ticket.given_up).then(|| (now.after(self.way()), Err(Unavailable)));
+            return Arrival { heard, ..nothing };
+        }
         if ticket.given_up {
             return Arrival { done: Some(self.at_once(now, request)), ..nothing };
         }
@@ -396,10 +466,17 @@ impl Service for StoreServer {
             felt(fault);
         }
         let answer = if spec.state == StoreState::Unsynced && !request.is_read() {
-            let begin =
-                || Backup { ledger: LedgerState::clone(&self.ledger), changes: Vec::new(), synced: None };
+            let begin = || Backup {
+                ledger: LedgerState::clone(&self.ledger),
+                changes: Vec::new(),
+                synced: None,
+                roster: Roster::default(),
+            };
             let backup = self.backup.get_or_insert_with(begin);
-            backup.synced.get_or_insert((backup.changes.len(), fault));
+            if backup.synced.is_none() {
+                backup.synced = Some((backup.changes.len(), fault));
+                backup.roster = self.roster.clone();
+            }
             self.handle(now, request)
         } else {
             self.at_once(now, request)

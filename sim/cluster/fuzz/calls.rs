@@ -6,16 +6,16 @@ use super::draw::Draw;
 use super::planned::{self, Planned};
 use super::{Venue, unusual};
 use crate::scenario::catalog::{action, on};
-use crate::scenario::model::{Action, Scenario, Start, Step, Target};
+use crate::scenario::model::{Action, Scenario, Start, Step, Target, Value};
 
 /// A step that makes one call.
 pub(super) fn call(op: &str) -> Action {
     action("call").with("op", op)
 }
 
-/// Adds the calls and state folders of a file that have a fixed time. Under other faults, calls can have other results.
+/// Adds the calls and settings of a file that have a fixed time. Under other faults, calls can have other results.
 pub(super) fn keep_calls(drill: &mut Scenario, file: &Scenario) {
-    let is_kept = |step: &Step| step.action.is("call") || step.action.is("state_folder");
+    let is_kept = |step: &Step| matches!(step.action.verb.name, "call" | "state_folder" | "takeover");
     for step in file.steps.iter().filter(|step| is_kept(step) && matches!(step.start, Start::At(_))) {
         let mut step = Step { id: None, ..step.clone() };
         step.action.args.0.remove("returns");
@@ -24,6 +24,18 @@ pub(super) fn keep_calls(drill: &mut Scenario, file: &Scenario) {
         if step.action.args.named().all(|host| file.hosts[host.0].from_start) {
             insert(drill, step);
         }
+    }
+}
+
+/// A step that enables take-over.
+pub(super) fn takeover() -> Action {
+    action("takeover").with("enable", Value::Truth(true))
+}
+
+/// Enables take-over from the start, if the other drill enables it at all.
+pub(super) fn keep_takeover(drill: &mut Scenario, other: &[Step]) {
+    if let Some(step) = other.iter().find(|step| step.action.is("takeover")) {
+        insert(drill, Step { start: Start::At(Duration::ZERO), ..step.clone() });
     }
 }
 

@@ -207,6 +207,18 @@ pub const NETTING_GOALS: &[Goal] = &[
     goal("a restart close upon a store fault", What::Pair("store", "restart")),
 ];
 
+/// What a campaign with take-over has to have reached.
+pub(super) const TAKEOVER_GOALS: &[Goal] = &[
+    goal("scopes move to other nodes", What::Event("nodes_set")),
+    goal("a new owner closes the session of the former one", What::Event("session_superseded")),
+    goal("orphans are swept", What::Event("orphans_swept")),
+    goal("a pause changes something", What::Effect("pause")),
+    goal("a graceful stop", What::Effect("stop")),
+    goal("a store fault changes something", What::Effect("store")),
+    goal("a step of the store's clock changes something", What::Effect("store_clock_step")),
+    goal("the store loses what it had accepted", What::Trace("accepted_lost")),
+];
+
 /// What a campaign of everything at once has to have reached.
 pub const ALL_GOALS: &[Goal] = &[
     goal("a session is netted", What::Event("settled netted")),

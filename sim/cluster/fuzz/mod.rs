@@ -62,7 +62,7 @@ pub trait Profile: Sync {
 }
 
 /// Every profile there is.
-pub const PROFILES: &[&dyn Profile] = &[&Gossip, &Issuance, &Fencing, &Netting, &All];
+pub const PROFILES: &[&dyn Profile] = &[&Gossip, &Issuance, &Fencing, &Netting, &All, &netting::Takeover];
 
 /// The result of one seed.
 #[derive(Debug, Clone)]

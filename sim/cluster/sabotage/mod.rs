@@ -14,6 +14,7 @@ mod issuance;
 mod ledger;
 mod links;
 mod netting;
+mod takeover;
 
 use firedrill_core::id::NodeId;
 use firedrill_core::issuance::machine::Recovered;
@@ -23,6 +24,8 @@ use firedrill_core::rules::Rules;
 use firedrill_core::time::WallTime;
 
 use crate::scenario::Scenario;
+
+pub(crate) use self::takeover::RosterRules;
 
 /// A guard that is turned off: the consequences, and who notices.
 #[derive(Debug, Clone, Copy)]
@@ -95,6 +98,7 @@ impl Sabotage {
         match self.profile {
             "issuance" | "fencing" => scenario.hosts.iter().any(|host| host.issuance.is_some()),
             "netting" | "all" => scenario.hosts.iter().any(|host| host.netting.is_some()),
+            "takeover" => scenario.steps.iter().any(|step| step.action.is("takeover")),
             _ => true,
         }
     }
@@ -115,7 +119,7 @@ fn nobody() -> NodeId {
     NodeId::new("nobody").expect("a sound name")
 }
 
-const TABLES: [&[Sabotage]; 7] = [
+const TABLES: [&[Sabotage]; 8] = [
     gossip::TABLE,
     folds::TABLE,
     links::TABLE,
@@ -123,6 +127,7 @@ const TABLES: [&[Sabotage]; 7] = [
     fencing::TABLE,
     netting::TABLE,
     callers::TABLE,
+    takeover::TABLE,
 ];
 
 /// Every sabotage.

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
-use firedrill_runtime::NodeHandle;
+use firedrill_core::config::Options;
 use firedrill_runtime::node::{
     Account, Accounts, Currency, Cursor, Key, Leg, Movement, Outcome, Retry, Scope, StatementQuery,
 };
+use firedrill_runtime::{Node, NodeHandle};
 use firedrill_sim_node::SimStore;
 use tokio::time::{sleep, timeout};
 
@@ -217,4 +218,44 @@ fn a_shutdown_awaits_calls_that_their_callers_have_dropped() {
         }
         Ok(())
     });
+}
+
+#[test]
+fn with_takeover_the_scopes_of_a_killed_node_take_payments_again() {
+    const PAIR: &str = "[netting]\nenabled = true\nnodes = ['a', 'b']\nsweep.settle_older_than_ms = 120000\n";
+
+    async fn open(store: SimStore, host: &str) -> turmoil::Result<Node> {
+        let mut options = Options::default();
+        options.takeover_after_ms = Some(5_000);
+        Ok(store.open_with_options(&config(host, PAIR), &options).await?)
+    }
+
+    let drill = firedrill_turmoil::drill_with(|sim, context| {
+        let store = SimStore::new(sim, context, "db");
+        let shared = store.clone();
+        sim.host("b", move || {
+            let node = open(shared.clone(), "b");
+            async {
+                let _running = node.await?;
+                std::future::pending().await
+            }
+        });
+
+        sim.client("a", async move {
+            let node = open(store, "a").await?;
+            sleep(Duration::from_secs(8)).await;
+            let mut scopes = (0..20).map(|number| Scope::new(&format!("s{number}")).unwrap());
+            let foreign = scopes.find(|scope| !node.owns(scope)).unwrap();
+
+            sleep(Duration::from_secs(3)).await;
+            assert_eq!(node.record(&foreign, pay("1", "external:bank", 5)).await?.seq, 1);
+            Ok(())
+        });
+    });
+
+    let drill = drill.builder(|builder| builder.tick_duration(Duration::from_millis(10)));
+    drill
+        .scenario("[[step]]\nat = '4s'\nkill = 'b'\n[net]\nlatency = '10ms'")
+        .time_limit(Duration::from_secs(30))
+        .run();
 }

@@ -9,6 +9,7 @@ use core::str::FromStr;
 use super::keys::{Differing, Key, Kind};
 use super::read::Reader;
 use super::value::{self, Why};
+use crate::netting::takeover::TIMEOUT_MS_MIN;
 
 const LEDGER_ID: Key = Key {
     section: "store",
@@ -44,6 +45,20 @@ const MAX_CONNECTIONS: Key = Key {
     differing: Differing::Own,
 };
 
+const TAKEOVER_AFTER_MS: Key = Key {
+    section: "netting",
+    name: "takeover_after_ms",
+    kind: Kind::U64 { min: TIMEOUT_MS_MIN, max: 600_000 },
+    default: None,
+    rule: "from 5000 to 600000; needs PostgreSQL and `sweep.settle_older_than_ms`",
+    doc: "Turns take-over on: when a node's heartbeat in the database has stopped for this long, its scopes move to the other \
+          nodes. If this key is not set, a scope keeps its owner while that node is down.",
+    differing: Differing::Free(
+        "Take-over begins once every node in `netting.nodes` has this key, and ends when one restarts without it. The shortest \
+         value decides when a node is removed.",
+    ),
+};
+
 /// The further settings of a complete node. [`Config::parse_with_options`](super::Config::parse_with_options) reads them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
@@ -54,20 +69,27 @@ pub struct Options {
     pub state_folder: Option<String>,
     /// `store.max_connections`: the most connections to PostgreSQL. Values below 3 count as 3.
     pub max_connections: u16,
+    /// `netting.takeover_after_ms`: how long a node may be silent before its scopes move. None keeps the node list fixed.
+    pub takeover_after_ms: Option<u64>,
 }
 
 impl Default for Options {
     fn default() -> Self {
-        Self { ledger_id: None, state_folder: None, max_connections: 9 }
+        Self { ledger_id: None, state_folder: None, max_connections: 9, takeover_after_ms: None }
     }
 }
 
 impl Options {
-    pub(super) const KEYS: &[Key] = &[LEDGER_ID, STATE_FOLDER, MAX_CONNECTIONS];
+    pub(super) const KEYS: &[Key] = &[LEDGER_ID, STATE_FOLDER, MAX_CONNECTIONS, TAKEOVER_AFTER_MS];
 
     pub(super) fn read(reader: &mut Reader<'_>) -> Self {
         const CONNECTIONS: Why =
             Why { least: "issuance, health checks and payments need one each", most: "" };
+
+        const TAKEOVER: Why = Why {
+            least: "a brief outage of the database would look like a dead node",
+            most: "more than ten minutes is probably a typo",
+        };
 
         let max_connections = reader.number(&MAX_CONNECTIONS, CONNECTIONS).some();
         let max_connections = max_connections.and_then(|count| u16::try_from(count).ok());
@@ -75,6 +97,7 @@ impl Options {
             ledger_id: reader.slot(&LEDGER_ID, value::ledger_id).some(),
             state_folder: reader.slot(&STATE_FOLDER, value::folder_path).some(),
             max_connections: max_connections.unwrap_or(Self::default().max_connections),
+            takeover_after_ms: reader.number(&TAKEOVER_AFTER_MS, TAKEOVER).some(),
         }
     }
 }
@@ -124,7 +147,8 @@ mod tests {
     use super::*;
     use crate::config::Config;
 
-    const ALL: &str = "[store]\nledger_id = 'FF00000000000001'\nstate_folder = 'state'\nmax_connections = 4";
+    const ALL: &str = "[store]\nledger_id = 'FF00000000000001'\nstate_folder = 'state'\nmax_connections = 4\n\
+                       [netting]\ntakeover_after_ms = 7000";
 
     #[test]
     fn options_come_from_the_file_and_the_environment() {
@@ -135,6 +159,7 @@ mod tests {
         assert_eq!(options.ledger_id.unwrap().to_string(), "ff00000000000001");
         assert_eq!(options.state_folder.unwrap(), "state");
         assert_eq!(options.max_connections, 5);
+        assert_eq!(options.takeover_after_ms, Some(7_000));
         assert_eq!(MAX_CONNECTIONS.default.unwrap(), Options::default().max_connections.to_string());
     }
 

@@ -13,3 +13,5 @@ pub mod settle;
 pub mod store;
 #[cfg(test)]
 mod support;
+#[doc(hidden)]
+pub mod takeover;

@@ -181,6 +181,9 @@ impl From<CallError> for Refusal {
                 "results that you saw after detail.resume, or any if that is missing, may be undone: follow again from there, or from \
                  0, and record the movements that are missing again, under their keys",
             ),
+            CallError::ListManaged => {
+                (StatusCode::CONFLICT, "start a node to add it, and stop it with SIGTERM to remove it")
+            }
             // A request names fewer accounts than a call may.
             CallError::TooManyAccounts | _ => {
                 (StatusCode::INTERNAL_SERVER_ERROR, "this node's log may say more")

@@ -7,6 +7,7 @@ use firedrill_core::config::{Config, CreditConfig, LedgerId, StoreUrl};
 use firedrill_core::issuance::decimal::Decimal;
 use firedrill_core::netting::names::{Account, Currency, Key};
 use firedrill_core::netting::store::{Accounts, Answer, Line, Post, Request, Unavailable, Verdict};
+use firedrill_core::netting::takeover::{Heartbeat, Snapshot};
 use firedrill_runtime::node::Transfer;
 use firedrill_runtime::node::backend::{
     CreditTerms, Gate, History, LedgerBackend, LossPolicy, Meter, Position, Query, RequestFailure,
@@ -99,6 +100,10 @@ impl LedgerBackend for Backend {
 
     fn heartbeat(&self) -> Query<'_, ()> {
         query(self.ledger.heartbeat())
+    }
+
+    fn report_presence(&self, heartbeat: Heartbeat) -> Query<'_, Snapshot> {
+        query(self.ledger.report_presence(heartbeat))
     }
 
     fn refuses_losses(&self) -> bool {

@@ -218,6 +218,7 @@ fn read_state(file: &PositionFile) -> Result<Option<Recorded>, StoreError> {
 /// Checks the options without opening the store. This serves `firedrilld --check`, and may change.
 #[doc(hidden)]
 pub fn check_options(config: &Config, options: &Options) -> Result<(), StoreError> {
+    super::checked_takeover_timeout(config, options)?;
     Expected::of(config, options).map(drop)
 }
 

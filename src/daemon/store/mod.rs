@@ -29,10 +29,11 @@ mod witness;
 use std::borrow::Cow;
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use firedrill_core::config::{Config, Options, StoreUrl};
 use firedrill_core::id::NodeId;
-use firedrill_runtime::node::backend::{RowsBackend, Stores};
+use firedrill_runtime::node::backend::{RowsBackend, Stores, takeover_timeout};
 use firedrill_runtime::{Clock as _, MemoryStore, Store, StoreError, SystemClock};
 use sqlx::SqlSafeStr as _;
 use sqlx::migrate::{MigrateError, Migration, MigrationType, Migrator};
@@ -58,11 +59,12 @@ pub(crate) async fn open(config: &Config, options: &Options) -> Result<Stores, S
     }
 
     let expected = Expected::of(config, options)?;
+    let takeover_timeout = checked_takeover_timeout(config, options)?;
     match &store.url {
         StoreUrl::Memory => Ok(Stores {
             rows: issuance.as_ref().map(|_| Box::new(MemoryStore::default()) as Box<dyn Store>),
             ledger: netting.as_ref().map(|_| Backend::of(config, expected, Ledger::in_memory())),
-            rows_backend: None,
+            ..Stores::default()
         }),
         StoreUrl::Sqlite(file) => {
             let mut file = expected.open_file(Path::new(file), seals).await?;
@@ -75,7 +77,7 @@ pub(crate) async fn open(config: &Config, options: &Options) -> Result<Stores, S
                 Some(issuance) => Some(Box::new(Sqlite::on(file, issuance.calendar()).await?)),
                 None => None,
             };
-            Ok(Stores { rows, rows_backend: None, ledger })
+            Ok(Stores { rows, ledger, ..Stores::default() })
         }
         StoreUrl::Postgres(url) => {
             expected.check_store().await?;
@@ -87,20 +89,39 @@ pub(crate) async fn open(config: &Config, options: &Options) -> Result<Stores, S
                 }
                 None => None,
             };
+            let mut takeover = None;
             let ledger = match netting {
                 Some(_) => {
-                    let ledger = Ledger::pooled_in_postgres(url, seals, options.max_connections).await?;
+                    let mut ledger = Ledger::pooled_in_postgres(url, seals, options.max_connections).await?;
                     // These are new connections, and a name or a proxy may lead elsewhere by now.
                     expected.check_opened(&ledger)?;
+
+                    if let Some(node) = &config.cluster.node_id {
+                        let setup = ledger.set_up_takeover(node, takeover_timeout).await;
+                        takeover = setup.map_err(|why| StoreError(format!("{}: {why}", store.url)))?;
+                    }
                     Some(Backend::of(config, expected, ledger))
                 }
                 None => None,
             };
             let rows = shared_rows.clone().map(|rows| Box::new(rows) as Box<dyn Store>);
             let rows_backend = shared_rows.map(|rows| Arc::new(rows) as Arc<dyn RowsBackend>);
-            Ok(Stores { rows, rows_backend, ledger })
+            Ok(Stores { rows, rows_backend, ledger, takeover })
         }
     }
+}
+
+/// `netting.takeover_after_ms`, checked against the other settings and the kind of store.
+fn checked_takeover_timeout(config: &Config, options: &Options) -> Result<Option<Duration>, StoreError> {
+    let timeout = takeover_timeout(config, options)?;
+    if timeout.is_some() && !matches!(config.store.url, StoreUrl::Postgres(_)) {
+        return Err(StoreError(format!(
+            "netting.takeover_after_ms needs a ledger that nodes share, and only one can use {}: name a PostgreSQL in [store] url, or \
+             remove the key",
+            config.store.url
+        )));
+    }
+    Ok(timeout)
 }
 
 /// A node that issues has a name: the configuration asks for it.

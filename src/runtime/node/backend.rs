@@ -8,11 +8,13 @@ use firedrill_core::config::{Config, CreditConfig};
 use firedrill_core::issuance::decimal::Decimal;
 use firedrill_core::netting::names::{Account, Currency, Key};
 use firedrill_core::netting::store::{Accounts, Answer, Line, Request};
+use firedrill_core::netting::takeover::{Heartbeat, Setup, Snapshot};
 
 pub use super::exposition::CONTENT_TYPE as METRICS_CONTENT_TYPE;
 pub use super::feed::{History, Mark, mark};
 pub use super::health::{ArchiveHealth, Member, Status};
 pub use super::meter::{Forwarded, Meter, Operation};
+pub use super::takeover::takeover_timeout;
 use super::transfers::Transfer;
 pub use super::verify::gate::Gate;
 pub use super::verify::position::{Comparison, Known, Position, Slot, Writes};
@@ -32,6 +34,8 @@ pub struct Stores {
     pub rows_backend: Option<Arc<dyn RowsBackend>>,
     /// For `[netting]`.
     pub ledger: Option<Arc<dyn LedgerBackend>>,
+    /// For `netting.takeover_after_ms`. The ledger then has to check the owner of each append.
+    pub takeover: Option<Setup>,
 }
 
 /// A ledger that a node can verify. Every transaction except [`examine`](Self::examine) has to pass its [`Gate`].
@@ -53,6 +57,9 @@ pub trait LedgerBackend: Ledger {
 
     /// Commits a small write as durably as a payment. It does not advance the position, and does not queue behind callers.
     fn heartbeat(&self) -> Query<'_, ()>;
+
+    /// Applies a heartbeat of take-over. Like [`heartbeat`](Self::heartbeat), it neither advances the position nor queues.
+    fn report_presence(&self, heartbeat: Heartbeat) -> Query<'_, Snapshot>;
 
     /// Whether a loss of transactions needs the consent of an operator.
     fn refuses_losses(&self) -> bool;
@@ -108,7 +115,7 @@ pub trait LedgerBackend: Ledger {
 pub enum RequestFailure {
     /// The database failed or hung, so other payments probably fail too.
     Store,
-    /// The request met a locked or altered row, a full queue or a closed [`Gate`]. That says nothing about the database.
+    /// The request met a locked or altered row, a full queue, a closed [`Gate`] or a new owner. That says nothing about the database.
     Isolated,
 }
 

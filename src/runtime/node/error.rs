@@ -72,6 +72,9 @@ pub enum CallError {
     /// A request for balances names too many accounts.
     #[error("more than {ACCOUNTS_MAX} accounts are named: ask for them in several calls")]
     TooManyAccounts,
+    /// Take-over is active, so the node list cannot be set by hand.
+    #[error("take-over is active, so the node list follows the heartbeats in the database")]
+    ListManaged,
 }
 
 /// What to do after a [`CallError`]. Repeating a call with the same key is always safe; this says whether it can help.
@@ -98,6 +101,7 @@ impl CallError {
             Self::StatementArchived { .. } => "STATEMENT.ARCHIVED",
             Self::HistoryChanged { .. } => "HISTORY.CHANGED",
             Self::TooManyAccounts => "OP.MALFORMED",
+            Self::ListManaged => "LIST.MANAGED",
         }
     }
 
@@ -115,6 +119,7 @@ impl CallError {
             | Self::PostingsUnlisted { .. }
             | Self::StatementArchived { .. }
             | Self::HistoryChanged { .. }
+            | Self::ListManaged
             | Self::TooManyAccounts => Retry::Never,
         }
     }

@@ -97,7 +97,7 @@ impl NodeHandle {
     }
 
     /// Announces a shutdown: the node is no longer ready, long polls return, and work under its lease ends. Calls still succeed, so
-    /// that requests can drain.
+    /// that requests can drain. With take-over, the node hands its scopes over, and refers their movements to the new owners.
     pub fn begin_shutdown(&self) {
         self.advance(Stage::Draining);
     }

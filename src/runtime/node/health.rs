@@ -18,6 +18,7 @@ use firedrill_core::node::{MemberStatus, MemberView, NodeView};
 use firedrill_core::wire::message::Addr;
 use serde::Serialize;
 
+use super::takeover::TakeoverHealth;
 use crate::node::meter::Meter;
 use crate::node::readiness::NettingHealth;
 use crate::node::verify::StoreHealth;
@@ -49,6 +50,8 @@ struct Components {
     netting: Option<Component<NettingHealth>>,
     #[serde(rename = "netting:archive", skip_serializing_if = "Option::is_none")]
     archive: Option<Component<ArchiveHealth>>,
+    #[serde(rename = "netting:takeover", skip_serializing_if = "Option::is_none")]
+    takeover: Option<Component<TakeoverHealth>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     store: Option<Component<StoreHealth>>,
 }
@@ -195,8 +198,13 @@ impl Health {
         let archive = meter.map(|meter| meter.archived(|health| health.clone()));
         let archive = archive.filter(|archive| archive.after_days.is_some());
         let archive = archive.map(|details| Component { status: Status::Up, details });
+        let takeover = meter.and_then(|meter| meter.look().takeover.clone());
+        let takeover = takeover.map(|details| Component { status: Status::Up, details });
         let store = store.map(|details| Component { status: Status::Up, details });
-        Self { status: Status::Up, components: Components { membership, issuance, netting, archive, store } }
+        Self {
+            status: Status::Up,
+            components: Components { membership, issuance, netting, archive, takeover, store },
+        }
     }
 }
 

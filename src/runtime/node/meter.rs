@@ -17,6 +17,7 @@ use firedrill_core::netting::store::{Answer, Mode, Phase, Post, Request, Unavail
 use firedrill_core::time::Now;
 use tokio::time::Instant;
 
+use super::takeover::TakeoverHealth;
 use crate::node::backend::{LedgerBackend, RequestFailure};
 use crate::node::health::ArchiveHealth;
 use crate::node::readiness::Readiness;
@@ -172,6 +173,8 @@ pub(super) struct Counts {
     /// Rows that an inspection found altered.
     pub(super) altered: usize,
     pub(super) archive: ArchiveHealth,
+    /// None without `netting.takeover_after_ms`.
+    pub(super) takeover: Option<TakeoverHealth>,
     /// By [`Forwarded`].
     pub(super) forwarded: [u64; 3],
     pub(super) opened: u64,

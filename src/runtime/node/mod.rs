@@ -23,6 +23,7 @@ mod readiness;
 mod series;
 mod sessions;
 mod store_calls;
+mod takeover;
 mod transfers;
 mod verify;
 
@@ -59,6 +60,7 @@ pub use self::issuance::{AuditFailure, AuditReport, HeldLease, LeaseStatus};
 use self::meter::{Meter, Metered, Watch};
 use self::readiness::Probe;
 pub use self::sessions::{HTTP_FACT, MovementStatus, Owner, Recorded, Settlement};
+use self::takeover::Heartbeats;
 pub use self::transfers::{Transfer, Transferred};
 use self::verify::Verifier;
 use self::verify::settings::prepare_credits;
@@ -78,6 +80,7 @@ pub struct Node {
     netting: Option<Arc<Netting>>,
     verifier: Verifier,
     maintenance: JoinSet<Infallible>,
+    heartbeats: Option<Heartbeats>,
 }
 
 impl Node {
@@ -121,6 +124,7 @@ impl Node {
         });
         let ledger: Option<Arc<dyn Ledger>> = netting.as_ref().map(|netting| Arc::clone(&netting.ledger));
 
+        let boot_id = seed.fork("takeover").rng().u64();
         let observer = Watch { meter: Arc::clone(&meter), next: observer };
         let driver = Driver { net, clock, seed, observer, store: stores.rows, ledger };
         let cluster = Cluster::spawn(driver.bind_with(&for_driver(&config), boot).await?);
@@ -130,7 +134,14 @@ impl Node {
         let handle = NodeHandle::new(&config, cluster.handle().clone(), netting.as_ref(), meter);
         let mut maintenance = JoinSet::new();
         maintenance.spawn(inherit(maintain(handle.clone())));
-        Ok(Self { handle, cluster, netting, verifier, maintenance })
+
+        let mut heartbeats = None;
+        if let (Some(setup), Some(netting), Some(config)) = (stores.takeover, &netting, config.netting) {
+            let ledger = Arc::clone(&netting.backend);
+            heartbeats = Some(Heartbeats::start(handle.clone(), ledger, config.placement, boot_id, setup));
+        }
+
+        Ok(Self { handle, cluster, netting, verifier, maintenance, heartbeats })
     }
 
     /// A handle for request handlers and tasks.
@@ -139,7 +150,7 @@ impl Node {
     }
 
     /// Awaits calls in flight and settles this node's sessions, for at most [`SETTLE_LIMIT`]. Then it leaves the cluster, and closes
-    /// the stores.
+    /// the stores. With take-over, it first hands its scopes over, for at most two more seconds.
     ///
     /// Drain your requests first: from now on, calls that move money fail with `NODE.DEPARTED`.
     pub async fn shutdown(self) -> Departure {
@@ -150,6 +161,9 @@ impl Node {
     pub async fn shutdown_unless(mut self, hurry: impl Future<Output = ()>) -> Departure {
         self.handle.advance(Stage::Closed);
         self.maintenance.shutdown().await;
+        if let Some(heartbeats) = self.heartbeats.take() {
+            heartbeats.finish().await;
+        }
 
         tokio::select! {
             biased;

@@ -47,6 +47,7 @@ impl Meter {
         counts.sessions(&mut text);
         counts.sweeps(&mut text);
         counts.archive(&mut text);
+        counts.takeover(&mut text);
         let NettingHealth { store_up, can_commit, frozen_accounts, ledger_missing, .. } =
             self.readiness.health();
         gauge(&mut text, "store_up", "Whether the ledger answered its last probe.", store_up.into());
@@ -144,6 +145,16 @@ impl Counts {
         counter(text, "orphans_failed", "Orphans that sweeps could not settle.", self.orphans_failed);
     }
 
+    fn takeover(&self, text: &mut String) {
+        let takeover = self.takeover.clone().unwrap_or_default();
+
+        let help = "The version of the shared node list; 0 while take-over is not active.";
+        gauge(text, "takeover_version", help, takeover.version.unwrap_or(0));
+        gauge(text, "takeover_nodes", "Nodes in the shared node list.", takeover.nodes.len() as u64);
+        let help = "Configured nodes that prevent take-over, because they have not enabled it.";
+        gauge(text, "takeover_waiting_for", help, takeover.waiting_for.len() as u64);
+    }
+
     fn archive(&self, text: &mut String) {
         let archive = &self.archive;
         let name = "firedrill_netting_archive_records_total";
@@ -196,7 +207,7 @@ mod tests {
             }
         }
         assert!(series.contains("firedrill_netting_calls_total{operation=\"record\",outcome=\"accepted\"}"));
-        assert_eq!(heads.len(), 23, "{heads:?}");
+        assert_eq!(heads.len(), 26, "{heads:?}");
     }
 
     #[test]

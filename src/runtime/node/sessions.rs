@@ -67,7 +67,7 @@ pub struct Settlement {
 
 /// Ownership of scopes.
 impl NodeHandle {
-    /// Whether this node writes the scope. Ownership follows `netting.nodes`, and does not move when a node is down.
+    /// Whether this node writes the scope. Ownership follows `netting.nodes`, and moves only with `netting.takeover_after_ms`.
     pub fn owns(&self, scope: &Scope) -> bool {
         self.assert_owns(scope).is_ok()
     }
@@ -93,7 +93,13 @@ impl NodeHandle {
     }
 
     /// Places scopes among other nodes, until this node restarts. Make the same call on every node.
+    ///
+    /// Fails with `LIST.MANAGED` while take-over is active.
     pub async fn set_netting_nodes(&self, placement: Placement) -> Result<(), CallError> {
+        if self.meter().look().takeover.as_ref().is_some_and(|takeover| takeover.version.is_some()) {
+            return Err(CallError::ListManaged);
+        }
+
         let reply = self.call(Call::SetNodes(placement)).await?;
         if reply == Reply::NodesSet { Ok(()) } else { Err(CONFUSED) }
     }

@@ -1,6 +1,8 @@
 //! The cluster on the simulator:
 //! [`EventEngine`] turns scenario faults into calls of [`Sim`], and the simulator's reports into [`Step`]s.
 
+mod heartbeats;
+
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -22,6 +24,7 @@ use firedrill_world::{
     Passage, Seed, Sim, Source, Stats, Trigger, Uses, Way, Written as OnDisk,
 };
 
+use self::heartbeats::Heartbeats;
 use super::fast::FastNode;
 use super::full::FullNode;
 use crate::engine::store_server::StoreServer;
@@ -29,7 +32,7 @@ use crate::engine::{
     Cause, Counts, Engine, ExtraFault, Fault, Loss, OwnFault, Replied, Step, Transaction, Watch, Wire,
 };
 use crate::engine::{clocks, history};
-use crate::sabotage::{Sabotage, found, store_of};
+use crate::sabotage::{Sabotage, found};
 use crate::scenario::model::{FloodKind, Host};
 use crate::scenario::rollout;
 
@@ -165,6 +168,7 @@ pub struct EventEngine<M: Machine> {
     /// By host, the settings that its next restart adopts.
     pending: Arc<Mutex<Vec<Option<Config>>>>,
     calls: u64,
+    heartbeats: Heartbeats,
 }
 
 impl EventEngine<FastNode> {
@@ -219,9 +223,9 @@ impl<M: ClusterMachine> EventEngine<M> {
             sim.keep_frames();
         }
         if configs.iter().any(|config| config.netting.is_some()) {
-            sim.serve(StoreServer::new(hosts.len(), seed, store_of(options.sabotage)));
+            sim.serve(StoreServer::new(hosts.len(), seed, options.sabotage));
         }
-        Self { sim, configs, pending, calls: 0 }
+        Self { sim, configs, pending, calls: 0, heartbeats: Heartbeats::default() }
     }
 
     /// Which wire mode this is.
@@ -297,6 +301,9 @@ impl<M: ClusterMachine> EventEngine<M> {
                 if let Some(had) = &struck.lost {
                     watch.went_back(&Loss { at: clocks::instant(now), had, has: server.ledger() });
                 }
+                if let Some(list) = struck.list {
+                    watch.received(clocks::instant(now), HostIx(0), list);
+                }
                 struck.felt.into_iter().flatten().for_each(|fault| sim.mark(fault));
             }
         }
@@ -309,7 +316,16 @@ impl<M: ClusterMachine> Engine for EventEngine<M> {
     }
 
     fn run_until(&mut self, until: Instant, watch: &mut dyn Watch) -> Flow {
-        self.sim.run_until(clocks::world_instant(until), &mut Adapter { watch, asked: None })
+        let until = clocks::world_instant(until);
+        while let Some(due) = self.heartbeats.next_due().filter(|due| *due < until) {
+            if self.sim.run_until(due, &mut Adapter { watch, asked: None }) == Flow::Stop
+                || self.run_heartbeat_task(watch) == Flow::Stop
+            {
+                return Flow::Stop;
+            }
+        }
+
+        self.sim.run_until(until, &mut Adapter { watch, asked: None })
     }
 
     fn command(
@@ -353,11 +369,15 @@ impl<M: ClusterMachine> Engine for EventEngine<M> {
             self.replay((*from, *to), *captured, only, *count, id);
             return id;
         }
+        if let Fault::Stop(host) = fault {
+            self.hand_over(*host, watch);
+        }
         let id = self.sim.apply_common(fault, &mut Adapter { watch, asked: None });
         if let Fault::Own(own) = fault {
             self.strike(own, id, watch);
         } else if let Fault::Start { host, .. } = fault {
             self.load_secrets(*host);
+            self.start_takeover(*host);
         }
         id
     }
@@ -381,6 +401,10 @@ impl<M: ClusterMachine> Engine for EventEngine<M> {
             ExtraFault::ForeignFrames(host) => {
                 let secret = &self.configs[host.0].cluster.secret;
                 self.sim.machine_mut(*host).is_some_and(|machine| machine.hear_foreign_frames(secret))
+            }
+            ExtraFault::Takeover => {
+                self.enable_takeover();
+                true
             }
             ExtraFault::Backup | ExtraFault::Redirect(..) | ExtraFault::StateFolder { .. } => false,
         }

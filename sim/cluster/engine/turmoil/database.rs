@@ -11,17 +11,18 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use firedrill_core::netting::machine::ANSWER_PATIENCE;
 use firedrill_core::netting::store::memory::LedgerState;
 use firedrill_core::netting::store::{Answer, Request, Unavailable};
+use firedrill_core::netting::takeover::{Heartbeat, Roster, Setup, Snapshot};
 use firedrill_core::time::WallTime;
-use firedrill_runtime::StoreError;
 use firedrill_runtime::node::backend::{
-    CreditTerms, Instance, Lineage, LossPolicy, Position, Query, StoreState, Writes,
+    CreditTerms, Instance, Lineage, LossPolicy, Position, Query, RequestFailure, StoreState, Writes,
 };
+use firedrill_runtime::{StoreError, StoreFuture};
 use firedrill_sim_node::ledger::Connection;
 use firedrill_world::{HostIx, Instant, Service as _};
 
 use super::fabric::{Fabric, State};
 use super::record::{Record, What};
-use crate::engine::store_server::{StoreServer, Ticket};
+use crate::engine::store_server::{HeartbeatArrival, StoreServer, Ticket};
 use crate::engine::{Database, ExtraFault};
 
 /// A counter of transactions: a node, and one of its slots.
@@ -35,11 +36,14 @@ pub(super) struct Databases {
     log: Vec<SlotName>,
     backup: Option<WrongDatabase>,
     empty: WrongDatabase,
+    /// Whether nodes that start from now on have take-over enabled.
+    has_takeover: bool,
 }
 
 #[derive(Default)]
 struct WrongDatabase {
     ledger: LedgerState,
+    roster: Roster,
     writes: Writes,
 }
 
@@ -132,6 +136,7 @@ impl State {
                 self.hosts[host.0].state_folder.get_or_insert_default().accepts_losses = *accepts_losses;
             }
             ExtraFault::Backup => self.back_up(),
+            ExtraFault::Takeover => self.databases.has_takeover = true,
             ExtraFault::Redirect(host, database) => {
                 if *database == Database::Backup && self.databases.backup.is_none() {
                     self.back_up();
@@ -144,7 +149,47 @@ impl State {
 
     fn back_up(&mut self) {
         let ledger = LedgerState::clone(self.server().ledger());
-        self.databases.backup = Some(WrongDatabase { ledger, writes: self.databases.writes.clone() });
+        let roster = self.server().roster().clone();
+        self.databases.backup = Some(WrongDatabase { ledger, roster, writes: self.databases.writes.clone() });
+    }
+
+    /// What a node finds as it starts; none without take-over.
+    pub(super) fn takeover_setup(&mut self, host: HostIx) -> Option<Setup> {
+        let mut setup = self.server().takeover_setup();
+        if let Some(wrong) = self.databases.wrong(self.hosts[host.0].database) {
+            setup.list.clone_from(&wrong.roster.list);
+        }
+        self.databases.has_takeover.then_some(setup)
+    }
+
+    fn heartbeat_arrives(
+        &mut self,
+        host: HostIx,
+        database: Database,
+        heartbeat: Heartbeat,
+    ) -> HeartbeatArrival {
+        let now = self.at_store();
+        let at = self.server().wall(now);
+        if let Some(WrongDatabase { roster, .. }) = self.databases.wrong(database) {
+            roster.apply(at, &heartbeat);
+            return HeartbeatArrival {
+                commit: None,
+                answer: Some(Snapshot { at, roster: roster.clone() }),
+                hangs: false,
+            };
+        }
+
+        let server = self.server.as_mut().expect("only a cluster with netting uses the store");
+        let mut arrival = server.heartbeat(now, host, heartbeat, &mut |fault| self.faults.mark(fault));
+        if let Some(commit) = arrival.commit.take() {
+            self.records.push(Record {
+                at: now,
+                host,
+                boot: self.hosts[host.0].boot,
+                what: What::Received(commit),
+            });
+        }
+        arrival
     }
 
     /// A server that has restarted is another instance, as in PostgreSQL.
@@ -215,25 +260,50 @@ impl Route {
     }
 
     /// Returns the answer, and the value to which the transaction has raised its slot.
-    async fn exchange(self, request: Request, slot: Option<SlotName>) -> Option<(Answer, Option<u64>)> {
+    async fn exchange(
+        self,
+        request: Request,
+        slot: Option<SlotName>,
+    ) -> Result<(Answer, Option<u64>), RequestFailure> {
         let now = self.fabric.lock().now();
         let ticket = self.travel(now).await;
 
-        let reception = {
+        let (reception, failure) = {
             let mut state = self.fabric.lock();
             let now = state.now();
             let wall = state.server().wall(now);
-            if let Some(WrongDatabase { ledger, writes }) = state.databases.wrong(self.database) {
-                return Some((ledger.handle(wall, &request), slot.map(|slot| increment(writes, slot))));
+            if let Some(WrongDatabase { ledger, writes, .. }) = state.databases.wrong(self.database) {
+                return Ok((ledger.handle(wall, &request), slot.map(|slot| increment(writes, slot))));
             }
-            state.arrive(self.host, request, ticket, slot)
+
+            let failure = if state.server().admits(&request) {
+                RequestFailure::Store
+            } else {
+                RequestFailure::Isolated
+            };
+            (state.arrive(self.host, request, ticket, slot), failure)
         };
         let Some(Reception { at, answer, count }) = reception else { return pending().await };
         self.sleep_until(at).await;
 
         let State { server, faults, .. } = &mut *self.fabric.lock();
-        let answer = server.as_ref()?.returns(ticket, at, answer, &mut |fault| faults.mark(fault));
-        Some((answer.ok()?, count))
+        let answer =
+            server.as_ref().ok_or(failure)?.returns(ticket, at, answer, &mut |fault| faults.mark(fault));
+        Ok((answer.map_err(|_| failure)?, count))
+    }
+
+    async fn report_presence(self, heartbeat: Heartbeat) -> Option<Snapshot> {
+        let sent_at = self.fabric.lock().now();
+        self.travel(sent_at).await;
+
+        let arrival = self.fabric.lock().heartbeat_arrives(self.host, self.database, heartbeat);
+        if arrival.hangs {
+            return pending().await;
+        }
+
+        let done_at = self.fabric.lock().at_store();
+        self.travel(done_at).await;
+        arrival.answer
     }
 
     fn query_at_once<T>(&self, is_write: bool, query: impl FnOnce(Tables<'_>) -> T) -> Result<T, StoreError> {
@@ -242,7 +312,7 @@ impl Route {
         let wall = state.server().wall(now);
         let instance = state.instance(self.database);
 
-        if let Some(WrongDatabase { ledger, writes }) = state.databases.wrong(self.database) {
+        if let Some(WrongDatabase { ledger, writes, .. }) = state.databases.wrong(self.database) {
             return Ok(query(Tables { ledger, writes, wall, instance }));
         }
 
@@ -315,16 +385,21 @@ impl Connection for HostConnection {
         self.fabric.lock().instance(database)
     }
 
-    fn execute<'a>(&'a self, request: Request, position: &'a Position) -> Query<'a, Answer> {
+    fn execute<'a>(
+        &'a self,
+        request: Request,
+        position: &'a Position,
+    ) -> StoreFuture<'a, Result<Answer, RequestFailure>> {
         Box::pin(async move {
             let slot = if request.is_read() { None } else { position.reserve() };
             let name = slot.as_ref().map(|slot| (slot.node.to_string(), slot.number));
 
             // This task is not part of the process: a request that has left goes on during a pause, and after a timeout.
             let exchange = tokio::spawn(self.route().exchange(request, name));
-            let Some(Ok(Some((answer, count)))) = self.fabric.timeout(ANSWER_PATIENCE, exchange).await else {
-                return Err(no_answer());
+            let Some(Ok(result)) = self.fabric.timeout(ANSWER_PATIENCE, exchange).await else {
+                return Err(RequestFailure::Store);
             };
+            let (answer, count) = result?;
 
             if let Some((slot, count)) = slot.zip(count) {
                 slot.committed(count);
@@ -343,6 +418,14 @@ impl Connection for HostConnection {
 
     fn heartbeat(&self) -> Query<'_, ()> {
         Box::pin(self.route().query(true, |_| ()))
+    }
+
+    fn report_presence(&self, heartbeat: Heartbeat) -> Query<'_, Snapshot> {
+        Box::pin(async move {
+            let exchange = tokio::spawn(self.route().report_presence(heartbeat));
+            let answer = self.fabric.timeout(ANSWER_PATIENCE, exchange).await;
+            answer.and_then(Result::ok).flatten().ok_or_else(no_answer)
+        })
     }
 
     fn examine<'a>(&'a self, position: &'a Position) -> Query<'a, Option<StoreState>> {

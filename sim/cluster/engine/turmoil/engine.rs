@@ -350,11 +350,14 @@ impl TurmoilEngine {
                     let struck = server.apply(now, what, fault);
                     state.databases.roll_back(struck.lost_writes);
                     struck.felt.into_iter().flatten().for_each(|fault| state.faults.mark(fault));
-                    struck.lost.map(|had| (now, had, Arc::clone(server.ledger())))
+                    struck.lost.map(|had| (now, had, Arc::clone(server.ledger()), struck.list))
                 };
                 // The observer may read the engine too, which takes the lock.
-                if let Some((at, had, has)) = lost {
+                if let Some((at, had, has, list)) = lost {
                     watch.went_back(&Loss { at: clocks::instant(at), had: &had, has: &has });
+                    if let Some(list) = list {
+                        watch.received(clocks::instant(at), HostIx(0), list);
+                    }
                 }
             }
             Fault::Block(_)

@@ -30,7 +30,6 @@ use super::strangers::Visit;
 use crate::engine::api::{ClientAction, Observation};
 use crate::engine::store_server::StoreServer;
 use crate::engine::{Database, history};
-use crate::sabotage::store_of;
 use crate::scenario::model::Host;
 
 /// Connections that may be on their way to one host at once: turmoil's listener panics at 64.
@@ -212,7 +211,7 @@ impl Fabric {
             server: hosts
                 .iter()
                 .any(|host| host.netting.is_some())
-                .then(|| StoreServer::new(hosts.len(), seed, store_of(sabotage)).with_journal()),
+                .then(|| StoreServer::new(hosts.len(), seed, sabotage).with_journal()),
             asked_at: Instant::ZERO,
             late: Vec::new(),
             databases: Databases::default(),

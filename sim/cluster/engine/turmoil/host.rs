@@ -102,6 +102,7 @@ async fn start_node(
     let disk = HostDisk { fabric: fabric.clone(), host, sabotage };
     let mut stores = Stores { rows: Some(Box::new(disk)), ..Stores::default() };
     if config.netting.is_some() {
+        stores.takeover = fabric.lock().takeover_setup(host);
         stores.ledger = Some(Arc::new(SimLedger::new(HostConnection::open(fabric.clone(), host))));
     }
 

@@ -14,7 +14,7 @@ use firedrill::scenario::FuzzOptions;
 use firedrill::scenario::stack::FaultVerb;
 
 use self::faults::{Pace, Planner, millis};
-use super::calls::with_calls;
+use super::calls::{keep_takeover, with_calls};
 use super::draw::Draw;
 use super::steer::Drill;
 use super::{Mix, Profile, Venue, WireMix, planned};
@@ -114,7 +114,8 @@ impl Choice {
         }
 
         let steps = self.steps(&cluster, seed, venue);
-        let drill = Scenario { name: own.name, about: own.about, seed, steps, ..cluster };
+        let mut drill = Scenario { name: own.name, about: own.about, seed, steps, ..cluster };
+        keep_takeover(&mut drill, &own.steps);
         (settled(with_calls(drill, venue)).expect("the planner draws valid steps"), venue)
     }
 

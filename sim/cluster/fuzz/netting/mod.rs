@@ -9,6 +9,7 @@
 mod faults;
 mod incidents;
 mod stories;
+mod takeover;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -18,6 +19,7 @@ use firedrill_core::netting::names::{Account, Currency};
 use firedrill_core::placement::Placement;
 
 use self::faults::Kind;
+pub(super) use self::takeover::Takeover;
 use super::calls::with_surroundings;
 use super::coverage::{ALL_GOALS, Goal, NETTING_GOALS};
 use super::draw::Draw;
@@ -84,6 +86,7 @@ impl Profile for All {
 enum Theme {
     Netting,
     All,
+    Takeover,
 }
 
 impl Theme {
@@ -91,6 +94,7 @@ impl Theme {
         match self {
             Self::Netting => "netting",
             Self::All => "all",
+            Self::Takeover => "takeover",
         }
     }
 }
@@ -115,7 +119,7 @@ struct Sketch {
 impl Sketch {
     fn new(seed: u64, theme: Theme) -> Self {
         let mut draw = Draw::new(seed, theme.name());
-        let kinds = Kind::swarm(&mut draw, theme == Theme::All);
+        let kinds = Kind::swarm(&mut draw, theme != Theme::Netting);
         let rare = draw.one_in(20);
         let starters =
             if rare { draw.between(HOSTS_MAX + 1, HOSTS_MAX_RARE) } else { draw.between(2, HOSTS_MAX) };
@@ -154,7 +158,9 @@ impl Sketch {
         };
         sketch.widths();
         sketch.clients();
-        if sketch.draw.one_in(3) {
+        if theme == Theme::Takeover {
+            takeover::plan(&mut sketch);
+        } else if sketch.draw.one_in(3) {
             stories::tell(&mut sketch);
         }
         if sketch.planned.is_empty() || sketch.draw.one_in(2) {

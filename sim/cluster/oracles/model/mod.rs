@@ -16,6 +16,7 @@ mod reads;
 mod reports;
 mod responses;
 mod status;
+mod takeover;
 mod timers;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -35,6 +36,7 @@ use self::books::Books;
 use self::causes::{Causes, Period};
 use self::metrics::Tally;
 use self::reports::Reports;
+use self::takeover::TakeoverModel;
 use self::timers::Timers;
 use super::{Broken, Rule, World, clock, violation};
 use crate::drill::call_words;
@@ -101,6 +103,7 @@ struct Boot {
     sealed_at: Vec<Instant>,
     /// When a job under its lease was last polled.
     job_polled_at: Option<Instant>,
+    has_takeover: bool,
 }
 
 #[derive(Debug, Default)]
@@ -108,6 +111,7 @@ pub(crate) struct Model {
     books: Books,
     causes: Causes,
     audits: Audits,
+    takeover: TakeoverModel,
     boots: Vec<Boot>,
     has_whole_nodes: bool,
     calls: BTreeMap<CallNumber, InFlight>,
@@ -165,7 +169,8 @@ impl Model {
 
         // On the event engine, a command at time 0 reaches a node before the step that boots it.
         let reports = std::mem::take(&mut self.boots[host.0].reports);
-        self.boots[host.0] = Boot { lists, reports, ..Boot::default() };
+        self.boots[host.0] =
+            Boot { lists, reports, has_takeover: self.takeover.is_enabled, ..Boot::default() };
         self.causes.hosts[host.0].boot(at);
     }
 
@@ -204,6 +209,7 @@ impl Model {
     pub(crate) fn extra_fault(&mut self, world: &World, at: Instant, fault: &ExtraFault) {
         match fault {
             ExtraFault::FailAccept(_) | ExtraFault::Backup => {}
+            ExtraFault::Takeover => self.takeover.is_enabled = true,
             ExtraFault::ForeignFrames(host) => self.causes.hosts[host.0].hears_foreign_frames = true,
             ExtraFault::StateFolder { host, accepts_losses } => {
                 self.causes.set_state_folder(at, *host, *accepts_losses)
@@ -244,6 +250,10 @@ impl Model {
     pub(crate) fn down(&mut self, world: &World, at: Instant, host: HostIx, is_graceful: bool) -> Judgement {
         let judgement =
             if is_graceful && self.has_whole_nodes { self.check_shutdown(world, at, host) } else { Ok(()) };
+
+        if is_graceful {
+            self.check_hand_over(world, at, host)?;
+        }
 
         let unanswered =
             self.calls.values().map(|in_flight| &in_flight.call).filter(|call| call.host == host);
@@ -446,7 +456,7 @@ impl Model {
 
     /// Whether a call may have failed without anybody seeing the error.
     fn may_vanish(&self, world: &World, call: &Invocation) -> bool {
-        let has_new_list = self.boots[call.host.0].lists.len() > 1;
+        let has_new_list = self.boots[call.host.0].lists.len() > 1 || self.may_be_fenced(world, call);
         call.hangs_up
             && (has_new_list || self.causes.explain_failure(world, call.host, call.at, Duration::ZERO))
     }

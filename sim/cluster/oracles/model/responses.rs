@@ -252,7 +252,11 @@ impl Case<'_> {
 
         #[expect(clippy::wildcard_enum_match_arm, reason = "any other error has to follow from the books")]
         match error {
-            NettingError::Unavailable => self.is_store_impaired() || self.is_cut_short(),
+            NettingError::Unavailable => {
+                self.is_store_impaired()
+                    || self.is_cut_short()
+                    || self.model.may_be_fenced(self.world, self.call)
+            }
             NettingError::Departed => self.stopped_at().is_some(),
             NettingError::Off => self.lists.is_empty(),
             NettingError::Busy(_) => self.model.calls.len() >= WAITING_MAX,

@@ -13,6 +13,7 @@ use firedrill_core::io::Event;
 use firedrill_core::issuance::event::IssuanceEvent;
 use firedrill_core::issuance::seal::Role;
 use firedrill_core::issuance::window::Epoch;
+use firedrill_core::netting::machine::Call;
 use firedrill_core::netting::store::Request;
 use firedrill_core::node::{MemberStatus, MemberView, Node};
 use firedrill_core::time::Instant;
@@ -23,9 +24,9 @@ use serde_json::json;
 
 use super::causes::{credits, verification_time};
 use super::{Judgement, Model, broken};
-use crate::engine::Step;
 use crate::engine::api::{Observation, Status};
 use crate::engine::dialect::INVALID_ENTRIES;
+use crate::engine::{Cause, Step};
 use crate::oracles::{Changed, World};
 use crate::scenario::model::HostIx;
 
@@ -50,6 +51,11 @@ impl Model {
     /// A node has handled an input.
     #[inline(always)]
     pub(crate) fn stepped(&mut self, world: &World, step: &Step<'_>, changed: Changed) -> Judgement {
+        if let Cause::Call(_, Call::SetNodes(list)) = step.cause
+            && self.takeover.is_enabled
+        {
+            self.boots[step.host.0].lists.push(list.nodes().to_vec());
+        }
         if self.has_whole_nodes || !step.asks.is_empty() {
             self.follow(step);
         }
@@ -111,6 +117,11 @@ impl Model {
         let check = match observation {
             Observation::Response(number, response) => return self.respond(world, at, *number, response),
             Observation::Ready(_) => Ok(()),
+            Observation::Heartbeat(commit) => self.takeover.committed(at, commit),
+            Observation::ListRestored(list) => {
+                self.takeover.roll_back(at, list.as_ref());
+                Ok(())
+            }
             Observation::Status(status) => self.check_status(world, at, host, status),
             Observation::Subscription { before, events, after } => check_subscription(before, events, after),
             Observation::JobPolled { epoch, core } => {

@@ -253,6 +253,18 @@ const NETTING: &[Verb] = &[
         ends: Some("accepts the losses of `crash_store`, like `firedrilld --accept-loss`"),
         ..Verb::PLAIN
     },
+    Verb {
+        name: "takeover",
+        keys: &[need(
+            "enable",
+            Kind::FLAG,
+            "Enables take-over. It concerns all nodes, so it takes no target.",
+        )],
+        example: "takeover = true",
+        doc: "Sets `netting.takeover_after_ms = 5000` for each node from its next start on; at 0s, that is the \
+              first start. Clients of such a drill call any running node, as through a load balancer.",
+        ..Verb::PLAIN
+    },
 ];
 
 /// Verbs that act on bytes, which only the full wire has.

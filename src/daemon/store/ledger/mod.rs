@@ -30,6 +30,7 @@ mod save;
 mod settings;
 mod settled;
 mod tables;
+mod takeover;
 mod transaction;
 mod unlisted;
 mod words;
@@ -119,6 +120,8 @@ enum Cause {
     LockedPosition,
     /// The transaction got no connection, or the node refuses the store. The heartbeat shows whether the database is at fault.
     NotAdmitted,
+    /// Take-over has moved the scope to another node.
+    NotOwner,
 }
 
 impl LedgerError {
@@ -153,6 +156,8 @@ pub struct Ledger {
     /// same.
     frozen: BTreeSet<(Account, Currency)>,
     locked: LockedAccounts,
+    /// Whether appends are checked against the node list of take-over.
+    checks_owners: bool,
 }
 
 #[derive(Debug)]
@@ -185,6 +190,7 @@ impl Ledger {
             position: Position::default(),
             frozen,
             locked: LockedAccounts::default(),
+            checks_owners: false,
         }
     }
 
@@ -259,14 +265,23 @@ impl Ledger {
             return self.reconcile().await;
         }
 
-        let job = Handle { now, request, copy: &self.copy, frozen: &self.frozen, locked: BTreeSet::new() };
-        let (answer, number) = if let Kind::Postgres(pool) = &self.kind
+        let job = Handle {
+            now,
+            request,
+            copy: &self.copy,
+            frozen: &self.frozen,
+            locked: BTreeSet::new(),
+            checks_owner: self.checks_owners,
+        };
+        let done = if let Kind::Postgres(pool) = &self.kind
             && !request.is_read()
         {
             in_time(Box::pin(self.around_locks(pool, job))).await?
         } else {
             Box::pin(self.carry_out(&job)).await?
         };
+        let (answer, number) =
+            done.ok_or_else(|| LedgerError::new(Cause::NotOwner, "the scope has moved to another node"))?;
         if let Some(number) = number {
             self.copy.saw(number);
         }
@@ -365,7 +380,9 @@ impl Ledger {
 
         answer.map_err(|why| match why.cause {
             Cause::Store | Cause::LockedPosition => RequestFailure::Store,
-            Cause::AlteredRow | Cause::LockedRow | Cause::NotAdmitted => RequestFailure::Isolated,
+            Cause::AlteredRow | Cause::LockedRow | Cause::NotOwner | Cause::NotAdmitted => {
+                RequestFailure::Isolated
+            }
         })
     }
 
@@ -535,6 +552,8 @@ impl Failures {
                 "requests fail because of a lock in the database: find the long transaction in pg_stat_activity, and end it. If it \
                  waits for SyncRep, bring the synchronous standby back instead"
             }
+            // The node logs the new list after its next heartbeat.
+            Cause::NotOwner => return,
             Cause::Store | Cause::NotAdmitted => {
                 "the netting store does not answer: check [store] url and its server"
             }

@@ -18,6 +18,7 @@ use super::history::Copy;
 use super::load::{check_new, is_settled, load, load_postings};
 use super::rows::{RESULTS, SESSIONS, has_altered_movement, take_session};
 use super::save::save;
+use super::takeover;
 use super::unlisted::{self, Place, Unlisted};
 use super::words::word;
 use crate::store::columns::{Columns, Done};
@@ -63,7 +64,8 @@ pub(super) trait Job: Sync {
     fn in_memory(&self, memory: &mut LedgerState) -> Self::Output;
 }
 
-/// Carries out a request. Its output has the number of the session that it settled, if it did.
+/// Carries out a request. Its output has the number of the session that it settled, if it did. It has no output, and changes
+/// nothing, if the scope has moved to another node.
 pub(super) struct Handle<'a> {
     /// The time of the store in memory.
     pub(super) now: WallTime,
@@ -73,10 +75,12 @@ pub(super) struct Handle<'a> {
     pub(super) frozen: &'a BTreeSet<Place>,
     /// Wallets that another transaction has locked. An `Accept` does not read them, and leaves their movements undecided.
     pub(super) locked: BTreeSet<Place>,
+    /// Whether take-over is enabled.
+    pub(super) checks_owner: bool,
 }
 
 impl Job for Handle<'_> {
-    type Output = (Answer, Option<i64>);
+    type Output = Option<(Answer, Option<i64>)>;
 
     fn needs_snapshot(&self) -> bool {
         matches!(self.request, Request::Balances(_))
@@ -95,10 +99,10 @@ impl Job for Handle<'_> {
         let credit = remaining_credit(db, request).await?;
         let request = credit.as_ref().unwrap_or(request);
         if let Request::ListUnsettled { limit, takes_turn } = request {
-            return Ok((list_unsettled(db, now, *limit, *takes_turn).await?, None));
+            return Ok(Some((list_unsettled(db, now, *limit, *takes_turn).await?, None)));
         }
         if let Request::Settled { after } = request {
-            return Ok((settled(db, *after).await?, None));
+            return Ok(Some((settled(db, *after).await?, None)));
         }
 
         // The contract leaves the movements of an altered wallet undecided, along with the rest of their batch.
@@ -107,12 +111,18 @@ impl Job for Handle<'_> {
         load(db, &mut memory, request).await?;
         if matches!(request, Request::Result { .. }) && has_altered_movement(&memory) {
             // The key names something else than what was recorded, so nothing is known of that.
-            return Ok((Answer::Verdicts(vec![Verdict::Conflict]), None));
+            return Ok(Some((Answer::Verdicts(vec![Verdict::Conflict]), None)));
         }
         memory.altered.extend(frozen.iter().cloned());
         if self.only_reads() {
-            return Ok((memory.handle(now, request), None));
+            return Ok(Some((memory.handle(now, request), None)));
         }
+
+        // This comes after the locks on accounts, so that a request that waits for one does not hold up a change of the list.
+        if self.checks_owner && !takeover::admits(db, &memory, request).await? {
+            return Ok(None);
+        }
+
         let before = memory.clone();
         let mut answer = memory.handle(now, request);
         if let Answer::Verdicts(verdicts) = &mut answer {
@@ -129,11 +139,11 @@ impl Job for Handle<'_> {
         for id in memory.sessions.keys().filter(|id| is_settled(&memory, id) && !is_settled(&before, id)) {
             number = Some(copy.number(db, id.as_str(), now.unix_ms()).await?);
         }
-        Ok((answer, number))
+        Ok(Some((answer, number)))
     }
 
     fn in_memory(&self, memory: &mut LedgerState) -> Self::Output {
-        (memory.handle(self.now, self.request), None)
+        Some((memory.handle(self.now, self.request), None))
     }
 }
 

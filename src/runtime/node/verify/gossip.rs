@@ -17,9 +17,16 @@ pub(super) struct Exchange {
     revision: u32,
     /// The peers that had a claim in the last view.
     seen: BTreeSet<NodeId>,
+    /// Peers to wait for even if they own no scopes.
+    expected: Vec<NodeId>,
 }
 
 impl Exchange {
+    /// With take-over, the node list comes from the store under verification. An outdated copy could name too few peers.
+    pub(super) fn expecting(expected: Vec<NodeId>) -> Self {
+        Self { expected, ..Self::default() }
+    }
+
     /// Adds a first claim to the facts that a node boots with, so that no peer takes it for a node of an earlier release.
     pub(super) fn reserve(facts: &mut Facts) {
         let claim = Claim::default().encode(0);
@@ -36,7 +43,8 @@ impl Exchange {
     /// The members that net together with this node, or have a copy of its `ledger`.
     pub(super) fn peers(&mut self, cluster: &ClusterHandle, ledger: u64) -> Peers {
         let claim_in = |facts: &Facts| facts.get(FACT).and_then(Claim::parse);
-        let listed = cluster.netting(|netting| netting.placement().nodes().to_vec()).unwrap_or_default();
+        let mut listed = cluster.netting(|netting| netting.placement().nodes().to_vec()).unwrap_or_default();
+        listed.extend_from_slice(&self.expected);
         let members = cluster.members();
 
         let is_incomplete = listed.iter().any(|node| members.iter().all(|member| member.id != *node));

@@ -55,6 +55,7 @@ struct State {
 impl LedgerCheck {
     pub(super) fn new(
         config: &Config,
+        exchange: Exchange,
         ledger: Arc<dyn LedgerBackend>,
         cluster: ClusterHandle,
         status: Arc<StoreStatus>,
@@ -65,7 +66,7 @@ impl LedgerCheck {
         let now = Instant::now();
         let state = State {
             judge: Judge::new(patience(&config.cluster), now),
-            exchange: ledger.is_shared().then(Exchange::default),
+            exchange: ledger.is_shared().then_some(exchange),
             examined: None,
             evidence: None,
             loss_policy: LossPolicy::Report,

@@ -43,6 +43,7 @@ pub(crate) struct Verifier {
     ledger: Option<Arc<dyn LedgerBackend>>,
     rows: Option<Arc<dyn RowsBackend>>,
     check: Option<Arc<LedgerCheck>>,
+    has_takeover: bool,
     tasks: JoinSet<Infallible>,
 }
 
@@ -60,6 +61,7 @@ impl Verifier {
             ledger: stores.ledger.clone(),
             rows: stores.rows_backend.clone(),
             check: None,
+            has_takeover: stores.takeover.is_some(),
             tasks: JoinSet::new(),
         }
     }
@@ -82,8 +84,17 @@ impl Verifier {
         }
 
         let Some(ledger) = self.ledger.take() else { return };
-        let check =
-            Arc::new(LedgerCheck::new(config, Arc::clone(&ledger), cluster.clone(), Arc::clone(status)));
+        let exchange = match &config.netting {
+            Some(netting) if self.has_takeover => Exchange::expecting(netting.placement.nodes().to_vec()),
+            Some(_) | None => Exchange::default(),
+        };
+        let check = Arc::new(LedgerCheck::new(
+            config,
+            exchange,
+            Arc::clone(&ledger),
+            cluster.clone(),
+            Arc::clone(status),
+        ));
         let _late = timeout(SILENCE, check.examine()).await;
 
         self.tasks.spawn(inherit(Arc::clone(&check).watch_store()));

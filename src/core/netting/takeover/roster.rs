@@ -1,0 +1,148 @@
+//! The store's side of take-over: the node list, the heartbeats, and the transaction that changes them.
+//!
+//! The simulated stores and PostgreSQL all run this code. Transactions that change the list are serialised, so the store decides
+//! between competing changes.
+//!
+//! Invariant: the list is never empty, and each change raises its version by one.
+
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+
+use crate::id::NodeId;
+use crate::netting::store::Request;
+use crate::netting::store::memory::LedgerState;
+use crate::placement::Placement;
+use crate::time::WallTime;
+
+/// The nodes that own scopes.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct NodeList {
+    /// Counts from 1.
+    pub version: u64,
+    pub placement: Placement,
+}
+
+/// The latest heartbeat of a node. Only that node writes it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Presence {
+    /// By the store's clock.
+    pub at: WallTime,
+    pub boot: u64,
+    /// Whether that boot has handed over.
+    pub has_left: bool,
+    /// How often the node was added since it was last stable or shut down cleanly.
+    pub rejoins: u32,
+}
+
+/// The content of the store.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Roster {
+    /// None until take-over is active.
+    pub list: Option<NodeList>,
+    /// The nodes whose latest start had take-over enabled.
+    pub nodes: BTreeMap<NodeId, Presence>,
+}
+
+/// A sign of life, with the changes that its sender proposes.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Heartbeat {
+    pub node: NodeId,
+    /// A random number that identifies the process.
+    pub boot: u64,
+    /// The sender's `netting.nodes`, which may become the first list.
+    pub configured: Placement,
+    /// Nodes to remove, each with the time of the last heartbeat that the sender has seen.
+    pub silent: BTreeMap<NodeId, WallTime>,
+    /// The sender asks to be added to this version of the list.
+    pub joins: Option<u64>,
+    /// The sender has run for long enough that its earlier failures no longer count.
+    pub is_stable: bool,
+    pub is_leaving: bool,
+}
+
+/// The answer to a heartbeat.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Snapshot {
+    /// The store's clock.
+    pub at: WallTime,
+    pub roster: Roster,
+}
+
+impl NodeList {
+    /// Whether a request may run under this list. `ledger` has to contain the session that it names, if that exists.
+    ///
+    /// This compares owners instead of version numbers. A change then does not disturb the scopes that stay, and a version that a
+    /// failover has lost and reused cannot admit the wrong node.
+    pub fn admits(&self, ledger: &LedgerState, request: &Request) -> bool {
+        if let Request::Open { scope, node, .. } = request {
+            return self.placement.owner_of(scope) == node;
+        }
+
+        // Any node may settle a session.
+        let Request::Accept { session, .. } = request else { return true };
+        ledger
+            .sessions
+            .get(session)
+            .is_none_or(|session| *self.placement.owner_of(&session.scope) == session.node)
+    }
+}
+
+impl Roster {
+    /// Applies a heartbeat. It changes at most the list and the sender's presence.
+    pub fn apply(&mut self, now: WallTime, heartbeat: &Heartbeat) {
+        let Heartbeat { node, boot, is_stable, is_leaving, .. } = heartbeat;
+        let before = self.nodes.get(node).copied();
+
+        // The hand-over has overtaken this heartbeat on another connection.
+        if before.is_some_and(|before| before.boot == *boot && before.has_left) {
+            return;
+        }
+
+        let rejoins = if *is_stable || *is_leaving { 0 } else { before.map_or(0, |before| before.rejoins) };
+        let mut presence = Presence { at: now, boot: *boot, has_left: *is_leaving, rejoins };
+        self.nodes.insert(node.clone(), presence);
+
+        let Some(placement) = self.next_placement(heartbeat) else { return };
+        let current = self.list.as_ref();
+        if current.is_some_and(|list| list.placement == placement) {
+            return;
+        }
+
+        if placement.has(node) && current.is_some_and(|list| !list.placement.has(node)) {
+            presence.rejoins = rejoins.saturating_add(1);
+            self.nodes.insert(node.clone(), presence);
+        }
+        self.list = Some(NodeList { version: current.map_or(1, |list| list.version + 1), placement });
+    }
+
+    /// The configured nodes that have not enabled take-over. They would ignore a list, so they prevent the first one.
+    pub fn awaited<'a>(&self, configured: &'a Placement) -> Vec<&'a NodeId> {
+        configured.nodes().iter().filter(|node| !self.nodes.contains_key(*node)).collect()
+    }
+
+    /// None if the list has to stay as it is.
+    fn next_placement(&self, heartbeat: &Heartbeat) -> Option<Placement> {
+        let current = match &self.list {
+            Some(list) => &list.placement,
+            None if self.awaited(&heartbeat.configured).is_empty() => &heartbeat.configured,
+            None => return None,
+        };
+
+        // A node that has sent another heartbeat since the proposal stays.
+        let stays = |node: &&NodeId| {
+            let presence = self.nodes.get(*node);
+            presence.is_some_and(|presence| {
+                !presence.has_left && heartbeat.silent.get(*node) != Some(&presence.at)
+            })
+        };
+        let mut nodes: Vec<NodeId> = current.nodes().iter().filter(stays).cloned().collect();
+
+        let joins = self.list.as_ref().is_some_and(|list| heartbeat.joins == Some(list.version));
+        if (joins || nodes.is_empty()) && !heartbeat.is_leaving && !nodes.contains(&heartbeat.node) {
+            nodes.push(heartbeat.node.clone());
+        }
+
+        // The last node stays listed when it leaves, until another one replaces it.
+        Placement::new(nodes).ok()
+    }
+}

@@ -1,0 +1,211 @@
+//! The [`Roster`] of take-over in PostgreSQL.
+//!
+//! Invariant: an append holds a shared lock on `takeover_list` from its check to its commit, and a change of the list holds an
+//! exclusive one. So no append of a former owner commits after the change. Neither lock conflicts with `pg_dump`.
+//!
+//! Absent: checksums. The list decides who writes a scope, and no list can make a balance wrong.
+//!
+//! Spec: docs/cluster/netting.md, Take-over.
+
+use std::time::Duration;
+
+use firedrill_core::id::NodeId;
+use firedrill_core::netting::store::Request;
+use firedrill_core::netting::store::memory::LedgerState;
+use firedrill_core::netting::takeover::{Heartbeat, NodeList, Presence, Roster, Setup, Snapshot};
+use firedrill_core::time::WallTime;
+use tracing::warn;
+
+use super::clock::Timing;
+use super::tables::Job;
+use super::{Ledger, LedgerError};
+use crate::store::columns::{Columns, Done, Failure, untrue};
+use crate::store::postgres::Priority;
+use crate::store::sql::Sql;
+use crate::store::table::Db;
+
+const LIST: &str = "takeover_list";
+const ONLY_SHARED: &str = "take-over runs only on PostgreSQL";
+
+impl Ledger {
+    /// Prepares a node's start with this `netting.takeover_after_ms`. A start without it ends take-over for all nodes.
+    pub(in crate::store) async fn set_up_takeover(
+        &mut self,
+        node: &NodeId,
+        timeout: Option<Duration>,
+    ) -> Result<Option<Setup>, LedgerError> {
+        self.checks_owners = timeout.is_some();
+
+        let list = self.carry_out(&Start { node, is_enabled: self.checks_owners }).await?;
+        Ok(timeout.map(|timeout| Setup { timeout, list }))
+    }
+
+    pub(in crate::store) async fn report_presence(
+        &self,
+        heartbeat: Heartbeat,
+    ) -> Result<Snapshot, LedgerError> {
+        self.carry_out(&heartbeat).await
+    }
+}
+
+/// Whether the current list admits a request. If it does, that stays so until the transaction ends.
+pub(super) async fn admits<S: Sql>(
+    db: &mut Db<'_, S>,
+    loaded: &LedgerState,
+    request: &Request,
+) -> Done<bool> {
+    if !matches!(request, Request::Open { .. } | Request::Accept { .. }) {
+        return Ok(true);
+    }
+
+    // Unlike a shared row lock, this writes nothing, and cannot starve a change of the list.
+    db.execute("LOCK TABLE takeover_list IN ROW SHARE MODE", Vec::new()).await?;
+    Ok(read_list(db).await?.is_none_or(|list| list.admits(loaded, request)))
+}
+
+struct Start<'a> {
+    node: &'a NodeId,
+    is_enabled: bool,
+}
+
+impl Job for Start<'_> {
+    type Output = Option<NodeList>;
+
+    async fn on_tables<S: Sql>(&self, db: &mut Db<'_, S>, _now: WallTime) -> Done<Self::Output> {
+        let roster = read(db).await?;
+        if self.is_enabled {
+            return Ok(roster.list);
+        }
+
+        if roster.nodes.contains_key(self.node) {
+            db.sql.lock(LIST).await?;
+            db.execute("DELETE FROM takeover_nodes WHERE node = $1", vec![self.node.as_str().into()]).await?;
+            db.execute("DELETE FROM takeover_list", Vec::new()).await?;
+            warn!(
+                "take-over is off for all nodes, because this one has started without netting.takeover_after_ms"
+            );
+        } else if roster.list.is_some() {
+            return Err(Failure::Refused(format!(
+                "take-over is active, and {} would ignore its node list: set netting.takeover_after_ms. To end take-over, \
+                 restart one of its nodes without that key first",
+                self.node
+            )));
+        }
+        Ok(None)
+    }
+
+    fn in_memory(&self, _memory: &mut LedgerState) -> Self::Output {
+        unreachable!("{ONLY_SHARED}")
+    }
+}
+
+impl Job for Heartbeat {
+    type Output = Snapshot;
+
+    fn priority(&self) -> Priority {
+        Priority::HealthCheck
+    }
+
+    fn timing(&self) -> Timing {
+        Timing::Reads
+    }
+
+    async fn on_tables<S: Sql>(&self, db: &mut Db<'_, S>, _now: WallTime) -> Done<Snapshot> {
+        assert!(S::IS_SHARED, "{ONLY_SHARED}");
+
+        // Appends queue behind a change that waits, so it gives up soon. The next heartbeat tries again.
+        db.execute("SET LOCAL lock_timeout = '750ms'", Vec::new()).await?;
+        // Heartbeats of one node can overlap.
+        db.execute(
+            "SELECT node FROM takeover_nodes WHERE node = $1 FOR UPDATE",
+            vec![self.node.as_str().into()],
+        )
+        .await?;
+
+        // Most heartbeats leave the list alone. They do not lock it, so that a frozen node holds up no other.
+        let (mut before, mut after) = evaluate(db, self).await?;
+        if after.roster.list != before {
+            db.sql.lock(LIST).await?;
+            (before, after) = evaluate(db, self).await?;
+        }
+
+        write_presence(db, &self.node, after.roster.nodes[&self.node]).await?;
+        if let Some(list) = &after.roster.list
+            && after.roster.list != before
+        {
+            write_list(db, list).await?;
+        }
+        Ok(after)
+    }
+
+    fn in_memory(&self, _memory: &mut LedgerState) -> Snapshot {
+        unreachable!("{ONLY_SHARED}")
+    }
+}
+
+/// Returns the stored list, and what the heartbeat would make of the roster.
+async fn evaluate<S: Sql>(db: &mut Db<'_, S>, heartbeat: &Heartbeat) -> Done<(Option<NodeList>, Snapshot)> {
+    let mut roster = read(db).await?;
+    let before = roster.list.clone();
+
+    let clock = db.fetch(S::NOW_MS, Vec::new()).await?;
+    let at = WallTime::from_unix_ms(Columns::of(clock.first()).int("the clock")?);
+
+    roster.apply(at, heartbeat);
+    Ok((before, Snapshot { at, roster }))
+}
+
+async fn read<S: Sql>(db: &mut Db<'_, S>) -> Done<Roster> {
+    let mut roster = Roster { list: read_list(db).await?, ..Roster::default() };
+
+    for row in db.fetch("SELECT node, at_ms, boot, has_left, rejoins FROM takeover_nodes", Vec::new()).await?
+    {
+        let mut columns = Columns::of(Some(&row));
+        let node = columns.name("takeover_nodes.node", NodeId::new)?;
+        let presence = Presence {
+            at: WallTime::from_unix_ms(columns.int("takeover_nodes.at_ms")?),
+            boot: columns.int("takeover_nodes.boot")?.cast_unsigned(),
+            has_left: columns.int("takeover_nodes.has_left")? != 0,
+            rejoins: u32::try_from(columns.count("takeover_nodes.rejoins")?).unwrap_or(u32::MAX),
+        };
+        roster.nodes.insert(node, presence);
+    }
+    Ok(roster)
+}
+
+async fn read_list<S: Sql>(db: &mut Db<'_, S>) -> Done<Option<NodeList>> {
+    let Some(row) = db.fetch("SELECT version, nodes FROM takeover_list", Vec::new()).await?.pop() else {
+        return Ok(None);
+    };
+
+    let mut columns = Columns::of(Some(&row));
+    let version = columns.count("takeover_list.version")?;
+    let placement = serde_json::from_str(&columns.text("takeover_list.nodes")?).map_err(|why| {
+        untrue(
+            "takeover_list.nodes",
+            &format_args!("is invalid ({why}); after `DELETE FROM {LIST}`, the nodes write a new list"),
+        )
+    })?;
+    Ok(Some(NodeList { version, placement }))
+}
+
+async fn write_presence<S: Sql>(db: &mut Db<'_, S>, node: &NodeId, presence: Presence) -> Done<()> {
+    const UPSERT: &str = "INSERT INTO takeover_nodes VALUES ($1, $2, $3, $4, $5) \
+                          ON CONFLICT (node) DO UPDATE SET at_ms = $2, boot = $3, has_left = $4, rejoins = $5";
+
+    let values = vec![
+        node.as_str().into(),
+        presence.at.unix_ms().into(),
+        presence.boot.cast_signed().into(),
+        i64::from(presence.has_left).into(),
+        i64::from(presence.rejoins).into(),
+    ];
+    db.execute(UPSERT, values).await
+}
+
+async fn write_list<S: Sql>(db: &mut Db<'_, S>, list: &NodeList) -> Done<()> {
+    const UPSERT: &str = "INSERT INTO takeover_list VALUES (1, $1, $2) ON CONFLICT (one) DO UPDATE SET version = $1, nodes = $2";
+
+    let nodes = serde_json::to_string(&list.placement).expect("a list of names is JSON");
+    db.execute(UPSERT, vec![list.version.cast_signed().into(), nodes.into()]).await
+}
