@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::Parser;
-use firedrill_core::config::Problems;
+use firedrill_core::config::{Problems, StoreUrl, StoreUrlError};
 use firedrill_daemon::args::{Args, DEFAULT_LOG, LogFormat};
 use firedrill_daemon::routers::Misrouted;
 use firedrill_daemon::settings::SettingsError;
@@ -20,6 +20,21 @@ const USAGE: u8 = 2;
 
 /// How long the end waits for a write to the archive's folder, which may hang.
 const DISK_LIMIT: Duration = Duration::from_secs(2);
+
+/// What cannot be combined with `--backup` or `--verify`.
+const OTHER_COMMANDS: [&str; 11] = [
+    "check",
+    "keys",
+    "seal",
+    "remove_future_rows",
+    "check_archive",
+    "repair",
+    "trust_unverified",
+    "reset_rows",
+    "restore_rows",
+    "move_from",
+    "accept_loss",
+];
 
 // Flags go here, since programs may name every field of `Args`. Clap would take a doc comment for the help's first line.
 #[derive(Debug, Parser)]
@@ -74,6 +89,21 @@ struct CommandLine {
     #[arg(conflicts_with_all = ["check", "seal", "remove_future_rows", "check_archive", "reset_rows", "restore_rows", "repair", "move_from", "trust_unverified"])]
     accept_loss: bool,
 
+    /// Write a backup of the SQLite store, verify it, and exit
+    ///
+    /// The node may be running. PATH is a new file, or an existing folder, in which the file is named after the time. No file is
+    /// ever overwritten. A backup that fails verification is kept, and the exit code is 1.
+    #[arg(long, value_name = "PATH", conflicts_with_all = OTHER_COMMANDS, conflicts_with = "verify")]
+    backup: Option<PathBuf>,
+
+    /// Verify the store or a backup without changing it, and exit
+    ///
+    /// Checks checksums, chains, sums, issuance rows, identity and position, and exits with 1 if any is wrong. Nodes may be
+    /// running. BACKUP is an SQLite file of any release, or the postgres:// URL of a restored dump. It needs no configuration
+    /// except store.secret.
+    #[arg(long, value_name = "BACKUP", conflicts_with_all = OTHER_COMMANDS)]
+    verify: Option<Option<String>>,
+
     /// Forward requests for a scope to its owner, instead of answering 421
     ///
     /// For callers behind a load balancer. The caller's token is forwarded too, so all nodes need the same tokens.
@@ -90,6 +120,8 @@ fn main() -> ExitCode {
         restore_rows,
         move_from,
         accept_loss,
+        backup,
+        verify,
         forward,
     } = CommandLine::parse();
     if args.keys {
@@ -105,8 +137,15 @@ fn main() -> ExitCode {
             Err(error) => complain(&error, FAILED),
         };
     }
+    let named_backup = match verify.as_ref().and_then(Option::as_deref).map(backup_url).transpose() {
+        Ok(url) => url,
+        Err(error) => return complain(&format_args!("--verify {error}"), USAGE),
+    };
     let (settings, options) = match settings::load_with_options(args.config.as_deref(), std::env::vars_os()) {
         Ok(loaded) => loaded,
+        Err(SettingsError::Disabled { .. }) if let Some(url) = &named_backup => {
+            return verify_alone(&args, url);
+        }
         Err(error) => return refuse(&error),
     };
     // An empty RUST_LOG is treated as missing, and must not silence errors.
@@ -157,6 +196,10 @@ fn main() -> ExitCode {
     } else if let Some(file) = &move_from {
         let checked = runtime.block_on(store::check_move_source(file, &settings.config, &options));
         Some(checked.and_then(|()| runtime.block_on(store::move_from(file, &settings.config))))
+    } else if let Some(target) = &backup {
+        Some(runtime.block_on(store::backup(&settings.config, &options, target)))
+    } else if verify.is_some() {
+        Some(runtime.block_on(store::verify(&settings.config, &options, named_backup.as_ref())))
     } else if accept_loss {
         Some(runtime.block_on(store::accept_loss(&settings.config, &options)))
     } else if reset_rows {
@@ -180,6 +223,32 @@ fn main() -> ExitCode {
     match served {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => complain(&error, FAILED),
+    }
+}
+
+/// Reads the argument of `--verify`. Clap's own error would repeat it, with its password.
+fn backup_url(text: &str) -> Result<StoreUrl, StoreUrlError> {
+    if text.contains("://") || text.starts_with("sqlite:") {
+        text.parse()
+    } else {
+        Ok(StoreUrl::Sqlite(text.to_owned()))
+    }
+}
+
+/// Verifies a backup on a machine that has no node's configuration.
+fn verify_alone(args: &Args, url: &StoreUrl) -> ExitCode {
+    let secret = match settings::store_secret(args.config.as_deref(), std::env::vars_os()) {
+        Ok(secret) => secret,
+        Err(error) => return refuse(&error),
+    };
+    start_logging(args.log_format, EnvFilter::new(&args.log));
+
+    match tokio::runtime::Runtime::new()
+        .map(|runtime| runtime.block_on(store::verify_alone(url, secret.as_ref())))
+    {
+        Ok(Ok(report)) => answer(&report),
+        Ok(Err(error)) => complain(&error, FAILED),
+        Err(error) => complain(&format_args!("cannot start the async runtime: {error}"), FAILED),
     }
 }
 

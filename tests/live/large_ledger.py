@@ -139,6 +139,10 @@ def main() -> None:
     began = time.monotonic()
     subprocess.run([binary, "--repair"], cwd=node.folder, env=node.environment(), check=True)
     check_memory("--repair", began)
+
+    began = time.monotonic()
+    subprocess.run([binary, "--verify"], cwd=node.folder, env=node.environment(), check=True)
+    check_memory("--verify", began)
     shutil.rmtree(folder)
 
 

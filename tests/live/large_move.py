@@ -1,5 +1,7 @@
 """Moves a large SQLite store to PostgreSQL, kills the command on the way, and checks its peak memory. Linux only.
 
+A backup before the move and a verification after it have the same limit.
+
 .ci/postgres python3 tests/live/large_move.py FIREDRILLD --folder target/large-move
 """
 
@@ -31,14 +33,19 @@ def move(binary: Path, node: Node) -> None:
         require(any(b"movements" in line for line in interrupted.stderr), "the log does not name the movements")
         interrupted.kill()
 
+    measure(binary, node, *command[1:])
+
+
+def measure(binary: Path, node: Node, flag: str, *values: str) -> None:
+    """Runs a command, which has to succeed within the memory limit."""
     began = time.monotonic()
-    with subprocess.Popen(command, cwd=node.folder, env=node.environment()) as process:
+    with subprocess.Popen([binary, flag, *values], cwd=node.folder, env=node.environment()) as process:
         _, status, usage = os.wait4(process.pid, 0)
 
     peak_mb = usage.ru_maxrss * 1024 / 1e6
-    print(f"--move-from: {time.monotonic() - began:.0f} s, at most {peak_mb:.0f} MB", flush=True)
-    require(status == 0, "the move has failed")
-    require(peak_mb < MEMORY_MB_MAX, f"the move needs more than {MEMORY_MB_MAX} MB")
+    print(f"{flag}: {time.monotonic() - began:.0f} s, at most {peak_mb:.0f} MB", flush=True)
+    require(status == 0, f"{flag} has failed")
+    require(peak_mb < MEMORY_MB_MAX, f"{flag} needs more than {MEMORY_MB_MAX} MB")
 
 
 def main() -> None:
@@ -63,6 +70,7 @@ def main() -> None:
 
         node.start(binary)
         balances = node.get("/netting/balances")
+        measure(binary, node, "--backup", "backup.db")
         node.stop()
 
         url = node.settings["store.url"] = new_database("moved")
@@ -72,6 +80,7 @@ def main() -> None:
         require(node.get("/netting/balances") == balances, "the balances differ")
         require(record(node, 0) == first, "a key counts again")
         require(int(sql(url, "SELECT count(*) FROM movements;")) == args.batches * BATCH, "movements are missing")
+        measure(binary, node, "--verify")
         node.stop()
     shutil.rmtree(folder)
 

@@ -41,8 +41,7 @@ pub(super) async fn adopt<S: Sql>(sql: &mut S, seals: &Seals, tables: &[&Table])
     }
     if let Some(id) = id {
         let seals = seals.of_database(id);
-        let rows = Db { sql, seals: &seals }.find_each(&SEALED, "", Vec::new()).await?;
-        match (rows.iter().all(|(_, is_true)| *is_true), seals.renews()) {
+        match (has_seals(sql, &seals).await?, seals.renews()) {
             (true, false) => return Ok(seals),
             (false, false) => {
                 return refused(
@@ -84,6 +83,12 @@ pub(super) async fn adopt<S: Sql>(sql: &mut S, seals: &Seals, tables: &[&Table])
     }
     db.put(&SEALED, vec![vec![Value::Int(1), id.into()]], "").await?;
     Ok(seals)
+}
+
+/// Whether the checksums of a database that has an id were made with these.
+pub(super) async fn has_seals<S: Sql>(sql: &mut S, seals: &Seals) -> Done<bool> {
+    let rows = Db { sql, seals }.find_each(&SEALED, "", Vec::new()).await?;
+    Ok(rows.iter().all(|(_, is_true)| *is_true))
 }
 
 pub(super) async fn id_of<S: Sql>(sql: &mut S) -> Done<Option<i64>> {

@@ -15,6 +15,7 @@ use super::position_file::{Location, PositionFile, Recorded};
 use super::seals::Seals;
 use super::sql::Sql;
 use super::sqlite::{File, refuse_orphaned_wal};
+use super::verify::Report;
 use super::witness::Witness;
 use super::{Ledger, ledger, postgres};
 
@@ -112,8 +113,8 @@ impl<'a> Expected<'a> {
         self.file.as_ref().filter(|file| file.location == Location::StateFolder).zip(self.recorded.as_ref())
     }
 
-    /// Refuses another ledger than the expected one, and a store in which opening would create another.
-    fn check(&self, found: &Found) -> Result<(), StoreError> {
+    /// How a store contradicts what is expected, and how an operator overrules that.
+    fn mismatch(&self, found: &Found) -> Option<(String, String)> {
         let (id, content) = match found {
             Found::Nothing => (None, "no ledger".to_owned()),
             Found::Unidentified => (None, "a ledger without an id".to_owned()),
@@ -135,11 +136,17 @@ impl<'a> Expected<'a> {
         {
             evidence
         } else {
-            return Ok(());
+            return None;
         };
+        Some((format!("has {content}, but {evidence}"), to_accept))
+    }
+
+    /// Refuses another ledger than the expected one, and a store in which opening would create another.
+    fn check(&self, found: &Found) -> Result<(), StoreError> {
+        let Some((mismatch, to_accept)) = self.mismatch(found) else { return Ok(()) };
 
         Err(StoreError(format!(
-            "{} has {content}, but {evidence}. Nothing was written there: mount its volume, put the ledger back, or correct [store] \
+            "{} {mismatch}. Nothing was written there: mount its volume, put the ledger back, or correct [store] \
              url. To give that ledger up instead, {to_accept}",
             self.config.store.url
         )))
@@ -182,7 +189,7 @@ impl<'a> Expected<'a> {
     }
 
     /// An SQLite file may only lack its `-wal`, which would no longer fit after the first write. So nothing may write to it.
-    fn check_position(&self, found: &Found) -> Result<(), StoreError> {
+    pub(super) fn check_position(&self, found: &Found) -> Result<(), StoreError> {
         let (Some((file, recorded)), Found::Ledger(found)) = (self.state(), found) else { return Ok(()) };
         let lost = recorded.writes.missing_from(&found.writes);
         if lost == 0 || file.loss_policy(found) == LossPolicy::Accepted {
@@ -195,6 +202,81 @@ impl<'a> Expected<'a> {
             self.config.store.url,
             file.path.display()
         )))
+    }
+}
+
+/// The same comparisons for `firedrilld --verify`, which reports instead of refusing.
+impl<'a> Expected<'a> {
+    /// Unlike [`Expected::of`], this does not test whether the state folder is writable.
+    pub(super) fn read_only(config: &'a Config, options: &Options, report: &mut Report) -> Self {
+        let file = PositionFile::of(config, options);
+        let recorded = file.as_ref().and_then(|file| {
+            file.read().unwrap_or_else(|why| {
+                let why = refusal::reading(&file.path, &why);
+                report.error(&format!("{why}; run this with the node's user and version"));
+                None
+            })
+        });
+        Self { config, pinned: options.ledger_id, file, recorded }
+    }
+
+    /// Returns whether a setting or a position file says which ledger is right.
+    pub(super) async fn verify_identity<S: Sql>(
+        &self,
+        sql: &mut S,
+        found: &Found,
+        report: &mut Report,
+    ) -> Done<bool> {
+        const ADVICE: &str = "check that the store and the configuration belong together";
+
+        let id = if let Found::Ledger(_) = found { id_of(sql).await? } else { None };
+        let is_empty =
+            sql.fetch("SELECT account FROM accounts LIMIT 1".to_owned(), Vec::new()).await?.is_empty();
+        let mut witness = Witness::of(self.config, id);
+
+        if let Some((mismatch, _)) = self.mismatch(found) {
+            report.error(&format!("it {mismatch}: {ADVICE}"));
+        } else if id.is_some()
+            && let Some(note) = witness.note_of_another()
+        {
+            report.error(&format!("{} names another ledger: {ADVICE}", note.display()));
+        } else if is_empty && let Some((evidence, _)) = witness.evidence_of_money() {
+            report.error(&format!("its ledger is empty, but {evidence}: {ADVICE}"));
+        }
+
+        let is_recorded = matches!(found, Found::Ledger(found) if self.record_of(found).is_some());
+        let is_known = self.pinned.is_some() || self.state().is_some() || is_recorded;
+        if !is_known {
+            report.unchecked("whether this is the right ledger, because store.ledger_id is not set");
+        }
+        Ok(is_known)
+    }
+
+    pub(super) fn verify_position(&self, found: &Recorded, may_be_older: bool, report: &mut Report) {
+        let Some((file, recorded)) = self.record_of(found) else {
+            return report.unchecked(
+                "whether transactions are lost, because this node has recorded no position of this ledger",
+            );
+        };
+
+        let lost = recorded.writes.missing_from(&found.writes);
+        if lost == 0 {
+            return;
+        }
+
+        let lacks = format!("it lacks {lost} of the transactions that {} has recorded", file.path.display());
+        let is_accepted = self.state().is_some() && file.loss_policy(found) == LossPolicy::Accepted;
+        if may_be_older || is_accepted {
+            report.fact(format!("note: {lacks}"));
+        } else {
+            report.error(&format!(
+                "{lacks}: put the latest store back, or accept the loss as docs/cluster/recovery.md says"
+            ));
+        }
+    }
+
+    fn record_of(&self, found: &Recorded) -> Option<(&PositionFile, &Recorded)> {
+        self.file.as_ref().zip(self.recorded.as_ref().filter(|recorded| recorded.ledger == found.ledger))
     }
 }
 

@@ -8,6 +8,7 @@
 
 mod adopt;
 mod backend;
+mod backup;
 mod columns;
 mod identity;
 mod inspection;
@@ -24,6 +25,7 @@ mod seals;
 mod sql;
 mod sqlite;
 mod table;
+mod verify;
 mod witness;
 
 use std::borrow::Cow;
@@ -49,6 +51,12 @@ pub use rows::Rows;
 use rows::SharedRows;
 pub(crate) use seals::Seals;
 pub use sqlite::Sqlite;
+// These serve `firedrilld`, and may change. They must not run in the process of a node.
+#[doc(hidden)]
+pub use {
+    backup::backup,
+    verify::{verify, verify_alone},
+};
 
 /// Opens what `[store] url` names, for issuance and netting as far as they are on. They share a file.
 pub(crate) async fn open(config: &Config, options: &Options) -> Result<Stores, StoreError> {

@@ -15,12 +15,15 @@ use self::connect::{Options, PATIENCE, Server, Session, options};
 pub(super) use self::connect::{code, has_code};
 pub(super) use self::offline::{Target, repair, seal};
 pub(super) use self::pool::{Place, Pool, Priority};
+pub(super) use self::schema::MIGRATIONS as ROWS_MIGRATIONS;
 pub use self::schema::Postgres;
+pub(super) use self::upgrade::LEDGER_MIGRATIONS;
 use super::adopt::adopt;
 use super::columns::Failure;
 use super::identity::Found;
 use super::ledger;
 use super::seals::Seals;
+use super::sql::Sql as _;
 
 /// Connects for the netting, and updates its tables.
 pub(super) async fn open(
@@ -45,6 +48,16 @@ pub(super) async fn identify(url: &str) -> Result<Found, StoreError> {
 
     let _closed = session.connection.close().await;
     found.map_err(|why| failed(&Server { options: &options }, why))
+}
+
+/// Begins a read-only transaction in the ledger's schema, which sees one moment for as long as it takes.
+pub(super) async fn snapshot(url: &str) -> Result<PgConnection, StoreError> {
+    let (options, mut session) = connect_to_ledger(url).await?;
+
+    // It locks no rows, so it may rest for longer than a node's transaction.
+    let begin = format!("{}; SET LOCAL idle_in_transaction_session_timeout = 0", PgConnection::SNAPSHOT);
+    session.begin(&begin).await.map_err(|why| Server { options: &options }.problem(&why))?;
+    Ok(session.connection)
 }
 
 /// Opens a session in the ledger's schema, and returns the options for more of them.

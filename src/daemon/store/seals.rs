@@ -18,6 +18,15 @@ pub(crate) struct Seals {
     renews: bool,
     /// The id of the database, once it is known.
     id: Option<i64>,
+    skipped: Option<Skipped>,
+}
+
+/// Why `firedrilld --verify` reads rows without comparing their checksums. A node never does.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Skipped {
+    UnknownSecret,
+    /// The tables are those of release 0.1.0, which has no checksums, statements, results or positions.
+    FirstRelease,
 }
 
 impl std::fmt::Debug for Seals {
@@ -37,7 +46,21 @@ impl Seals {
     pub(crate) fn of(secret: Option<&Secret>) -> Self {
         let bytes = secret.map_or(&[][..], Secret::as_bytes);
         let mac = Hmac::new_from_slice(bytes).expect("HMAC takes a key of any length");
-        Self { mac, has_secret: secret.is_some(), renews: false, id: None }
+        Self { mac, has_secret: secret.is_some(), renews: false, id: None, skipped: None }
+    }
+
+    /// Accepts every row, and cannot be used for writing.
+    pub(super) fn skipped(why: Skipped) -> Self {
+        Self { skipped: Some(why), ..Self::default() }
+    }
+
+    pub(super) fn is_first_release(&self) -> bool {
+        self.skipped == Some(Skipped::FirstRelease)
+    }
+
+    /// Whether a row may be used with its stored checksum.
+    pub(super) fn accepts(&self, table: &str, row: &[Value], stored: Option<Value>) -> bool {
+        self.skipped.is_some() || stored == Some(Value::Int(self.seal(table, row)))
     }
 
     /// The same, for a database whose rows get them whatever they had before.
@@ -73,6 +96,8 @@ impl Seals {
 
     /// The checksum of a row.
     pub(super) fn seal(&self, table: &str, values: &[Value]) -> i64 {
+        assert!(self.skipped.is_none(), "a row that was not verified never gets a checksum");
+
         let mut mac = self.mac.clone();
         let mut add = |kind: u8, bytes: &[u8]| {
             // With its length, no text runs into the next one.

@@ -25,6 +25,19 @@ impl Table {
         format!("{}, seal", self.columns.join(", "))
     }
 
+    /// The same for a SELECT. In the tables of release 0.1.0, the columns that came later read as 0.
+    fn selected(&self, seals: &Seals) -> String {
+        const LATER: [&str; 5] = ["seal", "at_ms", "lines", "line_ms", "repeats"];
+        if !seals.is_first_release() {
+            return self.list();
+        }
+
+        let columns = self.columns.iter().copied().chain(["seal"]);
+        let columns =
+            columns.map(|column| if LATER.contains(&column) { "CAST(0 AS BIGINT)" } else { column });
+        columns.collect::<Vec<_>>().join(", ")
+    }
+
     /// A row, unless it is not what was written.
     pub(super) fn sound(&self, (row, is_true): (Vec<Value>, bool)) -> Done<Vec<Value>> {
         if is_true { Ok(row) } else { Err(Failure::Untrue(self.name_of(&row))) }
@@ -79,7 +92,10 @@ impl<S: Sql> Db<'_, S> {
         which: &str,
         values: Vec<Value>,
     ) -> Done<Vec<(Vec<Value>, bool)>> {
-        let rows = self.sql.select(&table.list(), &format!("FROM {} {which}", table.name), values).await?;
+        let rows = self
+            .sql
+            .select(&table.selected(self.seals), &format!("FROM {} {which}", table.name), values)
+            .await?;
         Ok(self.checked(table, rows))
     }
 
@@ -92,7 +108,7 @@ impl<S: Sql> Db<'_, S> {
         among: Rows,
         rest: &str,
     ) -> Done<Vec<(Vec<Value>, bool)>> {
-        let rows = self.select_among(&table.list(), table.name, columns, among, rest).await?;
+        let rows = self.select_among(&table.selected(self.seals), table.name, columns, among, rest).await?;
         Ok(self.checked(table, rows))
     }
 
@@ -117,7 +133,7 @@ impl<S: Sql> Db<'_, S> {
     fn checked(&self, table: &Table, rows: Rows) -> Vec<(Vec<Value>, bool)> {
         let checked = rows.into_iter().map(|mut row| {
             let seal = row.pop();
-            let is_true = seal == Some(Value::Int(self.seals.seal(table.name, &row)));
+            let is_true = self.seals.accepts(table.name, &row, seal);
             (row, is_true)
         });
         checked.collect()

@@ -89,17 +89,30 @@ impl Witness {
         self.is_just_noted = true;
     }
 
+    /// The note, if it is about another ledger. This writes nothing.
+    pub(super) fn note_of_another(&self) -> Option<&Path> {
+        self.note
+            .as_deref()
+            .filter(|note| fs::read_to_string(note).is_ok_and(|text| self.names_another(&text)))
+    }
+
+    fn own_line(&self) -> String {
+        format!("{ITS_ID}{}.\n", self.id)
+    }
+
+    fn names_another(&self, note: &str) -> bool {
+        // Version 0.1.2 let a wrong ledger take money, and named it with this line.
+        let wrong_line = format!("Found empty instead: {}.\n", self.id);
+        let names_one =
+            note.split_inclusive('\n').any(|line| line.starts_with(ITS_ID) && line.ends_with(".\n"));
+        note.contains(&wrong_line) || (names_one && !note.contains(&self.own_line()))
+    }
+
     fn by_note(&mut self, is_empty: bool) -> Option<(String, String)> {
         let note = self.note.clone()?;
         let found = fs::read_to_string(&note).ok();
-        let own_line = format!("{ITS_ID}{}.\n", self.id);
-        // Version 0.1.2 let a wrong ledger take money, and named it with this line.
-        let wrong_line = format!("Found empty instead: {}.\n", self.id);
-        let is_another = found.as_ref().is_some_and(|text| {
-            let names_one =
-                text.split_inclusive('\n').any(|line| line.starts_with(ITS_ID) && line.ends_with(".\n"));
-            text.contains(&wrong_line) || (names_one && !text.contains(&own_line))
-        });
+        let own_line = self.own_line();
+        let is_another = found.as_ref().is_some_and(|text| self.names_another(text));
 
         let addition = match &found {
             None if is_empty => return None,

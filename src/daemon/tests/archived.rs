@@ -15,7 +15,7 @@ use crate::ledger::ask;
 use crate::support::scratch;
 
 /// Archives whatever there is, as a node does after days.
-async fn archive_all(ledger: &Ledger, archive: &mut Archive) -> Vec<Record> {
+pub(crate) async fn archive_all(ledger: &Ledger, archive: &mut Archive) -> Vec<Record> {
     let mut all = Vec::new();
     loop {
         // Nothing is older than the present millisecond.

@@ -45,8 +45,26 @@ pub(super) async fn step<S: Sql>(db: &mut Db<'_, S>, progress: &mut Progress) ->
         *progress = Progress::default();
         return Ok((Vec::new(), true));
     };
+
+    let Page { mut rows, wrong } = page(db, table, progress.last.as_deref()).await?;
+    progress.last = rows.pop();
+    if progress.last.is_none() {
+        progress.table += 1;
+    }
+    Ok((wrong, false))
+}
+
+/// Consecutive rows of a table, and what is wrong with them.
+pub(super) struct Page {
+    pub(super) rows: Vec<Vec<Value>>,
+    pub(super) wrong: Vec<String>,
+}
+
+/// Checks the page that follows the row `last`. It is empty at the end of the table.
+pub(super) async fn page<S: Sql>(db: &mut Db<'_, S>, table: &Table, last: Option<&[Value]>) -> Done<Page> {
+    let has_statements = !db.seals.is_first_release();
     let limit = if table.name == SESSIONS.name { SESSIONS_MAX } else { LIST_MAX };
-    let after = progress.last.as_ref().map(|row| &row[..table.keys]);
+    let after = last.map(|row| &row[..table.keys]);
     let rows = db.page(table, after, limit).await?;
     let mut wrong: Vec<String> = Vec::new();
     let mut sound = Vec::new();
@@ -55,11 +73,11 @@ pub(super) async fn step<S: Sql>(db: &mut Db<'_, S>, progress: &mut Progress) ->
     }
     let found = if table.name == SESSIONS.name {
         sessions(db, &sound).await
-    } else if table.name == ACCOUNTS.name {
+    } else if table.name == ACCOUNTS.name && has_statements {
         accounts(db, &sound).await
     } else if table.name == LINES.name {
-        lines(db, progress.last.as_deref(), &sound).await
-    } else if table.name == POSTINGS.name {
+        lines(db, last, &sound).await
+    } else if table.name == POSTINGS.name && has_statements {
         postings(db, &sound).await
     } else {
         let session = table.columns.iter().position(|column| *column == "session");
@@ -70,11 +88,7 @@ pub(super) async fn step<S: Sql>(db: &mut Db<'_, S>, progress: &mut Progress) ->
         Err(Failure::Untrue(why)) => wrong.push(why),
         Err(why) => return Err(why),
     }
-    match rows.into_iter().next_back() {
-        Some((last, _)) => progress.last = Some(last),
-        None => *progress = Progress { table: progress.table + 1, last: None },
-    }
-    Ok((wrong, false))
+    Ok(Page { rows: rows.into_iter().map(|(row, _)| row).collect(), wrong })
 }
 
 /// The journal of a session has its chain, and its postings follow from that.
@@ -86,7 +100,9 @@ async fn sessions<S: Sql>(db: &mut Db<'_, S>, rows: &[Vec<Value>]) -> Done<Vec<S
         let Some((id, session)) = memory.sessions.clone().into_iter().next() else { continue };
         if let Some(settled) = Settled::read(db, &id, &session).await? {
             wrong.extend(settled.broken());
-            if db.find_each(&RESULTS, "WHERE session = $1", vec![id.as_str().into()]).await?.is_empty() {
+            if !db.seals.is_first_release()
+                && db.find_each(&RESULTS, "WHERE session = $1", vec![id.as_str().into()]).await?.is_empty()
+            {
                 wrong.push(format!("the result of session {id}"));
             }
             continue;
@@ -96,6 +112,10 @@ async fn sessions<S: Sql>(db: &mut Db<'_, S>, rows: &[Vec<Value>]) -> Done<Vec<S
             wrong.push(format!("entry {seq} of session {id}"));
             continue;
         }
+        if db.seals.is_first_release() {
+            continue;
+        }
+
         let names = memory.postings_of(&id);
         load_postings(db, &mut memory, &names).await?;
         for row in db.find_each(&POSITIONS, "WHERE session = $1", vec![id.as_str().into()]).await? {
@@ -244,7 +264,7 @@ async fn postings<S: Sql>(db: &mut Db<'_, S>, rows: &[Vec<Value>]) -> Done<Vec<S
 }
 
 /// What belongs to a session has one.
-async fn orphans<S: Sql>(
+pub(super) async fn orphans<S: Sql>(
     db: &mut Db<'_, S>,
     table: &Table,
     session: Option<usize>,

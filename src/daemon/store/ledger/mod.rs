@@ -33,6 +33,7 @@ mod tables;
 mod takeover;
 mod transaction;
 mod unlisted;
+mod verify;
 mod words;
 mod writes;
 
@@ -70,6 +71,7 @@ use self::rows::{ACCOUNTS, LINES, MOVEMENTS, POSITIONS, POSTINGS, RESULTS, SESSI
 use self::settings::{Keep, SETTINGS};
 use self::tables::{Begin, FindTransfer, Handle};
 use self::transaction::{Queued, in_time};
+pub(super) use self::verify::verify;
 pub(super) use self::writes::read as read_writes;
 use super::columns::{Done, Failure};
 use super::postgres::{self, Pool, Priority, code, has_code};

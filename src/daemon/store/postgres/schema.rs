@@ -24,7 +24,7 @@ use crate::store::seals::Seals;
 use crate::store::sql::{Sql as _, Value, quoted};
 
 /// The tables, by version.
-pub(super) const MIGRATIONS: [(i64, &str, &str); 2] = [
+pub(in crate::store) const MIGRATIONS: [(i64, &str, &str); 2] = [
     (1, "rows", include_str!("../../migrations/postgres_rows/1_rows.sql")),
     (2, "seals", include_str!("../../migrations/postgres_rows/2_seals.sql")),
 ];

@@ -34,6 +34,9 @@ const PAUSE: Duration = Duration::from_millis(500);
 /// PostgreSQL's codes for a lock that was not granted: `lock_timeout`, `statement_timeout`, a deadlock.
 const NOT_GRANTED: [&str; 3] = ["55P03", "57014", "40P01"];
 
+/// The migrations, for reading a database without migrating it.
+pub(in crate::store) const LEDGER_MIGRATIONS: &[(i64, &str, &str)] = &MIGRATIONS;
+
 /// Waits until no other process upgrades or seals the database, however long that takes, and keeps them out until the transaction
 /// ends.
 pub(super) async fn take_turn(transaction: &mut PgConnection) -> Result<(), sqlx::Error> {

@@ -30,6 +30,7 @@ use firedrill_runtime::{MemoryStore, Store, StoreError, StoreFuture};
 use tokio::time::timeout;
 use tracing::{error, info};
 
+pub(super) use self::notes::calendar as read_calendar;
 pub(super) use self::table::{SPINE, read as read_spine};
 pub(crate) use self::verify::SharedRows;
 use super::columns::{Done, Failure};
@@ -101,6 +102,18 @@ pub(in crate::store) trait Database: fmt::Debug + Send + Sync + 'static {
 
     /// Why not to restore or remove all of it when rows were altered.
     fn restore(&self) -> &'static str;
+}
+
+/// Reads and checks everything that a node needs at its start.
+pub(super) async fn recover<S: Sql>(db: &mut Db<'_, S>) -> Done<Recovered> {
+    Ok(Recovered {
+        rows: table::read(db).await?,
+        promised: notes::promised(db.sql).await?,
+        had_peers: notes::had_peers(db.sql).await?,
+        heads: notes::heads(db.sql).await?,
+        ahead: notes::ahead(db.sql).await?,
+        present: notes::present(db.sql).await?,
+    })
 }
 
 /// The rows of one node.
@@ -188,14 +201,7 @@ impl<D: Database> Rows<D> {
     async fn find(&mut self) -> Done<Recovered> {
         let seals = self.database.seals().clone();
         let sql = self.database.connection().await?;
-        Ok(Recovered {
-            rows: table::read(&mut Db { sql, seals: &seals }).await?,
-            promised: notes::promised(sql).await?,
-            had_peers: notes::had_peers(sql).await?,
-            heads: notes::heads(sql).await?,
-            ahead: notes::ahead(sql).await?,
-            present: notes::present(sql).await?,
-        })
+        recover(&mut Db { sql, seals: &seals }).await
     }
 
     /// Removes the rows later than `last`, for an operator who has stopped all nodes: a clock was wrong when they were

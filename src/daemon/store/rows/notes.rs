@@ -25,7 +25,7 @@ pub(super) async fn keep_calendar<S: Sql>(sql: &mut S, calendar: Calendar) -> Do
 }
 
 /// How the windows of the stored rows are counted.
-pub(super) async fn calendar<S: Sql>(sql: &mut S) -> Done<Calendar> {
+pub(in crate::store) async fn calendar<S: Sql>(sql: &mut S) -> Done<Calendar> {
     let found = sql.fetch("SELECT genesis_ms, width FROM calendar".to_owned(), Vec::new()).await?;
     let mut columns = Columns::of(found.first());
     Ok(Calendar::new(columns.count("calendar.genesis_ms")?, columns.count("calendar.width")?))

@@ -1,7 +1,7 @@
 //! The migrations of a SQLite file. A committed one never changes.
 
 /// The tables, by version.
-pub(super) const MIGRATIONS: [(i64, &str, &str); 13] = [
+pub(in crate::store) const MIGRATIONS: [(i64, &str, &str); 13] = [
     (1, "rows", include_str!("../../migrations/sqlite/1_rows.sql")),
     (2, "calendar", include_str!("../../migrations/sqlite/2_calendar.sql")),
     (3, "netting", include_str!("../../migrations/sqlite/3_netting.sql")),

@@ -17,7 +17,7 @@ pub(in crate::store) struct Moved {
 }
 
 impl Moved {
-    pub(super) async fn read(file: &mut SqliteConnection) -> Result<Option<Self>, sqlx::Error> {
+    pub(in crate::store) async fn read(file: &mut SqliteConnection) -> Result<Option<Self>, sqlx::Error> {
         let table = sqlx::query("SELECT 1 FROM sqlite_master WHERE name = 'moved_to'");
         if table.fetch_optional(&mut *file).await?.is_none() {
             return Ok(None);

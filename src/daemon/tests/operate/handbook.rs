@@ -81,6 +81,8 @@ impl Machine {
             "deploy/systemd/as-firedrill",
             "deploy/systemd/firedrill.toml",
             "deploy/systemd/firedrilld.service",
+            "deploy/systemd/firedrill-backup.service",
+            "deploy/systemd/firedrill-backup.timer",
         ] {
             let text =
                 fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(file)).unwrap();
@@ -93,9 +95,13 @@ impl Machine {
         {
             // Scripts, since a debug binary takes long to copy.
             let file = machine.root.join("clone").join(file);
+            // The page says to use the newer binary for the commands that a release lacks.
+            let newer = format!("case $3 in --backup | --verify) exec '{CURRENT}' \"$@\" ;; esac");
             fs::write(
                 &file,
-                format!("#!/bin/sh\nFIREDRILL_CLUSTER__FACTS=version={version} exec '{binary}' \"$@\"\n"),
+                format!(
+                    "#!/bin/sh\n{newer}\nFIREDRILL_CLUSTER__FACTS=version={version} exec '{binary}' \"$@\"\n"
+                ),
             )
             .unwrap();
             fs::set_permissions(file, fs::Permissions::from_mode(0o755)).unwrap();
@@ -141,6 +147,10 @@ impl Machine {
                     assert!(self.node.is_none(), "{heading}: the node runs already");
                     self.node = Some(Daemon::spawn(self.service()));
                 }
+                ["systemctl", "enable", "--now", "firedrill-backup.timer"] => {
+                    let (code, said) = ended(self.unit("firedrill-backup.service"));
+                    assert!(code == 0 && said.contains("passed verification"), "{said}");
+                }
                 ["systemctl", "stop", "firedrilld"] => {
                     if let Some(mut node) = self.node.take() {
                         node.signal("TERM");
@@ -167,9 +177,13 @@ impl Machine {
         if output.status.success() { Ok(()) } else { Err(format!("{command}: {output:?}")) }
     }
 
-    /// What systemd would start.
     fn service(&self) -> Command {
-        let unit = fs::read_to_string(self.root.join("etc/systemd/system/firedrilld.service")).unwrap();
+        self.unit("firedrilld.service")
+    }
+
+    /// What systemd would start.
+    fn unit(&self, name: &str) -> Command {
+        let unit = fs::read_to_string(self.root.join("etc/systemd/system").join(name)).unwrap();
         let setting =
             |name: &str| unit.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix('=')).unwrap();
         for folder in unit.lines().filter_map(|line| line.strip_prefix("StateDirectory=")) {
@@ -321,6 +335,8 @@ fn on_sqlite(name: &str, is_pinned: bool) {
         2
     );
 
+    machine.follow("Schedule backups");
+
     // The backup of a store that is gone fails, and leaves the last one alone.
     machine.node = None;
     let good = machine.variables["BACKUP"].clone();
@@ -383,6 +399,7 @@ fn every_shell_block_of_the_page_is_followed() {
         "Pin the ledger",
         "Upgrade",
         "Roll back",
+        "Schedule backups",
         SQLITE.back_up,
         SQLITE.restore,
         POSTGRESQL.back_up,
@@ -398,12 +415,16 @@ fn every_shell_block_of_the_page_is_followed() {
 fn the_commands_of_the_page_run_with_the_settings_of_the_service() {
     let unit = include_str!("../../../../deploy/systemd/firedrilld.service");
     let wrapper = include_str!("../../../../deploy/systemd/as-firedrill");
+    let backup = include_str!("../../../../deploy/systemd/firedrill-backup.service");
     for name in ["User=", "Group=", "UMask=", "WorkingDirectory=", "EnvironmentFile="] {
         let setting = unit.lines().find(|line| line.starts_with(name)).unwrap();
         assert!(wrapper.contains(&format!("--property={setting} ")), "as-firedrill lacks {setting}");
+        assert!(backup.lines().any(|line| line == setting), "firedrill-backup.service lacks {setting}");
     }
 
     for command in blocks(PAGE).iter().flat_map(|block| commands(block.text)) {
-        assert!(!command.contains("--config") || command.starts_with("as-firedrill "), "{command}");
+        for part in command.split("&&").map(|part| part.trim_start_matches([' ', '\\', '\n'])) {
+            assert!(!part.contains("--config") || part.starts_with("as-firedrill "), "{command}");
+        }
     }
 }

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 mod advice;
+mod backup;
 mod commits;
 mod copies;
 mod credits;
@@ -14,8 +15,10 @@ mod repeat;
 mod restore;
 mod server;
 mod standby;
+mod verify;
 
-use std::path::PathBuf;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use serde_json::{Value, json};
@@ -113,7 +116,7 @@ pub(crate) fn outcome(command: Command) -> (i32, String) {
     (output.status.code().unwrap(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
 }
 
-fn block_on<T>(future: impl Future<Output = T>) -> T {
+pub(crate) fn block_on<T>(future: impl Future<Output = T>) -> T {
     tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(future)
 }
 
@@ -193,6 +196,19 @@ fn has_fault(node: &Daemon, cause: &str) {
     assert_eq!(fault["cause"], cause);
     let readiness = node.get("/health/netting");
     assert_eq!((readiness.status, &readiness.json()["reason"]), (503, &fault["message"]));
+}
+
+/// The names and contents of the files in a folder.
+pub(crate) fn contents(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+    let paths = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+    paths.filter(|path| path.is_file()).map(|path| (path.clone(), std::fs::read(path).unwrap())).collect()
+}
+
+/// Checks an [`outcome`].
+#[track_caller]
+pub(crate) fn exits((code, text): (i32, String), expected: i32, parts: &[&str]) {
+    assert_eq!(code, expected, "{text}");
+    says(&text, parts);
 }
 
 #[track_caller]

@@ -8,6 +8,7 @@
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 mod migrations;
+mod verify;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
