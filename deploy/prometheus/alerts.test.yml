@@ -170,6 +170,22 @@ tests:
         eval_time: 40m
         exp_samples: [{ labels: '{alertname="FiredrillTransactionsLost",instance="bad"}', value: 1 }]
   - input_series:
+      - { series: 'firedrill_tls_files_invalid{instance="bad"}', values: 1x40 }
+      - { series: 'firedrill_tls_files_invalid{instance="recovered"}', values: 1x5 0x35 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{alertname="FiredrillTlsFilesInvalid",instance="bad"}', value: 1 }]
+  - input_series:
+      - { series: 'firedrill_tls_expiry_timestamp_seconds{instance="bad"}', values: 86400x40 }
+      - { series: 'firedrill_tls_expiry_timestamp_seconds{instance="recovered"}', values: 86400x5 8640000x35 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{alertname="FiredrillCertificateExpires",instance="bad"}', value: 1 }]
+  - input_series:
       - { series: 'firedrill_netting_can_commit{instance="bad"}', values: 0x40 }
       - { series: 'firedrill_netting_store_up{instance="bad"}', values: 1x40 }
       - { series: 'firedrill_netting_can_commit{instance="recovered"}', values: 0x5 1x35 }

@@ -31,6 +31,19 @@ groups:
         annotations:
           summary: "Two processes use one node_id."
           description: "Stop one of them. The log has its address."
+      - alert: FiredrillTlsFilesInvalid
+        expr: firedrill_tls_files_invalid > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The node's TLS files are invalid."
+          description: "The log says why. The node keeps the certificate that it has: correct the files before it restarts."
+      - alert: FiredrillCertificateExpires
+        expr: firedrill_tls_expiry_timestamp_seconds - time() < 7 * 86400
+        labels: { severity: warning }
+        annotations:
+          summary: "The node's certificate has less than a week left."
+          description: "Replace its files. The node needs no restart."
       - alert: FiredrillFoldsBlocked
         expr: firedrill_cluster_folds_blocked > 0
         for: 30m

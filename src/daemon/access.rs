@@ -1,12 +1,10 @@
 //! Access control of the admin server: every request passes here before anything else looks at it.
 //!
-//! The method decides, not the route: GET and HEAD read, everything else writes. So a route that is added later is
-//! protected automatically.
+//! GET and HEAD need any token. Everything else needs a write token, unless it is among the `PAYMENT_ROUTES`. So a route
+//! that is added later is protected automatically.
 //!
 //! Invariants: no answer and no log line contains a token; a node that was given tokens never serves without them,
 //! even if their files become unreadable.
-//!
-//! Absent: encryption. An eavesdropper can read tokens; a proxy in front can speak TLS.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -17,7 +15,7 @@ use axum::http::request::Parts;
 use axum::http::uri::Authority;
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use firedrill_core::config::{ServerConfig, Token};
+use firedrill_core::config::{ServerConfig, ServerOptions, Token};
 use serde::Serialize;
 use tokio::sync::watch;
 
@@ -26,10 +24,21 @@ use crate::files::{self, LinesError};
 use crate::netting::BODY_HINT;
 use crate::routes::Open;
 
+/// The routes to which a payment token may POST.
+pub(crate) const PAYMENT_ROUTES: [&str; 6] = [
+    "/counters/{name}",
+    "/netting/scopes/{scope}/session",
+    "/netting/scopes/{scope}/movements",
+    "/netting/scopes/{scope}/batch",
+    "/netting/scopes/{scope}/settle",
+    "/netting/transfers",
+];
+
 /// The tokens that are valid now: at least one.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Tokens {
     read: Vec<Token>,
+    payment: Vec<Token>,
     write: Vec<Token>,
 }
 
@@ -39,44 +48,88 @@ impl Tokens {
     /// # Errors
     /// [`LinesError`] says what is wrong with which file.
     pub fn load(config: &ServerConfig) -> Result<Option<Self>, LinesError> {
-        let all = |listed: &[Token], file: &Option<String>, key| -> Result<Vec<Token>, LinesError> {
-            let more = file.as_ref().map_or(Ok(Vec::new()), |path| read(Path::new(path), key))?;
-            Ok([listed, &more].concat())
-        };
         let tokens = Self {
-            read: all(&config.read_tokens, &config.read_tokens_file, "[server] read_tokens_file")?,
-            write: all(&config.write_tokens, &config.write_tokens_file, "[server] write_tokens_file")?,
+            read: all(&config.read_tokens, config.read_tokens_file.as_deref(), "[server] read_tokens_file")?,
+            payment: Vec::new(),
+            write: all(
+                &config.write_tokens,
+                config.write_tokens_file.as_deref(),
+                "[server] write_tokens_file",
+            )?,
         };
         Ok(Some(tokens).filter(|tokens| !tokens.read.is_empty() || !tokens.write.is_empty()))
+    }
+
+    /// Like [`Tokens::load`], with the payment tokens.
+    pub(crate) fn load_all(
+        config: &ServerConfig,
+        options: &ServerOptions,
+    ) -> Result<Option<Self>, LinesError> {
+        Self::with_payments(Self::load(config)?, options)
+    }
+
+    /// The read and write tokens of `others`, and the payment tokens of the options.
+    pub(crate) fn with_payments(
+        others: Option<Self>,
+        options: &ServerOptions,
+    ) -> Result<Option<Self>, LinesError> {
+        let file = options.payment_tokens_file.as_deref();
+        let payment = all(&options.payment_tokens, file, "[server] payment_tokens_file")?;
+        if payment.is_empty() {
+            return Ok(others);
+        }
+
+        Ok(Some(match others {
+            Some(others) => Self { payment, ..others },
+            None => Self { read: Vec::new(), payment, write: Vec::new() },
+        }))
     }
 
     /// What the sender of a token may do. It is compared with every token, so that the time taken reveals nothing.
     fn role_of(&self, sent: &[u8]) -> Option<Role> {
         let is_among = |tokens: &[Token]| tokens.iter().fold(false, |found, token| found | token.is(sent));
-        match (is_among(&self.write), is_among(&self.read)) {
-            (true, _) => Some(Role::Write),
-            (false, true) => Some(Role::Read),
-            (false, false) => None,
+        let roles = [(Role::Read, &self.read), (Role::Payment, &self.payment), (Role::Write, &self.write)];
+        roles.into_iter().filter(|(_, tokens)| is_among(tokens)).map(|(role, _)| role).max()
+    }
+}
+
+/// The listed tokens, and those of a file, one per line.
+fn all(listed: &[Token], file: Option<&str>, key: &'static str) -> Result<Vec<Token>, LinesError> {
+    let more = file.map_or(Ok(Vec::new()), |path| files::lines(Path::new(path), key, "token", Token::new))?;
+    Ok([listed, &more].concat())
+}
+
+/// What a token allows. Each role includes those before it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Role {
+    Read,
+    Payment,
+    Write,
+}
+
+impl Role {
+    fn needed_for(method: &Method, path: &str) -> Self {
+        match *method {
+            Method::GET | Method::HEAD => Self::Read,
+            Method::POST if PAYMENT_ROUTES.iter().any(|route| is_match(route, path)) => Self::Payment,
+            _ => Self::Write,
         }
     }
 }
 
-/// The tokens of a file, one per line.
-fn read(path: &Path, key: &'static str) -> Result<Vec<Token>, LinesError> {
-    files::lines(path, key, "token", Token::new)
-}
-
-/// What a token allows.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Role {
-    Read,
-    Write,
+/// Like the router, this neither decodes nor normalises the path, so both find the same route.
+fn is_match(route: &str, path: &str) -> bool {
+    let mut segments = path.split('/');
+    let fits =
+        |expected: &str| segments.next().is_some_and(|sent| expected.starts_with('{') || sent == expected);
+    route.split('/').all(fits) && segments.next().is_none()
 }
 
 /// The rules of one server.
 #[derive(Debug)]
 pub(crate) struct Access {
     config: ServerConfig,
+    options: ServerOptions,
     /// Paths that can be read without a token.
     open: BTreeSet<&'static str>,
     /// None on loopback, where no token is required.
@@ -85,13 +138,19 @@ pub(crate) struct Access {
 
 impl Access {
     /// The rules of a configuration, with the tokens loaded for it.
-    pub(crate) fn new(config: &ServerConfig, tokens: Option<Tokens>, open: &[(&'static str, Open)]) -> Self {
+    pub(crate) fn new(
+        config: &ServerConfig,
+        options: &ServerOptions,
+        tokens: Option<Tokens>,
+        open: &[(&'static str, Open)],
+    ) -> Self {
         let is_open = |open: Open| match open {
             Open::Health => config.open_health,
             Open::Metrics => config.open_metrics,
         };
         Self {
             config: config.clone(),
+            options: options.clone(),
             open: open.iter().filter(|(_, open)| is_open(*open)).map(|(path, _)| *path).collect(),
             tokens: tokens.map(watch::Sender::new),
         }
@@ -113,8 +172,10 @@ impl Access {
         }
         let sent = bearer(&request.headers).ok_or(Rejection::NoToken)?;
         let role = tokens.borrow().role_of(sent).ok_or(Rejection::UnknownToken)?;
-        let needed = if reads { Role::Read } else { Role::Write };
-        if role >= needed { Ok(()) } else { Err(Rejection::ReadOnly) }
+        if role >= Role::needed_for(&request.method, request.uri.path()) {
+            return Ok(());
+        }
+        Err(if role == Role::Payment { Rejection::PaymentsOnly } else { Rejection::ReadOnly })
     }
 
     /// A page can make its own host name resolve to our address, and the browser then treats it as the same origin.
@@ -138,15 +199,18 @@ impl Access {
     /// Reads the token files again and again, for ever. A file that cannot be read changes nothing.
     pub(crate) async fn follow_files(&self) {
         let ServerConfig { read_tokens_file, write_tokens_file, .. } = &self.config;
-        let has_files = read_tokens_file.is_some() || write_tokens_file.is_some();
+        let has_files = read_tokens_file.is_some()
+            || write_tokens_file.is_some()
+            || self.options.payment_tokens_file.is_some();
         let Some(tokens) = self.tokens.as_ref().filter(|_| has_files) else {
             return std::future::pending().await;
         };
         let config = self.config.clone();
+        let options = self.options.clone();
         // A configuration that names a file has tokens or an error.
         files::follow(
             "the tokens of the admin server",
-            move || Tokens::load(&config),
+            move || Tokens::load_all(&config, &options),
             |new| {
                 new.is_some_and(|new| {
                     tokens.send_if_modified(|old| {
@@ -189,6 +253,8 @@ pub(crate) enum Rejection {
     UnknownToken,
     #[error("this token may only read, and this call changes something")]
     ReadOnly,
+    #[error("this token may only read, move money and count, and this call does something else")]
+    PaymentsOnly,
     #[error("{0:?} is not one of this server's names")]
     Host(String),
     #[error("the request comes from a page of another site")]
@@ -206,12 +272,17 @@ impl Rejection {
             Self::NoToken | Self::UnknownToken => (
                 StatusCode::UNAUTHORIZED,
                 "TOKEN.NEEDED",
-                "send the header `Authorization: Bearer TOKEN`, with a token of [server] read_tokens or write_tokens",
+                "send the header `Authorization: Bearer TOKEN`, with a token of [server] read_tokens, payment_tokens or write_tokens",
             ),
             Self::ReadOnly => (
                 StatusCode::FORBIDDEN,
                 "TOKEN.READ_ONLY",
                 "send a token of [server] write_tokens; nothing was done",
+            ),
+            Self::PaymentsOnly => (
+                StatusCode::FORBIDDEN,
+                "TOKEN.PAYMENTS_ONLY",
+                "check the method and the path, or send a token of [server] write_tokens; nothing was done",
             ),
             Self::Host(_) => (
                 StatusCode::FORBIDDEN,

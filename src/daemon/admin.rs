@@ -5,11 +5,12 @@
 
 use std::error::Error as _;
 use std::num::NonZeroU64;
+use std::sync::Arc;
 
 use axum::Router;
 use axum::body::Bytes;
 use axum::extract::rejection::{PathRejection, QueryRejection};
-use axum::extract::{Path, Query, State};
+use axum::extract::{Extension, Path, Query, State};
 use axum::http::{Method, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use firedrill_core::id::{CounterName, NodeId};
@@ -23,6 +24,7 @@ use serde::{Deserialize, Serialize};
 #[expect(deprecated, reason = "its released path")]
 pub use crate::compat::Admin;
 use crate::routes::{Open, Routes};
+use crate::tls::Tls;
 use crate::{issuance, netting, openapi};
 
 /// An answer as one line of JSON, so that a shell's prompt or the next answer begins on a line of its own.
@@ -196,8 +198,9 @@ fn readiness(is_ready: bool, reason: Option<&'static str>) -> Response {
     }
 }
 
-async fn metrics(State(node): State<NodeHandle>) -> impl IntoResponse {
-    ([(header::CONTENT_TYPE, METRICS_CONTENT_TYPE)], node.metrics())
+async fn metrics(State(node): State<NodeHandle>, tls: Option<Extension<Arc<Tls>>>) -> impl IntoResponse {
+    let of_tls = tls.map(|tls| tls.metrics()).unwrap_or_default();
+    ([(header::CONTENT_TYPE, METRICS_CONTENT_TYPE)], node.metrics() + &of_tls)
 }
 
 async fn unknown_path(uri: Uri) -> Problem {

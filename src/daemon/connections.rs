@@ -3,7 +3,7 @@
 //! hyper ends a connection that is slow with its headers or silent between requests. That alone does not keep
 //! `/health` available, since thousands of connections cost a stranger nothing. So there is a limit. At the limit, the
 //! connection that has waited longest without a complete request makes room for the newcomer. The gossip treats
-//! strangers in the same way.
+//! strangers in the same way. A connection in its TLS handshake is one that has not sent a complete request.
 //!
 //! Requests that are being answered keep their connections, so they have a lower limit. Beyond it they are refused at once: a
 //! caller that waited in the listen queue would keep health checks waiting behind it.
@@ -30,6 +30,7 @@ use hyper::server::conn::http1;
 use hyper::service::{Service as _, service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, watch};
 use tracing::warn;
@@ -37,6 +38,7 @@ use tracing::warn;
 use crate::access::{Access, Rejection};
 use crate::forward::{Budget, Misrouted};
 use crate::netting::{BODY_BYTES_MAX, Refusal};
+use crate::tls::Tls;
 
 /// Most connections, if the system allows that many files.
 const CONNECTIONS_MAX: u64 = 1_280;
@@ -50,12 +52,14 @@ const BODY_BYTES_PER_PERMIT: usize = BODY_BYTES_MAX / 4;
 const BACKLOG: u32 = 4_096;
 /// How long a new connection is safe from newer ones, so that a burst does not close it before its request is read.
 const GRACE: Duration = Duration::from_millis(50);
+/// The same with TLS, whose handshake needs up to two more round trips and a signature.
+const TLS_GRACE: Duration = Duration::from_millis(250);
 /// Connections that are always allowed.
 const CONNECTIONS_MIN: u64 = 16;
 /// Files that the rest of the process may need: one connection from and one to every member, and some for stores, logs
 /// and listeners.
 const FILES_RESERVED: u64 = (INBOUND_MAX + MEMBERS_MAX + 64) as u64;
-/// How long a client may take to send its headers, and how long it may be silent before the next request.
+/// How long a client may take for its TLS handshake and to send its headers, and how long it may be silent before the next request.
 const HEAD_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a client may take to send a body.
 const BODY_TIMEOUT: Duration = Duration::from_secs(10);
@@ -71,6 +75,8 @@ pub(crate) struct Server {
     pub(crate) access: Access,
     pub(crate) router: Router,
     pub(crate) misrouted: Misrouted,
+    /// The handlers find this in the extensions of each request.
+    pub(crate) tls: Option<Arc<Tls>>,
 }
 
 impl Server {
@@ -92,15 +98,64 @@ impl Server {
             () = until_set(&mut stop) => {}
             () = accepting => {}
             () = self.access.follow_files() => {}
+            () = self.follow_tls_files() => {}
         }
         drop(listener);
         // An error would mean that the semaphore was closed, which never happens.
         let _ = room.places.acquire_many(connections).await;
     }
 
-    /// Answers the requests of one connection.
+    async fn follow_tls_files(&self) {
+        match &self.tls {
+            Some(tls) => tls.follow_files().await,
+            None => std::future::pending().await,
+        }
+    }
+
+    /// Serves one connection until it ends, or has to make room.
     async fn converse(self: Arc<Self>, stream: TcpStream, place: Place, mut stopping: watch::Receiver<bool>) {
-        let answers = service_fn(|request| self.answer(request, &place));
+        let grace = if self.tls.is_some() { TLS_GRACE } else { GRACE };
+        // A shutdown, too, leaves a new connection time to send its request.
+        let stop = async {
+            tokio::time::sleep(grace).await;
+            until_set(&mut stopping).await;
+        };
+        let mut connection = pin!(self.handshake_and_answer(stream, &place, stop));
+
+        if tokio::time::timeout(grace, connection.as_mut()).await.is_ok() {
+            return;
+        }
+        place.eviction.is_allowed.store(true, Ordering::Relaxed);
+
+        tokio::select! {
+            biased;
+            () = place.eviction.signal.notified() => {}
+            () = connection => {}
+        }
+    }
+
+    async fn handshake_and_answer(&self, stream: TcpStream, place: &Place, stop: impl Future<Output = ()>) {
+        let mut stop = pin!(stop);
+        let Some(tls) = &self.tls else { return self.answer_all(stream, place, stop).await };
+
+        let accepted = tokio::select! {
+            biased;
+            accepted = tokio::time::timeout(HEAD_TIMEOUT, tls.accept(stream)) => accepted,
+            () = stop.as_mut() => return,
+        };
+        if let Ok(Some(stream)) = accepted {
+            self.answer_all(stream, place, stop).await;
+        }
+    }
+
+    /// Answers the requests of one connection. After `stop`, it only finishes the current one.
+    async fn answer_all(
+        &self,
+        stream: impl AsyncRead + AsyncWrite + Unpin + 'static,
+        place: &Place,
+        stop: impl Future<Output = ()>,
+    ) {
+        let answers = service_fn(|request| self.answer(request, place));
         let mut connection = pin!(
             http1::Builder::new()
                 .timer(TokioTimer::new())
@@ -109,23 +164,13 @@ impl Server {
                 .serve_connection(TokioIo::new(stream), answers)
         );
 
-        if tokio::time::timeout(GRACE, connection.as_mut()).await.is_ok() {
-            return;
-        }
-        place.eviction.is_allowed.store(true, Ordering::Relaxed);
-
+        // An error on a connection concerns only its client.
         tokio::select! {
             biased;
-            () = place.eviction.signal.notified() => return,
-            () = until_set(&mut stopping) => connection.as_mut().graceful_shutdown(),
-            // An error on a connection concerns only its client.
             _ = connection.as_mut() => return,
+            () = stop => connection.as_mut().graceful_shutdown(),
         }
-        tokio::select! {
-            biased;
-            () = place.eviction.signal.notified() => {}
-            _ = connection => {}
-        }
+        let _ = connection.await;
     }
 
     async fn answer(&self, request: Request<Incoming>, place: &Place) -> Result<Response, MadeRoom> {
@@ -145,6 +190,10 @@ impl Server {
 
         let mut request = Request::from_parts(head, Body::from(body));
         request.extensions_mut().insert(place.room.forwards);
+        if let Some(tls) = &self.tls {
+            request.extensions_mut().insert(Arc::clone(tls));
+        }
+
         let answer: Result<Response, Infallible> =
             TowerToHyperService::new(self.router.clone()).call(request).await;
         Ok(answer.unwrap_or_else(|never| match never {}))

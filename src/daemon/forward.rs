@@ -2,9 +2,11 @@
 //!
 //! Invariants: a request makes at most one hop, and only to a member, whose gossip is authenticated. It is sent at most once, with
 //! the caller's key and credentials. Once it may have left this node, a failure is reported as an unknown outcome. Owners
-//! that do not answer leave capacity for those that do.
+//! that do not answer leave capacity for those that do. If either node serves TLS, nothing is sent in plain text.
 //!
 //! Spec: docs/cluster/netting.md, Forwarding.
+
+mod client;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -23,14 +25,14 @@ use firedrill_core::netting::machine::ANSWER_PATIENCE;
 use firedrill_runtime::NodeHandle;
 use firedrill_runtime::node::backend::Forwarded;
 use firedrill_runtime::node::{Owner, Scope};
-use hyper_util::client::legacy::Client;
-use hyper_util::client::legacy::connect::HttpConnector;
-use hyper_util::rt::{TokioExecutor, TokioTimer};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use tokio::time::timeout;
 
+pub(crate) use self::client::Client;
 use crate::access::Rejection;
+use crate::endpoint::{self, Endpoint};
 use crate::netting::Refusal;
+use crate::tls::Tls;
 
 /// Marks a forwarded request, and names the cluster and the node that it is meant for.
 const RECIPIENT: &str = "firedrill-forwarded-to";
@@ -48,11 +50,8 @@ const OF_ONE_HOP: [&str; 10] = [
     "upgrade",
 ];
 
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Longer than the owner waits for its store, so that its own refusal arrives.
 const ANSWER_TIMEOUT: Duration = ANSWER_PATIENCE.saturating_add(Duration::from_secs(2));
-/// Shorter than the owner keeps an idle connection: a request must not cross its close.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Most requests that wait for one owner.
 const PER_OWNER_MAX: usize = 128;
 /// Each owner can use one part in this many of the [`Budget`], even if others have exhausted it.
@@ -66,8 +65,9 @@ const ANSWER_BYTES_MAX: usize = 16 << 20;
 pub enum Misrouted {
     /// Answers 421, with the owner's address.
     Refuse,
-    /// Sends it to the owner over plain HTTP, and passes the answer on. Every node has to mount the router under the same path,
+    /// Sends it to the owner, and passes the answer on. Every node has to mount the router under the same path,
     /// accept the same credentials, and publish its address as the fact `http`. This uses real sockets, also in a turmoil test.
+    /// A mounted router forwards over plain HTTP, and never to a node with TLS.
     Forward,
 }
 
@@ -142,8 +142,9 @@ impl Drop for Admitted<'_> {
 struct Forwarder {
     node: NodeHandle,
     cluster: ClusterName,
-    /// None if this node only receives forwarded requests.
-    client: Option<Client<HttpConnector, Body>>,
+    misrouted: Misrouted,
+    /// For requests that arrived without TLS.
+    plain: Client,
     under_way: UnderWay,
 }
 
@@ -159,18 +160,14 @@ pub(crate) fn layer(
     node: &NodeHandle,
     misrouted: Misrouted,
 ) -> Router<NodeHandle> {
-    let client = (misrouted == Misrouted::Forward).then(|| {
-        let mut connector = HttpConnector::new();
-        connector.set_connect_timeout(Some(CONNECT_TIMEOUT));
-        connector.set_nodelay(true);
-        Client::builder(TokioExecutor::new())
-            .pool_timer(TokioTimer::new())
-            .pool_idle_timeout(IDLE_TIMEOUT)
-            .build(connector)
-    });
-
     let cluster = node.cluster().view().cluster;
-    let forwarder = Forwarder { node: node.clone(), cluster, client, under_way: UnderWay::default() };
+    let forwarder = Forwarder {
+        node: node.clone(),
+        cluster,
+        misrouted,
+        plain: Client::plain(),
+        under_way: UnderWay::default(),
+    };
     routes.route_layer(from_fn_with_state(Arc::new(forwarder), route))
 }
 
@@ -191,9 +188,9 @@ async fn route(
     }
 
     // The handler answers whatever is invalid.
-    let Some(client) = forwarder.client.as_ref().filter(|_| request.method() == Method::POST) else {
+    if forwarder.misrouted == Misrouted::Refuse || request.method() != Method::POST {
         return next.run(request).await;
-    };
+    }
     let foreign =
         scope.ok().and_then(|Path(scope)| Scope::new(&scope).ok()).filter(|scope| !node.owns(scope));
     let Some(owner) = foreign.and_then(|scope| node.owner(&scope).ok()) else {
@@ -201,13 +198,14 @@ async fn route(
     };
 
     let budget = request.extensions().get().copied().unwrap_or(Budget::EMBEDDED);
+    let tls = request.extensions().get::<Arc<Tls>>().cloned();
     let headers = request.headers().clone();
     let body = match Bytes::from_request(request, &()).await {
         Ok(body) => body,
         Err(why) => return Rejection::Body(why).into_response(),
     };
 
-    let result = forwarder.send(client, &owner, budget, &uri, headers, body).await;
+    let result = forwarder.send(tls.as_deref(), &owner, budget, &uri, headers, body).await;
     node.meter().forwarded(match result {
         Ok(_) => Forwarded::Answered,
         Err(Failure::NotSent(_)) => Forwarded::NotSent,
@@ -219,7 +217,7 @@ async fn route(
 impl Forwarder {
     async fn send(
         &self,
-        client: &Client<HttpConnector, Body>,
+        tls: Option<&Tls>,
         owner: &Owner,
         budget: Budget,
         uri: &Uri,
@@ -230,18 +228,29 @@ impl Forwarder {
         if !owner.is_member {
             return Err(not_sent("it is not among the members that this node sees"));
         }
+
+        let Endpoint { address, is_tls } = Endpoint::of(&self.node, owner);
+        let client = match (tls, is_tls) {
+            (Some(tls), true) => tls.client(),
+            (None, false) => self.plain.clone(),
+            (Some(_), false) => {
+                return Err(not_sent("this node has TLS, and the owner does not: turn it on there"));
+            }
+            (None, true) => {
+                return Err(not_sent("the owner has TLS, and this node does not: turn it on here"));
+            }
+        };
         let address =
-            owner.address.ok_or_else(|| not_sent("it has no fact `http` with its IP address and port"))?;
+            address.ok_or_else(|| not_sent("it has no fact `http` with its IP address and port"))?;
         let _admitted = self.under_way.admit(&owner.node, budget)?;
 
-        let path = uri.path_and_query().map_or("/", |path| path.as_str());
-        let request = Request::post(format!("http://{address}{path}")).body(Body::from(body));
+        let request = Request::post(endpoint::url(is_tls, address, uri)).body(Body::from(body));
         let mut request = request.map_err(|why| not_sent(&why.to_string()))?;
         *request.headers_mut() = end_to_end(headers);
         request.headers_mut().insert(RECIPIENT, self.recipient(&owner.node));
 
         let late = |_| Failure::Unknown(format!("{address} was silent for {} s", ANSWER_TIMEOUT.as_secs()));
-        timeout(ANSWER_TIMEOUT, exchange(client, address, request)).await.map_err(late)?
+        timeout(ANSWER_TIMEOUT, exchange(&client, address, request)).await.map_err(late)?
     }
 
     fn recipient(&self, node: &NodeId) -> HeaderValue {
@@ -252,17 +261,19 @@ impl Forwarder {
 }
 
 /// Reads the whole answer, so that the caller never gets half of one with the status 200.
-async fn exchange(
-    client: &Client<HttpConnector, Body>,
-    address: SocketAddr,
-    request: Request,
-) -> Result<Response, Failure> {
+async fn exchange(client: &Client, address: SocketAddr, request: Request) -> Result<Response, Failure> {
     let broken = || Failure::Unknown(format!("the connection to {address} broke"));
 
     let (head, body) = match client.request(request).await {
         Ok(answer) => answer.into_parts(),
         Err(why) if why.is_connect() => {
-            return Err(Failure::NotSent(format!("{address} accepts no connection")));
+            return Err(Failure::NotSent(match client::tls_cause(&why) {
+                Some(cause) => format!(
+                    "the TLS handshake with {address} failed ({cause}): check its certificate against \
+                     tls_ca_file and tls_peer_name of this node"
+                ),
+                None => format!("{address} accepts no connection"),
+            }));
         }
         Err(_) => return Err(broken()),
     };

@@ -55,8 +55,6 @@
 //!
 //! Invariants: a request served during shutdown still counts, because the node leaves only after the requests have
 //! drained; secret and tokens are never logged; beyond loopback, only health and metrics answer without a token.
-//!
-//! Absent: TLS.
 
 pub mod access;
 pub mod admin;
@@ -65,6 +63,7 @@ pub mod args;
 mod compat;
 mod connections;
 pub mod database_url;
+mod endpoint;
 pub mod files;
 mod forward;
 mod issuance;
@@ -77,6 +76,9 @@ mod routes;
 pub mod serve;
 pub mod settings;
 pub mod store;
+#[doc(hidden)]
+pub mod tls;
 
 pub use firedrill_runtime::{Node, NodeHandle};
 pub use open::{open, open_with_options};
+pub use tls::TlsError;

@@ -161,11 +161,15 @@ fn main() -> ExitCode {
         // Opening the store fails with the same words.
         Err(_) => {}
     }
+    let misrouted = if forward { Misrouted::Forward } else { Misrouted::Refuse };
     if args.check {
         if let Err(error) = settings.check() {
             return refuse(&error);
         }
         if let Err(error) = store::check_options(&settings.config, &options) {
+            return complain(&format_args!("{}: {error}", Problems::CODE), USAGE);
+        }
+        if let Err(error) = firedrill_daemon::tls::check(&options, misrouted) {
             return complain(&format_args!("{}: {error}", Problems::CODE), USAGE);
         }
         let notes: String = notes.iter().map(|note| format!("  note: {note}\n")).collect();
@@ -216,7 +220,6 @@ fn main() -> ExitCode {
         Some(Err(error)) => return complain(&error, FAILED),
         None => {}
     }
-    let misrouted = if forward { Misrouted::Forward } else { Misrouted::Refuse };
     let served =
         runtime.block_on(serve::serve_with_options(&settings.config, &options, settings.tokens, misrouted));
     runtime.shutdown_timeout(DISK_LIMIT);

@@ -24,11 +24,19 @@ pub async fn open(config: &Config) -> Result<Node, StartError> {
 /// Like [`open`], with the options that [`settings::load_with_options`] returns, such as `store.ledger_id`.
 ///
 /// # Errors
-/// As [`open`].
+/// As [`open`]. It also refuses the `tls_` keys of `[server]`, which the [`routers`](crate::routers) cannot honour.
 ///
 /// # Panics
 /// As [`open`].
 pub async fn open_with_options(config: &Config, options: &Options) -> Result<Node, StartError> {
+    if options.server.tls.is_some() {
+        return Err(StartError::TlsNotServed);
+    }
+    start(config, options).await
+}
+
+/// Starts the node, and leaves the options of `[server]` to the caller.
+pub(crate) async fn start(config: &Config, options: &Options) -> Result<Node, StartError> {
     if !config.cluster.enabled {
         return Err(StartError::Disabled);
     }

@@ -17,6 +17,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
+    use crate::access::PAYMENT_ROUTES;
     use crate::admin;
 
     fn document() -> Value {
@@ -43,14 +44,15 @@ mod tests {
     #[test]
     fn it_says_which_token_each_request_needs() {
         let document = document();
-        let (read, write) = (json!({"read": []}), json!({"write": []}));
+        let [read, payment, write] = ["read", "payment", "write"].map(|token| json!({token: []}));
         let routes = admin::routes();
         for (method, path) in &routes.list {
             let is_open = routes.open.iter().any(|(open, _)| open == path);
             assert_eq!(is_open, path.starts_with("/health") || *path == "/metrics", "{path}");
             let needed = match *method {
-                "get" if is_open => json!([{}, read, write]),
-                "get" => json!([read, write]),
+                "get" if is_open => json!([{}, read, payment, write]),
+                "get" => json!([read, payment, write]),
+                "post" if PAYMENT_ROUTES.contains(path) => json!([payment, write]),
                 _ => json!([write]),
             };
             assert_eq!(document["paths"][path][method]["security"], needed, "{method} {path}");

@@ -11,16 +11,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use firedrill_core::config::{Config, Options};
+use firedrill_core::facts::FactsTooLong;
 use firedrill_runtime::node::HTTP_FACT;
 pub use firedrill_runtime::node::SETTLE_LIMIT;
-use firedrill_runtime::{Departure, StartError, TokioNet, refusal, resolve_advertised};
+use firedrill_runtime::{Departure, LinesError, StartError, TokioNet, refusal, resolve_advertised};
 use tokio::sync::watch;
 use tracing::{info, warn};
 
 use crate::access::{Access, Tokens};
 use crate::connections::{Server, listen};
 use crate::forward::Misrouted;
-use crate::{admin, open_with_options};
+use crate::tls::{Tls, TlsError};
+use crate::{admin, endpoint, open};
 
 /// How long running requests may take once shutdown has begun; then they are cut off.
 pub const DRAIN_LIMIT: Duration = Duration::from_secs(5);
@@ -49,6 +51,15 @@ pub enum ServeError {
     /// The node stopped unexpectedly.
     #[error("the cluster node stopped unexpectedly ({0:?}); its log says why")]
     NodeEnded(Departure),
+    /// A TLS setting or its file cannot be used.
+    #[error(transparent)]
+    Tls(TlsError),
+    /// The file of payment tokens cannot be used.
+    #[error(transparent)]
+    Tokens(LinesError),
+    /// The node cannot tell its peers that it serves TLS.
+    #[error("cluster.facts, with the address of the TLS server, {0}; remove a fact")]
+    Facts(FactsTooLong),
 }
 
 /// Where others reach the admin server: behind a wildcard, it is at the address that peers dial.
@@ -87,6 +98,11 @@ pub async fn serve_with_options(
     tokens: Option<Tokens>,
     misrouted: Misrouted,
 ) -> Result<(), ServeError> {
+    // The caller may have loaded its tokens without the options.
+    let tokens = Tokens::with_payments(tokens, &options.server).map_err(ServeError::Tokens)?;
+    let tls = options.server.tls.as_ref().map(|tls| Tls::load(tls, misrouted).map(Arc::new));
+    let tls = tls.transpose().map_err(ServeError::Tls)?;
+
     let mut signals = Signals::install().map_err(ServeError::Signals)?;
     let addr = config.server.bind_addr;
     let in_admin = |source| ServeError::Admin { addr, source };
@@ -95,19 +111,22 @@ pub async fn serve_with_options(
 
     let mut config = config.clone();
     resolve_advertised(&TokioNet, &mut config.cluster).await?;
-    config.cluster.facts =
-        config.cluster.facts.clone().or_with(HTTP_FACT, reached_at(&config, admin_addr).to_string());
+    let published = reached_at(&config, admin_addr);
+    config.cluster.facts = match tls {
+        Some(_) => endpoint::tls_facts(&config.cluster.facts, published).map_err(ServeError::Facts)?,
+        None => config.cluster.facts.clone().or_with(HTTP_FACT, published.to_string()),
+    };
 
-    let node = open_with_options(&config, options).await?;
+    let node = open::start(&config, options).await?;
     let cluster_addr = node.cluster().local_addr();
     // Tests and supervisors read the addresses from this line.
     info!(node_id = %node.node_id(), %cluster_addr, %admin_addr, "listening");
 
     let routes = admin::routes();
-    let access = Access::new(&config.server, tokens, &routes.open);
+    let access = Access::new(&config.server, &options.server, tokens, &routes.open);
     let router = admin::with_fallbacks(routes.into_router(&node, misrouted));
     let (stop, stopping) = watch::channel(false);
-    let mut server = pin!(Arc::new(Server { access, router, misrouted }).serve(listener, stopping));
+    let mut server = pin!(Arc::new(Server { access, router, misrouted, tls }).serve(listener, stopping));
 
     tokio::select! {
         biased;

@@ -156,7 +156,7 @@ pub fn load(
     let env = ours(env)?;
     let (source_name, text) = source(file)?;
     match Config::parse(&text, &env) {
-        Ok(config) => complete(config, source_name),
+        Ok(config) => complete(config, &Options::default(), source_name),
         Err(problems) => Err(SettingsError::Invalid { source_name, problems }),
     }
 }
@@ -172,13 +172,13 @@ pub fn load_with_options(
     let env = ours(env)?;
     let (source_name, text) = source(file)?;
     match Config::parse_with_options(&text, &env) {
-        Ok((config, options)) => Ok((complete(config, source_name)?, options)),
+        Ok((config, options)) => Ok((complete(config, &options, source_name)?, options)),
         Err(problems) => Err(SettingsError::Invalid { source_name, problems }),
     }
 }
 
 /// Checks that a complete node can run with a configuration, and reads its secrets and tokens.
-fn complete(mut config: Config, source_name: String) -> Result<Settings, SettingsError> {
+fn complete(mut config: Config, options: &Options, source_name: String) -> Result<Settings, SettingsError> {
     if !config.cluster.enabled {
         return Err(SettingsError::Disabled { source_name });
     }
@@ -187,7 +187,7 @@ fn complete(mut config: Config, source_name: String) -> Result<Settings, Setting
     if nodes > 1 && !is_shared {
         return Err(SettingsError::NotShared { source_name, nodes, store: config.store.url });
     }
-    match load_secrets(&mut config.cluster).and_then(|()| Tokens::load(&config.server)) {
+    match load_secrets(&mut config.cluster).and_then(|()| Tokens::load_all(&config.server, &options.server)) {
         Ok(tokens) => Ok(Settings { config, tokens, source_name }),
         Err(problem) => Err(SettingsError::Lines { source_name, problem }),
     }

@@ -413,4 +413,10 @@ pub enum StartError {
         "the operating system returned no randomness ({0}): check that /dev/urandom or getrandom is allowed here"
     )]
     Randomness(getrandom::Error),
+    /// The options ask for TLS, and the caller runs its own HTTP server.
+    #[error(
+        "[server] tls_cert_file is set, but an embedded node neither serves nor forwards over TLS: remove the tls_ keys and \
+         set up TLS in the service's own server, or run firedrilld"
+    )]
+    TlsNotServed,
 }

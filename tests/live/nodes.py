@@ -8,6 +8,7 @@ import json
 import os
 import signal
 import socket
+import ssl
 import subprocess
 import time
 from collections.abc import Callable, Iterator, Mapping
@@ -87,6 +88,7 @@ class Node:
             "cluster.node_id": name,
             "cluster.bind_addr": self.gossip,
         }
+        self.tls: ssl.SSLContext | None = None
         self.boots = 0
         self._process: subprocess.Popen[bytes] | None = None
 
@@ -146,8 +148,13 @@ class Node:
         """The log of the current boot."""
         return self._log_path().read_text(errors="replace")
 
+    def connection(self, timeout_s: float) -> http.client.HTTPConnection:
+        if self.tls is None:
+            return http.client.HTTPConnection("127.0.0.1", self.port, timeout=timeout_s)
+        return http.client.HTTPSConnection("127.0.0.1", self.port, timeout=timeout_s, context=self.tls)
+
     def request(self, method: str, path: str, body: object = None, timeout_s: float = 15.0) -> Response:
-        connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=timeout_s)
+        connection = self.connection(timeout_s)
         try:
             connection.connect()
         except OSError:

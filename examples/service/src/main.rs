@@ -22,7 +22,7 @@ async fn main() -> ExitCode {
 
 async fn run() -> Result<(), Box<dyn Error>> {
     let (Settings { config, .. }, options) = settings::load_with_options(None, std::env::vars_os())?;
-    let tokens = Authentication::tokens(&config.server)?;
+    let tokens = Authentication::tokens_with_options(&config.server, &options)?;
     let listener = TcpListener::bind(config.server.bind_addr).await?;
 
     let mut terminate = signal(SignalKind::terminate())?;

@@ -29,7 +29,7 @@ pub use issuance::{Fencing, IssuanceConfig};
 pub use keys::{Differing, ENV_PREFIX, ENV_SEPARATOR, KEYS, Key, Kind, SECTIONS, all_keys_of, keys_of};
 pub use nearest::nearest;
 pub use netting::{ArchiveConfig, BATCH_MAX_MAX, CreditConfig, NettingConfig, SweepConfig};
-pub use options::{LedgerId, LedgerIdError, Options};
+pub use options::{LedgerId, LedgerIdError, Options, ServerOptions, TlsOptions};
 pub use problem::{Place, Problem, Problems};
 pub use read::{Layer, Origin};
 pub use server::{ServerConfig, Token, TokenError};

@@ -2,10 +2,13 @@
 //!
 //! Invariant: none is dropped silently. A function that returns only a `Config` reports them as problems.
 
+mod server;
+
 use alloc::string::String;
 use core::fmt;
 use core::str::FromStr;
 
+pub use self::server::{ServerOptions, TlsOptions};
 use super::keys::{Differing, Key, Kind};
 use super::read::Reader;
 use super::value::{self, Why};
@@ -63,6 +66,8 @@ const TAKEOVER_AFTER_MS: Key = Key {
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Options {
+    /// `[server]`: payment tokens and TLS.
+    pub server: ServerOptions,
     /// `store.ledger_id`: the only ledger that the node may use.
     pub ledger_id: Option<LedgerId>,
     /// `store.state_folder`: where the node records the position of the ledger, in order to refuse an older one.
@@ -75,12 +80,29 @@ pub struct Options {
 
 impl Default for Options {
     fn default() -> Self {
-        Self { ledger_id: None, state_folder: None, max_connections: 9, takeover_after_ms: None }
+        Self {
+            server: ServerOptions::default(),
+            ledger_id: None,
+            state_folder: None,
+            max_connections: 9,
+            takeover_after_ms: None,
+        }
     }
 }
 
 impl Options {
-    pub(super) const KEYS: &[Key] = &[LEDGER_ID, STATE_FOLDER, MAX_CONNECTIONS, TAKEOVER_AFTER_MS];
+    pub(super) const KEYS: &[Key] = &[
+        LEDGER_ID,
+        STATE_FOLDER,
+        MAX_CONNECTIONS,
+        TAKEOVER_AFTER_MS,
+        server::PAYMENT_TOKENS,
+        server::PAYMENT_TOKENS_FILE,
+        server::TLS_CERT_FILE,
+        server::TLS_KEY_FILE,
+        server::TLS_CA_FILE,
+        server::TLS_PEER_NAME,
+    ];
 
     pub(super) fn read(reader: &mut Reader<'_>) -> Self {
         const CONNECTIONS: Why =
@@ -94,6 +116,7 @@ impl Options {
         let max_connections = reader.number(&MAX_CONNECTIONS, CONNECTIONS).some();
         let max_connections = max_connections.and_then(|count| u16::try_from(count).ok());
         Self {
+            server: ServerOptions::read(reader),
             ledger_id: reader.slot(&LEDGER_ID, value::ledger_id).some(),
             state_folder: reader.slot(&STATE_FOLDER, value::folder_path).some(),
             max_connections: max_connections.unwrap_or(Self::default().max_connections),
@@ -165,8 +188,9 @@ mod tests {
 
     #[test]
     fn a_parser_that_cannot_return_options_refuses_them() {
-        let problems = Config::parse(ALL, &BTreeMap::new()).unwrap_err().to_string();
         for key in Options::KEYS {
+            let text = format!("[{}]\n{} = 'any'", key.section, key.name);
+            let problems = Config::parse(&text, &BTreeMap::new()).unwrap_err().to_string();
             assert!(problems.contains(&format!("{} would have no effect", key.path())), "{problems}");
         }
     }

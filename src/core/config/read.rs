@@ -184,7 +184,7 @@ impl<T: Copy> Slot<T> {
 pub(super) struct Reader<'a> {
     layers: &'a [Layer<'a>],
     env: &'a BTreeMap<String, String>,
-    problems: Vec<Problem>,
+    pub(super) problems: Vec<Problem>,
 }
 
 impl<'a> Reader<'a> {

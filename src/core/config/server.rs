@@ -37,7 +37,7 @@ pub(super) const BIND_ADDR: Key = key(
     "IP literal and port; port 0 takes any free port; beyond loopback it needs tokens",
     "Where the admin server (counters, members, health, metrics, issuance, netting) listens. On loopback it works \
      without tokens. Anywhere else the node starts only with tokens, because anyone who reaches the port could move \
-     money. It speaks plain HTTP; put a TLS proxy in front of it where others can eavesdrop.",
+     money. Where others can eavesdrop, turn TLS on with `tls_cert_file`.",
 );
 
 pub(super) const HOSTS: Key = key(
@@ -230,8 +230,8 @@ impl ServerDraft {
                 key: BIND_ADDR.path(),
                 place: place.clone(),
                 message: format!(
-                    "server.bind_addr is \"{bound}\", which other machines can reach, and there is no token: anyone \
-                     there could stop the issuance or move money"
+                    "server.bind_addr is \"{bound}\", which other machines can reach, and there is no token in read_tokens \
+                     or write_tokens: without tokens, anyone there could stop the issuance or move money"
                 ),
                 help: Some(format!(
                     "set {} to a random token (openssl rand -hex 32), or listen on 127.0.0.1",

@@ -337,6 +337,11 @@ pub(super) fn host_names(given: Given<'_>) -> Parsed<BTreeSet<String>> {
     Ok(names.into_iter().collect())
 }
 
+/// The daemon's TLS library checks the syntax.
+pub(super) fn certificate_name(given: Given<'_>) -> Parsed<String> {
+    text(given, "must be a DNS name in double quotes").map(ToOwned::to_owned)
+}
+
 /// Bearer tokens. The values are not repeated.
 pub(super) fn tokens(given: Given<'_>) -> Parsed<Vec<Token>> {
     hidden(given, "token", |text| Token::new(text).map_err(|why| Fault::new(why.to_string(), Some(GENERATE))))

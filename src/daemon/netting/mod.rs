@@ -28,6 +28,7 @@ use self::read::Asked;
 pub(crate) use self::read::{BODY_BYTES_MAX, BODY_HINT};
 pub(crate) use self::refusal::Refusal;
 use crate::admin::Json;
+use crate::endpoint::Endpoint;
 use crate::routes::Routes;
 
 /// The routes.
@@ -78,8 +79,11 @@ fn refusal_in_scope(node: &NodeHandle, asked: &Asked, why: CallError) -> Refusal
         return why.into();
     };
 
-    let address = node.owner(&scope).ok().filter(|now| now.node == owner).and_then(|now| now.address);
-    Refusal::from(why).for_the_owner(owner, address, &asked.uri)
+    let endpoint =
+        node.owner(&scope).ok().filter(|now| now.node == owner).map(|now| Endpoint::of(node, &now));
+    let address = endpoint.as_ref().and_then(|endpoint| endpoint.address);
+    let location = endpoint.and_then(|endpoint| endpoint.location(node, &asked.uri));
+    Refusal::from(why).for_the_owner(owner, address, location)
 }
 
 #[derive(Debug, Serialize)]
@@ -260,7 +264,8 @@ async fn owner(State(node): State<NodeHandle>, scope: Segment, asked: Asked) -> 
     asked.nothing_more()?;
     let scope = read::scope(scope)?;
     let owner = node.owner(&scope)?;
-    Ok(Json(Owner { scope, here: owner.node == *node.node_id(), owner: owner.node, address: owner.address }))
+    let address = Endpoint::of(&node, &owner).address;
+    Ok(Json(Owner { scope, here: owner.node == *node.node_id(), owner: owner.node, address }))
 }
 
 /// A session that is not settled.

@@ -5,7 +5,7 @@
 use std::net::SocketAddr;
 
 use axum::extract::rejection::PathRejection;
-use axum::http::{HeaderValue, StatusCode, Uri, header};
+use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use firedrill_core::id::NodeId;
 use firedrill_core::netting::error::NettingError;
@@ -149,9 +149,12 @@ impl Refusal {
     }
 
     /// Where the owner accepts the same request.
-    pub(super) fn for_the_owner(self, owner: NodeId, address: Option<SocketAddr>, uri: &Uri) -> Self {
-        let path = uri.path_and_query().map_or_else(|| uri.path(), |path| path.as_str());
-        let location = address.map(|address| format!("http://{address}{path}"));
+    pub(super) fn for_the_owner(
+        self,
+        owner: NodeId,
+        address: Option<SocketAddr>,
+        location: Option<String>,
+    ) -> Self {
         Self { elsewhere: Some(Box::new(Elsewhere { owner, address, location })), ..self }
     }
 }

@@ -12,6 +12,7 @@ use crate::support::{self, Answer, Daemon, cluster_env, eventually, firedrilld, 
 use serde_json::Value;
 
 const READ: &str = "read-read-read-read";
+const PAYMENT: &str = "payment-payment-payment";
 const WRITE: &str = "write-write-write-write";
 
 /// A node that asks for tokens.
@@ -96,6 +97,68 @@ fn each_request_of_the_document_needs_its_token() {
         }
     }
     assert!(asked > 20, "{asked}");
+}
+
+/// The tokens that the table of the manual allows for a route. Its first matching row counts.
+fn allowed_by_the_manual(method: &str, path: &str) -> Vec<&'static str> {
+    let page = include_str!("../../../docs/cluster/run.md");
+    let (_, table) = page.split_once("| request | no token | read | payment | write |").unwrap();
+    let names = [format!("`{method} {path}`"), format!("every other `{method}`")];
+    let row = table.lines().find(|row| names.iter().any(|name| row.contains(name))).unwrap();
+
+    let cells = row.split('|').skip(2).zip(["none", "read", "payment", "write"]);
+    cells.filter(|(cell, _)| cell.trim() == "yes").map(|(_, token)| token).collect()
+}
+
+#[test]
+fn every_route_accepts_exactly_the_tokens_of_the_table_in_the_manual() {
+    let node = locked(
+        "table",
+        &[("FIREDRILL_SERVER__BIND_ADDR", "127.0.0.1:0"), ("FIREDRILL_SERVER__PAYMENT_TOKENS", PAYMENT)],
+    );
+    let document = with(&node, READ, "GET", "/openapi.json").json();
+
+    for (path, item) in document["paths"].as_object().unwrap() {
+        for (method, operation) in item.as_object().unwrap() {
+            let method = method.to_uppercase();
+            let allowed = allowed_by_the_manual(&method, path);
+
+            let documented = operation["security"].as_array().unwrap().iter();
+            let documented =
+                documented.map(|one| one.as_object().unwrap().keys().next().map_or("none", String::as_str));
+            assert_eq!(documented.collect::<Vec<_>>(), allowed, "{method} {path}");
+
+            for (name, token) in [("none", ""), ("read", READ), ("payment", PAYMENT), ("write", WRITE)] {
+                let answer = with(&node, token, &method, &path.replace(['{', '}'], ""));
+                let is_accepted = ![401, 403].contains(&answer.status);
+                assert_eq!(is_accepted, allowed.contains(&name), "{name}, {method} {path}: {answer:?}");
+            }
+        }
+    }
+
+    for path in ["/counters/c/../../netting/nodes", "/netting/nodes?/netting/transfers", "/netting/scopes/s"]
+    {
+        assert_eq!(refusal(&with(&node, PAYMENT, "POST", path)), is(403, "TOKEN.PAYMENTS_ONLY"), "{path}");
+    }
+    assert_eq!(with(&node, PAYMENT, "DELETE", "/counters/c").status, 403);
+}
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn a_file_of_payment_tokens_alone_locks_the_port_and_is_read_again() {
+    let file = scratch("access-payment-tokens").join("tokens");
+    std::fs::write(&file, PAYMENT).unwrap();
+    let mut command = firedrilld("access-payment");
+    command.envs(cluster_env("a", &[])).env("FIREDRILL_SERVER__PAYMENT_TOKENS_FILE", &file);
+
+    let node = Daemon::spawn(command);
+    assert_eq!(node.post("/counters/c").status, 401);
+    assert_eq!(with(&node, PAYMENT, "POST", "/counters/c").status, 200);
+
+    std::fs::write(&file, "the-next-payment-token").unwrap();
+    node.logs("have changed");
+    assert_eq!(with(&node, PAYMENT, "POST", "/counters/c").status, 401);
+    assert_eq!(with(&node, "the-next-payment-token", "POST", "/counters/c").status, 200);
 }
 
 #[test]

@@ -35,5 +35,7 @@ mod startup;
 mod store;
 mod support;
 #[cfg(unix)]
+mod tls;
+#[cfg(unix)]
 mod walk;
 mod years;

@@ -86,12 +86,14 @@ impl Walk {
                 self.start(&[], exported);
             }
             "firedrilld" => self.start(&command[1..], exported),
-            "curl" => self.ask(&command[1..], comment),
+            // The client of these tests has no TLS.
+            "curl" if !command.contains(&"--cacert".to_owned()) => self.ask(&command[1..], comment),
             "sqlite3" => self.query(&command[1], &command[2]),
-            "openssl" => {
+            "openssl" | "curl" => {
                 let mut shell = std::process::Command::new("sh");
-                shell.args(["-c", &command.join(" ")]).current_dir(&self.dir);
-                assert!(shell.status().unwrap().success(), "{command:?}");
+                shell.args(["-c", &command.join(" ")]).env("no_proxy", "*").current_dir(&self.dir);
+                let output = shell.output().unwrap();
+                assert!(output.status.success(), "{command:?}: {output:?}");
             }
             _ => panic!("no test knows {command:?}"),
         }
@@ -175,6 +177,17 @@ fn a_port_is_locked() {
 }
 
 #[test]
+fn a_node_serves_tls_with_a_private_ca() {
+    if !crate::tls::has_tools() {
+        return;
+    }
+
+    let walk = Walk::through("Serve over TLS", "page-tls");
+    let log = walk.nodes[0].log();
+    assert!(!log.contains("certificate"), "{log}");
+}
+
+#[test]
 fn a_node_issues_and_rows_from_the_future_are_removed_once_it_is_stopped() {
     let mut walk = Walk::through("With an issuance", "page-issuance");
     assert!(walk.dir.join("firedrill.db").exists() && walk.dir.join("node-b.db").exists());
@@ -213,8 +226,14 @@ fn a_node_nets_and_the_page_has_its_numbers() {
 
 #[test]
 fn every_shell_block_of_the_page_is_walked() {
-    let walked =
-        ["Two terminals", "Lock the port", "With an issuance", "When a clock is wrong", "With netting"];
+    let walked = [
+        "Two terminals",
+        "Lock the port",
+        "Serve over TLS",
+        "With an issuance",
+        "When a clock is wrong",
+        "With netting",
+    ];
     let others =
         blocks(PAGE).into_iter().filter(|block| block.language == "sh" && !walked.contains(&block.heading));
     assert_eq!(others.map(|block| block.heading).collect::<Vec<_>>(), [""; 0]);

@@ -125,7 +125,8 @@ fn a_node_has_every_metric_label_and_route_that_the_alerts_and_their_page_name()
     let page = include_str!("../../../../docs/cluster/metrics.md");
     let named: Vec<_> = [ALERTS, page].into_iter().flat_map(|text| behind(text, "firedrill_")).collect();
     assert!(named.len() > 20, "{named:?}");
-    for name in named.into_iter().filter(|name| !name.ends_with('_')) {
+    // Only a node with TLS has those metrics, and its own tests check them.
+    for name in named.into_iter().filter(|name| !name.ends_with('_') && !name.starts_with("tls_")) {
         assert!(metrics.contains(&format!("# TYPE firedrill_{name} ")), "there is no firedrill_{name}");
     }
     for (before, rest) in ALERTS.lines().filter_map(|line| line.split_once("=~\"")) {

@@ -1,0 +1,139 @@
+//! TLS for the admin server and for forwarding, with files that are read again while the node runs.
+//!
+//! Invariants: the certificate, the key and the CAs are replaced together, and only by a set that `--check` would accept.
+//!
+//! Absent: client certificates, since tokens identify callers; revocation lists.
+
+mod files;
+
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use firedrill_core::config::{Options, TlsOptions};
+use tokio::net::TcpStream;
+use tokio_rustls::server::TlsStream;
+use tracing::{debug, info, warn};
+
+use self::files::Loaded;
+pub use self::files::TlsError;
+use crate::forward::{Client, Misrouted};
+
+/// The same as for files of tokens.
+const REREAD: Duration = Duration::from_secs(10);
+
+/// Checks that the TLS files, if any, are usable, and that peers would accept the certificate now.
+///
+/// # Errors
+/// [`TlsError`] names the setting, and says what to do.
+pub fn check(options: &Options, misrouted: Misrouted) -> Result<(), TlsError> {
+    let Some(options) = &options.server.tls else { return Ok(()) };
+    Loaded::read(options, misrouted)?.verify(options)
+}
+
+/// The TLS state of one server.
+pub(crate) struct Tls {
+    options: TlsOptions,
+    misrouted: Misrouted,
+    current: Mutex<Loaded>,
+    are_files_invalid: AtomicBool,
+    handshakes_failed: AtomicU64,
+}
+
+impl Tls {
+    pub(crate) fn load(options: &TlsOptions, misrouted: Misrouted) -> Result<Self, TlsError> {
+        let loaded = Loaded::read(options, misrouted)?;
+
+        // Gossip and issuance need no certificate, so an expired one or a wrong clock must not keep the node down.
+        let verified = loaded.verify(options);
+        if let Err(why) = &verified {
+            warn!(%why, "clients and peers may refuse this node's certificate");
+        }
+
+        Ok(Self {
+            options: options.clone(),
+            misrouted,
+            current: Mutex::new(loaded),
+            are_files_invalid: AtomicBool::new(verified.is_err()),
+            handshakes_failed: AtomicU64::new(0),
+        })
+    }
+
+    /// Performs the server's side of a handshake. The caller limits its time.
+    pub(crate) async fn accept(&self, stream: TcpStream) -> Option<TlsStream<TcpStream>> {
+        // With Nagle's algorithm, the first response would wait until the session tickets are acknowledged.
+        stream.set_nodelay(true).ok()?;
+        let peer = stream.peer_addr().ok()?;
+
+        let acceptor = self.current().acceptor.clone();
+        match acceptor.accept(stream).await {
+            Ok(stream) => Some(stream),
+            Err(why) => {
+                // Anybody can cause this, so it must not fill the log.
+                debug!(%peer, %why, "a TLS handshake failed");
+                self.handshakes_failed.fetch_add(1, Ordering::Relaxed);
+                None
+            }
+        }
+    }
+
+    /// The client for forwarding. New files bring a new pool, so no connection outlasts the trust in its CA.
+    pub(crate) fn client(&self) -> Client {
+        self.current().client.clone()
+    }
+
+    /// Reads the files again and again, for ever.
+    pub(crate) async fn follow_files(self: &Arc<Self>) {
+        let mut reported = None;
+        loop {
+            tokio::time::sleep(REREAD).await;
+
+            // A volume that hangs must not hold up other tasks.
+            let tls = Arc::clone(self);
+            let Ok(reloaded) = tokio::task::spawn_blocking(move || tls.reload()).await else { continue };
+
+            let problem = reloaded.err();
+            self.are_files_invalid.store(problem.is_some(), Ordering::Relaxed);
+            if let Some(why) = &problem
+                && problem != reported
+            {
+                warn!(%why, "the TLS files are invalid; the node keeps the certificate and the CAs that it has");
+            }
+            reported = problem;
+        }
+    }
+
+    fn reload(&self) -> Result<(), TlsError> {
+        let loaded = Loaded::read(&self.options, self.misrouted)?;
+        loaded.verify(&self.options)?;
+
+        // Replacing an equal set would discard pooled connections and resumable sessions.
+        if !self.current().has_certificates_of(&loaded) {
+            *self.current() = loaded;
+            info!("the TLS files have changed, and new connections use them");
+        }
+        Ok(())
+    }
+
+    /// Prometheus text, to append to the node's.
+    pub(crate) fn metrics(&self) -> String {
+        let expiry_s = *self.current().validity_s.end();
+        let invalid = u64::from(self.are_files_invalid.load(Ordering::Relaxed));
+        let failed = self.handshakes_failed.load(Ordering::Relaxed);
+
+        let metrics = [
+            ("expiry_timestamp_seconds", "gauge", "When the certificate in use expires.", expiry_s),
+            ("files_invalid", "gauge", "1 if the TLS files were invalid when last read.", invalid),
+            ("handshakes_failed_total", "counter", "Incoming TLS handshakes that failed.", failed),
+        ];
+        let texts = metrics.map(|(name, kind, help, value)| {
+            let name = format!("firedrill_tls_{name}");
+            format!("# HELP {name} {help}\n# TYPE {name} {kind}\n{name} {value}\n")
+        });
+        texts.concat()
+    }
+
+    fn current(&self) -> MutexGuard<'_, Loaded> {
+        self.current.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
