@@ -17,7 +17,7 @@ from harness import scope, scratch, syntax, tools
 
 PERCENT_MIN = 90
 # The multiple of the seeds that each profile gets. Gossip drills are the cheapest, and have the rarest stories.
-PROFILES = {"gossip": 5, "issuance": 1, "fencing": 0.5, "netting": 1, "all": 0.5}
+PROFILES = {"gossip": 5, "issuance": 1, "fencing": 0.5, "netting": 1, "all": 0.5, "takeover": 0.25}
 FOLDER = scratch.FOLDER / "coverage"
 COUNTERS = FOLDER / "counters"
 SETTINGS = [

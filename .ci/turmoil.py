@@ -17,6 +17,7 @@ CAMPAIGNS = {
     "fencing": (15, ["--profile", "fencing"]),
     "netting": (20, ["--profile", "netting"]),
     "all": (5, ["--profile", "all"]),
+    "takeover": (5, ["--profile", "takeover"]),
 }
 # Where a report counts the drills that met it.
 WANTED = {

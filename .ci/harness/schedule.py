@@ -12,12 +12,13 @@ from .scratch import Files
 SHIPPED = re.compile(r"scenarios/(gossip|issuance|netting|node|regressions)/[^_][^/]*\.toml")
 # Seeds in a slice, for about a second of CPU time.
 SLICE_SEEDS = {
-    "event": {"gossip": 60, "issuance": 15, "fencing": 10, "netting": 15, "all": 8},
-    "turmoil": {"gossip": 4, "issuance": 2, "fencing": 1, "netting": 3, "all": 2},
+    "event": {"gossip": 60, "issuance": 15, "fencing": 10, "netting": 15, "all": 8, "takeover": 10},
+    "turmoil": {"gossip": 4, "issuance": 2, "fencing": 1, "netting": 3, "all": 2, "takeover": 1},
 }
 # The profiles that suit a file, the best first. The first pattern that matches its path applies.
 SUITED = [
     (r"fence|election|machine/poll", ["fencing", "issuance"]),
+    (r"takeover", ["takeover", "netting"]),
     (r"credit", ["all", "netting"]),
     (r"issuance|node/issue", ["issuance", "fencing"]),
     (r"netting|placement|node/net|runtime/node/", ["netting", "all"]),
@@ -72,7 +73,7 @@ def random_drills(flags: list[str], profile: str, seeds: int) -> Iterator[list[s
 
 
 def shipped_drills(flags: list[str], profile: str, mutant: Mutant, files: Files) -> Iterator[list[str]]:
-    wanted = {"fencing": "issuance", "all": "netting"}.get(profile, profile)
+    wanted = {"fencing": "issuance", "all": "netting", "takeover": "netting"}.get(profile, profile)
     word = PurePath(mutant.file).stem.encode()
 
     def distance(path: str) -> tuple[bool, bool, str]:

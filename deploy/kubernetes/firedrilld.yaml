@@ -118,6 +118,7 @@ spec:
             - { name: FIREDRILL_ISSUANCE__FENCING, value: "majority" }
             - { name: FIREDRILL_NETTING__ENABLED, value: "true" }
             - { name: FIREDRILL_NETTING__NODES, value: "firedrill-0,firedrill-1,firedrill-2" }
+            - { name: FIREDRILL_NETTING__TAKEOVER_AFTER_MS, value: "5000" }
             - { name: FIREDRILL_NETTING__SWEEP__SETTLE_OLDER_THAN_MS, value: "120000" }
             - { name: FIREDRILL_STORE__URL, valueFrom: { secretKeyRef: { name: firedrill, key: store-url } } }
             - { name: FIREDRILL_STORE__SECRET, valueFrom: { secretKeyRef: { name: firedrill, key: store-secret } } }

@@ -205,3 +205,11 @@ tests:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 40m
         exp_samples: [{ labels: '{alertname="FiredrillCallsFailing",instance="bad"}', value: 1 }]
+  - input_series:
+      - { series: 'firedrill_netting_takeover_waiting_for{instance="bad"}', values: 1x40 }
+      - { series: 'firedrill_netting_takeover_waiting_for{instance="recovered"}', values: 2x5 0x35 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{alertname="FiredrillTakeoverInactive",instance="bad"}', value: 1 }]

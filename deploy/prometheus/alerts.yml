@@ -31,6 +31,13 @@ groups:
         annotations:
           summary: "Two processes use one node_id."
           description: "Stop one of them. The log has its address."
+      - alert: FiredrillTakeoverInactive
+        expr: firedrill_netting_takeover_waiting_for > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "Take-over is configured on this node, but not on all."
+          description: "The log names the others. Until they have netting.takeover_after_ms, a dead node's scopes stay down."
       - alert: FiredrillTlsFilesInvalid
         expr: firedrill_tls_files_invalid > 0
         for: 5m

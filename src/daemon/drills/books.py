@@ -27,6 +27,9 @@ TRY_AGAIN = {"STORE.UNAVAILABLE", "STORE.LOST", "SESSION.SETTLED", "NODE.DEPARTE
 NODES_FORWARD = "NODES_FORWARD" in os.environ
 if NODES_FORWARD:
     TRY_AGAIN |= {"OWNER.UNREACHABLE", "OUTCOME.UNKNOWN"}
+SCOPES_MOVE = "SCOPES_MOVE" in os.environ
+if SCOPES_MOVE:
+    TRY_AGAIN.add("SESSION.MISROUTED")
 ALTERED = Path("altered.txt")
 
 
@@ -73,6 +76,8 @@ def send(payment: Payment) -> Any:
             is_right = status == (200 if payment.is_covered else 402)
             always(is_right, "a payment is taken exactly if it is covered", payment=payment, node=node, answer=answer)
             return answer
+        if SCOPES_MOVE:
+            owner = None
         time.sleep(random.uniform(0.2, 0.8))
 
 
@@ -169,6 +174,14 @@ def repeat(day: str) -> None:
     compare_balances(NODES[0])
 
 
+def listed() -> None:
+    """Waits until all nodes have their scopes back."""
+    for node in NODES:
+        while (nodes := call(node, "/netting/nodes")["nodes"]) != NODES:
+            print(f"{node} places scopes on {nodes}")
+            time.sleep(2)
+
+
 def archived() -> None:
     """Every payment is old by now. A record may be in several files, but a key is in one record."""
     (left,) = select("db", "firedrill", "SELECT (SELECT count(*) FROM postings) + (SELECT count(*) FROM movements)")
@@ -190,5 +203,5 @@ def archived() -> None:
 
 
 if __name__ == "__main__":
-    commands: list[Callable[..., None]] = [fund, pay, close, resend, undone, audit, repeat, archived]
+    commands: list[Callable[..., None]] = [fund, pay, close, resend, undone, audit, repeat, listed, archived]
     {command.__name__: command for command in commands}[sys.argv[1]](*sys.argv[2:])

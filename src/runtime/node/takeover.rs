@@ -158,12 +158,13 @@ fn publish(node: &NodeHandle, health: TakeoverHealth) {
         return;
     }
 
-    let TakeoverHealth { version, nodes, waiting_for } = health;
+    let names = |nodes: &[NodeId]| nodes.iter().map(NodeId::as_str).collect::<Vec<_>>().join(",");
+let TakeoverHealth { version, nodes, waiting_for } = health;
     if version.is_some() {
-        info!(version, ?nodes, "take-over is active, and these nodes own the scopes");
+        info!(version, nodes = %names(&nodes), "take-over is active, and these nodes own the scopes");
     } else if !waiting_for.is_empty() {
         warn!(
-            ?waiting_for,
+            waiting_for = %names(&waiting_for),
             "take-over is not active, because these nodes would ignore it: start them on 0.1.4 or later, with \
              netting.takeover_after_ms, or remove them from netting.nodes"
         );

@@ -15,6 +15,7 @@ mod repeat;
 mod restore;
 mod server;
 mod standby;
+mod takeover;
 mod verify;
 
 use std::collections::BTreeMap;

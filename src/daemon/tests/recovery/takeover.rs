@@ -1,0 +1,146 @@
+//! Take-over between real nodes on one PostgreSQL. The drills in `scenarios/netting` cover its timing.
+
+use serde_json::{Value, json};
+
+use super::{Node, balance, block_on, exits, in_transaction, says, serves, sql};
+use crate::failover::patiently;
+use crate::ledger::pay;
+use crate::support::{Answer, Daemon, postgres};
+
+fn with_takeover(node: &Node, timeout_ms: &str) -> Node {
+    node.clone().with("NETTING__TAKEOVER_AFTER_MS", timeout_ms).with("NETTING__SWEEP__SETTLE_OLDER_THAN_MS", "120000")
+}
+
+/// No heartbeat times out during a test.
+const NEVER: &str = "600000";
+
+fn shows(node: &Daemon, field: &str, names: &[&str]) {
+    patiently(&format!("{field} is {names:?}"), || {
+        let health = node.get("/health").json();
+        (health["components"]["netting:takeover"]["details"][field] == json!(names)).then_some(())
+    });
+}
+
+fn start_pair(test: &str, url: &str, timeout_ms: &str) -> [Daemon; 2] {
+    let daemons = Node::pair(test, url).map(|node| with_takeover(&node, timeout_ms).start());
+    for daemon in &daemons {
+        shows(daemon, "nodes", &["a", "b"]);
+        serves(daemon);
+    }
+    daemons
+}
+
+fn own_scope(node: &Daemon) -> String {
+    let mut scopes = (0..100).map(|number| format!("/netting/scopes/s{number}"));
+    scopes.find(|scope| node.get(&format!("{scope}/owner")).json()["here"] == true).unwrap()
+}
+
+fn record(node: &Daemon, scope: &str, key: &str) -> Answer {
+    node.post_json(&format!("{scope}/movements"), &json!(pay(key, "external:bank", "wallet:ann", 1)))
+}
+
+fn set_nodes(node: &Daemon) -> Value {
+    node.post_json("/netting/nodes", &json!({"nodes": ["a", "b"]})).json()
+}
+
+#[test]
+fn it_needs_postgresql_a_sweep_and_a_sensible_timeout() {
+    let node = Node::netting("takeover-settings", None);
+    let unswept = node.clone().with("NETTING__TAKEOVER_AFTER_MS", "5000");
+
+    for (node, why) in [
+        (with_takeover(&node, "5000"), "name a PostgreSQL"),
+        (with_takeover(&node, "4999"), "would look like a dead node"),
+        (unswept, "needs netting.sweep.settle_older_than_ms"),
+    ] {
+        exits(node.run(&["--check"]), 2, &[why]);
+        says(&node.refusal(), &[why]);
+    }
+}
+
+#[test]
+fn it_begins_once_all_nodes_have_the_key_and_ends_when_one_drops_it() {
+    let Some(url) = block_on(postgres("takeover_rollout")) else { return };
+    let [a, b] = Node::pair("takeover-rollout", &url);
+
+    let first = with_takeover(&a, NEVER).start();
+    let second = b.start();
+    shows(&first, "waiting_for", &["b"]);
+    assert_eq!(first.metric("firedrill_netting_takeover_waiting_for"), 1);
+
+    second.stop();
+    let second = with_takeover(&b, NEVER).start();
+    shows(&first, "nodes", &["a", "b"]);
+    assert_eq!(set_nodes(&first)["code"], "LIST.MANAGED");
+
+    let stranger = Node::netting("takeover-stranger", Some(&url)).with("CLUSTER__NODE_ID", "c");
+    says(&stranger.with("NETTING__NODES", "c").refusal(), &["c would ignore its node list"]);
+
+    let scope = own_scope(&second);
+    second.stop();
+    shows(&first, "nodes", &["a"]);
+    assert_eq!(record(&first, &scope, "handed-over").status, 200);
+
+    let _second = b.start();
+    shows(&first, "waiting_for", &["b"]);
+    assert_eq!(record(&first, &scope, "returned").status, 421);
+    assert_eq!(set_nodes(&first)["nodes"], json!(["a", "b"]));
+}
+
+#[test]
+fn a_former_owner_that_has_not_seen_the_new_list_cannot_append() {
+    let Some(url) = block_on(postgres("takeover_fence")) else { return };
+    let [a, b] = start_pair("takeover-fence", &url, NEVER);
+    let scope = own_scope(&b);
+    assert_eq!(record(&b, &scope, "before").status, 200);
+
+    // This lock holds up the heartbeats through which b would learn of the change.
+    in_transaction(&url, "BEGIN; SELECT FROM takeover_nodes WHERE node = 'b' FOR UPDATE", || {
+        sql(&url, r#"UPDATE takeover_list SET version = 2, nodes = '["a"]'"#);
+        assert_eq!(record(&b, &scope, "after").json()["code"], "STORE.UNAVAILABLE");
+        assert_eq!(sql(&url, "SELECT key FROM movements"), ["before"]);
+    });
+
+    shows(&a, "nodes", &["a"]);
+    assert_eq!(record(&a, &scope, "after").status, 200);
+}
+
+#[test]
+fn an_append_waits_for_a_change_of_the_list_that_is_under_way() {
+    let Some(url) = block_on(postgres("takeover_lock")) else { return };
+    let [_a, b] = start_pair("takeover-lock", &url, NEVER);
+    let scope = own_scope(&b);
+    assert_eq!(record(&b, &scope, "before").status, 200);
+
+    let change = r#"DO $$ BEGIN
+        LOCK takeover_list IN EXCLUSIVE MODE;
+        UPDATE takeover_list SET version = 2, nodes = '["a"]';
+        PERFORM pg_sleep(1.5);
+    END $$"#;
+    let sleepers = "SELECT 'yes' FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'PgSleep'";
+
+    std::thread::scope(|threads| {
+        let changing = threads.spawn(|| sql(&url, change));
+        patiently("the change begins", || (changing.is_finished() || !sql(&url, sleepers).is_empty()).then_some(()));
+        assert_ne!(record(&b, &scope, "during").status, 200);
+    });
+    assert_eq!(sql(&url, "SELECT key FROM movements"), ["before"]);
+}
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn the_scope_of_a_killed_node_takes_payments_again_and_remembers_its_keys() {
+    let Some(url) = block_on(postgres("takeover_kill")) else { return };
+    let [a, b] = start_pair("takeover-kill", &url, "5000");
+    let scope = own_scope(&b);
+    assert_eq!(record(&b, &scope, "first").status, 200);
+
+    drop(b);
+    shows(&a, "nodes", &["a"]);
+    for key in ["first", "second"] {
+        assert_eq!(record(&a, &scope, key).status, 200);
+    }
+
+    assert_eq!(a.post(&format!("{scope}/settle")).status, 200);
+    patiently("both sessions are settled", || (balance(&a, "wallet:ann") == 2).then_some(()));
+}
