@@ -159,7 +159,7 @@ fn publish(node: &NodeHandle, health: TakeoverHealth) {
     }
 
     let names = |nodes: &[NodeId]| nodes.iter().map(NodeId::as_str).collect::<Vec<_>>().join(",");
-let TakeoverHealth { version, nodes, waiting_for } = health;
+    let TakeoverHealth { version, nodes, waiting_for } = health;
     if version.is_some() {
         info!(version, nodes = %names(&nodes), "take-over is active, and these nodes own the scopes");
     } else if !waiting_for.is_empty() {

@@ -8,7 +8,9 @@ use crate::ledger::pay;
 use crate::support::{Answer, Daemon, postgres};
 
 fn with_takeover(node: &Node, timeout_ms: &str) -> Node {
-    node.clone().with("NETTING__TAKEOVER_AFTER_MS", timeout_ms).with("NETTING__SWEEP__SETTLE_OLDER_THAN_MS", "120000")
+    node.clone()
+        .with("NETTING__TAKEOVER_AFTER_MS", timeout_ms)
+        .with("NETTING__SWEEP__SETTLE_OLDER_THAN_MS", "120000")
 }
 
 /// No heartbeat times out during a test.
@@ -117,11 +119,14 @@ fn an_append_waits_for_a_change_of_the_list_that_is_under_way() {
         UPDATE takeover_list SET version = 2, nodes = '["a"]';
         PERFORM pg_sleep(1.5);
     END $$"#;
-    let sleepers = "SELECT 'yes' FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'PgSleep'";
+    let sleepers =
+        "SELECT 'yes' FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'PgSleep'";
 
     std::thread::scope(|threads| {
         let changing = threads.spawn(|| sql(&url, change));
-        patiently("the change begins", || (changing.is_finished() || !sql(&url, sleepers).is_empty()).then_some(()));
+        patiently("the change begins", || {
+            (changing.is_finished() || !sql(&url, sleepers).is_empty()).then_some(())
+        });
         assert_ne!(record(&b, &scope, "during").status, 200);
     });
     assert_eq!(sql(&url, "SELECT key FROM movements"), ["before"]);
