@@ -3,12 +3,12 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    #[cfg(all(feature = "programs", target_os = "linux", target_arch = "x86_64"))]
     let programs = {
         firedrill_host::restart_with_limited_stack();
         firedrill_host::backend()
     };
-    #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+    #[cfg(not(all(feature = "programs", target_os = "linux", target_arch = "x86_64")))]
     let programs = Box::new(firedrill::systems::NoPrograms);
     firedrill::command::of_backends(&[&*programs, &firedrill_drills::backend::Cluster]).into()
 }

@@ -1,8 +1,8 @@
 //! Deterministic simulation testing for clusters of state machines.
 //!
-//! You bring a [`System`]: how a node boots, its words, and what must hold. You get a [command](command::main)
-//! that plays scenario files, draws random ones from seeds, shrinks what fails to a small file, and draws what happened as a
-//! page. The nodes are [`Machine`]s: they take one input at a time and do no I/O.
+//! Implement [`Machine`] for your node, which handles one input at a time and does no I/O. Then implement [`System`], which says how a
+//! node boots, which events and facts scenario files can name, and which invariants must hold. You get a [command](command::main) that
+//! runs scenario files, generates random ones from seeds, shrinks each failure to a small file, and shows a run as an HTML page.
 //!
 //! `examples/starter` is a small system to begin with. The other examples drill crates that know nothing of this one.
 //!

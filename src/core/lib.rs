@@ -1,4 +1,5 @@
-//! The cluster core of firedrill: membership and cluster-wide counters as pure state machines.
+//! The cluster core of firedrill: membership, cluster-wide counters, [`issuance`] with failover, and [`netting`], as pure state
+//! machines.
 //!
 //! Two layers, each driven by the same four methods (`new`, `handle`, `next_wake`, `view`):
 //!

@@ -72,6 +72,23 @@ fn kind(value: &Value) -> Option<&'static str> {
     }
 }
 
+fn type_of(command: &str, name: &str, documents: &[Value]) -> String {
+    let seen: BTreeSet<_> = documents.iter().filter_map(|document| kind(&document[name])).collect();
+    if !seen.is_empty() {
+        return Vec::from_iter(seen).join(" or ");
+    }
+
+    // These are null in every sample.
+    let declared = match (command, name) {
+        (_, "tick_ms" | "parted_us") | ("run", "first_different_event") => "number",
+        (_, "sabotage" | "renew" | "change" | "note") => "string",
+        (_, "first_different_nodes" | "runs") => "array",
+        (_, "violation" | "rule" | "first_different_fault" | "first_different_event") => "object",
+        _ => panic!("declare the type of `{name}` in `{command}` here"),
+    };
+    declared.to_owned()
+}
+
 #[test]
 #[ignore = "runs in .ci/run"]
 fn the_reference_of_json_has_every_field_that_is_printed() {
@@ -87,10 +104,13 @@ fn the_reference_of_json_has_every_field_that_is_printed() {
         described.remove("real_us");
         for (names, doc) in lines {
             described.extend(names.split(' '));
-            let values = names.split(' ').flat_map(|name| documents[command].iter().map(move |it| &it[name]));
-            let kinds: Vec<_> = values.filter_map(kind).collect::<BTreeSet<_>>().into_iter().collect();
             if doc != FORMER {
-                page += &format!("| `{}` | {} | {doc} |\n", names.replace(' ', "`, `"), kinds.join(" or "));
+                let mut types: Vec<_> =
+                    names.split(' ').map(|name| type_of(command, name, &documents[command])).collect();
+                if types.iter().all(|other| *other == types[0]) {
+                    types.truncate(1);
+                }
+                page += &format!("| `{}` | {} | {doc} |\n", names.replace(' ', "`, `"), types.join(", "));
             }
         }
         assert_eq!(fields(command), described, "describe the fields of `{command}` in tests/pages/json.txt");

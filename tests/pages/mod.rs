@@ -10,6 +10,7 @@
 mod blocks;
 mod commands;
 mod json;
+mod programs;
 mod reference;
 
 use std::fs;
@@ -21,6 +22,7 @@ use blocks::{blocks, commands, without_comment};
 /// What is not typed as it is printed: how a command begins, what is typed in place of that, and why.
 const SHORTER: &[(&str, &str, &str)] = &[
     ("cargo run -- ", "firedrill ", "the command is built already"),
+    ("cargo run --no-default-features -- ", "firedrill ", "the command is built already"),
     ("firedrill fuzz --sabotage all", "firedrill fuzz --sabotage all --help", "takes minutes"),
     (
         "firedrill fuzz --budget 5min --seed-from-commit",
@@ -207,7 +209,7 @@ fn work_through(page: &str) -> (Vec<String>, usize) {
                 let told = String::from_utf8_lossy(&told);
                 offences.push(format!("{page}: {typed}: {}, not {expected}\n{told}", output.status));
             }
-            let is_as_printed = typed == command || command.starts_with("cargo run -- ");
+            let is_as_printed = typed == command || command.starts_with("cargo run ");
             printed_last = is_as_printed.then(|| String::from_utf8_lossy(&output.stdout).into_owned());
         }
     }

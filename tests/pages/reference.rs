@@ -5,7 +5,7 @@
 use std::fmt::Write as _;
 use std::fs;
 
-use firedrill_core::config::{KEYS, SECTIONS, all_keys_of};
+use firedrill_core::config::{SECTIONS, all_keys_of};
 use firedrill_drills::oracles::RULES;
 use firedrill_drills::scenario::catalog::{self, FactName, Form, Key, Kind, Verb};
 
@@ -15,9 +15,8 @@ const CONFIGURATION: &str = "docs/cluster/configuration.md";
 const HEAD: &str = "\
 # The scenario file
 
-The keys, verbs, facts and events of scenario files: first for the [built-in cluster](../cluster/drills.md), then for
-[programs](#programs). A state machine supports the entries for programs that need no process, and adds its own. `firedrill list` prints
-the same in a terminal, and `firedrill schema` prints it for an editor.
+The keys, verbs, facts and events of scenario files for the [built-in cluster](../cluster/drills.md). [Programs](programs.md) have their own
+page. `firedrill schema` prints the keys for an editor.
 
 This page is generated from the code. To regenerate it: `UPDATE_DOCS=1 cargo test --test suite reference`.
 
@@ -52,7 +51,7 @@ fn value(kind: Kind) -> String {
         };
     }
     if !kind.keys().is_empty() {
-        return "see below".to_owned();
+        return if matches!(kind.form, Form::Tables(_)) { "list of tables" } else { "table" }.to_owned();
     }
     if COMMON.iter().any(|common| common.wants == kind.wants) {
         return noun(kind).to_owned();
@@ -62,7 +61,7 @@ fn value(kind: Kind) -> String {
 }
 
 /// A table of keys. Texts of the catalog have no line breaks; a bar would end a cell.
-fn keys(keys: &[Key]) -> String {
+pub(super) fn keys(keys: &[Key]) -> String {
     let mut page = "| key | value | |\n|---|---|---|\n".to_owned();
     for key in keys.iter().filter(|key| !catalog::is_former(key.doc)) {
         let name = if key.required { format!("**`{}`**", key.name) } else { format!("`{}`", key.name) };
@@ -71,12 +70,12 @@ fn keys(keys: &[Key]) -> String {
     page
 }
 
-fn row(page: &mut String, cells: &[&str]) {
+pub(super) fn row(page: &mut String, cells: &[&str]) {
     let cells: Vec<_> = cells.iter().map(|cell| cell.replace('|', "\\|")).collect();
     writeln!(page, "| {} |", cells.join(" | ")).expect("a string takes everything");
 }
 
-fn verb(verb: &Verb) -> String {
+pub(super) fn verb(verb: &Verb, needs_bytes: bool) -> String {
     let mut page = format!(
         "### `{}`\n\n{}\n\n```toml\n{}\n```\n\n`{}`",
         verb.name,
@@ -88,7 +87,7 @@ fn verb(verb: &Verb) -> String {
     if let Some(ends) = verb.ends {
         notes.push(format!("`for` {ends}"));
     }
-    if catalog::needs_bytes(verb) {
+    if needs_bytes {
         notes.push("runs on the full wire".to_owned());
     }
     for note in notes {
@@ -135,7 +134,14 @@ fn made() -> String {
         row(&mut messages, &[&format!("`{kind}`"), doc]);
     }
     part("Kinds of message", messages);
-    part("Verbs", catalog::verbs().iter().map(|row| verb(row)).collect::<Vec<_>>().join("\n"));
+    part(
+        "Verbs",
+        catalog::verbs()
+            .iter()
+            .map(|row| verb(row, catalog::needs_bytes(row)))
+            .collect::<Vec<_>>()
+            .join("\n"),
+    );
 
     part("`[[expect]]`", "A fact, and when it holds:\n\n".to_owned() + &keys(catalog::EXPECT));
     let mut facts =
@@ -168,18 +174,10 @@ fn made() -> String {
     }
     part("`[oracles]`", oracles);
 
-    let mut config = "The configuration of the production node, with the same checks: `[config.cluster]` for every node, \
-                      `[config_for.b.cluster]`\nfor b only. The drill supplies `enabled`, `secret`, addresses and seeds; a \
-                      node's id is its host's name.\n`firedrilld --keys` explains each key, and how to choose its value.\n\n| key | default | rule |\n|---|---|---|\n"
-        .to_owned();
-    for (section, _) in SECTIONS.iter().filter(|(section, _)| !["server", "store"].contains(section)) {
-        for key in KEYS.iter().filter(|key| key.section == *section) {
-            let default = key.default.map_or_else(String::new, |default| format!("`{default}`"));
-            row(&mut config, &[&format!("`{section}.{}`", key.name), &default, key.rule]);
-        }
-    }
-    part("`[config]`", config);
-    part("Programs", format!("```text\n{}\n```\n", super::commands::printed(&["list", "programs"]).trim()));
+    let config = "[The settings of a node](../cluster/configuration.md), with the same checks, but without `[server]` and `[store]`. Write\n\
+                  `[config.cluster]` for every node, and `[config_for.b.cluster]` for b only. The drill supplies `enabled`, `secret`, addresses\n\
+                  and seeds, and a node's id is its host's name. Use the verb `takeover` instead of `takeover_after_ms`.\n";
+    part("`[config]`", config.to_owned());
     parts.join("\n")
 }
 
@@ -213,7 +211,6 @@ fn the_reference_of_the_configuration_is_the_one_the_code_makes() {
 }
 
 #[test]
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 fn the_reference_of_the_scenario_file_is_the_one_the_code_makes() {
     compare(SCENARIO, &made());
 }

@@ -20,7 +20,9 @@ fn features(selection: &[&str]) -> BTreeSet<String> {
 
 #[test]
 fn the_tests_compile_nothing_again_that_the_command_compiled() {
-    let of_command = features(&["--edges", "normal,build"]);
+    let mut of_command = features(&["--edges", "normal,build", "--no-default-features"]);
+    of_command.retain(|package| !package.starts_with("firedrill-cli "));
+
     let of_tests = features(&["--edges", "normal,build,dev", "--workspace"]);
     assert!(of_command.len() > 50, "only {} packages: did the format change?", of_command.len());
     let offences: Vec<String> = of_command
@@ -31,8 +33,5 @@ fn the_tests_compile_nothing_again_that_the_command_compiled() {
             format!("{package}, but for the tests [{}", wanted.join(" or ["))
         })
         .collect();
-    report(
-        &offences,
-        "Turn the missing features on in Cargo.toml, under [target.'cfg(all())'.dependencies].",
-    );
+    report(&offences, "Turn the missing features on in .cargo/features/Cargo.toml.");
 }

@@ -308,8 +308,9 @@ fn packages_depend_only_downwards() {
 fn no_package_has_features_and_every_package_takes_the_house_lints() {
     let mut offences = Vec::new();
     for file in files(&["toml"]).iter().filter(|file| file.path.ends_with("Cargo.toml")) {
-        // The one feature of the testbed only adds a harness and decoration.
-        if file.text.replace("[features]\ndefault = [\"standalone\"]", "").contains("[features]") {
+        // The one feature of the testbed only adds a harness and decoration. No package can depend on the command.
+        let text = file.text.replace("[features]\ndefault = [\"standalone\"]", "");
+        if text.contains("[features]") && file.path != "Cargo.toml" {
             offences.push(format!("{}: has features; they unify across the workspace", file.path));
         }
         if !file.text.contains("[lints]\nworkspace = true") && !is_excepted("inherited keys", &file.path) {

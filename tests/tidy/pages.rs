@@ -235,7 +235,8 @@ fn the_protocol_names_code_and_drills_that_exist() {
 fn the_readme_begins_with_a_drill_and_names_the_tests() {
     let readme = fs::read_to_string(root().join("README.md")).expect("there is a README");
     let first: Vec<&str> = readme.lines().take(30).collect();
-    let drill = "cargo run -- run scenarios/issuance/failover-drill.toml --engine turmoil";
+    let drill =
+        "cargo run --no-default-features -- run scenarios/issuance/failover-drill.toml --engine turmoil";
     for wanted in [drill, "cargo test --workspace"] {
         assert!(first.contains(&wanted), "the first 30 lines of the README lack `{wanted}`");
     }

@@ -344,8 +344,8 @@ pub(crate) fn outcome(scenario: &Scenario, options: &RunOptions, run: Outcome) -
         &mut outcome.record.basis,
     );
     outcome.header = header::lines(scenario, options.sabotage, &run);
-    // A change of the issuer determines what follows.
-    outcome.landmarks = &["promotes itself", "stands down"];
+    // A change of the issuer or of the owners determines what follows.
+    outcome.landmarks = &["promotes itself", "stands down", "writes version"];
     let cells = terminal::cells();
     outcome.sections =
         fmt::from_fn(|f| issuance::write(f, &run, cells).and(netting::write(f, &run, cells))).to_string();

@@ -218,7 +218,8 @@ fn is_old<S: Subject>(sight: &Sight<'_, S>) -> bool {
 impl Oracle for BeginsComplete {
     const RULE: Rule = Rule {
         name: "begins_complete",
-        invariant: "no node begins to issue while it lacks rows that a peer's disk had when that peer last sent it some",
+        invariant: "no node begins to issue while it lacks rows that a peer had stored at their last \
+                    exchange",
         why: "Rows that a new issuer lacks are issued again, or lost without notice. Once it has sealed, nobody can \
          tell which.",
         source: "docs/cluster/issuance.md, Missing rows",

@@ -26,7 +26,8 @@ impl CellFollowsBoot {
 impl Oracle for CellFollowsBoot {
     const RULE: Rule = Rule {
         name: "cell_follows_boot",
-        invariant: "increments go to the cell of the boot's first incarnation, or to that of the refutation once that first incarnation was refuted, or above what is folded",
+        invariant: "a boot increments the cell of its first incarnation, and moves to a new cell if that \
+                    incarnation is refuted or folded",
         why: "With a cell for every refutation, the document would outgrow every frame. With one cell for two boots, \
          the smaller count of the two would be lost. So a boot keeps its cell unless another boot may be using it.",
         source: "docs/cluster/gossip.md, Counters; New counter cell",

@@ -30,7 +30,8 @@ impl CellSingleWriter {
 impl Oracle for CellSingleWriter {
     const RULE: Rule = Rule {
         name: "cell_single_writer",
-        invariant: "no two boots of a host write one counter cell, and no two boots begin with one incarnation of one id, unless the scenario lets boots share a millisecond or turns a clock back",
+        invariant: "no two boots share a counter cell or an initial incarnation, unless they start in the \
+                    same millisecond or a clock is set back",
         why: "Cells merge by maximum, which is right only while a single boot writes a cell: of two writers, the \
          smaller count would vanish in the larger one.",
         source: "docs/cluster/gossip.md, Counters (a node adds to its present cell alone); New counter cell; Boots a millisecond apart",

@@ -29,7 +29,8 @@ impl CounterBounded {
 impl Oracle for CounterBounded {
     const RULE: Rule = Rule {
         name: "counter_bounded",
-        invariant: "no cell holds more than its boot wrote into it, and no counter more than all boots incremented it by; a counter reads as the saturating sum of its cells",
+        invariant: "a counter is the saturating sum of its cells, and neither exceeds the increments that \
+                    were made",
         why: "A counter is a lower bound of what was counted. Each cell has one writer, so a cell that holds more \
          than its writer added counts things that never happened.",
         source: "docs/cluster/gossip.md, Counters (a lower bound of the truth, as cells and sum saturate); Folded boots",

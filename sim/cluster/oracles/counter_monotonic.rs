@@ -29,7 +29,8 @@ impl CounterMonotonic {
 impl Oracle for CounterMonotonic {
     const RULE: Rule = Rule {
         name: "counter_monotonic",
-        invariant: "a counter that a node shows never falls within a boot, nor does any of its cells, and an increment raises it at once",
+        invariant: "within a boot, neither a counter nor any of its cells decreases, and a node sees its own \
+                    increments at once",
         why: "Counters only grow, and readers may act on them: a value that falls takes back something that was \
          already shown. So cells are merged by maximum, and leave only with a sum that holds them.",
         source: "docs/cluster/gossip.md, Counters (cells merge by maximum); Folded boots",

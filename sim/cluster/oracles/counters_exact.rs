@@ -57,7 +57,9 @@ impl CountersExact {
 impl Oracle for CountersExact {
     const RULE: Rule = Rule {
         name: "counters_exact",
-        invariant: "after the last fault and the bound, all running nodes hold the same counters, with everything that boots still running wrote, and no less than plain grow-only counters with the same deliveries, unless lack of room forced a fold",
+        invariant: "after recovery, all nodes have the same counters, with every increment of a running \
+                    node; unless a fold was forced, they have lost no more than plain grow-only counters \
+                    would",
         why: "What a node counted while it was cut off must be there once the cut is over: a partition may delay an \
          increment, never lose it.",
         source: "docs/cluster/gossip.md, Counters (nothing is lost by a partition)",

@@ -32,7 +32,8 @@ impl DeadLeavesView {
 impl Oracle for DeadLeavesView {
     const RULE: Rule = Rule {
         name: "dead_leaves_view",
-        invariant: "a member that is down has left every view within the suspicion timeout, the longest frame delay and the viewer's pause; on an undisturbed network last words are enough",
+        invariant: "a dead member leaves every view within the suspicion timeout, plus network delay and \
+                    pauses; on a healthy network, its goodbye removes it at once",
         why: "A member that is gone has to stop receiving work within a known time. Without the bound, a dead member \
          might stay for as long as others mention it.",
         source: "docs/cluster/gossip.md, Bounds after a heal (a dead member leaves a view)",

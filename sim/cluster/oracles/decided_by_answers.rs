@@ -26,7 +26,8 @@ impl DecidedByAnswers {
 impl Oracle for DecidedByAnswers {
     const RULE: Rule = Rule {
         name: "decided_by_answers",
-        invariant: "no election keeps an issuer, or waits for a successor, that did not answer that it can seal",
+        invariant: "an election keeps an issuer, or waits for a successor, only if that node has reported \
+                    that it can seal",
         why: "Otherwise an issuer that can be reached but cannot seal would be kept for ever, and so would the wait \
          for a successor that cannot seal. Only the node's own answer counts.",
         source: "docs/cluster/issuance.md, Election",

@@ -17,7 +17,7 @@ impl DocumentsAgree {
 impl Oracle for DocumentsAgree {
     const RULE: Rule = Rule {
         name: "documents_agree",
-        invariant: "after the last fault and the bound, every running node holds every running node's current record",
+        invariant: "after recovery, every running node has the current record of every other",
         why: "Views are made from records. While nodes hold different records of a running member, one of them \
          pushes to the wrong address or waits for a boot that is over.",
         source: "docs/cluster/gossip.md, Bounds after a heal; Membership merge",

@@ -41,7 +41,8 @@ impl DuplicateTold {
 impl Oracle for DuplicateTold {
     const RULE: Rule = Rule {
         name: "duplicate_told",
-        invariant: "a node reports a second host with its id when it hears that host, or when it has to refute a record that says alive for the third time in one tombstone window",
+        invariant: "a node reports a duplicate of its id when it hears that host, or refutes a third live \
+                    record within one tombstone window",
         why: "Two hosts with one id compete for as long as both run. No rule can settle that: a person has to stop \
          one of them, and has to be informed.",
         source: "docs/cluster/gossip.md, Duplicate id",

@@ -28,7 +28,7 @@ impl EpochsOnce {
 impl Oracle for EpochsOnce {
     const RULE: Rule = Rule {
         name: "epochs_once",
-        invariant: "with fencing every epoch is held by one node, and no node gets to hold an epoch below one held before",
+        invariant: "with fencing, each epoch has one holder, and epochs never decrease",
         why: "Receivers distinguish an old issuer from a new one by the epoch. With two nodes at one epoch, or a \
          later one below an earlier, they could not.",
         source: "docs/cluster/issuance.md, Fencing",

@@ -26,7 +26,7 @@ impl FarewellFirst {
 impl Oracle for FarewellFirst {
     const RULE: Rule = Rule {
         name: "farewell_first",
-        invariant: "the last words of a departing node are written ahead of its send queues",
+        invariant: "a departing node sends its goodbye ahead of queued frames",
         why: "When a node stops, its queues may hold minutes of pushes. Last words that wait behind them are written \
          too late, and peers learn of the departure only from the silence.",
         source: "docs/cluster/gossip.md, Departure",

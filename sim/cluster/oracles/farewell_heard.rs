@@ -53,7 +53,8 @@ impl FarewellHeard {
 impl Oracle for FarewellHeard {
     const RULE: Rule = Rule {
         name: "farewell_heard",
-        invariant: "a node that accepts the last words of a member records it as departed and removes it from its view; they include a final push with all that the member counted",
+        invariant: "a goodbye includes the member's final counts, and a node that accepts it removes that \
+                    member from its view",
         why: "A member says goodbye so that it gets no more work at once. If a farewell is heard but ignored, \
          callers talk to nobody until the silence has been long enough.",
         source: "docs/cluster/gossip.md, Departure; View; Leave without a record",

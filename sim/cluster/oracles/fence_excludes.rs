@@ -69,7 +69,8 @@ impl FenceExcludes {
 impl Oracle for FenceExcludes {
     const RULE: Rule = Rule {
         name: "fence_excludes",
-        invariant: "with fencing no two nodes are able to seal at one moment while clocks run within 1 %, and none seals that is not able to",
+        invariant: "with fencing and clock drift below 1 %, at most one node holds the fence at a time, and \
+                    only that node seals",
         why: "This is the purpose of the fence: some services cannot tolerate two issuers, not even for a moment. A \
          single overlap makes the promise worthless.",
         source: "docs/cluster/issuance.md, Fencing",

@@ -24,7 +24,8 @@ impl FoldExact {
 impl Oracle for FoldExact {
     const RULE: Rule = Rule {
         name: "fold_exact",
-        invariant: "a node's lease and tip are what all rows that it knows add up to, in whatever order they arrived, and it forgets no row within a boot",
+        invariant: "a node's lease and tip follow from its rows, whatever their order of arrival, and it \
+                    forgets no row within a boot",
         why: "Lease and tip are not stored but derived from rows. Nodes with the same rows must get the same result, \
          or they follow different issuers for ever.",
         source: "docs/cluster/issuance.md, Lease",

@@ -48,7 +48,8 @@ impl FoldedWhenTold {
 impl Oracle for FoldedWhenTold {
     const RULE: Rule = Rule {
         name: "folded_when_told",
-        invariant: "a node folds the counts of its earlier boots only after it heard every member that it has a record of, and never beside a running node that it has seen and that does not fold",
+        invariant: "a node folds the cells of its earlier boots only after it has heard from every known \
+                    member, and only if all running members support folding",
         why: "A boot that was killed may have told its last counts to a single member. If its node folds before that \
          member has spoken, these counts are lost, though somebody had them.",
         source: "docs/cluster/gossip.md, Folded boots; Peers that do not fold",

@@ -20,7 +20,7 @@ impl FrameCap {
 impl Oracle for FrameCap {
     const RULE: Rule = Rule {
         name: "frame_cap",
-        invariant: "no frame body is above 65,536 bytes, and a document is cut only when its frame would be",
+        invariant: "no frame body exceeds 65,536 bytes, and a document is split only if it does not fit",
         why: "A receiver closes the connection on a longer frame before it reads it. A sender that does not respect \
          the cap is cut off by everybody and considered dead; one that stops below the cap delays its peers for \
          nothing.",

@@ -61,7 +61,8 @@ impl FramesAuthentic {
 impl Oracle for FramesAuthentic {
     const RULE: Rule = Rule {
         name: "frames_authentic",
-        invariant: "every frame that a node accepts was sent by that sender, another node of its cluster, in that incarnation, with that number, and signed with a secret that the receiver has at that moment",
+        invariant: "every accepted frame was sent unchanged by another node of the cluster, and signed with \
+                    a secret that the receiver accepts",
         why: "Anyone who can forge a member's frames can make it leave, move it to another address or count in its \
          name. So a frame counts only if its sender is who it claims to be, is in this cluster, and not a byte was \
          changed.",

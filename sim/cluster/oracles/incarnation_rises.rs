@@ -33,7 +33,8 @@ impl IncarnationRises {
 impl Oracle for IncarnationRises {
     const RULE: Rule = Rule {
         name: "incarnation_rises",
-        invariant: "within a boot a node's incarnation never falls, rises not at all before the first fault, at most once a push interval and, where nobody has buried it, at most three times a tombstone window, and is never below its own record",
+        invariant: "within a boot, a node's incarnation never decreases or falls behind its own record, and \
+                    it rises only after a fault, within the rate limits for refutations",
         why: "An incarnation says which statement of a node is the latest. If it falls, old statements win; if it \
          rises without need, everybody replaces records for nothing, as fast as frames travel.",
         source: "docs/cluster/gossip.md, Refutation; New counter cell; Duplicate id",

@@ -18,7 +18,7 @@ impl IssuerSeals {
 impl Oracle for IssuerSeals {
     const RULE: Rule = Rule {
         name: "issuer_seals",
-        invariant: "after the last fault and the bound, a node that runs holds the lease and seals",
+        invariant: "after recovery, a running node holds the lease and seals",
         why: "Windows that nobody seals are given up for good. If a node could issue, one has to, within a known \
          time.",
         source: "docs/cluster/issuance.md, Election",

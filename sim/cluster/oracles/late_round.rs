@@ -27,7 +27,8 @@ impl LateRound {
 impl Oracle for LateRound {
     const RULE: Rule = Rule {
         name: "late_round",
-        invariant: "a node that was held up for more than a suspicion timeout, and no other, restarts its silence clocks before it judges anybody",
+        invariant: "a node resets its failure detector exactly when it was itself paused for longer than the \
+                    suspicion timeout",
         why: "A node that was held up heard nobody, but the silence was its own, not theirs. Otherwise the whole \
          cluster would look dead to every node that wakes up.",
         source: "docs/cluster/gossip.md, Hearsay hides nobody",

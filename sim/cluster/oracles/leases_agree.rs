@@ -17,7 +17,7 @@ impl LeasesAgree {
 impl Oracle for LeasesAgree {
     const RULE: Rule = Rule {
         name: "leases_agree",
-        invariant: "after the last fault and the bound, every running node names the same holder at the same epoch",
+        invariant: "after recovery, all running nodes agree on the holder of the lease and its epoch",
         why: "While nodes follow different holders, there are two issuers, or none that all accept. This has to end \
          by itself when a cut ends.",
         source: "docs/cluster/issuance.md, What partitions do",

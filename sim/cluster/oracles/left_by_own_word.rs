@@ -20,7 +20,8 @@ impl LeftByOwnWord {
 impl Oracle for LeftByOwnWord {
     const RULE: Rule = Rule {
         name: "left_by_own_word",
-        invariant: "a member leaves a view as departed only because of its own frame: hearsay does not hide a member that a node still hears",
+        invariant: "a member that a node still hears is removed as departed only after its own goodbye, \
+                    never because of a third node's gossip",
         why: "A node that hears nothing records healthy members as left, and its records spread. If hearsay could \
          hide a member, one deaf node would evict the cluster for everybody.",
         source: "docs/cluster/gossip.md, Hearsay hides nobody",

@@ -39,7 +39,8 @@ impl NoFalseReplay {
 impl Oracle for NoFalseReplay {
     const RULE: Rule = Rule {
         name: "no_false_replay",
-        invariant: "a node refuses a frame as a replay only if it accepted one from that sender that is not older, and has not had to forget it since",
+        invariant: "a node refuses a frame as a replay only if it remembers an equal or later frame from \
+                    that sender",
         why: "If a member's frames are refused as replays, the member is not heard. If the watermark is above \
          everything that was really accepted, a healthy member that returns with a slow clock stays invisible.",
         source: "docs/cluster/gossip.md, Receive path (step 6); Tables forget; Unmoved watermark",

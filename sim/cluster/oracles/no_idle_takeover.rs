@@ -29,7 +29,7 @@ impl NoIdleTakeover {
 impl Oracle for NoIdleTakeover {
     const RULE: Rule = Rule {
         name: "no_idle_takeover",
-        invariant: "nobody takes over from an issuer that seals, long after the last fault on a prompt network",
+        invariant: "on a healthy, fast network, no node takes over from a working issuer",
         why: "A takeover costs a silence in which nobody issues. Without a fault there is no reason for one.",
         source: "docs/cluster/issuance.md, Election",
         liveness: false,

@@ -36,7 +36,7 @@ impl NudgesSpaced {
 impl Oracle for NudgesSpaced {
     const RULE: Rule = Rule {
         name: "nudges_spaced",
-        invariant: "within one nudge floor a node pushes at most once for its increments, in addition to its rounds",
+        invariant: "the extra pushes that increments trigger are rate-limited",
         why: "A service that counts often would push its whole document with every count. With the floor, many \
          increments share one push.",
         source: "docs/cluster/gossip.md, Counters; Limits (nudge floor)",

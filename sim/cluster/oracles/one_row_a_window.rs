@@ -25,7 +25,7 @@ impl OneRowAWindow {
 impl Oracle for OneRowAWindow {
     const RULE: Rule = Rule {
         name: "one_row_a_window",
-        invariant: "of the durable rows of a window, each spine counts one: the first in the order of the merge",
+        invariant: "each node counts exactly one durable row per window: the first in merge order",
         why: "Two sides of a cut seal the same windows. They end up with one supply only if every node prefers the \
          same row, whichever arrived first.",
         source: "docs/cluster/issuance.md, Merge of rows",

@@ -35,7 +35,7 @@ impl Progress {
 impl Oracle for Progress {
     const RULE: Rule = Rule {
         name: "progress",
-        invariant: "simulated time advances: no node is kept busy for ever at one moment, or far more than it should be",
+        invariant: "simulated time advances: no node livelocks, or handles far more inputs than expected",
         why: "A node that answers every answer, or that wakes itself again at once, has no time left for its cluster \
          and fills the network for all others. Here it would never let the drill end.",
         source: "docs/cluster/gossip.md, Receive path (no exchange feeds itself)",

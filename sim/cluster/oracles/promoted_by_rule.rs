@@ -34,7 +34,7 @@ impl PromotedByRule {
 impl Oracle for PromotedByRule {
     const RULE: Rule = Rule {
         name: "promoted_by_rule",
-        invariant: "no node promotes itself against a guard of the election",
+        invariant: "a node promotes itself only if every condition of the election holds",
         why: "Each guard of the election covers a case in which a node mistakes its own trouble for the issuer's: it \
          has just started, it knows nobody, it is behind, or it could do no better.",
         source: "docs/cluster/issuance.md, Election",

@@ -34,7 +34,8 @@ impl RecordsMonotone {
 impl Oracle for RecordsMonotone {
     const RULE: Rule = Rule {
         name: "records_monotone",
-        invariant: "within a boot a member's record only moves up in incarnation and then to left, leaves only by reaping, and returns only above its reap note or as the answer to its return",
+        invariant: "within a boot, a member's record only advances; once pruned, it returns only with a \
+                    higher incarnation, or as a tombstone for that member to refute",
         why: "Merging ends only if records move in one direction. If a record moves back, or returns from below its \
          note, two peers teach each other a departed member for ever.",
         source: "docs/cluster/gossip.md, Membership merge (rules 1 and 2); Tombstones and reap memory; Leave without a record; Unmoved watermark; Refused return",

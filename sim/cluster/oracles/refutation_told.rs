@@ -27,7 +27,7 @@ impl RefutationTold {
 impl Oracle for RefutationTold {
     const RULE: Rule = Rule {
         name: "refutation_told",
-        invariant: "a refutation is pushed in the step that makes it, if there is anybody to push to, and numbers its frames from 0",
+        invariant: "a node sends a refutation to its peers at once, and restarts its frame numbers at 0",
         why: "Until the refutation arrives, others believe that the node is gone or still in an earlier boot. \
          Numbers count within an incarnation: if they continued from the previous one, it would look as if frames \
          were lost.",

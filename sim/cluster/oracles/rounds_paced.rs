@@ -51,7 +51,8 @@ impl RoundsPaced {
 impl Oracle for RoundsPaced {
     const RULE: Rule = Rule {
         name: "rounds_paced",
-        invariant: "a node pushes at most three times a push interval unless an increment or a new fact nudged it, its rounds are jittered, and it leaves out no round and no nudge",
+        invariant: "a node misses no push, jitters its rounds, and pushes at most three times per interval \
+                    unless an increment or a new fact triggers it",
         why: "Every push carries the whole document to everybody. Without a limit a busy node floods its peers, and \
          without jitter nodes that started together send together for ever.",
         source: "docs/cluster/gossip.md, Bounds after a heal (steady state); Limits (push jitter)",

@@ -86,7 +86,8 @@ impl SealsCaughtUp {
 impl Oracle for SealsCaughtUp {
     const RULE: Rule = Rule {
         name: "seals_caught_up",
-        invariant: "during the grace of its boot, no node seals before it knows every row that the nodes in its view had, nor at an epoch that a handover ended",
+        invariant: "during its boot grace, a node seals only after it has fetched its peers' rows, and never \
+                    at an epoch that it has handed over",
         why: "A node that comes back remembers the lease as it was. If it seals before it has asked, it seals at an \
          epoch that is over.",
         source: "docs/cluster/issuance.md, Seal",

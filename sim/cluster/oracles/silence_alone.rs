@@ -53,7 +53,9 @@ impl SilenceAlone {
 impl Oracle for SilenceAlone {
     const RULE: Rule = Rule {
         name: "silence_alone",
-        invariant: "a member becomes suspect, leaves a view without a goodbye, and is recorded as left only after a silence of more than 2 P, S and 10 S; a suspect that is heard is alive again",
+        invariant: "without a goodbye, a member becomes suspect only after two push intervals of silence, \
+                    down after the suspicion timeout, and left after ten timeouts; any frame clears a \
+                    suspicion",
         why: "Connections break for many reasons, and an old silence no longer counts once a member is back. If \
          anything but a complete new silence counted, members that are up would be evicted again and again.",
         source: "docs/cluster/gossip.md, Liveness; What counts as heard",

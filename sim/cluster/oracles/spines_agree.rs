@@ -18,7 +18,8 @@ impl SpinesAgree {
 impl Oracle for SpinesAgree {
     const RULE: Rule = Rule {
         name: "spines_agree",
-        invariant: "after the last fault and the bound, all running nodes have one spine up to the tip of one pull ago",
+        invariant: "after recovery, all running nodes have the same rows, except for those of the last pull \
+                    interval",
         why: "The spine is the ledger. If two ledgers stay different after the network is whole, a person has to \
          decide which one is true.",
         source: "docs/cluster/issuance.md, What partitions do",

@@ -20,7 +20,8 @@ impl StrangersMakeRoom {
 impl Oracle for StrangersMakeRoom {
     const RULE: Rule = Rule {
         name: "strangers_make_room",
-        invariant: "no connection is refused for lack of room while there is one on which no frame was accepted",
+        invariant: "at the connection limit, a node closes an unauthenticated connection instead of refusing \
+                    a new one",
         why: "Anybody can open a connection and say nothing. If the first to come kept their places, a few idle \
          sockets would lock the members out.",
         source: "docs/cluster/gossip.md, Connection policy; Oldest stranger makes room",

@@ -25,7 +25,7 @@ impl StrikesClose {
 impl Oracle for StrikesClose {
     const RULE: Rule = Rule {
         name: "strikes_close",
-        invariant: "the third refusal before the MAC, or at it, closes its connection",
+        invariant: "a connection is closed after three frames that fail authentication",
         why: "Garbage costs the receiver one MAC each time. A connection that keeps sending it is not a member with \
          a bad line, and an honest peer simply dials again.",
         source: "docs/cluster/gossip.md, Receive path; Connection policy; Charged stranger",

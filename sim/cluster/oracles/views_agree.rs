@@ -17,7 +17,7 @@ impl ViewsAgree {
 impl Oracle for ViewsAgree {
     const RULE: Rule = Rule {
         name: "views_agree",
-        invariant: "after the last fault and the bound, every running node's view is the set of running ids",
+        invariant: "after recovery, every running node sees exactly the running nodes",
         why: "A partition may split what the nodes believe, but when it ends they have to agree again within a known \
          time. If a cluster stays split after the network is whole, a person has to repair it.",
         source: "docs/cluster/gossip.md, Bounds after a heal; View (agreement compares ids, not suspicion)",

@@ -38,6 +38,8 @@ pub mod mark {
     pub const DROPPED: &str = "dropped";
     /// A member that was not in view any more is recorded as left, or forgotten.
     pub const FORGOTTEN: &str = "forgotten";
+    /// A node cannot dial a peer, which is normal while that peer is down.
+    pub(crate) const UNREACHABLE: &str = "unreachable";
     /// A node refutes what is said of it.
     pub const REFUTED: &str = "refuted";
     /// A row is sealed.
@@ -99,6 +101,7 @@ pub const LEGEND: Legend = Legend {
         sign("dropped", 4, "minus", "--soft", "membership", None),
         sign("mistaken", 5, "minus", "--bad", "membership", None),
         sign("forgotten", 1, "dot", "--faint", "membership", None),
+        sign("unreachable", 1, "dot", "--faint", "membership", None),
         sign("fence", 4, "diamond", "--soft", "lease", None),
         sign("lease", 4, "diamond", "--accent", "lease", None),
         sign("suspect", 3, "question", "--warn", "membership", None),

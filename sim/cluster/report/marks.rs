@@ -21,10 +21,8 @@ pub(super) fn of(scenario: &Scenario, host: HostIx, event: &Event) -> Option<(&'
         Event::MemberDown { .. } | Event::MemberLeft { .. } => mark::DROPPED,
         Event::MemberConverted { .. } | Event::MemberReaped { .. } => mark::FORGOTTEN,
         Event::Refuted { .. } | Event::ReturnAnswered { .. } => mark::REFUTED,
-        Event::Unreachable { .. }
-        | Event::DuplicateNodeId { .. }
-        | Event::Outgrown { .. }
-        | Event::RoundLate { .. } => mark::TROUBLE,
+        Event::Unreachable { .. } => mark::UNREACHABLE,
+        Event::DuplicateNodeId { .. } | Event::Outgrown { .. } | Event::RoundLate { .. } => mark::TROUBLE,
         Event::Issuance(event) => issuance(event)?,
         Event::Netting(event) => netting(event)?,
         Event::Accepted { .. }

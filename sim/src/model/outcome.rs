@@ -153,7 +153,7 @@ pub struct Happening {
     pub at_us: u64,
     /// The host that handled it.
     pub node: String,
-    /// The movements that arrived, and their results.
+    /// The input, and what the host did with it.
     pub text: String,
 }
 

@@ -20,7 +20,7 @@ pub(super) struct ChainHeeded {
 impl Auditor for ChainHeeded {
     const RULE: Rule = Rule {
         name: "chain_heeded",
-        invariant: "nothing is posted from a session whose journal was never found to match its chain",
+        invariant: "nothing is posted from a journal whose hash chain was not verified",
         why: "Anyone who alters a journal moves money. So the chain has to be checked before anything is posted.",
         source: "docs/cluster/netting.md, Session",
         liveness: false,

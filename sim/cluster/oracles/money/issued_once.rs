@@ -25,7 +25,7 @@ pub(super) struct IssuedOnce;
 impl Auditor for IssuedOnce {
     const RULE: Rule = Rule {
         name: "issued_once",
-        invariant: "what is issued is credited once: never more than all rows ever sealed come to",
+        invariant: "the ledger is never credited with more currency than was issued",
         why: "Every node reports what was issued, and issuers change. If each credited it, there would be more money than \
          was issued.",
         source: "docs/cluster/netting.md, What is issued",

@@ -88,7 +88,8 @@ impl KeysKept {
 impl Auditor for KeysKept {
     const RULE: Rule = Rule {
         name: "keys_kept",
-        invariant: "a key names one movement of its scope, across sessions and nodes: it always gets the same answer, and other legs are a conflict",
+        invariant: "within a scope, a repeated key gets the same answer from any node and session, or a \
+                    conflict if its legs differ",
         why: "A caller that got no answer asks again with the same key. If that counts as another movement, every \
          lost answer pays twice; if the key accepts other legs, a caller's bug moves money unnoticed.",
         source: "docs/cluster/netting.md, Session",

@@ -18,7 +18,8 @@ pub(super) struct ListsHold {
 impl Auditor for ListsHold {
     const RULE: Rule = Rule {
         name: "lists_hold",
-        invariant: "a node confirms a list of nodes when everything that it had requested before is answered or given up, and not before",
+        invariant: "a node confirms a new node list exactly when all its earlier store requests have \
+                    completed or timed out",
         why: "Operators wait for the confirmation before they rely on the old writer having stopped.",
         source: "docs/cluster/netting.md, List changes",
         liveness: false,

@@ -26,7 +26,7 @@ pub(super) struct NoneStarves {
 impl Auditor for NoneStarves {
     const RULE: Rule = Rule {
         name: "none_starves",
-        invariant: "every unsettled session is listed within the number of lists that it takes to show all of them",
+        invariant: "successive sweeps reach every unsettled session in turn",
         why: "If no sweep ever lists a session, its money stays reserved for good.",
         source: "docs/cluster/netting.md, Orphans",
         liveness: false,

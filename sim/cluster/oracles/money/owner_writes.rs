@@ -14,7 +14,7 @@ pub(super) struct OwnerWrites;
 impl Auditor for OwnerWrites {
     const RULE: Rule = Rule {
         name: "owner_writes",
-        invariant: "a node opens sessions and hands in movements for the scopes that its list assigns to it, and no others",
+        invariant: "a node opens sessions and submits movements only for the scopes that it owns by its list",
         why: "Two nodes that write one scope defeat the purpose of placement: sessions close each other, and callers \
          are sent in circles.",
         source: "docs/cluster/netting.md, Placement",

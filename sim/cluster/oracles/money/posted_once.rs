@@ -18,7 +18,8 @@ pub(super) struct PostedOnce {
 impl Auditor for PostedOnce {
     const RULE: Rule = Rule {
         name: "posted_once",
-        invariant: "a repeated settle, by whichever node, changes nothing: a posting is made once, and none is made for a settled session",
+        invariant: "settlement is idempotent: each posting is made once, and none after its session is \
+                    settled",
         why: "A settle is repeated after every crash and by every sweep. If that posted again, a crash would pay \
          twice.",
         source: "docs/cluster/netting.md, Settle",

@@ -76,7 +76,7 @@ impl ReservedExactly {
 impl Auditor for ReservedExactly {
     const RULE: Rule = Rule {
         name: "reserved_exactly",
-        invariant: "for each wallet, exactly what unsettled sessions still need of its own money is reserved, and nothing when all are settled",
+        invariant: "a wallet's reservation equals what unsettled sessions still need from its balance",
         why: "If too little is reserved, the same money can be promised twice; if too much is, it is locked, for \
          ever unless something releases it.",
         source: "docs/cluster/netting.md, Invariants",

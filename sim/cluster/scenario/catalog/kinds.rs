@@ -32,7 +32,7 @@ pub const DECISION_NAME: Kind = Kind::new(
 pub const REASONS: Kind = Kind::new(
     Form::Named(&Kind::TEXT),
     "a table",
-    "oracles and reasons, such as { agreement = \"the secrets differ\" }",
+    "oracles and reasons, such as { views_agree = \"the secrets differ\" }",
 );
 /// When one host folds.
 pub(crate) const FOLDING: Kind = Kind::choice(Folding::NAMES);

@@ -59,7 +59,7 @@ impl System for Programs {
 
     fn words(words: &mut Words<Self>) {
         super::faults::VERBS.iter().for_each(|verb| words.fault(verb));
-        words.line("log", "A program printed a line that contains this text.", |seen| {
+        words.line("log", "A program printed a line that contains this text. Begin with `kernel:` to match a note of the kernel.", |seen| {
             if let Seen::Line(line) = seen { Some(About::Line(line.clone())) } else { None }
         });
         words.line(

@@ -197,6 +197,11 @@ impl<S: Driver> Backend for Systems<S> {
 #[derive(Debug)]
 pub struct NoPrograms;
 
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+const ELSEWHERE: &str =
+    "this firedrill was built without the feature `programs`: build it again without --no-default-features";
+
+#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 const ELSEWHERE: &str = "drilling programs needs Linux on x86-64. On other systems, use a container: \
     docker run --rm -it -v \"$PWD:/drills\" -w /drills rust:1-bookworm. On an ARM machine, run it in a virtual machine that emulates \
     x86-64: colima start --arch x86_64 --cpu-type max";

@@ -14,7 +14,8 @@ const CALL: &str = "call";
 pub(crate) const LOG: &str = "log";
 
 /// `when = { … }` of a breakpoint.
-pub(crate) const BREAKPOINT: &[Key] = &[
+#[doc(hidden)]
+pub const BREAKPOINT: &[Key] = &[
     key(
         CALL,
         Kind::choice(&["any", "write", "sync", "create", "rename", "remove", "truncate", "answer", "send"]),

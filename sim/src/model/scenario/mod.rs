@@ -44,9 +44,9 @@ pub use action::Action;
 pub use args::{Args, Target, Value};
 pub use belief::{Belief, Sort};
 #[doc(hidden)]
-pub use breakpoint::Operation;
-pub(crate) use breakpoint::{BREAKPOINT, LOG, earliest_with_breakpoints};
+pub use breakpoint::{BREAKPOINT, Operation};
 pub use breakpoint::{Breakpoint, Trigger};
+pub(crate) use breakpoint::{LOG, earliest_with_breakpoints};
 pub use claim::{CLAIM, Claim, Wanted, claim};
 pub use clients::{CLIENTS, ClientLoad};
 pub use demands::{Demands, FAILS, FUZZ};
@@ -71,8 +71,10 @@ pub(crate) use known::KnownFailure;
 pub use model::{Campaign, Expect, Fact, Host, Moment, Pattern, Start, Step, StepIx, Subject, Window};
 pub use net::{NET, net, write_net};
 pub use read::TOP;
+pub(crate) use read::fuzz_options;
 pub(crate) use read::input_seed_in;
-pub(crate) use read::{fuzz_options, top};
+#[doc(hidden)]
+pub use read::top;
 pub use scene::{Ids, Scene, within_limit};
 pub use scope::HOSTS_MAX;
 pub use spec::DrillSpec;

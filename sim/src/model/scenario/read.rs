@@ -63,7 +63,8 @@ const INPUT_SEED: Key = key(
 );
 
 /// The top of a file with these words.
-pub(crate) fn top(words: &Dialect) -> &'static [Key] {
+#[doc(hidden)]
+pub fn top(words: &Dialect) -> &'static [Key] {
     static WITH_INPUT_SEED: LazyLock<Vec<Key>> = LazyLock::new(|| [TOP, &[INPUT_SEED]].concat());
 
     if words.capabilities.programs {

@@ -1,7 +1,7 @@
 //! The timeline: time, node, what happened, in aligned columns.
 //!
 //! Long stretches of node events are folded. What the drill did, expectations and violations are always shown, unless
-//! there are hundreds of them. `--verbose` folds nothing, and JSON has every line.
+//! there are hundreds of them. A long drill that passes gets only an outline. `--verbose` folds nothing, and JSON has every line.
 
 use std::fmt;
 
@@ -19,6 +19,8 @@ const STRETCH_HEAD: usize = 3;
 const STRETCH_TAIL: usize = 1;
 /// A folded timeline longer than this loses its middle.
 const FOLDED_LINES_MAX: usize = 160;
+/// The same for the outline of a drill that passes.
+const OUTLINE_LINES_MAX: usize = 24;
 
 /// How much of a timeline is shown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -50,6 +52,42 @@ pub fn write(f: &mut fmt::Formatter<'_>, timeline: &[Entry], fold: Fold, cells: 
     }
     writeln!(f)?;
     lines(f, timeline, fold, cells)
+}
+
+/// Whether a timeline is too long for a screen, and its back end can tell which events matter.
+pub(crate) fn has_outline(timeline: &[Entry], landmarks: &[&str]) -> bool {
+    timeline.len() > UNFOLDED_LINES_MAX && !landmarks.is_empty()
+}
+
+/// Writes only the faults, the phases, and the events that begin with one of the `landmarks`.
+pub(crate) fn write_outline(
+    f: &mut fmt::Formatter<'_>,
+    timeline: &[Entry],
+    landmarks: &[&str],
+    cells: usize,
+) -> fmt::Result {
+    let is_shown = |entry: &&Entry| match entry.kind {
+        EntryKind::Event => landmarks.iter().any(|landmark| entry.text.starts_with(landmark)),
+        EntryKind::Expectation => false,
+        EntryKind::Fault | EntryKind::Phase | EntryKind::Violation => true,
+    };
+    let mut shown: Vec<Entry> = timeline.iter().filter(is_shown).cloned().collect();
+
+    if shown.len() > OUTLINE_LINES_MAX {
+        let middle = OUTLINE_LINES_MAX / 2..shown.len() - OUTLINE_LINES_MAX / 2;
+        let gap = Entry {
+            at_us: shown[middle.start].at_us,
+            node: None,
+            kind: EntryKind::Event,
+            text: "…".to_owned(),
+        };
+        shown.splice(middle, [gap]);
+    }
+    write(f, &shown, Fold::Never, cells)?;
+
+    let indent = " ".repeat(columns(&shown).0);
+    let hint = "⋮ --verbose shows all events and expectations";
+    writeln!(f, "  {indent}  {}", paint(FAINT, hint))
 }
 
 /// Writes the lines alone.

@@ -2,7 +2,7 @@
 
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
-use std::io::{BufRead as _, BufReader, Read as _, Write as _};
+use std::io::{BufRead as _, BufReader, ErrorKind, Read as _, Write as _};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::path::PathBuf;
 use std::process::{Child, Command, ExitStatus, Output, Stdio};
@@ -288,11 +288,41 @@ pub(crate) fn send(
     bytes.extend_from_slice(body);
     let sent = stream.write_all(&bytes);
     let mut text = String::new();
-    match (stream.read_to_string(&mut text), sent) {
+    match (read_response(&mut stream, &mut text), sent) {
         (_, _) if text.contains("\r\n\r\n") => Ok(Answer::parse(&text)),
         (Err(why), _) | (Ok(_), Err(why)) => Err(why),
         (Ok(_), Ok(())) => Err(std::io::ErrorKind::UnexpectedEof.into()),
     }
+}
+
+/// Reads to the end. A large request can outlast [`PATIENCE`] on a busy machine, so this waits while the node completes store requests.
+fn read_response(stream: &mut TcpStream, text: &mut String) -> std::io::Result<usize> {
+    // Background work is progress too, and must not keep a test waiting for ever.
+    const EXTENSIONS_MAX: usize = 20;
+
+    let mut progress = None;
+    for _ in 0..EXTENSIONS_MAX {
+        let timeout = match stream.read_to_string(text) {
+            Err(why) if matches!(why.kind(), ErrorKind::WouldBlock | ErrorKind::TimedOut) => why,
+            result => return result,
+        };
+
+        let latest = Some(store_requests(stream.peer_addr()?)?);
+        if latest == progress {
+            return Err(timeout);
+        }
+        progress = latest;
+    }
+    stream.read_to_string(text)
+}
+
+/// The lines of a node's metrics that count its store requests.
+fn store_requests(addr: SocketAddr) -> std::io::Result<String> {
+    let Begun(mut stream) = Begun::new(addr, "GET", "/metrics");
+    stream.write_all(b"\r\n")?;
+
+    let metrics = std::io::read_to_string(stream)?;
+    Ok(metrics.lines().filter(|line| line.starts_with("firedrill_netting_store_requests_total")).collect())
 }
 
 /// A request whose last line has not been sent.
@@ -309,7 +339,7 @@ impl Begun {
     pub(crate) fn finish(&mut self) -> Answer {
         self.0.write_all(b"\r\n").unwrap();
         let mut text = String::new();
-        self.0.read_to_string(&mut text).unwrap();
+        read_response(&mut self.0, &mut text).unwrap();
         Answer::parse(&text)
     }
 }

@@ -8,6 +8,7 @@ use std::time::Duration;
 use super::verdict;
 use crate::command::played::Played;
 use crate::exit::Exit;
+use crate::outcome::EntryKind;
 use crate::record::basis::Tally;
 use crate::results::{self, Format, Results};
 use crate::say;
@@ -82,14 +83,26 @@ impl Display for Page<'_> {
         if matches!(detail, Detail::Folded | Detail::Whole) {
             write!(f, "{}", header(played, cells))?;
         }
-        // The last words of a server usually say what the simulation lacks.
-        if matches!(detail, Detail::Folded | Detail::Whole)
-            || detail == Detail::Verdict && outcome.record.void.is_some()
+
+        let is_brief = detail == Detail::Folded && verdict::mark(played) == "PASS";
+        let is_outlined = is_brief && timeline::has_outline(&outcome.timeline, outcome.landmarks);
+
+        if is_outlined {
+            timeline::write_outline(f, &outcome.timeline, outcome.landmarks, cells)?;
+        } else if is_brief {
+            // The expectations follow in a list.
+            let mut entries = outcome.timeline.clone();
+            entries.retain(|entry| entry.kind != EntryKind::Expectation);
+            timeline::write(f, &entries, Fold::But(outcome.landmarks), cells)?;
+        } else if matches!(detail, Detail::Folded | Detail::Whole)
+            // The last words of a server usually say what the simulation lacks.
+|| detail == Detail::Verdict && outcome.record.void.is_some()
         {
             let fold = if detail == Detail::Whole { Fold::Never } else { Fold::But(outcome.landmarks) };
             timeline::write(f, &outcome.timeline, fold, cells)?;
         }
-        if !matches!(detail, Detail::Basis | Detail::Verdict) {
+
+        if !is_outlined && !matches!(detail, Detail::Basis | Detail::Verdict) {
             verdict::expectations(f, &outcome.expectations, cells)?;
         }
         if detail != Detail::Basis {
