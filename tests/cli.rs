@@ -190,8 +190,19 @@ fn an_unknown_key_gets_a_suggestion_and_runs_nothing() {
 }
 
 #[test]
+fn a_passing_drill_fits_a_screen() {
+    let text = out(&firedrill(&["run", "scenarios/issuance/failover-drill.toml"]));
+    for words in
+        ["kill drill-a", "promotes itself", "stands down", "--verbose shows", "PASS  15 expectations"]
+    {
+        assert!(text.contains(words), "{words} is missing from\n{text}");
+    }
+    assert!(text.lines().count() <= 45, "{text}");
+}
+
+#[test]
 fn a_passing_drill_is_told_in_full() {
-    let output = firedrill(&["run", DRILL]);
+    let output = firedrill(&["run", DRILL, "--verbose"]);
     ended(&output, 0);
     let text = out(&output);
     for word in ["partition-heal", "seed", "engine", "recovered", "limit", "digest", "PASS", "▲", "✓"] {

@@ -260,7 +260,7 @@ fn a_file_that_is_no_artifact_is_refused_with_the_remedy() {
 #[test]
 fn the_dials_of_a_failover_are_one_line_for_each_node() {
     let mut command = Command::new(env!("CARGO_BIN_EXE_firedrill"));
-    command.args(["run", "scenarios/issuance/failover-drill.toml", "--wire", "full"]);
+    command.args(["run", "scenarios/issuance/failover-drill.toml", "--wire", "full", "--verbose"]);
     let output = command.env_remove("GITHUB_STEP_SUMMARY").output().expect("the command starts");
     let story = String::from_utf8_lossy(&output.stdout);
 
