@@ -94,7 +94,20 @@ fn read(
     }
     require_reasons(&top, problems);
     let settle_within = extra_time(&top, problems).or(header.settle_within);
-    if !hosts::alike(&hosts) && options.engine == EngineKind::Event && options.wire == Some(Wire::Fast) {
+
+    let is_fast = options.engine == EngineKind::Event && options.wire == Some(Wire::Fast);
+    let watches_connections = unobserved::watches_connections(&steps.steps, &expects);
+    if is_fast && watches_connections {
+        let place = top.entry("expect").or(top.entry("step")).map_or(merged.span, |entry| entry.key_span);
+        problems
+            .add(
+                place,
+                "a step or an expectation observes connections, and --wire fast has none",
+                "needs --wire full",
+            )
+            .help("remove --wire; such a scenario runs full by itself");
+    }
+    if is_fast && !hosts::alike(&hosts) {
         let place = top.entry("config_for").map_or(merged.span, |entry| entry.key_span);
         problems
             .add(
@@ -111,7 +124,7 @@ fn read(
         time_limit: time_limit?,
         needs_full: steps.steps.iter().any(|step| catalog::needs_bytes(step.action.verb))
             || !hosts::alike(&hosts)
-            || unobserved::watches_connections(&steps.steps, &expects),
+            || watches_connections,
         hosts,
         net,
         workloads,
