@@ -166,7 +166,7 @@ fn publish(node: &NodeHandle, health: TakeoverHealth) {
         warn!(
             waiting_for = %names(&waiting_for),
             "take-over is not active, because these nodes would ignore it: start them on 0.1.4 or later, with \
-             netting.takeover_after_ms, or remove them from netting.nodes"
+             netting.takeover_after_ms. Remove a retired one from netting.nodes and from the table takeover_opt_outs"
         );
     }
 }

@@ -102,7 +102,7 @@ impl Takeover {
             boot,
             configured,
             timeout: setup.timeout,
-            roster: Roster { list: setup.list, nodes: BTreeMap::new() },
+            roster: Roster { list: setup.list, ..Roster::default() },
             answered: None,
             steady: Duration::ZERO,
             peers: BTreeMap::new(),

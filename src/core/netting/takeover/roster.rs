@@ -41,6 +41,8 @@ pub struct Roster {
     pub list: Option<NodeList>,
     /// The nodes whose latest start had take-over enabled.
     pub nodes: BTreeMap<NodeId, Presence>,
+    /// The nodes that have turned it off since. One that was added may be missing from the configuration of the others.
+    pub opted_out: Vec<NodeId>,
 }
 
 /// A sign of life, with the changes that its sender proposes.
@@ -115,9 +117,13 @@ impl Roster {
         self.list = Some(NodeList { version: current.map_or(1, |list| list.version + 1), placement });
     }
 
-    /// The configured nodes that have not enabled take-over. They would ignore a list, so they prevent the first one.
-    pub fn awaited<'a>(&self, configured: &'a Placement) -> Vec<&'a NodeId> {
-        configured.nodes().iter().filter(|node| !self.nodes.contains_key(*node)).collect()
+    /// The nodes that have not enabled take-over. They would ignore a list, so they prevent the first one.
+    pub fn awaited<'a>(&'a self, configured: &'a Placement) -> Vec<&'a NodeId> {
+        let unknown = configured
+            .nodes()
+            .iter()
+            .filter(|node| !self.nodes.contains_key(*node) && !self.opted_out.contains(node));
+        unknown.chain(&self.opted_out).collect()
     }
 
     /// None if the list has to stay as it is.

@@ -554,8 +554,9 @@ impl Failures {
                 "requests fail because of a lock in the database: find the long transaction in pg_stat_activity, and end it. If it \
                  waits for SyncRep, bring the synchronous standby back instead"
             }
-            // The node logs the new list after its next heartbeat.
-            Cause::NotOwner => return,
+            Cause::NotOwner => {
+                return info!(%why, "a call got STORE.UNAVAILABLE, and its retry will reach the new owner");
+            }
             Cause::Store | Cause::NotAdmitted => {
                 "the netting store does not answer: check [store] url and its server"
             }

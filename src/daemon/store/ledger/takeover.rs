@@ -73,13 +73,16 @@ impl Job for Start<'_> {
 
     async fn on_tables<S: Sql>(&self, db: &mut Db<'_, S>, _now: WallTime) -> Done<Self::Output> {
         let roster = read(db).await?;
+        let node = || vec![self.node.as_str().into()];
         if self.is_enabled {
+            db.execute("DELETE FROM takeover_opt_outs WHERE node = $1", node()).await?;
             return Ok(roster.list);
         }
 
         if roster.nodes.contains_key(self.node) {
             db.sql.lock(LIST).await?;
-            db.execute("DELETE FROM takeover_nodes WHERE node = $1", vec![self.node.as_str().into()]).await?;
+            db.execute("DELETE FROM takeover_nodes WHERE node = $1", node()).await?;
+            db.execute("INSERT INTO takeover_opt_outs VALUES ($1) ON CONFLICT DO NOTHING", node()).await?;
             db.execute("DELETE FROM takeover_list", Vec::new()).await?;
             warn!(
                 "take-over is off for all nodes, because this one has started without netting.takeover_after_ms"
@@ -169,6 +172,12 @@ async fn read<S: Sql>(db: &mut Db<'_, S>) -> Done<Roster> {
             rejoins: u32::try_from(columns.count("takeover_nodes.rejoins")?).unwrap_or(u32::MAX),
         };
         roster.nodes.insert(node, presence);
+    }
+
+    if roster.list.is_none() {
+        for row in db.fetch("SELECT node FROM takeover_opt_outs ORDER BY node", Vec::new()).await? {
+            roster.opted_out.push(Columns::of(Some(&row)).name("takeover_opt_outs.node", NodeId::new)?);
+        }
     }
     Ok(roster)
 }

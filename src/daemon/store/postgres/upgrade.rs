@@ -16,13 +16,14 @@ use crate::store::migrator;
 use crate::store::sql::Sql;
 
 /// The tables, by version.
-const MIGRATIONS: [(i64, &str, &str); 6] = [
+const MIGRATIONS: [(i64, &str, &str); 7] = [
     (1, "netting", include_str!("../../migrations/postgres/1_netting.sql")),
     (2, "positions", include_str!("../../migrations/postgres/2_positions.sql")),
     (3, "seals", include_str!("../../migrations/postgres/3_seals.sql")),
     (4, "upkeep", include_str!("../../migrations/postgres/4_upkeep.sql")),
     (5, "verification", include_str!("../../migrations/postgres/5_verification.sql")),
     (6, "takeover", include_str!("../../migrations/postgres/6_takeover.sql")),
+    (7, "takeover_opt_outs", include_str!("../../migrations/postgres/7_takeover_opt_outs.sql")),
 ];
 /// From this version on, no migration has to keep readers out.
 const READERS_STAY: i64 = 3;

@@ -90,6 +90,25 @@ fn it_begins_once_all_nodes_have_the_key_and_ends_when_one_drops_it() {
 }
 
 #[test]
+fn a_node_that_the_others_have_not_configured_also_ends_it_until_it_has_the_key_again() {
+    let Some(url) = block_on(postgres("takeover_added")) else { return };
+    let [a, b] = Node::pair("takeover-added", &url);
+    let first = with_takeover(&a.with("NETTING__NODES", "a"), NEVER).start();
+    shows(&first, "nodes", &["a"]);
+
+    let added = with_takeover(&b, NEVER).start();
+    patiently("b sends a heartbeat", || sql(&url, "SELECT node FROM takeover_nodes WHERE node = 'b'").pop());
+    added.stop();
+
+    let added = b.start();
+    shows(&first, "waiting_for", &["b"]);
+    added.stop();
+
+    let _added = with_takeover(&b, NEVER).start();
+    shows(&first, "waiting_for", &[]);
+}
+
+#[test]
 fn a_former_owner_that_has_not_seen_the_new_list_cannot_append() {
     let Some(url) = block_on(postgres("takeover_fence")) else { return };
     let [a, b] = start_pair("takeover-fence", &url, NEVER);
