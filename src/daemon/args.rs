@@ -110,7 +110,8 @@ Endpoints of the admin server:
         /netting/confirm-clock
 
 Unless it listens on loopback, the admin server requires tokens:
-FIREDRILL_SERVER__WRITE_TOKENS for all requests, or
+FIREDRILL_SERVER__WRITE_TOKENS for all requests,
+FIREDRILL_SERVER__PAYMENT_TOKENS for applications, or
 FIREDRILL_SERVER__READ_TOKENS for GET only (curl -H 'Authorization: Bearer …').
 
 SIGTERM, SIGHUP or Ctrl-C stops gracefully: requests drain, netting sessions are

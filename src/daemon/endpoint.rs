@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use axum::http::Uri;
+use firedrill_core::config::Config;
 use firedrill_core::facts::{Facts, FactsTooLong};
 use firedrill_core::id::NodeId;
 use firedrill_runtime::NodeHandle;
@@ -55,4 +56,10 @@ pub(crate) fn tls_facts(configured: &Facts, bound: SocketAddr) -> Result<Facts, 
 fn tls_address(node: &NodeHandle, id: &NodeId) -> Option<SocketAddr> {
     let member = node.members().into_iter().find(|member| member.id == *id)?;
     member.facts.get(HTTPS_FACT)?.parse().ok()
+}
+
+/// Where others reach the admin server: behind a wildcard, it is at the address that peers dial.
+pub(crate) fn reached_at(config: &Config, admin: SocketAddr) -> SocketAddr {
+    let ip = if admin.ip().is_unspecified() { config.cluster.advertised().ip() } else { admin.ip() };
+    SocketAddr::new(ip, admin.port())
 }

@@ -169,7 +169,7 @@ fn main() -> ExitCode {
         if let Err(error) = store::check_options(&settings.config, &options) {
             return complain(&format_args!("{}: {error}", Problems::CODE), USAGE);
         }
-        if let Err(error) = firedrill_daemon::tls::check(&options, misrouted) {
+        if let Err(error) = firedrill_daemon::tls::check(&settings.config, &options, misrouted) {
             return complain(&format_args!("{}: {error}", Problems::CODE), USAGE);
         }
         let notes: String = notes.iter().map(|note| format!("  note: {note}\n")).collect();

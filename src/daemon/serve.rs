@@ -62,12 +62,6 @@ pub enum ServeError {
     Facts(FactsTooLong),
 }
 
-/// Where others reach the admin server: behind a wildcard, it is at the address that peers dial.
-fn reached_at(config: &Config, admin: SocketAddr) -> SocketAddr {
-    let ip = if admin.ip().is_unspecified() { config.cluster.advertised().ip() } else { admin.ip() };
-    SocketAddr::new(ip, admin.port())
-}
-
 /// Runs a node with its admin server until a signal, then stops gracefully. `tokens` are those of `config`.
 ///
 /// # Errors
@@ -100,8 +94,6 @@ pub async fn serve_with_options(
 ) -> Result<(), ServeError> {
     // The caller may have loaded its tokens without the options.
     let tokens = Tokens::with_payments(tokens, &options.server).map_err(ServeError::Tokens)?;
-    let tls = options.server.tls.as_ref().map(|tls| Tls::load(tls, misrouted).map(Arc::new));
-    let tls = tls.transpose().map_err(ServeError::Tls)?;
 
     let mut signals = Signals::install().map_err(ServeError::Signals)?;
     let addr = config.server.bind_addr;
@@ -111,7 +103,8 @@ pub async fn serve_with_options(
 
     let mut config = config.clone();
     resolve_advertised(&TokioNet, &mut config.cluster).await?;
-    let published = reached_at(&config, admin_addr);
+    let tls = Tls::load(&config, options, misrouted).map_err(ServeError::Tls)?.map(Arc::new);
+    let published = endpoint::reached_at(&config, admin_addr);
     config.cluster.facts = match tls {
         Some(_) => endpoint::tls_facts(&config.cluster.facts, published).map_err(ServeError::Facts)?,
         None => config.cluster.facts.clone().or_with(HTTP_FACT, published.to_string()),

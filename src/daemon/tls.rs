@@ -6,17 +6,20 @@
 
 mod files;
 
+use std::net::IpAddr;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use firedrill_core::config::{Options, TlsOptions};
+use firedrill_core::config::{Config, Options, TlsOptions};
+use firedrill_runtime::node::HTTP_FACT;
 use tokio::net::TcpStream;
 use tokio_rustls::server::TlsStream;
 use tracing::{debug, info, warn};
 
 use self::files::Loaded;
 pub use self::files::TlsError;
+use crate::endpoint::reached_at;
 use crate::forward::{Client, Misrouted};
 
 /// The same as for files of tokens.
@@ -26,37 +29,62 @@ const REREAD: Duration = Duration::from_secs(10);
 ///
 /// # Errors
 /// [`TlsError`] names the setting, and says what to do.
-pub fn check(options: &Options, misrouted: Misrouted) -> Result<(), TlsError> {
+pub fn check(config: &Config, options: &Options, misrouted: Misrouted) -> Result<(), TlsError> {
     let Some(options) = &options.server.tls else { return Ok(()) };
-    Loaded::read(options, misrouted)?.verify(options)
+    Loaded::read(options, misrouted)?.verify(options, forwarded_to(config, misrouted))
+}
+
+/// The address to which peers forward; none if they do not, or if it depends on a name that is not resolved yet.
+fn forwarded_to(config: &Config, misrouted: Misrouted) -> Option<IpAddr> {
+    let netting = config.netting.as_ref().filter(|_| misrouted == Misrouted::Forward)?;
+
+    let listed = netting.nodes.get(config.cluster.node_id.as_ref()?).copied().flatten();
+    let published = config.cluster.facts.get(HTTP_FACT).and_then(|address| address.parse().ok());
+    let address = listed.or(published).unwrap_or_else(|| reached_at(config, config.server.bind_addr));
+    Some(address.ip()).filter(|ip| !ip.is_unspecified())
 }
 
 /// The TLS state of one server.
 pub(crate) struct Tls {
     options: TlsOptions,
     misrouted: Misrouted,
+    address: Option<IpAddr>,
     current: Mutex<Loaded>,
     are_files_invalid: AtomicBool,
     handshakes_failed: AtomicU64,
 }
 
 impl Tls {
-    pub(crate) fn load(options: &TlsOptions, misrouted: Misrouted) -> Result<Self, TlsError> {
+    /// None without TLS.
+    pub(crate) fn load(
+        config: &Config,
+        all_options: &Options,
+        misrouted: Misrouted,
+    ) -> Result<Option<Self>, TlsError> {
+        let Some(options) = &all_options.server.tls else { return Ok(None) };
         let loaded = Loaded::read(options, misrouted)?;
+        let address = forwarded_to(config, misrouted);
 
-        // Gossip and issuance need no certificate, so an expired one or a wrong clock must not keep the node down.
-        let verified = loaded.verify(options);
+        // Gossip and issuance need no certificate, so an expired one or a wrong clock must not keep the node down. With take-over,
+        // however, the node would take scopes from peers that can serve them.
+        let verified = match loaded.verify(options, address) {
+            Err(why) if config.netting.is_some() && all_options.takeover_after_ms.is_some() => {
+                return Err(why);
+            }
+            verified => verified,
+        };
         if let Err(why) = &verified {
             warn!(%why, "clients and peers may refuse this node's certificate");
         }
 
-        Ok(Self {
+        Ok(Some(Self {
             options: options.clone(),
             misrouted,
+            address,
             current: Mutex::new(loaded),
             are_files_invalid: AtomicBool::new(verified.is_err()),
             handshakes_failed: AtomicU64::new(0),
-        })
+        }))
     }
 
     /// Performs the server's side of a handshake. The caller limits its time.
@@ -105,7 +133,7 @@ impl Tls {
 
     fn reload(&self) -> Result<(), TlsError> {
         let loaded = Loaded::read(&self.options, self.misrouted)?;
-        loaded.verify(&self.options)?;
+        loaded.verify(&self.options, self.address)?;
 
         // Replacing an equal set would discard pooled connections and resumable sessions.
         if !self.current().has_certificates_of(&loaded) {

@@ -21,7 +21,7 @@ const PAGE: &str = include_str!("../../../docs/cluster/run.md");
 /// The words of a command, as a shell splits them.
 fn words(command: &str) -> Vec<String> {
     let (mut words, mut word, mut quoted) = (Vec::new(), String::new(), None);
-    for character in command.chars() {
+    for character in command.replace("\\\n", " ").chars() {
         match character {
             quote if quoted == Some(quote) => quoted = None,
             '\'' | '"' if quoted.is_none() => quoted = Some(character),

@@ -2,6 +2,7 @@
 //!
 //! Invariant: no message quotes a file, since any of them may contain the private key.
 
+use std::net::IpAddr;
 use std::ops::RangeInclusive;
 use std::path::Path;
 use std::sync::Arc;
@@ -63,8 +64,8 @@ impl Loaded {
         Ok(Self { acceptor, client, validity_s, chain, authorities, peer_name })
     }
 
-    /// Checks the certificate as a peer with the same settings would, except for the IP address at which it finds this node.
-    pub(super) fn verify(&self, options: &TlsOptions) -> Result<(), TlsError> {
+    /// Checks the certificate as a peer with the same settings would, if it forwards to this node at `address`.
+    pub(super) fn verify(&self, options: &TlsOptions, address: Option<IpAddr>) -> Result<(), TlsError> {
         let refuse = |problem: &str, help| {
             let problem = format!("the certificate in {} {problem}", options.cert_file);
             Err(TlsError { key: CERT_FILE, problem, help })
@@ -79,11 +80,14 @@ impl Loaded {
         }
 
         let own = ParsedCertificate::try_from(&self.chain[0]).expect("`read` has parsed it");
-        if let Some(name) = &self.peer_name
+        if let Some(name) = &self.peer_name.clone().or(address.map(ServerName::from))
             && verify_server_name(&own, name).is_err()
         {
             let problem = format!("is not valid for {}", name.to_str());
-            return refuse(&problem, "add that name to its subjectAltName, or correct tls_peer_name");
+            return refuse(
+                &problem,
+                "add that name to its subjectAltName, or set tls_peer_name to one that it has",
+            );
         }
 
         if let Some(ca_file) = &options.ca_file

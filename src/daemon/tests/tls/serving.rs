@@ -62,6 +62,7 @@ fn check_explains_each_mistake_and_quotes_no_key() {
     let good = ca.issue("good", LOOPBACK, VALID);
     let expired = ca.issue("expired", LOOPBACK, EXPIRED);
     let future = ca.issue("future", LOOPBACK, FUTURE);
+    let elsewhere = ca.issue("elsewhere", "DNS:localhost", VALID);
     let foreign = Authority::new("foreign").unwrap().issue("a", LOOPBACK, VALID);
     copy(&["ca.crt"], &good, &foreign);
 
@@ -87,6 +88,7 @@ fn check_explains_each_mistake_and_quotes_no_key() {
         (&good, "CA_FILE", "junk.pem", 2, "certificate 1 in junk.pem"),
         (&good, "PEER_NAME", "nodes.test:3000", 2, "not a DNS name"),
         (&good, "PEER_NAME", "nodes.test", 2, "not valid for nodes.test"),
+        (&elsewhere, "CERT_FILE", "tls.crt", 2, "not valid for 127.0.0.1"),
         (&expired, "CERT_FILE", "tls.crt", 2, "has expired"),
         (&future, "CERT_FILE", "tls.crt", 2, "not valid yet"),
         (&foreign, "CERT_FILE", "tls.crt", 2, "cannot be verified with ca.crt"),
@@ -109,6 +111,11 @@ fn a_node_reports_an_expired_certificate_and_does_not_start_without_its_key() {
     let node = Node::spawn(command("a", &folder));
     node.daemon.logs("has expired");
     node.await_metric("tls_files_invalid", 1);
+
+    let mut with_takeover = command("a", &folder);
+    with_takeover.env("FIREDRILL_NETTING__TAKEOVER_AFTER_MS", "5000");
+    let refusal = Daemon::try_spawn(with_takeover).err().unwrap();
+    assert!(refusal.contains("has expired") && !refusal.contains("WARN"), "{refusal}");
 
     fs::remove_file(folder.join("tls.key")).unwrap();
     let refusal = Daemon::try_spawn(command("a", &folder)).err().unwrap();
