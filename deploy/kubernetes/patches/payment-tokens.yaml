@@ -1,6 +1,8 @@
 # Adds tokens for applications to the StatefulSet of ../firedrilld.yaml:
 #
+#   kubectl create secret generic firedrill-payments --from-literal=payment.tokens="$(openssl rand -hex 32)"
 #   kubectl patch statefulset firedrill --patch-file deploy/kubernetes/patches/payment-tokens.yaml
+#   deploy/kubernetes/roll
 #
 # They have their own Secret, so that an application can mount it without seeing the write token.
 spec:

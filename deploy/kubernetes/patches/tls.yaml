@@ -1,6 +1,8 @@
 # Turns TLS on in the StatefulSet of ../firedrilld.yaml:
 #
+#   kubectl create secret generic firedrill-tls --from-file=tls.crt=node.crt --from-file=tls.key=node.key --from-file=ca.crt
 #   kubectl patch statefulset firedrill --patch-file deploy/kubernetes/patches/tls.yaml
+#   deploy/kubernetes/roll
 #
 # The Secret `firedrill-tls` has tls.crt, tls.key and ca.crt. All pods share that certificate. It needs the name
 # firedrill.NAMESPACE.svc, and any other name that clients use.

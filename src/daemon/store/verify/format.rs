@@ -3,9 +3,11 @@
 use std::collections::BTreeSet;
 
 use sha2::{Digest as _, Sha384};
+use sqlx::{Connection as _, SqliteConnection};
 
 use crate::store::columns::{Columns, Done, Failure};
 use crate::store::sql::Sql;
+use crate::store::sqlite::MIGRATIONS;
 
 /// The version of an SQLite file, or of the current schema of a PostgreSQL.
 pub(in crate::store) struct Format {
@@ -27,7 +29,9 @@ impl Format {
         let applied =
             if exists("_sqlx_migrations") { sql.fetch(list, Vec::new()).await? } else { Vec::new() };
         if applied.is_empty() {
-            return Err(Failure::Refused("it is not a store of firedrill: check its name".to_owned()));
+            return Err(Failure::Refused(
+                "it is not a store of firedrill, or its tables are empty: check its name".to_owned(),
+            ));
         }
 
         let mut tables = BTreeSet::new();
@@ -56,6 +60,30 @@ impl Format {
         Ok(Self { version: applied.len(), tables })
     }
 
+    /// Refuses an SQLite file whose tables are not what its migrations create, by applying those to a database in memory.
+    pub(super) async fn compare_schema(&self, file: &mut SqliteConnection) -> Done<()> {
+        let found = schema(file).await?;
+
+        let mut model = SqliteConnection::connect("sqlite::memory:").await?;
+        let (applied, later) = MIGRATIONS.split_at(self.version);
+        for (_, _, text) in applied {
+            sqlx::raw_sql(*text).execute(&mut model).await?;
+        }
+        if let Some(missing) = schema(&mut model).await?.difference(&found).next() {
+            return Err(Failure::Refused(format!("its {missing} is missing: use a complete copy")));
+        }
+
+        let mut later_tables = later.iter().flat_map(|(_, _, text)| created_by(text));
+        if let Some(table) =
+            later_tables.find(|table| !self.has(table) && found.contains(&format!("table {table}")))
+        {
+            return Err(Failure::Refused(format!(
+                "_sqlx_migrations lacks the migration that created {table}: use a complete copy"
+            )));
+        }
+        Ok(())
+    }
+
     pub(in crate::store) fn has(&self, table: &str) -> bool {
         self.tables.contains(table)
     }
@@ -64,6 +92,14 @@ impl Format {
     pub(in crate::store) fn has_checksums(&self) -> bool {
         self.has("sealed")
     }
+}
+
+/// The names of all tables, columns and indexes.
+async fn schema(file: &mut SqliteConnection) -> Done<BTreeSet<String>> {
+    const NAMES: &str = "SELECT type || ' ' || name FROM sqlite_master UNION ALL \
+                         SELECT 'column ' || t.name || '.' || c.name FROM sqlite_master t, pragma_table_info(t.name) c WHERE t.type = 'table'";
+
+    Ok(sqlx::query_scalar(NAMES).fetch_all(file).await?.into_iter().collect())
 }
 
 /// As sqlx computes it.

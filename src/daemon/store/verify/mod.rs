@@ -122,11 +122,15 @@ impl<'a> Verifier<'a> {
 
         // The other checks rely on the indexes.
         let check = sql.fetch("PRAGMA integrity_check(1)".to_owned(), Vec::new());
-        let health = with_progress("checking pages and indexes", check).await?;
+        let health = with_progress("checking pages and indexes", check).await.map_err(|why| {
+            Failure::Refused(format!("the file cannot be checked ({why}): {}", sqlite::IF_DAMAGED))
+        })?;
         let health = Columns::of(health.first()).text("the integrity check")?.replace('\n', " ");
         if health != "ok" {
             return Err(Failure::Refused(format!("the file is damaged ({health}): {}", sqlite::IF_DAMAGED)));
         }
+
+        format.compare_schema(sql).await?;
 
         if let Some(Moved { database, .. }) = Moved::read(sql).await? {
             self.report.error(&format!(
@@ -137,7 +141,7 @@ impl<'a> Verifier<'a> {
         let seals = self.seals_of(sql, &format).await?;
         let mut db = Db { sql, seals: &seals };
         self.ledger(&mut db, &format).await?;
-        self.rows(&mut db, &format, "issuance rows").await
+        self.rows(&mut db, &format, "issuance rows", true).await
     }
 
     async fn postgres(&mut self, sql: &mut PgConnection) -> Done<()> {
@@ -177,7 +181,7 @@ impl<'a> Verifier<'a> {
             let mut columns = Columns::of(Some(&row));
             let schema = columns.text("a schema")?;
             let node = schema.strip_prefix("issuance ").expect("the query selects this prefix");
-            awaited.take_if(|awaited| awaited.as_str() == node);
+            let is_own = awaited.take_if(|awaited| awaited.as_str() == node).is_some();
 
             let name = format!("issuance rows of node {node}");
             if columns.int("its privileges")? == 0 {
@@ -189,7 +193,7 @@ impl<'a> Verifier<'a> {
             let checked = async {
                 let format = Format::read(sql, &postgres::ROWS_MIGRATIONS).await?;
                 let seals = self.seals_of(sql, &format).await?;
-                self.rows(&mut Db { sql, seals: &seals }, &format, &name).await
+                self.rows(&mut Db { sql, seals: &seals }, &format, &name, is_own).await
             };
             checked
                 .await
@@ -280,7 +284,13 @@ impl<'a> Verifier<'a> {
     }
 
     /// Reads the issuance rows as a node does at its start.
-    async fn rows<S: Sql>(&mut self, db: &mut Db<'_, S>, format: &Format, name: &str) -> Done<()> {
+    async fn rows<S: Sql>(
+        &mut self,
+        db: &mut Db<'_, S>,
+        format: &Format,
+        name: &str,
+        is_own: bool,
+    ) -> Done<()> {
         let found = if format.has_checksums() {
             rows::recover(db).await.map(|recovered| recovered.rows)
         } else {
@@ -293,7 +303,12 @@ impl<'a> Verifier<'a> {
                 self.report.fact(format!("{name}: {count}"));
                 if count > 0 {
                     self.has_content = true;
-                    self.report.catch(rows::read_calendar(db.sql).await)?;
+
+                    let stored = self.report.catch(rows::read_calendar(db.sql).await)?;
+                    let issuance = self.config.filter(|_| is_own).and_then(|config| config.issuance.as_ref());
+                    if stored.zip(issuance).is_some_and(|(stored, issuance)| stored != issuance.calendar()) {
+                        self.report.error("its rows have another genesis_ms or width than [issuance]: use the settings that wrote them");
+                    }
                 }
             }
             Err(Failure::Untrue(row)) => {

@@ -408,7 +408,7 @@ fn every_shell_block_of_the_page_is_followed() {
     let others =
         blocks(PAGE).into_iter().filter(|block| block.language == "sh" && !followed.contains(&block.heading));
     // It needs a cluster; `deploy.rs` compares it with the StatefulSet.
-    assert_eq!(others.map(|block| block.heading).collect::<Vec<_>>(), ["Install on Kubernetes"; 3]);
+    assert_eq!(others.map(|block| block.heading).collect::<Vec<_>>(), ["Install on Kubernetes"; 2]);
 }
 
 #[test]

@@ -108,6 +108,9 @@ fn each_kind_of_damage_is_named() {
         ),
         ("DELETE FROM sealed", "it has no id"),
         ("DROP TABLE ledger_forks", "table ledger_forks is missing"),
+        ("DROP INDEX sessions_open", "index sessions_open is missing"),
+        ("ALTER TABLE sessions RENAME COLUMN turn TO other", "column sessions.turn is missing"),
+        ("DELETE FROM _sqlx_migrations WHERE version = 13", "lacks the migration"),
         ("DROP TABLE _sqlx_migrations", "not a store of firedrill"),
         ("UPDATE _sqlx_migrations SET checksum = x'00'", "another program"),
         ("UPDATE _sqlx_migrations SET version = 9999 WHERE version = 13", "later version"),
@@ -131,6 +134,8 @@ fn the_secret_the_identity_the_position_and_the_issuance_rows_are_checked() {
         eventually("a row is sealed", || daemon.get("/lease").json()["tip"].as_u64());
         daemon.stop();
         exits(verify(&node), 0, &["passed verification"]);
+
+        exits(verify(&node.clone().with("ISSUANCE__GENESIS_MS", "1000")), 1, &["another genesis_ms"]);
 
         let pinned = node.clone().with("STORE__LEDGER_ID", "0123456789abcdef");
         exits(verify(&pinned), 1, &["store.ledger_id is"]);
