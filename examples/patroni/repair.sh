@@ -1,6 +1,12 @@
 #!/bin/sh
 # Removes the files that a power loss can leave behind, and that keep PostgreSQL from starting.
 
+# An interrupted pg_rewind or pg_basebackup cannot be resumed. Without a data directory, Patroni clones the leader again.
+if [ -e copying ]; then
+  echo "removing a data directory that was being copied"
+  rm -rf data && sync . && rm copying && sync .
+fi
+
 # A lock file without a process id is empty, or filled with zeros.
 for lock in data/postmaster.pid /tmp/.s.PGSQL.5432.lock; do
   grep -qas '^-\?[0-9]' "$lock" || rm -f "$lock"
