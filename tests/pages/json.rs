@@ -81,7 +81,7 @@ fn type_of(command: &str, name: &str, documents: &[Value]) -> String {
     // These are null in every sample.
     let declared = match (command, name) {
         (_, "tick_ms" | "parted_us") | ("run", "first_different_event") => "number",
-        (_, "sabotage" | "renew" | "change" | "note") => "string",
+        (_, "sabotage" | "renew" | "change" | "note" | "refused") => "string",
         (_, "first_different_nodes" | "runs") => "array",
         (_, "violation" | "rule" | "first_different_fault" | "first_different_event") => "object",
         _ => panic!("declare the type of `{name}` in `{command}` here"),
