@@ -112,7 +112,7 @@ fn a_node_can_start_during_a_backup_which_is_discarded_unless_it_had_locks() {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn a_store_under_load_passes_and_its_backups_have_every_acknowledged_payment() {
     for url in stores("backup_load") {
         let node = Node::issuing("backup-load", url.as_deref()).with("STORE__STATE_FOLDER", ".");
