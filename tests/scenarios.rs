@@ -20,7 +20,7 @@ fn the_event_engine_expresses_everything_with_real_bytes() {
 }
 
 #[test]
-fn the_fast_wire_refuses_byte_level_verbs_alone() {
+fn the_fast_wire_refuses_only_drills_of_bytes_and_connections() {
     insta::assert_snapshot!("refused_by_the_fast_wire", refused_by(Way::Fast));
 }
 
