@@ -23,6 +23,7 @@ mod operate;
 mod outside;
 #[cfg(unix)]
 mod page;
+mod patience;
 #[cfg(unix)]
 mod recovery;
 #[cfg(unix)]

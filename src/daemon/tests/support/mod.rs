@@ -296,7 +296,7 @@ pub(crate) fn send(
 }
 
 /// Reads to the end. A large request can outlast [`PATIENCE`] on a busy machine, so this waits while the node completes store requests.
-fn read_response(stream: &mut TcpStream, text: &mut String) -> std::io::Result<usize> {
+pub(crate) fn read_response(stream: &mut TcpStream, text: &mut String) -> std::io::Result<usize> {
     // Background work is progress too, and must not keep a test waiting for ever.
     const EXTENSIONS_MAX: usize = 20;
 
