@@ -297,8 +297,7 @@ impl Kernel {
 
     /// The bytes that a process has mapped, and those that it is said to have resident.
     fn memory_of(&self, process: &Process) -> (u64, u64) {
-        let mapped =
-            self.regions_of(process).iter().map(|region| region.range.end - region.range.start).sum();
+        let mapped = if process.is_zombie() { 0 } else { self.memory.borrow().mapped_bytes(process.space) };
         (mapped, RESIDENT.min(mapped))
     }
 

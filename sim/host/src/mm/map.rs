@@ -347,6 +347,11 @@ impl Memory {
         unused.iter().for_each(host::unmap);
     }
 
+    /// The total size of the mappings of a space.
+    pub(crate) fn mapped_bytes(&self, space: SpaceId) -> u64 {
+        self.spaces[space.0].mappings.iter().map(|(start, mapping)| mapping.end - start).sum()
+    }
+
     /// The mappings that reach into a range, cut to it.
     pub(crate) fn regions(&self, space: SpaceId, range: Range<u64>) -> Vec<Region> {
         let first = self.mapping(space, range.start).map_or(range.start, |(start, _)| start);

@@ -183,24 +183,32 @@ unsafe fn exchange_chunks(
     let saved = ptr::from_mut(saved).cast::<Chunk>();
     let differences =
         |[a, b, c, d]: Chunk, [e, f, g, h]: Chunk| or(or(xor(a, e), xor(b, f)), or(xor(c, g), xor(d, h)));
-    let each = |chunks: Chunks| {
-        let rests = std::iter::successors(Some(chunks), |rest| Some(rest & rest.wrapping_sub(1)));
-        rests.take_while(|rest| *rest != 0).map(|rest| rest.trailing_zeros() as usize)
-    };
-    let (mut varying, mut changes) = (*chunks, _mm256_setzero_si256());
+    let mut varying = *chunks;
+    let mut changes = _mm256_setzero_si256();
+
     // SAFETY: all four are aligned, and as long as a `Chunks` has bits.
     unsafe {
-        for chunk in each(!varying) {
+        for chunk in set_bits(!varying) {
             let changed = differences(*page.add(chunk), *original.add(chunk));
             varying |= Chunks::from(_mm256_testz_si256(changed, changed) == 0) << chunk;
         }
-        for chunk in each(varying) {
+        for chunk in set_bits(varying) {
             let now = page.add(chunk).replace(*next.add(chunk));
             changes = or(changes, differences(now, saved.add(chunk).replace(now)));
         }
     }
     *chunks = varying;
     _mm256_testz_si256(changes, changes) == 0
+}
+
+/// This is outside of [`exchange_chunks`], whose closures inherit its target feature and so are not inlined into iterator adapters.
+#[inline]
+fn set_bits(mut chunks: Chunks) -> impl Iterator<Item = usize> {
+    std::iter::from_fn(move || {
+        let lowest = (chunks != 0).then(|| chunks.trailing_zeros() as usize);
+        chunks &= chunks.wrapping_sub(1);
+        lowest
+    })
 }
 
 const _: () = assert!(Chunks::BITS as usize * size_of::<Chunk>() == PAGE as usize);

@@ -72,7 +72,9 @@ pub(super) fn poll(k: &mut Kernel, at: Addr, count: u64, timeout: Timeout, mask:
     let until = timeout.deadline(k)?;
     require(count <= k.limit(libc::RLIMIT_NOFILE), Errno::INVAL)?;
     k.borrow_signal_mask(mask)?;
-    let (mut fds, mut channels) = (k.read_array::<PollFd>(at, count as usize)?, Vec::new());
+
+    let mut fds = k.read_array::<PollFd>(at, count as usize)?;
+    let mut channels = Vec::with_capacity(fds.len());
     for polled in &mut fds {
         let wanted = u32::from(polled.events) | ERR | HUP;
         polled.revents = match k.file(Fd(polled.fd)) {
