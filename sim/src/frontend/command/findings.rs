@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use super::called::{self, is_test};
@@ -16,6 +17,7 @@ use crate::campaign::{
     self, CauseGroup, Causes, Draft, Failed, Found, Generator, KeptDrill, Report, Suspect,
 };
 use crate::file::refusal;
+use crate::pool::side_by_side;
 use crate::record::identity;
 use crate::scenario::{FaultSet, FindingOptions, with_backend};
 use crate::shrink::Symptoms;
@@ -42,6 +44,7 @@ pub(super) struct Findings<'a> {
     early: BTreeMap<u64, String>,
     /// The nominal cost of one drill of a foreign system.
     drill_takes: Duration,
+    jobs: usize,
     interrupt: Stop,
 }
 
@@ -51,10 +54,11 @@ impl<'a> Findings<'a> {
         generator: &'a dyn Generator,
         path: &'a Path,
         drill_takes: Duration,
+        jobs: usize,
         interrupt: Stop,
     ) -> Self {
         let folder = Folder::new(path);
-        Self { backend, generator, path, folder, early: BTreeMap::new(), drill_takes, interrupt }
+        Self { backend, generator, path, folder, early: BTreeMap::new(), drill_takes, jobs, interrupt }
     }
 
     /// Writes the first seed of a failure as it was drawn. Returns its path, unless it has none.
@@ -220,12 +224,19 @@ impl<'a> Findings<'a> {
         // Shrinking keeps the work that faults have met, unless no fault is left.
         let meets_work = draft.found.meets_work && !draft.drill.faults().is_empty();
         let options = FindingOptions { meets_work, ..self.options(report) };
-        let (table, rate) = campaign::measure(&*draft.drill, &failed.failure, &options, is_foreign, stop);
-        draft.found.scenario.push_str(&table);
-        draft.found.rate = rate;
-
+        let drill = Arc::clone(&draft.drill);
         let unrecorded = draft.found.clone();
-        let mut artifact = match (!self.interrupt.is_due()).then(|| draft.record(&self.interrupt)) {
+
+        let measure = || campaign::measure(&*drill, &failed.failure, &options, is_foreign, stop);
+        let mut record = || (!self.interrupt.is_due()).then(|| draft.record(&self.interrupt));
+        // The artifact of a program repeats the set-up, which would leave the other jobs idle for seconds.
+        let ((table, rate), recorded) = if self.jobs > 1 && drill.inspected().is_some() {
+            side_by_side(measure, record)
+        } else {
+            (measure(), record())
+        };
+
+        let mut artifact = match recorded {
             None | Some(Err(Halt::Stopped(_))) => None,
             Some(recorded) => Some(recorded?),
         };
@@ -234,6 +245,9 @@ impl<'a> Findings<'a> {
             found = Found { unstable: true, ..unrecorded };
             artifact = None;
         }
+        found.scenario.push_str(&table);
+        found.rate = rate;
+
         // An artifact of the cluster is known by its settings.
         if is_foreign && let Some(artifact) = &mut artifact {
             artifact.scenario = with_backend(&artifact.scenario, self.backend.name());

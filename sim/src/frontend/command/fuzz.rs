@@ -95,8 +95,14 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
     });
     let played = repeated.and_then(|drill_takes| {
         plan.budget = plan.budget.map(|budget| budget.saturating_sub(began.elapsed()));
-        let mut findings =
-            Findings::new(backend, &*generator, &options.keep, drill_takes, context.stop.clone());
+        let mut findings = Findings::new(
+            backend,
+            &*generator,
+            &options.keep,
+            drill_takes,
+            options.jobs(),
+            context.stop.clone(),
+        );
         let mut report = play(context, backend, &generator, &plan, args, &mut findings)?;
         let demand =
             if context.stop.is_due() && !report.complete { Demand::Interrupted } else { Demand::ItsShards };

@@ -90,6 +90,15 @@ pub(crate) fn all_at_once<I: Sync, T: Send>(items: &[I], work: impl Fn(&I) -> T 
     results
 }
 
+/// Does `other` on a new thread and `here` on this one. Neither counts as a batch: they share the jobs of their pool.
+pub(crate) fn side_by_side<A: Send, B>(other: impl FnOnce() -> A + Send, here: impl FnOnce() -> B) -> (A, B) {
+    std::thread::scope(|scope| {
+        let other = thread().spawn_scoped(scope, other).expect("the process can have a thread for each job");
+        let result = here();
+        (other.join().unwrap_or_else(|panic| resume_unwind(panic)), result)
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use std::sync::Barrier;

@@ -14,7 +14,7 @@ mod transfer;
 mod worker;
 mod workers;
 
-pub(crate) use self::batch::{all_at_once, in_order};
+pub(crate) use self::batch::{all_at_once, in_order, side_by_side};
 pub(crate) use self::lookahead::Lookahead;
 pub(crate) use self::request::{Reuse, RunRequest};
 pub(crate) use self::shared::Pool;

@@ -96,6 +96,8 @@ impl<S: Driver> Pool<S> {
             // This process has room for only one simulation.
             play_on(&mut None, (&self.system, apart), (request, key), stops)?
         } else {
+            let place = self.shared.workers.reserve(key, self.jobs(), &stops.run);
+            let _place = place.ok_or(Unplayed::Stopped(Instant::ZERO))?;
             self.system.judge(&request.scenario, request.options, &stops.run)?
         };
 

@@ -51,13 +51,7 @@ pub(super) struct Lease<'a> {
 impl Workers {
     /// Waits for a place, with the worker that is likeliest to have a snapshot for the run. `None` if `stop` is due first.
     pub(super) fn lease(&self, key: RunKey, jobs: usize, stop: &Stop) -> Option<Lease<'_>> {
-        let mut state = self.state();
-        while state.busy >= jobs {
-            if stop.is_due() {
-                return None;
-            }
-            state = self.released.wait_timeout(state, POLL_EVERY).unwrap_or_else(PoisonError::into_inner).0;
-        }
+        let mut state = self.wait_for_place(jobs, stop)?;
 
         let has_same_boot =
             |idle: &Idle| idle.last_run.subject == key.subject && idle.last_run.boot_seed == key.boot_seed;
@@ -72,6 +66,23 @@ impl Workers {
 
         let worker = idle.filter(|idle| idle.last_run.subject == key.subject).map(|idle| idle.worker);
         Some(Lease { workers: self, key, worker })
+    }
+
+    /// The same for a run that needs no worker, but counts as a job.
+    pub(super) fn reserve(&self, key: RunKey, jobs: usize, stop: &Stop) -> Option<Lease<'_>> {
+        self.wait_for_place(jobs, stop)?.busy += 1;
+        Some(Lease { workers: self, key, worker: None })
+    }
+
+    fn wait_for_place(&self, jobs: usize, stop: &Stop) -> Option<MutexGuard<'_, State>> {
+        let mut state = self.state();
+        while state.busy >= jobs {
+            if stop.is_due() {
+                return None;
+            }
+            state = self.released.wait_timeout(state, POLL_EVERY).unwrap_or_else(PoisonError::into_inner).0;
+        }
+        Some(state)
     }
 
     /// Ends the workers and waits for them, so that their CPU time counts as that of the command. One that is still in a set-up ends
