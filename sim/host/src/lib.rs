@@ -60,6 +60,9 @@ pub use stack::config::Config;
 pub use stack::host::{Ask, Host, Seen, SharedDisk};
 pub use stack::system::Programs;
 pub use stack::visit::Told;
+// For the test that generates the reference page.
+#[doc(hidden)]
+pub use syscall::{Support, Syscall, all as system_calls};
 
 /// The command's back end for programs. [`Sim`] uses the same generic code, so creating it here compiles that code only once.
 #[doc(hidden)]

@@ -12,6 +12,7 @@ mod nodes;
 mod pages;
 mod power;
 mod proof;
+mod reference;
 mod released;
 mod repeat;
 mod requests;

@@ -30,7 +30,9 @@ use crate::kernel::{Kernel, SysResult};
 
 /// How far a call is simulated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Support {
+#[non_exhaustive]
+pub enum Support {
+    /// As on Linux.
     Full,
     /// With what differs from Linux, or is refused.
     Partial(&'static str),
@@ -46,22 +48,27 @@ enum Support {
     Refused,
 }
 
-struct Syscall {
-    number: i64,
+/// A row of the table.
+pub struct Syscall {
+    /// Its number on x86-64.
+    pub number: i64,
     /// With `SYS_` in front.
     constant: &'static str,
     args: &'static [Show],
-    support: Support,
+    /// How far it is simulated.
+    pub support: Support,
     handler: Option<fn(&mut Kernel, [u64; 6]) -> SysResult>,
 }
 
 impl Syscall {
-    fn name(&self) -> &'static str {
+    /// The name of its manual page.
+    pub fn name(&self) -> &'static str {
         &self.constant["SYS_".len()..]
     }
 }
 
-fn all() -> impl Iterator<Item = &'static Syscall> {
+/// All rows of the table.
+pub fn all() -> impl Iterator<Item = &'static Syscall> {
     table::PARTS.iter().copied().flatten()
 }
 
@@ -121,6 +128,3 @@ fn carry_out(k: &mut Kernel) -> SysResult {
 fn done(result: Result<(), Errno>) -> SysResult {
     result.map(|()| 0).map_err(Into::into)
 }
-
-#[cfg(test)]
-mod reference;

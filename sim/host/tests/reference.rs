@@ -1,15 +1,17 @@
 //! Keeps `docs/reference/system-calls.md` as the table says.
+//!
+//! These are not unit tests, because the table leads to every handler, and the whole kernel would be compiled a second time.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::path::Path;
 
-use super::{Support, all};
+use firedrill_host::{Support, system_calls};
 
 const INTRODUCTION: &str = "\
 # System calls
 
-<!-- Generated from sim/host/src/syscall/table.rs: UPDATE_DOCS=1 cargo test -p firedrill-host --lib reference -->
+<!-- Generated from sim/host/src/syscall/table.rs: UPDATE_DOCS=1 cargo test -p firedrill-host --test suite reference -->
 
 What [the simulated Linux](linux.md) does for each call. A flag or an option that it does not simulate fails, and is
 [reported](linux.md#calls-that-are-not-simulated).
@@ -17,7 +19,7 @@ What [the simulated Linux](linux.md) does for each call. A flag or an option tha
 
 fn names(wanted: impl Fn(Support) -> bool) -> Vec<String> {
     let mut names: Vec<_> =
-        all().filter(|call| wanted(call.support)).map(|call| format!("`{}`", call.name())).collect();
+        system_calls().filter(|call| wanted(call.support)).map(|call| format!("`{}`", call.name())).collect();
     names.sort();
     names
 }
@@ -28,8 +30,8 @@ fn paragraph(support: Support) -> String {
 }
 
 fn notes(heading: &str, note: impl Fn(Support) -> Option<&'static str>) -> String {
-    let rows =
-        all().filter_map(|call| Some((names(|other| other == call.support).join(", "), note(call.support)?)));
+    let rows = system_calls()
+        .filter_map(|call| Some((names(|other| other == call.support).join(", "), note(call.support)?)));
     let rows: BTreeMap<String, &str> = rows.collect();
     rows.iter().fold(format!("| call | {heading} |\n|---|---|"), |table, (names, note)| {
         format!("{table}\n| {names} | {note} |")
@@ -79,7 +81,7 @@ fn page() -> String {
             ),
         ),
     ] {
-        write!(page, "\n## {heading}\n\n{text}\n").unwrap();
+        write!(page, "\n## {heading}\n\n{text}\n").expect("a string takes any text");
     }
     page
 }
@@ -95,7 +97,7 @@ fn the_reference_is_what_the_table_says() {
 
 #[test]
 fn every_call_has_one_row() {
-    let mut numbers: Vec<i64> = all().map(|call| call.number).collect();
+    let mut numbers: Vec<i64> = system_calls().map(|call| call.number).collect();
     numbers.sort_unstable();
     assert!(numbers.is_sorted_by(|one, next| one < next), "{numbers:?}");
     // Linux has removed these, or never had them.
