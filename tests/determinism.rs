@@ -27,7 +27,17 @@ fn partition_heal() -> std::path::PathBuf {
 fn scenarios_pass_with_their_known_digest() {
     let writes = std::env::var("INSTA_UPDATE").is_ok_and(|how| how != "no");
     let plays_all = writes || common::plays_all();
-    let files = if plays_all { common::scenarios() } else { common::telling() };
+    let known = include_str!("snapshots/determinism__digests.snap");
+
+    // A drill without a digest is played too, so that its author hears of that before the nightly run.
+    let telling = common::telling();
+    let is_known = |path: &Path| {
+        let name = path.file_stem().and_then(|name| name.to_str());
+        known.lines().any(|line| line.split(' ').next() == name)
+    };
+    let mut files = common::scenarios();
+    files.retain(|path| plays_all || telling.contains(path) || !is_known(path));
+
     let played = common::in_parallel(&files, |path| {
         let outcomes = [Way::Full, Way::Fast].map(|way| way.load(path).map(|scenario| way.run(&scenario)));
         let [full, fast] =
@@ -41,12 +51,12 @@ fn scenarios_pass_with_their_known_digest() {
     if plays_all {
         insta::assert_snapshot!("digests", lines.join("\n"));
     } else {
-        let known = include_str!("snapshots/determinism__digests.snap");
         let moved: Vec<_> =
             lines.into_iter().filter(|line| !known.lines().any(|known| known == line)).collect();
         assert!(
             moved.is_empty(),
-            "new drills, or new behaviour; to accept it: INSTA_UPDATE=always cargo test --test determinism\n{}",
+            "these drills are new, or behave differently. To accept that, copy the lines to tests/snapshots/determinism__digests.snap, in \
+             the order of the paths, or play all drills with INSTA_UPDATE=always cargo test --test determinism\n{}",
             moved.join("\n")
         );
     }

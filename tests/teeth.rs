@@ -506,7 +506,12 @@ fn a_larger_sample_of_oracles_fires_alone() {
 }
 
 fn fire_alone(every: usize) {
-    let teeth: Vec<_> = TEETH.iter().copied().step_by(every).collect();
+    let teeth: Vec<_> = match std::env::var("FIREDRILL_TEST_ORACLE") {
+        Ok(name) => TEETH.iter().copied().filter(|(oracle, ..)| *oracle == name).collect(),
+        Err(_) => TEETH.iter().copied().step_by(every).collect(),
+    };
+    assert!(!teeth.is_empty(), "FIREDRILL_TEST_ORACLE names no oracle of TEETH");
+
     let wrong = common::in_parallel(&teeth, |&(oracle, breakage, scenario)| {
         let whole = drill::run(&alone(oracle, scenario), &breakage.options()).expect("an outcome");
         let broken = breakage.run(alone(oracle, scenario));
@@ -525,7 +530,12 @@ fn fire_alone(every: usize) {
 fn every_oracle_and_every_guard_has_teeth() {
     let shown: BTreeSet<&str> = TEETH.iter().map(|(oracle, ..)| *oracle).collect();
     let rules: BTreeSet<&str> = RULES.iter().map(|rule| rule.name).collect();
-    assert_eq!(shown, rules, "each oracle is seen to fire");
+    let unmatched = Vec::from_iter(rules.symmetric_difference(&shown));
+    assert!(
+        unmatched.is_empty(),
+        "{unmatched:?} must be in both RULES and TEETH: add a row to tests/teeth.rs with a defect and a drill that make the oracle fire"
+    );
+
     for row in SABOTAGE {
         let of_guard =
             |breakage: &Breakage| matches!(breakage, Guard(name) | OnBytes(name) if *name == row.guard);

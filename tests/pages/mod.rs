@@ -63,6 +63,7 @@ const ELSEWHERE: &[(&str, &str)] = &[
     (".ci/", "runs the tests"),
     ("python3 .ci/coverage.py", "`.ci/nightly coverage`"),
     ("python3 .ci/mutants.py", "takes an hour"),
+    ("FIREDRILL_TEST_", "this is a test"),
     ("UPDATE_", "writes what a test compares"),
     ("INSTA_UPDATE=", "writes what a test compares"),
 ];

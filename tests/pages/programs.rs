@@ -128,5 +128,8 @@ fn every_key_that_the_parser_accepts_is_on_a_page() {
         [PAGE, "docs/reference/scenario.md", "docs/cluster/configuration.md"].map(super::read).concat();
     let forms = |key| [format!("`{key}`"), format!(" {key} = "), format!("{key}]`")];
     accepted.retain(|key| !forms(key.clone()).iter().any(|form| pages.contains(form)));
-    assert!(accepted.is_empty(), "no page has these keys: {accepted:?}");
+    assert!(
+        accepted.is_empty(),
+        "no page has these keys: {accepted:?}; run UPDATE_DOCS=1 cargo test --test suite reference, and describe any that remain"
+    );
 }

@@ -129,7 +129,8 @@ pub struct Rule {
     pub invariant: &'static str,
     /// What goes wrong for people without it, in a line or two.
     pub why: &'static str,
-    /// Where it comes from.
+    /// The page and the heading that specify it. If the page is `issuance.md` or `netting.md`, it counts as checked only in drills with
+    /// that part.
     pub source: &'static str,
     /// Whether it speaks only at the end, about what must have come true by then.
     pub liveness: bool,

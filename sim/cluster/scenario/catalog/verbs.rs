@@ -1,5 +1,5 @@
-//! The verbs of this cluster, in addition to those of every system. A new one is a row here, and a line of
-//! `crate::drill::operator` that says what it does.
+//! The verbs of this cluster, in addition to those of every system. A new one is a row in the group of the part that it needs.
+//! `crate::drill::operator` implements it, unless the row's `act` composes it of existing faults.
 
 use std::sync::LazyLock;
 
