@@ -13,8 +13,9 @@ use crate::abi::{Fd, Iovec};
 use crate::fs::Scope;
 use crate::kernel::futex::Futex;
 
-pub(super) static PARTS: [&[Syscall]; 10] =
-    [FILES, NAMES, SOCKETS, MEMORY, PROCESSES, SIGNALS_AND_TIME, PRIVILEGED, ABSENT, OPTIONAL, REFUSED];
+// A static would be compiled even where nothing uses it, so the unit tests would optimise every handler a second time.
+pub(super) const PARTS: &[&[Syscall]] =
+    &[FILES, NAMES, SOCKETS, MEMORY, PROCESSES, SIGNALS_AND_TIME, PRIVILEGED, ABSENT, OPTIONAL, REFUSED];
 
 const CWD: Fd = Fd::CWD;
 
