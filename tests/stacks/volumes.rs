@@ -108,6 +108,102 @@ fn bind_mounts_that_overlap_are_shared_except_for_what_is_mounted_inside() {
     assert!(!stack.0.join("src/media/load").exists());
 }
 
+/// Linux gives these results for the same mounts, made with `mount --bind`.
+#[test]
+fn each_mount_of_a_shared_directory_has_its_own_access_and_path() {
+    if !has_busybox() {
+        return;
+    }
+
+    let read_only =
+        |source, target| json!({ "type": "bind", "source": source, "target": target, "read_only": true });
+    let mounts = [
+        bind("src", "/app"),
+        read_only("src/config", "/app/config"),
+        read_only("src/file", "/app/file"),
+        read_only("src", "/view"),
+        bind("src", "/again"),
+    ];
+    let script = "files='new old ../new ../file /view/new /view/config/new /again/config/new /again/file'
+        echo = $(for f in $files; do touch $f 2>/dev/null && echo $f; done)
+        echo = $(ln /view/file /app/link 2>&1)
+        echo = $(cd -P /view/config/..; pwd -P) $(grep ' ro,' /proc/mounts | cut -d ' ' -f 2)
+        sleep 100";
+    let services = json!({
+        "a": service(script, json!({ "volumes": mounts, "working_dir": "/app/config" })),
+        "b": service("sleep 100", json!({ "volumes": [bind("src", "/app")] })),
+    });
+    let stack = stack(&services, "[[step]]\nat = '1s'\nrestart = 'a'");
+    fs::create_dir_all(stack.0.join("src/config")).unwrap();
+
+    let run = stack.with("src/file", "").with("src/config/old", "").run(0);
+    let each_boot = [
+        "../new /again/config/new /again/file",
+        "ln: /app/link: Invalid cross-device link",
+        "/view /app/config /app/file /view",
+    ];
+    assert_eq!(
+        printed(&run),
+        [0, 1].map(|second| each_boot.map(|line| format!("{second} a {line}"))).concat()
+    );
+}
+
+#[test]
+fn a_part_of_a_named_volume_is_read_only_if_it_is_mounted() {
+    if !has_busybox() {
+        return;
+    }
+
+    let with_client = |mount: &str| {
+        let client = format!(
+            "[client.c]
+image = 'image.tar'
+program = 'sh -c \"touch /v/new && echo = $(touch /v/modules/new 2>&1)\"'
+read_only_paths = ['/v/modules']
+shared_volumes.'/v'.name = 'static'
+{mount}"
+        );
+        stack(&json!({ "web": service("sleep 100", json!({ "volumes": volume("/app", false) })) }), &client)
+    };
+
+    let run = with_client("shared_volumes.'/v/modules' = { name = 'static', subpath = 'modules' }").run(0);
+    assert_eq!(printed(&run), ["0 c touch: /v/modules/new: Read-only file system"]);
+    with_client("").assert_refused("run stack.toml", "only a part of the shared volume at /v");
+}
+
+#[test]
+fn a_check_does_not_pass_on_a_directory_that_was_misspelt() {
+    if !has_busybox() {
+        return;
+    }
+
+    let from_client = |mount: &str| {
+        let mounts = json!([volume("/named", false)[0], bind("absent", "/bound")]);
+        let script = "mkdir /named/out /bound/out; touch /named/out/bad /bound/out/bad; sleep 100";
+        let client = format!(
+            "[client.c]
+image = 'image.tar'
+program = 'sleep 1'
+shared_volumes.'/v' = {{ {mount} }}
+[[check]]
+name = 'clean'
+after_recovery = 'test ! -e /v/bad'"
+        );
+        stack(&json!({ "web": service(script, json!({ "volumes": mounts })) }), &client)
+    };
+
+    for correct in ["name = 'static', subpath = 'out'", "source = 'absent/out'"] {
+        assert_has(&from_client(correct).run(1)["violation"], "clean");
+    }
+    for missing in ["name = 'static', subpath = 'uot'", "source = 'absent/uot'"] {
+        from_client(missing).assert_refused("run stack.toml", "the directory to mount at /v does not exist");
+    }
+    for unrelated in ["source = '/no/such/directory'", "source = 'root'"] {
+        from_client(unrelated).assert_refused("run stack.toml", "nothing else shares the directory");
+    }
+    from_client("name = 'static', subpath = 'new', create = true").run(0);
+}
+
 #[test]
 fn a_database_inside_a_mounted_checkout_keeps_its_own_disk() {
     if !has_busybox() {

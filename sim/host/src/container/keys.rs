@@ -5,6 +5,7 @@ use std::num::NonZeroU16;
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 
+use firedrill::scenario::stack::canonical_source;
 use firedrill_image::Image;
 use serde::Deserialize;
 
@@ -135,15 +136,17 @@ struct SharedKeys {
     subpath: PathBuf,
     #[serde(default)]
     nocopy: bool,
+    #[serde(default)]
+    create: bool,
 }
 
 impl SharedKeys {
     fn into_mount(self) -> Result<SharedMount, String> {
         let (volume, base) = match (self.name, self.source) {
             (Some(name), None) => (Volume::Name(name), PathBuf::new()),
-            // Docker creates a missing source as an empty directory.
-            (None, Some(source)) if source.starts_with('/') && !Path::new(&source).exists() => {
-                (Volume::Machine, source.into())
+            // This host or another one may create it during the drill.
+            (None, Some(source)) if !Path::new(&source).exists() => {
+                (Volume::Machine, canonical_source(Path::new(&source)))
             }
             (None, Some(source)) => (Volume::Machine, RealPath::try_from(source)?.0),
             _ => return Err("each entry of `shared_volumes` needs either `name` or `source`".to_owned()),
@@ -157,7 +160,7 @@ impl SharedKeys {
                 subpath.display()
             ));
         }
-        Ok(SharedMount { volume, subpath, nocopy: self.nocopy })
+        Ok(SharedMount { volume, subpath, nocopy: self.nocopy, create: self.create })
     }
 }
 
@@ -210,6 +213,19 @@ impl Keys {
                 "`read_only_paths` has {}; write an absolute path in the container",
                 path.display()
             ));
+        }
+
+        for path in &root.read_only {
+            if let Some(mount) = root.mount_points().into_iter().rfind(|mount| path.starts_with(mount))
+                && mount != path
+                && root.shared.contains_key(mount)
+            {
+                return Err(format!(
+                    "`read_only_paths` has {}, which is only a part of the shared volume at {}; mount that part too, with `subpath`",
+                    path.display(),
+                    mount.display()
+                ));
+            }
         }
 
         let mut files = FileSystem::default();

@@ -53,6 +53,8 @@ pub(crate) struct SharedMount {
     pub(crate) subpath: PathBuf,
     /// Whether an empty volume does without the files of the image.
     pub(crate) nocopy: bool,
+    /// Whether a missing `subpath` is created as an empty directory.
+    pub(crate) create: bool,
 }
 
 impl PartialEq for Root {

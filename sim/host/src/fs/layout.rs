@@ -4,7 +4,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
 use super::base::age;
-use super::{Body, Data, Device, Directory, FileSystem, Ino, Inode};
+use super::{Body, Data, Device, Directory, FileSystem, Ino, Inode, Position};
 use crate::net::dns;
 
 /// The user and the group that programs run as, unless the drill asks for root.
@@ -127,7 +127,7 @@ impl FileSystem {
     }
 
     pub(super) fn mount_tmpfs(&mut self, path: &Path, directory: Directory, permissions: u32) {
-        let (parent, name) = self.mount_point(path);
+        let (Position { ino: parent, .. }, name) = self.mount_point(path);
         if let Some(old) = self.lookup(parent, &name).filter(|old| self[*old].is_volatile) {
             let names: Vec<_> =
                 self.directory(old).into_iter().flat_map(|old| old.entries.keys().cloned()).collect();
@@ -183,35 +183,43 @@ impl FileSystem {
 
     /// The directory with a path, which is absolute or from the working directory. What is missing is made.
     pub(super) fn make_directories(&mut self, path: &Path) -> Ino {
+        self.locate_or_make(path).ino
+    }
+
+    pub(super) fn locate_or_make(&mut self, path: &Path) -> Position {
         self.walk(path, true).expect("what is missing is made")
     }
 
     /// What such a path leads to, whatever its permissions are.
     pub(crate) fn find(&mut self, path: &Path) -> Option<Ino> {
+        self.locate(path).map(|found| found.ino)
+    }
+
+    pub(crate) fn locate(&mut self, path: &Path) -> Option<Position> {
         self.walk(path, false)
     }
 
-    fn walk(&mut self, path: &Path, makes_directories: bool) -> Option<Ino> {
+    fn walk(&mut self, path: &Path, makes_directories: bool) -> Option<Position> {
         const LINKS_MAX: u32 = 40;
         let parts =
             |path: &[u8]| path.split(|byte| *byte == b'/').rev().map(<[u8]>::to_vec).collect::<Vec<_>>();
-        let mut at = if path.is_absolute() { Self::ROOT } else { self.aliased[0] };
+        let mut at = Position::of(if path.is_absolute() { Self::ROOT } else { self.aliased[0] });
         let (mut left, mut links) = (parts(path.as_os_str().as_bytes()), 0);
         while let Some(name) = left.pop() {
             let found = match &*name {
                 b"" | b"." => Some(at),
-                b".." => Some(self.location(at).0),
-                name => self.lookup(at, name),
+                b".." => Some(self.parent_of(at).0),
+                name => self.enter(at, name),
             };
-            match found.map(|ino| (ino, &self[ino].body)) {
-                Some((ino, Body::Directory(_))) => at = ino,
+            match found.map(|found| (found, &self[found.ino].body)) {
+                Some((found, Body::Directory(_))) => at = found,
                 Some((_, Body::Symlink(target))) if links < LINKS_MAX => {
-                    at = if target.starts_with(b"/") { Self::ROOT } else { at };
+                    at = if target.starts_with(b"/") { Position::of(Self::ROOT) } else { at };
                     left.extend(parts(target));
                     links += 1;
                 }
                 _ if !makes_directories => return found.filter(|_| left.is_empty()),
-                _ => at = self.make_directory(at, &name),
+                _ => at.ino = self.make_directory(at.ino, &name),
             }
         }
         Some(at)

@@ -3,8 +3,7 @@
 //! Most mounts are ordinary directory entries. The mount table has those that cross between the container's disk and a
 //! [shared volume](super::shared), which other containers must not see.
 //!
-//! Absent: a separate identity for each mount. A shared directory that one container mounts twice has one path, and is writable if either
-//! mount is.
+//! Absent: a table for each mount. If a container mounts a shared directory twice, what it mounts inside appears in both.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::ffi::OsStrExt;
@@ -14,16 +13,19 @@ use firedrill_image::{Image, NodeId};
 
 use super::inode::Lower;
 use super::lower::inode_of;
-use super::{Body, Directory, FileSystem, Ino, Name, Pin};
+use super::position::VolumeMount;
+use super::{Body, Directory, FileSystem, Ino, Name, Pin, Position};
 use crate::container::{Root, Volume};
 
 #[derive(Default)]
 pub(super) struct Mounts {
     /// What is mounted in each directory. These entries hide those of the directory itself.
     table: BTreeMap<Ino, BTreeMap<Name, Pin>>,
-    /// Where this container has the root of each shared mount.
+    /// The mounts of shared volumes, oldest first. Those that were replaced stay, because open files may refer to them.
+    pub(super) of_volumes: Vec<VolumeMount>,
+    /// One mount point for the root of each shared mount, to name an inode whose path is unknown.
     locations: BTreeMap<Ino, (Ino, Name)>,
-    /// Whether each mount is writable, by its root. Empty if all are.
+    /// Whether each mount on the own disk is writable, by its root. Empty if all are.
     writable: BTreeMap<Ino, bool>,
     /// The directories of the image that volumes cover, by mount point.
     covered: BTreeMap<PathBuf, NodeId>,
@@ -89,17 +91,20 @@ impl FileSystem {
     }
 
     /// Docker resolves the source of each mount when a container starts, and another one may have created or replaced it.
-    pub(crate) fn resolve_shared_mounts(&mut self) {
-        let Some(root) = self.sharing_host.and_then(|_| self.root.clone()) else { return };
+    ///
+    /// Fails with the mount point of a source that is missing.
+    pub(crate) fn resolve_shared_mounts(&mut self) -> Result<(), PathBuf> {
+        let Some(root) = self.sharing_host.and_then(|_| self.root.clone()) else { return Ok(()) };
+        debug_assert!(self.volumes.is_some(), "a running host has its volumes attached");
 
         for (path, mount) in &root.shared {
-            if let Some(ino) = self.open_volume(mount)
-                && self.find(path) != Some(ino)
-            {
+            let ino = self.open_volume(mount).ok_or_else(|| path.clone())?;
+            if self.find(path) != Some(ino) {
                 self.replace_mount(path, &root, |fs| fs.mount_at(path, ino));
                 self.aliased[0] = self.make_directories(&root.working_dir);
             }
         }
+        Ok(())
     }
 
     /// The lines of `/proc/mounts` for shared volumes.
@@ -107,7 +112,11 @@ impl FileSystem {
         let paths = self.root.iter().flat_map(|root| root.shared.keys());
         paths
             .map(|path| {
-                format!("/dev/sdb {} ext4 rw,relatime 0 0\n", path.to_string_lossy().replace(' ', "\\040"))
+                let access = if self.is_mounted_read_only(path) { "ro" } else { "rw" };
+                format!(
+                    "/dev/sdb {} ext4 {access},relatime 0 0\n",
+                    path.to_string_lossy().replace(' ', "\\040")
+                )
             })
             .collect()
     }
@@ -123,7 +132,7 @@ impl FileSystem {
         replace(self);
 
         for (inner, pin) in nested {
-            if self.find(inner) != Some(pin.ino()) {
+            if pin.ino().is_shared() || self.find(inner) != Some(pin.ino()) {
                 self.mounts.locations.remove(&pin.ino());
                 self.mount_at(inner, pin.ino());
             }
@@ -157,14 +166,28 @@ impl FileSystem {
             self.mount_at(path, pin.ino());
         } else {
             let (parent, name) = self.mount_point(path);
-            self.install_in(parent, &name, Body::Directory(Directory::default()), 0o755);
+            self.install_in(parent.ino, &name, Body::Directory(Directory::default()), 0o755);
         }
         Some(())
     }
 
     fn mount_at(&mut self, path: &Path, ino: Ino) {
         let (parent, name) = self.mount_point(path);
-        self.place(parent, &name, ino);
+        self.place(parent.ino, &name, ino);
+
+        if ino.is_shared() {
+            self.mounts.of_volumes.push(VolumeMount {
+                root: self[ino].pin(),
+                parent: self[parent.ino].pin(),
+                outer: parent.mount,
+                name,
+                is_read_only: self.is_mounted_read_only(path),
+            });
+        }
+    }
+
+    fn is_mounted_read_only(&self, path: &Path) -> bool {
+        self.root.iter().flat_map(|root| &root.read_only).any(|listed| listed == path)
     }
 
     /// Shows an inode under a name, to this host alone.
@@ -200,13 +223,15 @@ impl FileSystem {
     }
 
     /// The entry that a mount replaces. Like Linux, it follows a symbolic link.
-    pub(super) fn mount_point(&mut self, path: &Path) -> (Ino, Name) {
-        if let Some(ino) = self.find(path).filter(|ino| *ino != Self::ROOT && self[*ino].links == 1) {
-            let (parent, name) = self.location(ino);
+    pub(super) fn mount_point(&mut self, path: &Path) -> (Position, Name) {
+        if let Some(found) =
+            self.locate(path).filter(|found| found.ino != Self::ROOT && self[found.ino].links == 1)
+        {
+            let (parent, name) = self.parent_of(found);
             return (parent, name.to_vec());
         }
 
-        let parent = self.make_directories(path.parent().unwrap_or(path));
+        let parent = self.locate_or_make(path.parent().unwrap_or(path));
         (parent, path.file_name().unwrap_or_default().as_bytes().to_vec())
     }
 
@@ -221,24 +246,25 @@ impl FileSystem {
 
         self.mounts.writable.clear();
         for path in paths {
-            let Some(ino) = self.find(path) else { continue };
-            *self.mounts.writable.entry(ino).or_default() |=
-                !root.read_only.iter().any(|listed| listed == path);
+            let Some(ino) = self.find(path).filter(|ino| !ino.is_shared()) else { continue };
+            *self.mounts.writable.entry(ino).or_default() |= !self.is_mounted_read_only(path);
         }
     }
 
-    /// Whether a change of this inode fails with `EROFS`.
-    pub(crate) fn is_read_only(&self, ino: Ino) -> bool {
+    /// Whether a change at this position fails with `EROFS`.
+    pub(crate) fn is_read_only(&self, position: Position) -> bool {
+        if let Some(mount) = self.volume_mount(position) {
+            return mount.is_read_only;
+        }
+
+        let ino = position.ino;
         let is_anonymous = self[ino].is_volatile && self[ino].links == 0;
         if self.mounts.writable.is_empty() || is_anonymous {
             return false;
         }
 
         let lineage = std::iter::successors(Some(ino), |ino| (*ino != Self::ROOT).then(|| self[*ino].parent));
-        let same_device = lineage.take_while(|above| above.is_shared() == ino.is_shared());
-        let mut mounts = same_device.filter_map(|above| self.mounts.writable.get(&above).copied());
-
-        let is_writable = if ino.is_shared() { mounts.max() } else { mounts.next() };
-        is_writable == Some(false)
+        let mut on_own_disk = lineage.take_while(|above| !above.is_shared());
+        on_own_disk.find_map(|above| self.mounts.writable.get(&above)) == Some(&false)
     }
 }

@@ -92,7 +92,8 @@ impl FileSystem {
         }
     }
 
-    /// The inode that a mount shows. The first host to ask creates the volume. `None` while no volumes are attached.
+    /// The inode that a mount shows. The first host to ask creates the volume. `None` while no volumes are attached, or if the
+    /// mounted part is missing.
     pub(super) fn open_volume(&mut self, mount: &SharedMount) -> Option<Ino> {
         let mut ino = match self.volumes.as_ref()?.roots.get(&mount.volume) {
             Some(root) => *root,
@@ -103,7 +104,11 @@ impl FileSystem {
             self.temporary.show_target(Path::new("/"), mount.subpath.as_os_str().as_bytes());
         }
         for name in mount.subpath.iter().map(OsStrExt::as_bytes) {
-            ino = self.lookup_unmounted(ino, name).unwrap_or_else(|| self.make_directory(ino, name));
+            ino = match self.lookup_unmounted(ino, name) {
+                Some(found) => found,
+                None if mount.create => self.make_directory(ino, name),
+                None => return None,
+            };
         }
         Some(ino)
     }

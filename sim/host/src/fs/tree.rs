@@ -5,7 +5,7 @@
 use std::path::Path;
 
 use super::inode::Lower;
-use super::{Body, Directory, FileSystem, Ino, Inode, Name};
+use super::{Body, Directory, FileSystem, Ino, Inode, Name, Position};
 use crate::abi::Nanos;
 
 pub(crate) struct Tree {
@@ -47,7 +47,7 @@ impl FileSystem {
     pub(crate) fn mount_tree(&mut self, path: &Path, tree: &Tree) {
         let Some(root) = self.root.clone() else { return };
         self.replace_mount(path, &root, |fs| {
-            let (parent, name) = fs.mount_point(path);
+            let (Position { ino: parent, .. }, name) = fs.mount_point(path);
             fs.add_tree(parent, &name, tree);
         });
         self.aliased[0] = self.find(&root.working_dir).unwrap_or(self.aliased[0]);

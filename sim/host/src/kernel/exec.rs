@@ -33,7 +33,7 @@ impl Kernel {
         let credentials = self.container.as_ref().map(|container| container.credentials.clone());
         // It may lie in a tmpfs, which each start replaces.
         let working_dir =
-            self.container.as_ref().and_then(|container| self.fs.find(&container.root.working_dir));
+            self.container.as_ref().and_then(|container| self.fs.locate(&container.root.working_dir));
         let inherited = Inherited {
             group: pid,
             session: INIT,
@@ -41,7 +41,8 @@ impl Kernel {
             job: None,
             root: Place::on_disk(FileSystem::ROOT),
             cwd: Place::Disk {
-                ino: working_dir.unwrap_or(self.fs.aliased[0]),
+                ino: working_dir.map_or(self.fs.aliased[0], |position| position.ino),
+                mount: working_dir.and_then(|position| position.mount),
                 is_aliased: self.fs.root.is_none(),
             },
             umask: 0o022,

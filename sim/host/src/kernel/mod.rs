@@ -303,7 +303,7 @@ impl Kernel {
     pub(crate) fn start_program(&mut self, launch: &Launch) {
         self.strikes.started_without_names = self.faults.of(Ailment::NoNames).map(|_| self.clock.now());
         self.outbox.captured.push(Captured::Started);
-        self.fs.resolve_shared_mounts();
+        self.resolve_shared_mounts();
         let started = self.start_first_process(launch);
         if self.fs.root.as_ref() != self.container.as_ref().map(|container| &container.root) {
             self.give_up(

@@ -11,7 +11,7 @@ use crate::file::device::{Console, Special};
 use crate::file::pipe::{Pipe, PipeEnd};
 use crate::file::regular::{Directory, Entry, Generated, PathOnly, Regular};
 use crate::file::{File, OpenFile};
-use crate::fs::{ALIASES, Body, Device, FileSystem, Ino, Name};
+use crate::fs::{ALIASES, Body, Device, FileSystem, Ino, MountId, Name, Position};
 
 /// How many symbolic links one path may pass.
 const LINKS_MAX: u32 = 40;
@@ -21,6 +21,7 @@ const LINKS_MAX: u32 = 40;
 pub(crate) enum Place {
     Disk {
         ino: Ino,
+        mount: Option<MountId>,
         /// Whether it was reached through [`ALIASES`], and so has its path there.
         is_aliased: bool,
     },
@@ -30,16 +31,24 @@ pub(crate) enum Place {
 
 impl Place {
     pub(crate) const fn on_disk(ino: Ino) -> Self {
-        Self::Disk { ino, is_aliased: false }
+        Self::Disk { ino, mount: None, is_aliased: false }
     }
 
     pub(crate) const fn ino(&self) -> Option<Ino> {
         if let Self::Disk { ino, .. } = self { Some(*ino) } else { None }
     }
 
-    /// An entry of this directory.
-    pub(crate) const fn with(&self, ino: Ino) -> Self {
-        Self::Disk { ino, is_aliased: matches!(self, Self::Disk { is_aliased: true, .. }) }
+    pub(crate) const fn position(&self) -> Option<Position> {
+        if let Self::Disk { ino, mount, .. } = *self { Some(Position { ino, mount }) } else { None }
+    }
+
+    /// A new entry of this directory.
+    pub(crate) fn with(&self, ino: Ino) -> Self {
+        self.moved_to(Position { ino, mount: self.position().and_then(|position| position.mount) })
+    }
+
+    const fn moved_to(&self, Position { ino, mount }: Position) -> Self {
+        Self::Disk { ino, mount, is_aliased: matches!(self, Self::Disk { is_aliased: true, .. }) }
     }
 }
 
@@ -145,8 +154,8 @@ impl Kernel {
 
     fn step_into(&mut self, directory: &Place, name: &[u8]) -> Result<Option<Place>, Errno> {
         require(self.kind(directory) == libc::S_IFDIR, Errno::NOTDIR)?;
-        let (ino, is_aliased) = match directory {
-            Place::Disk { ino, is_aliased } => (*ino, *is_aliased),
+        let (ino, mount, is_aliased) = match directory {
+            Place::Disk { ino, mount, is_aliased } => (*ino, *mount, *is_aliased),
             Place::Generated(path) => return Ok(self.step_into_generated(path, name)),
         };
         self.credentials().check(&self.fs[ino], libc::X_OK)?;
@@ -155,7 +164,7 @@ impl Kernel {
             return Ok(Some(directory.clone()));
         }
         if name == b".." {
-            return Ok(Some(directory.with(self.fs.location(ino).0)));
+            return Ok(Some(directory.moved_to(self.fs.parent_of(Position { ino, mount }).0)));
         }
         let is_alias = |level: &usize| {
             ALIASES[*level].as_bytes() == name
@@ -166,19 +175,19 @@ impl Kernel {
                     .map_or(ino == FileSystem::ROOT, |above| is_aliased && ino == *above)
         };
         if let Some(level) = (0..ALIASES.len()).find(is_alias).filter(|_| self.fs.root.is_none()) {
-            return Ok(Some(Place::Disk { ino: self.fs.aliased[level], is_aliased: true }));
+            return Ok(Some(Place::Disk { ino: self.fs.aliased[level], mount: None, is_aliased: true }));
         }
         if is_aliased {
             self.fs.show_neighbour(ino, name);
         }
-        Ok(self.fs.lookup(ino, name).map(|found| match self.fs[found].body {
+        Ok(self.fs.enter(Position { ino, mount }, name).map(|found| match self.fs[found.ino].body {
             Body::Generated => Place::Generated(format!("/{}", String::from_utf8_lossy(name))),
             Body::File(_)
             | Body::Directory(_)
             | Body::Symlink(_)
             | Body::Device(_)
             | Body::Fifo
-            | Body::Socket => directory.with(found),
+            | Body::Socket => directory.moved_to(found),
         }))
     }
 
@@ -245,14 +254,15 @@ impl Kernel {
         let work = self.fs.aliased[0];
         Place::Disk {
             ino,
+            mount: None,
             is_aliased: self.fs.root.is_none() && work != FileSystem::ROOT && self.fs.is_within(ino, work),
         }
     }
 
     /// The absolute path of a place.
     pub(crate) fn path_of(&self, place: &Place) -> Vec<u8> {
-        let (mut ino, is_aliased) = match place {
-            Place::Disk { ino, is_aliased } => (*ino, *is_aliased),
+        let (mut ino, mut mount, is_aliased) = match place {
+            Place::Disk { ino, mount, is_aliased } => (*ino, *mount, *is_aliased),
             Place::Generated(path) => return path.clone().into_bytes(),
         };
         let mut names: Vec<&[u8]> = Vec::new();
@@ -266,9 +276,9 @@ impl Kernel {
             if ino == FileSystem::ROOT {
                 break;
             }
-            let (parent, name) = self.fs.location(ino);
+            let (parent, name) = self.fs.parent_of(Position { ino, mount });
             names.push(name);
-            ino = parent;
+            Position { ino, mount } = parent;
         }
         names.reverse();
         [b"/", &names.join(&b'/')[..]].concat()
@@ -319,12 +329,23 @@ impl Kernel {
         }
     }
 
+    pub(crate) fn is_read_only(&self, place: &Place) -> bool {
+        place.position().is_some_and(|position| self.fs.is_read_only(position))
+    }
+
+    pub(crate) fn is_same_mount(&self, from: &Place, to: &Place) -> bool {
+        match (from.position(), to.position()) {
+            (Some(from), Some(to)) => self.fs.is_same_mount(from, to),
+            (from, to) => from.is_none() && to.is_none(),
+        }
+    }
+
     /// Fails unless the current process has these permissions, of `R_OK`, `W_OK` and `X_OK`.
     pub(crate) fn check_access(&mut self, place: &Place, wanted: i32) -> Result<(), Errno> {
         if let Some(ino) = place.ino() {
             // Writing to a device, a FIFO or a socket changes no file system.
             if wanted & libc::W_OK != 0 && matches!(self.fs[ino].kind(), libc::S_IFREG | libc::S_IFDIR) {
-                require(!self.fs.is_read_only(ino), Errno::ROFS)?;
+                require(!self.is_read_only(place), Errno::ROFS)?;
             }
             return self.credentials().check(&self.fs[ino], wanted);
         }

@@ -21,7 +21,6 @@ const MOUNTS: &str = "/dev/sda1 / ext4 rw,relatime 0 0\nproc /proc proc rw 0 0\n
 
 const CONSTANTS: &[(&str, &str)] = &[
     ("/proc/filesystems", "\text4\nnodev\tproc\nnodev\ttmpfs\n"),
-    ("/proc/mounts", MOUNTS),
     ("/proc/swaps", "Filename\tType\tSize\tUsed\tPriority\n"),
     ("/proc/sys/fs/file-max", "9223372036854775807\n"),
     ("/proc/sys/fs/nr_open", "1048576\n"),
@@ -42,10 +41,11 @@ const CONSTANTS: &[(&str, &str)] = &[
     ("/sys/devices/system/cpu/possible", "0-1\n"),
     ("/sys/devices/system/cpu/present", "0-1\n"),
 ];
-const OF_MACHINE: [&str; 10] = [
+const OF_MACHINE: [&str; 11] = [
     "/proc/cpuinfo",
     "/proc/loadavg",
     "/proc/meminfo",
+    "/proc/mounts",
     "/proc/net/tcp",
     "/proc/net/tcp6",
     "/proc/stat",
@@ -152,6 +152,7 @@ impl Kernel {
         let Some((pid, _, rest)) = self.subject(path) else {
             let is_below = |known: &str| known.strip_prefix(path).is_some_and(|rest| rest.starts_with('/'));
             return match path {
+                "/proc/mounts" => Some(Node::Link("self/mounts".to_owned())),
                 "/proc/self" => Some(Node::Link(self.current.pid.to_string())),
                 "/proc/thread-self" => {
                     Some(Node::Link(format!("{}/task/{}", self.current.pid, self.current.tid)))

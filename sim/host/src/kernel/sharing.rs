@@ -41,6 +41,16 @@ impl Kernel {
         Attached(self)
     }
 
+    /// A missing source ends the drill without a verdict, because a check would find nothing wrong in an empty directory.
+    pub(crate) fn resolve_shared_mounts(&mut self) {
+        if let Err(path) = self.fs.resolve_shared_mounts() {
+            self.give_up(
+                &format!("does not start: the directory to mount at {} does not exist", path.display()),
+                "Correct its `source` or `subpath` in `shared_volumes`, or add `create = true` there.",
+            );
+        }
+    }
+
     /// Publishes this kernel's locks, and leaves the volumes to the next host. Returns whether some host has to be woken.
     pub(crate) fn detach_volumes(&mut self) -> bool {
         let Some(volumes) = &mut self.fs.volumes else { return false };

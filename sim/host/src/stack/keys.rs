@@ -143,7 +143,7 @@ pub(crate) const KEYS: &[(&str, &str)] = &[
     (
         "shared_volumes",
         "Mounts that several hosts share while they run, such as { \"/media\" = { name = \"media\" } }. Each has a `name` or a local \
-         `source`, and optionally `subpath` and `nocopy`.",
+         `source`, and optionally `subpath` and `nocopy`. The directory must exist when the host starts, unless `create` is true.",
     ),
     ("read_only_paths", "Mount points that are read-only. \"/\" stands for the image's own files."),
     (

@@ -54,7 +54,7 @@ impl Subject {
     fn inode(self, k: &mut Kernel) -> Result<Option<Ino>, Errno> {
         let Some(place) = self.place(k)? else { return Ok(None) };
         let ino = place.ino().ok_or(Errno::PERM)?;
-        require(!k.fs.is_read_only(ino), Errno::ROFS).map(|()| Some(ino))
+        require(!k.is_read_only(&place), Errno::ROFS).map(|()| Some(ino))
     }
 }
 
@@ -93,9 +93,9 @@ pub(super) fn statx(k: &mut Kernel, subject: Subject, into: Addr) -> SysResult {
 pub(super) fn statfs(k: &mut Kernel, subject: Subject, into: Addr) -> SysResult {
     /// `ST_VALID`
     const HAS_FLAGS: u64 = 0x20;
-    let ino = subject.place(k)?.map(|place| place.ino());
-    let is_read_only = ino.flatten().is_some_and(|ino| k.fs.is_read_only(ino));
-    let kind = match ino {
+    let place = subject.place(k)?;
+    let is_read_only = place.as_ref().is_some_and(|place| k.is_read_only(place));
+    let kind = match place.map(|place| place.ino()) {
         Some(Some(ino)) if k.fs[ino].is_volatile => libc::TMPFS_MAGIC,
         Some(Some(_)) => libc::EXT4_SUPER_MAGIC,
         _ => libc::PROC_SUPER_MAGIC,
@@ -221,7 +221,8 @@ pub(super) fn utime(k: &mut Kernel, path: Addr, times: Addr) -> SysResult {
 
 /// The inode and the name of an extended attribute, if the current process has these permissions for it.
 fn attribute(k: &mut Kernel, subject: Subject, name: Addr, wanted: i32) -> Result<(Ino, Vec<u8>), Error> {
-    let ino = subject.place(k)?.and_then(|place| place.ino()).ok_or(Errno::OPNOTSUPP)?;
+    let place = subject.place(k)?.ok_or(Errno::OPNOTSUPP)?;
+    let ino = place.ino().ok_or(Errno::OPNOTSUPP)?;
     let name = k.read_string(name, NAME_MAX + 1)?;
     require((1..=NAME_MAX).contains(&name.len()), Errno::RANGE)?;
     let is_of_linux =
@@ -233,6 +234,7 @@ fn attribute(k: &mut Kernel, subject: Subject, name: Addr, wanted: i32) -> Resul
         if wanted == R_OK { Errno::NODATA } else { Errno::PERM },
     )?;
     k.credentials().check(&k.fs[ino], when(!is_of_linux, wanted))?;
+    require(wanted == R_OK || !k.is_read_only(&place), Errno::ROFS)?;
     Ok((ino, name))
 }
 
@@ -271,7 +273,6 @@ pub(super) fn setxattr(
 ) -> SysResult {
     only(flags, libc::XATTR_CREATE | libc::XATTR_REPLACE)?;
     let (ino, name) = attribute(k, subject, name, W_OK)?;
-    require(!k.fs.is_read_only(ino), Errno::ROFS)?;
     require(value.is_none_or(|(_, length)| length <= XATTR_BYTES_MAX), Errno::TOOBIG)?;
     let value = value.map(|(at, length)| k.read_array::<u8>(at, length as usize)).transpose()?;
     k.fs.note_attributes(ino);

@@ -27,7 +27,7 @@ fn lookup(k: &mut Kernel, (at, path): (Fd, Addr)) -> Result<Lookup, Errno> {
 fn changeable(k: &mut Kernel, directory: &Place) -> Result<Ino, Errno> {
     let ino = directory.ino().ok_or(Errno::ACCESS)?;
     require(k.fs[ino].links > 0, Errno::NOENT)?;
-    require(!k.fs.is_read_only(ino), Errno::ROFS)?;
+    require(!k.is_read_only(directory), Errno::ROFS)?;
     k.credentials().check(&k.fs[ino], W_OK | X_OK)?;
     k.check_write(ino).map(|()| ino)
 }
@@ -171,10 +171,8 @@ pub(super) fn linkat(k: &mut Kernel, old: (Fd, Addr), new: (Fd, Addr), flags: i3
     require(new.found.is_none(), Errno::EXIST)?;
     require(!new.wants_directory, Errno::NOENT)?;
     let parent = changeable(k, &new.parent)?;
-    let ino = old
-        .and_then(|old| old.ino())
-        .filter(|ino| k.fs[*ino].device() == k.fs[parent].device())
-        .ok_or(Errno::XDEV)?;
+    let ino =
+        old.filter(|old| k.is_same_mount(old, &new.parent)).and_then(|old| old.ino()).ok_or(Errno::XDEV)?;
     require(!k.fs[ino].is_directory(), Errno::PERM)?;
     // Only a file of `O_TMPFILE` has never had a name.
     require(k.fs[ino].links > 0 || k.fs[ino].name.is_empty(), Errno::NOENT)?;
@@ -194,7 +192,7 @@ fn removable(k: &mut Kernel, lookup: &Lookup) -> Result<(Ino, Ino), Errno> {
             && (k.fs[*ino].name != lookup.name || k.fs[*ino].is_volatile != k.fs[parent].is_volatile)
     };
     let ino = found.ino().filter(|ino| !is_mounted(ino)).ok_or(Errno::BUSY)?;
-    require(!k.fs.is_mount_point(parent, &lookup.name) && !k.fs.is_read_only(ino), Errno::BUSY)?;
+    require(!k.fs.is_mount_point(parent, &lookup.name) && !k.is_read_only(found), Errno::BUSY)?;
     let is_protected =
         k.fs[parent].permissions & libc::S_ISVTX != 0 && !own.owns(&k.fs[parent]) && !own.owns(&k.fs[ino]);
     require(!is_protected, Errno::PERM).map(|()| (parent, ino))
@@ -232,8 +230,7 @@ pub(super) fn renameat(k: &mut Kernel, old: (Fd, Addr), new: (Fd, Addr), flags: 
     }
     require(matches!(flags, 0 | libc::RENAME_NOREPLACE | libc::RENAME_EXCHANGE), Errno::INVAL)?;
     let (old, new, exchanges) = (lookup(k, old)?, lookup(k, new)?, flags == libc::RENAME_EXCHANGE);
-    let device = |lookup: &Lookup| lookup.parent.ino().map(|ino| k.fs[ino].device());
-    require(device(&old) == device(&new), Errno::XDEV)?;
+    require(k.is_same_mount(&old.parent, &new.parent), Errno::XDEV)?;
     require(!is_dots(&old), Errno::BUSY)?;
     require(!is_dots(&new), if flags == libc::RENAME_NOREPLACE { Errno::EXIST } else { Errno::BUSY })?;
     let is_directory = k.kind(old.found.as_ref().ok_or(Errno::NOENT)?) == S_IFDIR;

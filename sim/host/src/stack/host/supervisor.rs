@@ -283,7 +283,7 @@ impl Host {
                     return false;
                 }
                 if let Some(command) = self.supervisor.prelude.pop_front() {
-                    self.kernel.fs.resolve_shared_mounts();
+                    self.kernel.resolve_shared_mounts();
                     self.add_command(command);
                     return true;
                 }

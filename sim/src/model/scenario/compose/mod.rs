@@ -19,6 +19,7 @@ use self::model::says_what_to_run;
 pub(crate) use self::model::{Choices, Obstacle, Translation};
 pub use self::model::{Composed, Condition, VolumeCopy};
 pub(crate) use self::project::Project;
+pub use self::volumes::canonical_source;
 pub(super) use self::volumes::refuse_unshared;
 use crate::file::{
     Entry, Fields, Key, Kind, Node, Problems, Span, Table, Value, key, need, suggestion, texts,

@@ -51,9 +51,7 @@ pub(super) fn resolve(project: &Project, choices: &Choices<'_>, translation: &mu
     for ((volume, top), group) in groups {
         let is_shared_with_drill = choices.shared.iter().any(|entry| match volume {
             Some(name) => entry.name == Some(name),
-            None => {
-                entry.source.as_ref().is_some_and(|source| source.starts_with(top) || top.starts_with(source))
-            }
+            None => entry.overlaps(top),
         });
         let is_one_host = group.iter().all(|user| user.service == group[0].service && !user.has_replicas);
         let is_private = is_one_host && (group.len() == 1 || group[0].volume.is_none());
@@ -224,11 +222,12 @@ fn share(users: &[&User<'_>], translation: &mut Translation) {
     let mut places = Vec::new();
 
     for user in users {
+        // Docker creates a missing bind source. A subpath has to be prepared outside of Compose, and starts empty like any volume.
         let mount = match &user.volume {
             Some(name) => {
-                json!({ "name": name, "subpath": user.path.to_string_lossy(), "nocopy": user.mount.nocopy })
+                json!({ "name": name, "subpath": user.path.to_string_lossy(), "nocopy": user.mount.nocopy, "create": true })
             }
-            None => json!({ "source": user.path.to_string_lossy() }),
+            None => json!({ "source": user.path.to_string_lossy(), "create": true }),
         };
 
         let keys = translation.services.entry(user.service.to_owned()).or_default();

@@ -85,6 +85,13 @@ pub(super) struct SharedEntry<'t> {
     has_replicas: bool,
 }
 
+impl SharedEntry<'_> {
+    /// Whether its source contains this local path, or is inside it.
+    pub(super) fn overlaps(&self, path: &Path) -> bool {
+        self.source.as_ref().is_some_and(|source| source.starts_with(path) || path.starts_with(source))
+    }
+}
+
 /// Those of all services and clients, and of the driver.
 pub(super) fn shared_entries(sections: &Table) -> Vec<SharedEntry<'_>> {
     fn entries(entry: &Entry) -> &[Entry] {
@@ -104,7 +111,7 @@ pub(super) fn shared_entries(sections: &Table) -> Vec<SharedEntry<'_>> {
         for mount in get(service, "shared_volumes").into_iter().flat_map(entries) {
             found.push(SharedEntry {
                 name: string(mount, "name"),
-                source: string(mount, "source").and_then(|source| Path::new(source).canonicalize().ok()),
+                source: string(mount, "source").map(|source| canonical_source(Path::new(source))),
                 span: mount.node.span,
                 has_replicas: get(service, "replicas").is_some(),
             });
@@ -113,7 +120,7 @@ pub(super) fn shared_entries(sections: &Table) -> Vec<SharedEntry<'_>> {
     found
 }
 
-/// A misspelt name would give a check an empty volume, in which it finds nothing wrong.
+/// A misspelt name or source would give a check an empty volume, in which it finds nothing wrong.
 pub(in crate::model::scenario) fn refuse_unshared(sections: &Table, problems: &mut Problems) {
     let all = shared_entries(sections);
 
@@ -128,6 +135,14 @@ pub(in crate::model::scenario) fn refuse_unshared(sections: &Table, problems: &m
                     "would not be shared",
                 )
                 .help("correct the name, or use `volumes` for a directory of this host alone");
+        }
+
+        if let Some(source) = &entry.source
+            && all.iter().filter(|other| other.overlaps(source)).count() == 1
+        {
+            problems
+                .add(entry.span, format!("nothing else shares the directory {}", source.display()), "would not be shared")
+                .help("correct the path, or add it to `shared_volumes` of the other hosts; `mounts` gives a host its own copy");
         }
     }
 }
@@ -144,9 +159,16 @@ fn bind(path: &Path) -> Source {
         ));
     }
 
-    // Two spellings of one directory have to be equal, even where its last components are missing.
+    Source::Bind(canonical_source(path))
+}
+
+/// Makes two spellings of one local directory equal, even where its last components are missing.
+pub fn canonical_source(path: &Path) -> PathBuf {
+    let absolute = std::path::absolute(path);
+    let path = absolute.as_deref().unwrap_or(path);
+
     let canonical = path
         .ancestors()
         .find_map(|above| Some(above.canonicalize().ok()?.join(path.strip_prefix(above).ok()?)));
-    Source::Bind(canonical.as_deref().unwrap_or(path).components().collect())
+    canonical.as_deref().unwrap_or(path).components().collect()
 }

@@ -22,7 +22,7 @@ pub(crate) use self::keys::{TOP_OF_PROGRAMS, WORKLOADS};
 pub(crate) use self::nodes::{Surroundings, refuse_misplaced_setup};
 pub(crate) use self::read::{read, sections};
 pub(super) use self::write::{source, write_sections};
-pub use super::compose::{Composed, Condition, VolumeCopy};
+pub use super::compose::{Composed, Condition, VolumeCopy, canonical_source};
 use super::words::InvariantRow;
 use crate::file::{Entry, Node, Span, Table, Value};
 use crate::scenario::workload::Workload;
