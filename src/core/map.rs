@@ -194,15 +194,20 @@ impl<K: Ord + Clone, V: Clone> Extend<(K, V)> for SharedMap<K, V> {
         }
         let entries = self.edit();
         entries.extend(more);
-        entries.sort_by(|one, other| one.0.cmp(&other.0));
-        entries.dedup_by(|later, kept| {
-            let is_same = later.0 == kept.0;
-            if is_same {
-                mem::swap(later, kept);
-            }
-            is_same
-        });
+        sort_and_keep_last(entries);
     }
+}
+
+/// Inside `extend`, the whole sort would be compiled again for each type of iterator.
+fn sort_and_keep_last<K: Ord, V>(entries: &mut Vec<(K, V)>) {
+    entries.sort_by(|one, other| one.0.cmp(&other.0));
+    entries.dedup_by(|later, kept| {
+        let is_same = later.0 == kept.0;
+        if is_same {
+            mem::swap(later, kept);
+        }
+        is_same
+    });
 }
 
 impl<K: Ord + Clone, V: Clone> FromIterator<(K, V)> for SharedMap<K, V> {
