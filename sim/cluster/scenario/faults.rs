@@ -87,3 +87,30 @@ pub(crate) fn possible(cluster: &Scenario, has_targets: bool) -> Vec<FaultVerb> 
         .map(|&(name, kind, _)| FaultVerb { name, kind })
         .collect()
 }
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::FAULTS;
+
+    #[test]
+    fn the_manual_lists_each_fault_under_its_kind() {
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/cluster/drills.md");
+        let page = std::fs::read_to_string(path).unwrap();
+        let table = page.lines().skip_while(|line| *line != "| kind | verbs |").skip(2);
+
+        let mut listed = BTreeSet::new();
+        for (kind, verbs) in table.map_while(|row| row.split_once(" | ")) {
+            let kind = kind.split('`').nth(1);
+            listed.extend(verbs.split('`').skip(1).step_by(2).map(|verb| (verb, kind)));
+        }
+
+        let selectable: BTreeSet<_> = FAULTS.iter().map(|&(verb, kind, _)| (verb, kind)).collect();
+        let differences: Vec<_> = selectable.symmetric_difference(&listed).collect();
+        assert!(
+            differences.is_empty(),
+            "update the table of kinds in docs/cluster/drills.md for {differences:?}"
+        );
+    }
+}
