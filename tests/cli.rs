@@ -296,6 +296,7 @@ fn a_drill_that_fails_only_without_a_guard_says_so_when_it_is_shrunk_with_it() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn a_drill_names_the_guards_that_it_needs() {
     let all = |path: &str| firedrill(&["run", path, "--sabotage", "all"]);
     let incident = all("scenarios/gossip/clock-back-restart.toml");

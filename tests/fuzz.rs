@@ -79,6 +79,7 @@ fn what_is_printed_does_not_depend_on_the_number_of_threads() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn a_failure_is_kept_as_a_scenario_that_fails_and_an_artifact_that_replays() {
     let kept = folder("keeps");
     let fuzz =
@@ -263,6 +264,7 @@ fn a_shard_of_a_job_is_read_from_its_variables_or_refused_by_their_names() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn the_reports_of_all_shards_merge_into_the_report_of_the_whole() {
     let folder = folder("merges");
     let fuzz = |shard: &[&str]| {

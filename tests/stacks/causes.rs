@@ -271,6 +271,7 @@ fn a_thread_that_is_stuck_is_shown_whatever_fails() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn every_crash_point_of_a_server_with_built_in_clients_comes_again() {
     if has_python() {
         let stack = store("sound", 1, "");

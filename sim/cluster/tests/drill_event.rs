@@ -85,6 +85,7 @@ fn a_partition_heals_and_the_cluster_settles() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn the_same_seed_gives_the_same_run_and_another_seed_another() {
     let drill = scenario(STORM);
     let with = |seed, wire| {

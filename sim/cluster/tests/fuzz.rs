@@ -31,6 +31,7 @@ fn played(plan: &Plan) -> Report {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn no_drawn_drill_breaks_an_invariant_and_the_report_does_not_tell_how_many_threads_there_were() {
     let seeds = if plays_all() { 400 } else { 100 };
     let alone = played(&Plan { jobs: 1, ..plan(0, seeds) });
@@ -68,6 +69,7 @@ fn a_campaign_that_ends_at_the_first_failure_ends_at_the_same_one_on_any_number_
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn what_is_kept_of_a_failure_is_small_and_replays() {
     for guard in part(["refutation", "late_round_restarts", "left_beats_alive", "silent_converted"]) {
         let campaign = Plan { fail_fast: true, ..without(guard, 0, 2_000) };

@@ -155,6 +155,7 @@ fn rules_that_look_right(page: &str) -> Vec<(Vec<&str>, &str)> {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn every_rule_that_only_looks_right_is_broken_by_its_drills() {
     let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/cluster/issuance.md");
     let page = std::fs::read_to_string(page).expect("the page is there");

@@ -160,6 +160,7 @@ fn refutation() -> (Scenario, RunOptions, Failure) {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn the_same_drill_shrinks_to_the_same_one() {
     let (drill, wants, failure) = refutation();
     let (one, other) = (shrunk(&drill, &wants, &failure), shrunk(&drill, &wants, &failure));
@@ -183,6 +184,7 @@ fn an_incident_of_so_many_nodes_stays_one_where_nodes_are_to_be_kept() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn what_is_minimal_does_not_shrink_further() {
     let (drill, wants, failure) = refutation();
     let once = shrunk(&drill, &wants, &failure);

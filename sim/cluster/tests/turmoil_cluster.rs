@@ -187,6 +187,7 @@ fn a_paused_node_departs_when_it_resumes() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn a_long_pause_with_many_peers_does_not_overflow_the_listener() {
     let mut drill = Drill::with(12, 1, 10, |_| {});
     drill.until_ms(2000);
@@ -264,6 +265,7 @@ fn what_was_held_is_delivered_in_order_when_released() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn many_dials_held_for_long_are_released_at_once() {
     let mut drill = Drill::with(14, 1, 10, |_| {});
     let to_b: Vec<_> = (0..14).filter(|host| *host != 1).map(|host| (HostIx(host), B)).collect();

@@ -147,6 +147,7 @@ fn a_store_that_answers_before_its_log_is_on_disk_loses_what_it_acknowledged() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn a_server_at_the_loopback_address_is_not_there_for_other_hosts() {
     let split = Failure::Invariant("answers_clients".to_owned());
     assert_eq!(play(&store(" --loopback"), 1).failure(), Some(split));

@@ -57,6 +57,7 @@ fn a_client_that_never_ends_fails_unless_a_host_was_left_down() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn shrinking_a_hang_hardly_waits_for_it() {
     static SECONDS: AtomicU64 = AtomicU64::new(0);
     static RUNS: AtomicU64 = AtomicU64::new(0);
@@ -86,6 +87,7 @@ fn shrinking_a_hang_hardly_waits_for_it() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn the_check_that_the_setup_returns_sees_the_end_state() {
     let boots = |steps: &str| {
         drill(|sim| {

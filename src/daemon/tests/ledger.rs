@@ -78,6 +78,7 @@ async fn sqlite_keeps_the_contract() {
 }
 
 #[tokio::test]
+#[ignore = "runs in .ci/run"]
 async fn sqlite_answers_as_memory_does_whatever_is_asked() {
     for seed in 0..6 {
         let file = scratch(&format!("ledger-stream-{seed}")).join("ledger.db");

@@ -226,6 +226,7 @@ fn schedule(seed: u64, forgets: bool) -> LedgerState {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn however_settles_are_crossed_the_ledger_is_exact() {
     let (mut netted, mut replayed, mut rejected) = (0, 0, 0);
     for seed in 0..3_000 {
@@ -247,6 +248,7 @@ fn however_settles_are_crossed_the_ledger_is_exact() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn whatever_the_store_forgets_the_ledger_is_exact_with_what_it_has() {
     for seed in 0..3_000 {
         check_books(&schedule(seed, true));

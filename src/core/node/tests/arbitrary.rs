@@ -90,6 +90,7 @@ proptest! {
     /// keeps its bound. Each run comes to those of members, watermarks and counters for certain. The notes come close
     /// to theirs and no further, since nobody's place among the members is reaped three times while a note lasts.
     #[test]
+    #[ignore = "runs in .ci/run"]
     fn crowds_exceed_no_bound(crowds in proptest::collection::vec(crowd(), 1..16)) {
         let (mut rig, mut met, mut notes) = (Rig::new(), 0, 0);
         rig.hear_b(5);

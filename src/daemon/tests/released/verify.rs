@@ -40,6 +40,7 @@ fn passes_until_altered(store: &Path, url: &str) {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn the_sqlite_file_of_each_release_is_backed_up_unchanged_and_passes_until_it_is_altered() {
     for store in stores_with("store.db") {
         let url = sqlite_copy("verify", &store);

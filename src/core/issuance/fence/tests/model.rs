@@ -364,6 +364,7 @@ fn assert_one_holds(fences: Fences) {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn two_nodes_never_hold_at_one_instant_and_in_a_healthy_network_one_does() {
     assert_one_holds(EQUAL);
 }
