@@ -196,12 +196,92 @@ after_recovery = 'test ! -e /v/bad'"
         assert_has(&from_client(correct).run(1)["violation"], "clean");
     }
     for missing in ["name = 'static', subpath = 'uot'", "source = 'absent/uot'"] {
-        from_client(missing).assert_refused("run stack.toml", "the directory to mount at /v does not exist");
+        from_client(missing).assert_refused("run stack.toml", "c cannot mount /v: ");
+        from_client(missing).assert_refused("run stack.toml", "[client.c] ·");
     }
     for unrelated in ["source = '/no/such/directory'", "source = 'root'"] {
         from_client(unrelated).assert_refused("run stack.toml", "nothing else shares the directory");
     }
     from_client("name = 'static', subpath = 'new', create = true").run(0);
+}
+
+#[test]
+fn a_mount_inside_one_mount_of_a_directory_is_not_in_the_others() {
+    if !has_busybox() {
+        return;
+    }
+
+    let script =
+        "mkdir -p /c/in; touch /a/in/a /a/only/a /b/in/b /c/in/c; echo = $(find /a /b /c -type f); sleep 100";
+    let mounts = ["/a", "/b", "/c"].map(|target| volume(target, false)[0].clone());
+    let services =
+        json!({ "a": service(script, json!({ "volumes": mounts, "tmpfs": ["/a/in", "/a/only", "/b/in"] })) });
+
+    let run = stack(&services, "[[step]]\nat = '1s'\nrestart = 'a'").run(0);
+    assert_eq!(printed(&run), [0, 1].map(|second| format!("{second} a /a/in/a /a/only/a /b/in/b /c/in/c")));
+}
+
+#[test]
+fn each_start_creates_a_working_directory_that_was_removed() {
+    if !has_busybox() {
+        return;
+    }
+
+    let job = |top: &str| {
+        service(
+            &format!("touch file; echo = $(pwd -P); cd /; rm -r {top}/job; sync; sleep 100"),
+            json!({ "volumes": volume("/v", false), "tmpfs": ["/t"], "working_dir": format!("{top}/job/in") }),
+        )
+    };
+    let services = json!({ "a": job("/app"), "b": job("/v"), "c": job("/t") });
+
+    let run = stack(&services, "[[step]]\nat = '1s'\nrestart = ['a', 'b', 'c']").run(0);
+    assert_eq!(printed(&run)[3..], ["1 a /app/job/in", "1 b /v/job/in", "1 c /t/job/in"]);
+}
+
+#[test]
+fn a_missing_subpath_of_compose_is_refused_unless_no_service_can_create_it() {
+    if !has_busybox() {
+        return;
+    }
+
+    let mut part = volume("/v", false);
+    part[0]["volume"] = json!({ "subpath": "out" });
+    let of_part = service("sleep 100", json!({ "volumes": part }));
+    let of_whole = service("sleep 100", json!({ "volumes": volume("/v", false) }));
+
+    stack(&json!({ "a": of_whole, "b": of_part }), "")
+        .assert_refused("run stack.toml", "b cannot mount /v: out in the volume `static` does not exist");
+    assert_has(
+        &stack(&json!({ "a": of_part, "b": of_part }), "").run(0)["basis"],
+        "no service can create the subpath out",
+    );
+}
+
+#[test]
+fn mounts_that_are_copies_or_match_nothing_get_a_warning() {
+    if !has_busybox() {
+        return;
+    }
+
+    let with_mounts = |mounts: Value| service("sleep 100", json!({ "volumes": mounts }));
+    let services = json!({
+        "a": with_mounts(json!([bind("root/etc", "/v")])),
+        "b": with_mounts(json!([bind("root/etc", "/v")])),
+        "twice": with_mounts(json!([bind("root/run", "/one"), bind("root/run", "/two")])),
+        "nested": with_mounts(json!([bind("root/app", "/v"), bind("root/app/modules", "/v/modules")])),
+    });
+    let client = "[client.c]
+image = 'image.tar'
+program = 'sleep 1'
+mounts = { '/copy' = 'root/etc', '/fine' = 'root/bin' }
+read_only_paths = ['/fine', '/cpy']";
+
+    let basis = &stack(&services, client).run(0)["basis"];
+    for warning in ["/copy of `c` is a copy", "of `c` has /cpy", "/one and /two of `twice` overlap"] {
+        assert_has(basis, warning);
+    }
+    assert!(!["/fine", "`nested`"].iter().any(|harmless| basis.to_string().contains(harmless)), "{basis}");
 }
 
 #[test]

@@ -4,7 +4,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
 use super::base::age;
-use super::{Body, Data, Device, Directory, FileSystem, Ino, Inode, Position};
+use super::{Body, Data, Device, Directory, FileSystem, Ino, Inode, Pin, Position};
 use crate::net::dns;
 
 /// The user and the group that programs run as, unless the drill asks for root.
@@ -127,8 +127,8 @@ impl FileSystem {
     }
 
     pub(super) fn mount_tmpfs(&mut self, path: &Path, directory: Directory, permissions: u32) {
-        let (Position { ino: parent, .. }, name) = self.mount_point(path);
-        if let Some(old) = self.lookup(parent, &name).filter(|old| self[*old].is_volatile) {
+        let (parent, name) = self.mount_point(path);
+        if let Some(old) = self.enter(parent, &name).map(|old| old.ino).filter(|old| self[*old].is_volatile) {
             let names: Vec<_> =
                 self.directory(old).into_iter().flat_map(|old| old.entries.keys().cloned()).collect();
             names.iter().for_each(|name| _ = self.set_entry(old, name, None));
@@ -160,10 +160,15 @@ impl FileSystem {
 
     fn install(&mut self, path: &Path, body: Body, permissions: u32) -> Ino {
         let parent = self.make_directories(path.parent().unwrap_or(path));
-        self.install_in(parent, path.file_name().unwrap_or_default().as_bytes(), body, permissions)
+        self.install_in(
+            Position::of(parent),
+            path.file_name().unwrap_or_default().as_bytes(),
+            body,
+            permissions,
+        )
     }
 
-    pub(super) fn install_in(&mut self, parent: Ino, name: &[u8], body: Body, permissions: u32) -> Ino {
+    pub(super) fn install_in(&mut self, parent: Position, name: &[u8], body: Body, permissions: u32) -> Ino {
         let pin = self.add(Inode::new(body, permissions, (self.owner, self.owner), age()));
         self.place(parent, name, pin.ino());
         pin.ino()
@@ -171,14 +176,19 @@ impl FileSystem {
 
     /// Makes a directory on the device of its parent.
     pub(super) fn make_directory(&mut self, parent: Ino, name: &[u8]) -> Ino {
+        let pin = self.new_directory(parent);
+        self.set_entry(parent, name, Some(pin.ino()));
+        pin.ino()
+    }
+
+    /// An empty directory that can be linked into `parent`.
+    pub(super) fn new_directory(&mut self, parent: Ino) -> Pin {
         let mut inode =
             Inode::new(Body::Directory(Directory::default()), 0o755, (self.owner, self.owner), age());
         inode.volume = self[parent].volume;
         inode.is_owned_by_all = self[parent].is_owned_by_all;
 
-        let pin = self.add(inode);
-        self.set_entry(parent, name, Some(pin.ino()));
-        pin.ino()
+        self.add(inode)
     }
 
     /// The directory with a path, which is absolute or from the working directory. What is missing is made.

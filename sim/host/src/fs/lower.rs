@@ -9,12 +9,12 @@ use firedrill_image::{Image, Kind, NodeId};
 use super::base::{self, RealFile, age};
 use super::inode::Lower;
 use super::temporary::is_temporary;
-use super::{Body, Data, Device, Directory, FileSystem, Ino, Inode, Name, Pin};
+use super::{Body, Data, Device, Directory, FileSystem, Ino, Inode, Name, Pin, Position};
 use crate::abi::{Nanos, SECOND};
 
 impl FileSystem {
     pub(crate) fn lookup(&mut self, parent: Ino, name: &[u8]) -> Option<Ino> {
-        self.mounts.get(parent, name).or_else(|| self.lookup_unmounted(parent, name))
+        self.mounts.get(Position::of(parent), name).or_else(|| self.lookup_unmounted(parent, name))
     }
 
     /// Ignores the mount table.

@@ -286,7 +286,11 @@ impl FileSystem {
 
     /// Moves an entry over another, or exchanges the two. Both were looked up.
     pub(crate) fn rename(&mut self, from: (Ino, &[u8]), to: (Ino, &[u8]), exchanges: bool) {
-        let (Some(moved), replaced) = (self.lookup(from.0, from.1), self.lookup(to.0, to.1)) else { return };
+        let (Some(moved), replaced) =
+            (self.lookup_unmounted(from.0, from.1), self.lookup_unmounted(to.0, to.1))
+        else {
+            return;
+        };
         let (old, new) = (shown(from.1), shown(to.1));
         let told =
             if exchanges { format!("exchanged {old} and {new}") } else { format!("renamed {old} to {new}") };

@@ -2,8 +2,6 @@
 //!
 //! Most mounts are ordinary directory entries. The mount table has those that cross between the container's disk and a
 //! [shared volume](super::shared), which other containers must not see.
-//!
-//! Absent: a table for each mount. If a container mounts a shared directory twice, what it mounts inside appears in both.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::ffi::OsStrExt;
@@ -14,13 +12,13 @@ use firedrill_image::{Image, NodeId};
 use super::inode::Lower;
 use super::lower::inode_of;
 use super::position::VolumeMount;
-use super::{Body, Directory, FileSystem, Ino, Name, Pin, Position};
-use crate::container::{Root, Volume};
+use super::{Body, Directory, FileSystem, Ino, MountId, Name, Pin, Position};
+use crate::container::{Root, SharedMount, Volume};
 
 #[derive(Default)]
 pub(super) struct Mounts {
     /// What is mounted in each directory. These entries hide those of the directory itself.
-    table: BTreeMap<Ino, BTreeMap<Name, Pin>>,
+    table: BTreeMap<Ino, BTreeMap<Name, Vec<Mounted>>>,
     /// The mounts of shared volumes, oldest first. Those that were replaced stay, because open files may refer to them.
     pub(super) of_volumes: Vec<VolumeMount>,
     /// One mount point for the root of each shared mount, to name an inode whose path is unknown.
@@ -33,9 +31,18 @@ pub(super) struct Mounts {
     pub(super) to_populate: Vec<(Ino, NodeId)>,
 }
 
+/// An entry of the mount table.
+struct Mounted {
+    root: Pin,
+    /// The one mount of a shared directory that has this entry. `None` if all have it.
+    outer: Option<MountId>,
+}
+
 impl Mounts {
-    pub(super) fn get(&self, parent: Ino, name: &[u8]) -> Option<Ino> {
-        self.table.get(&parent)?.get(name).map(Pin::ino)
+    /// The latest mount at a name. A position without a mount stands for all mounts of its directory.
+    pub(super) fn get(&self, parent: Position, name: &[u8]) -> Option<Ino> {
+        let mut candidates = self.table.get(&parent.ino)?.get(name)?.iter();
+        candidates.rfind(|mounted| parent.may_be_in(mounted.outer)).map(|mounted| mounted.root.ino())
     }
 
     /// The known entries of a directory as this container sees them, in the order of their names.
@@ -44,7 +51,9 @@ impl Mounts {
         let Some(mounted) = self.table.get(&ino) else { return own.collect() };
 
         let mut all: BTreeMap<Name, Ino> = own.collect();
-        all.extend(mounted.iter().map(|(name, pin)| (name.clone(), pin.ino())));
+        all.extend(
+            mounted.iter().filter_map(|(name, stacked)| Some((name.clone(), stacked.last()?.root.ino()))),
+        );
         all.into_iter().collect()
     }
 }
@@ -92,19 +101,39 @@ impl FileSystem {
 
     /// Docker resolves the source of each mount when a container starts, and another one may have created or replaced it.
     ///
-    /// Fails with the mount point of a source that is missing.
-    pub(crate) fn resolve_shared_mounts(&mut self) -> Result<(), PathBuf> {
+    /// Fails with the mount point and the mount whose source is missing.
+    pub(crate) fn resolve_shared_mounts(&mut self) -> Result<(), (PathBuf, SharedMount)> {
         let Some(root) = self.sharing_host.and_then(|_| self.root.clone()) else { return Ok(()) };
         debug_assert!(self.volumes.is_some(), "a running host has its volumes attached");
 
         for (path, mount) in &root.shared {
-            let ino = self.open_volume(mount).ok_or_else(|| path.clone())?;
+            let ino = self.open_volume(mount).ok_or_else(|| (path.clone(), mount.clone()))?;
             if self.find(path) != Some(ino) {
                 self.replace_mount(path, &root, |fs| fs.mount_at(path, ino));
                 self.aliased[0] = self.make_directories(&root.working_dir);
             }
         }
         Ok(())
+    }
+
+    /// Docker creates a missing working directory at each start. `None` if something else is in its way.
+    pub(crate) fn restore_working_dir(&mut self) -> Option<()> {
+        let working_dir = self.root.as_ref()?.working_dir.clone();
+        let missing: Vec<&Path> =
+            working_dir.ancestors().take_while(|path| self.find(path).is_none()).collect();
+
+        for path in missing.into_iter().rev() {
+            let parent = self.find(path.parent()?)?;
+            let name = path.file_name()?.as_bytes();
+            if !self[parent].is_directory() || self.lookup(parent, name).is_some() {
+                return None;
+            }
+
+            // This goes through the journal, so that a power loss undoes it in order with the removal of the old directory.
+            let directory = self.new_directory(parent);
+            self.link(parent, name, directory.ino());
+        }
+        Some(())
     }
 
     /// The lines of `/proc/mounts` for shared volumes.
@@ -166,14 +195,14 @@ impl FileSystem {
             self.mount_at(path, pin.ino());
         } else {
             let (parent, name) = self.mount_point(path);
-            self.install_in(parent.ino, &name, Body::Directory(Directory::default()), 0o755);
+            self.install_in(parent, &name, Body::Directory(Directory::default()), 0o755);
         }
         Some(())
     }
 
     fn mount_at(&mut self, path: &Path, ino: Ino) {
         let (parent, name) = self.mount_point(path);
-        self.place(parent.ino, &name, ino);
+        self.place(parent, &name, ino);
 
         if ino.is_shared() {
             self.mounts.of_volumes.push(VolumeMount {
@@ -191,7 +220,8 @@ impl FileSystem {
     }
 
     /// Shows an inode under a name, to this host alone.
-    pub(super) fn place(&mut self, parent: Ino, name: &[u8], ino: Ino) {
+    pub(super) fn place(&mut self, directory: Position, name: &[u8], ino: Ino) {
+        let parent = directory.ino;
         if !ino.is_shared() && !parent.is_shared() && !self.is_mount_point(parent, name) {
             self.set_entry(parent, name, Some(ino));
             return;
@@ -206,12 +236,14 @@ impl FileSystem {
             self.mounts.locations.insert(ino, (parent, name.to_vec()));
         }
 
-        let pin = self[ino].pin();
-        self.mounts.table.entry(parent).or_default().insert(name.to_vec(), pin);
+        let root = self[ino].pin();
+        let stacked = self.mounts.table.entry(parent).or_default().entry(name.to_vec()).or_default();
+        stacked.retain(|older| !directory.may_be_in(older.outer));
+        stacked.push(Mounted { root, outer: directory.mount });
     }
 
     pub(crate) fn is_mount_point(&self, parent: Ino, name: &[u8]) -> bool {
-        self.mounts.get(parent, name).is_some()
+        self.mounts.get(Position::of(parent), name).is_some()
     }
 
     /// The directory and the name under which this host has an inode.

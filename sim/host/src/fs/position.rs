@@ -23,6 +23,11 @@ impl Position {
     pub(crate) const fn of(ino: Ino) -> Self {
         Self { ino, mount: None }
     }
+
+    /// False only for a shared inode that is known to be reached through another mount.
+    pub(super) fn may_be_in(self, mount: Option<MountId>) -> bool {
+        !self.ino.is_shared() || self.mount.zip(mount).is_none_or(|(own, other)| own == other)
+    }
 }
 
 /// One mount of a shared volume, or of a part of it.
@@ -39,14 +44,14 @@ pub(super) struct VolumeMount {
 impl FileSystem {
     /// Looks up a name in a directory, and enters the mount at that name if there is one.
     pub(crate) fn enter(&mut self, directory: Position, name: &[u8]) -> Option<Position> {
-        let ino = self.lookup(directory.ino, name)?;
+        let Some(ino) = self.mounts.get(directory, name) else {
+            return Some(Position { ino: self.lookup_unmounted(directory.ino, name)?, ..directory });
+        };
 
-        // A directory that is mounted on itself remains an ordinary entry in the other mounts of its parent.
-        let is_ordinary_entry = directory.ino.is_shared() && self[ino].parent == directory.ino;
         let entered = self.mounts.of_volumes.iter().rposition(|mount| {
             let is_here =
                 mount.root.ino() == ino && mount.parent.ino() == directory.ino && mount.name == name;
-            is_here && (mount.outer == directory.mount || !is_ordinary_entry)
+            is_here && directory.may_be_in(mount.outer)
         });
 
         Some(Position { ino, mount: entered.map(MountId).or(directory.mount) })

@@ -47,20 +47,20 @@ impl FileSystem {
     pub(crate) fn mount_tree(&mut self, path: &Path, tree: &Tree) {
         let Some(root) = self.root.clone() else { return };
         self.replace_mount(path, &root, |fs| {
-            let (Position { ino: parent, .. }, name) = fs.mount_point(path);
+            let (parent, name) = fs.mount_point(path);
             fs.add_tree(parent, &name, tree);
         });
         self.aliased[0] = self.find(&root.working_dir).unwrap_or(self.aliased[0]);
     }
 
-    fn add_tree(&mut self, parent: Ino, name: &[u8], tree: &Tree) {
+    fn add_tree(&mut self, parent: Position, name: &[u8], tree: &Tree) {
         let pin = self.add(Inode::new(tree.body.clone(), tree.permissions, tree.owner, tree.mtime));
         self[pin.ino()].is_owned_by_all = tree.is_owned_by_all;
         self.place(parent, name, pin.ino());
 
         for (name, child) in &tree.children {
             match child {
-                Some(child) => self.add_tree(pin.ino(), name, child),
+                Some(child) => self.add_tree(Position::of(pin.ino()), name, child),
                 None => _ = self.set_entry(pin.ino(), name, None),
             }
         }

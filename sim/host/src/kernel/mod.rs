@@ -304,6 +304,7 @@ impl Kernel {
         self.strikes.started_without_names = self.faults.of(Ailment::NoNames).map(|_| self.clock.now());
         self.outbox.captured.push(Captured::Started);
         self.resolve_shared_mounts();
+        self.fs.restore_working_dir();
         let started = self.start_first_process(launch);
         if self.fs.root.as_ref() != self.container.as_ref().map(|container| &container.root) {
             self.give_up(

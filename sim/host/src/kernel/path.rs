@@ -356,6 +356,13 @@ impl Kernel {
         let mut places = vec![(b".".to_vec(), directory.clone())];
         places.extend(self.step_into(directory, b"..").ok().flatten().map(|parent| (b"..".to_vec(), parent)));
         match directory {
+            // The list includes what is mounted inside other mounts of this directory.
+            &Place::Disk { ino, mount, .. } if ino.is_shared() => {
+                for (name, _) in self.fs.list(ino) {
+                    let found = self.fs.enter(Position { ino, mount }, &name);
+                    places.extend(found.map(|found| (name, directory.moved_to(found))));
+                }
+            }
             Place::Disk { ino, .. } => {
                 places.extend(self.fs.list(*ino).into_iter().map(|(name, ino)| (name, Place::on_disk(ino))))
             }

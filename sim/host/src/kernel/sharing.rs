@@ -9,6 +9,7 @@ use rustix::io::Errno;
 
 use super::{Captured, Channel, Kernel};
 use crate::abi::{ANY, Pid};
+use crate::container::Volume;
 use crate::fs::locks::Lock;
 use crate::fs::{Ino, KernelState};
 
@@ -43,12 +44,17 @@ impl Kernel {
 
     /// A missing source ends the drill without a verdict, because a check would find nothing wrong in an empty directory.
     pub(crate) fn resolve_shared_mounts(&mut self) {
-        if let Err(path) = self.fs.resolve_shared_mounts() {
-            self.give_up(
-                &format!("does not start: the directory to mount at {} does not exist", path.display()),
-                "Correct its `source` or `subpath` in `shared_volumes`, or add `create = true` there.",
-            );
-        }
+        let Err((path, mount)) = self.fs.resolve_shared_mounts() else { return };
+
+        let source = match &mount.volume {
+            Volume::Name(name) => format!("{} in the volume `{name}`", mount.subpath.display()),
+            Volume::Machine => format!("/{}", mount.subpath.display()),
+        };
+        self.give_up(
+            &format!("cannot mount {}: {source} does not exist", path.display()),
+            "Correct the `source` or `subpath`, or create it in a service that starts earlier. An entry of `shared_volumes` can also \
+             have `create = true`.",
+        );
     }
 
     /// Publishes this kernel's locks, and leaves the volumes to the next host. Returns whether some host has to be woken.

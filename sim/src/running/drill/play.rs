@@ -279,9 +279,15 @@ fn no_outcome(scenario: &DrillSpec, seed: u64, lack: &BrokenRule) -> Report {
         "Does it do without? Then say why in the file, and the drill counts:\n  [oracles.off]\n  {} = \"it works without that\"",
         lack.oracle
     );
+    let own_table = scenario.stack.as_ref().zip(lack.culprit).and_then(|(stack, host)| stack.span_of(host));
+
     let mut problems = Problems::default();
     problems
-        .add(scenario.config.span, format!("with seed {seed}, at {at}: {what}"), "configured here")
+        .add(
+            own_table.unwrap_or(scenario.config.span),
+            format!("with seed {seed}, at {at}: {what}"),
+            "configured here",
+        )
         .help(if to_do.is_empty() { off } else { format!("{to_do}\n{off}") });
     let report = problems.finish::<()>(&scenario.files, None);
     report.expect_err("there is a problem").after_a_run()

@@ -20,7 +20,7 @@ pub(crate) use self::model::{Choices, Obstacle, Translation};
 pub use self::model::{Composed, Condition, VolumeCopy};
 pub(crate) use self::project::Project;
 pub use self::volumes::canonical_source;
-pub(super) use self::volumes::refuse_unshared;
+pub(super) use self::volumes::{mount_warnings, refuse_unshared};
 use crate::file::{
     Entry, Fields, Key, Kind, Node, Problems, Span, Table, Value, key, need, suggestion, texts,
 };

@@ -58,7 +58,37 @@ pub(super) fn resolve(project: &Project, choices: &Choices<'_>, translation: &mu
         let is_constant = group.iter().all(|user| user.mount.is_read_only && user.volume.is_none());
 
         if is_shared_with_drill || !is_private && !is_constant && !hand_over(&group, translation) {
-            share(&group, translation);
+            share(&group, top, translation);
+        } else if is_private && !is_constant {
+            warn_of_copies(&group, translation);
+        }
+
+        if let Some(name) = volume
+            && !top.as_os_str().is_empty()
+        {
+            translation.composed.warnings.push(format!(
+                "no service can create the subpath {} of the volume `{name}`, so that is an empty directory",
+                top.display()
+            ));
+        }
+    }
+}
+
+/// The bind mounts of a single host are copies on its own disk. That shows only if one file has two paths.
+fn warn_of_copies(users: &[&User<'_>], translation: &mut Translation) {
+    for outer in users {
+        for inner in users {
+            let Ok(below) = inner.path.strip_prefix(&outer.path) else { continue };
+            let second_path = Path::new(outer.mount.target).join(below);
+
+            if second_path != Path::new(inner.mount.target) {
+                translation.composed.warnings.push(format!(
+                    "{} and {} of `{}` overlap, but are separate copies; list both in its `shared_volumes` if one has to show \
+                     changes to the other",
+                    outer.mount.target, inner.mount.target, outer.service
+                ));
+                return;
+            }
         }
     }
 }
@@ -218,14 +248,14 @@ fn add_copy(writer: &User<'_>, reader: &User<'_>, translation: &mut Translation)
     });
 }
 
-fn share(users: &[&User<'_>], translation: &mut Translation) {
+fn share(users: &[&User<'_>], top: &Path, translation: &mut Translation) {
     let mut places = Vec::new();
 
     for user in users {
-        // Docker creates a missing bind source. A subpath has to be prepared outside of Compose, and starts empty like any volume.
+        // Docker creates a missing bind source, but refuses a missing subpath. The outermost one can only be prepared outside of Compose.
         let mount = match &user.volume {
             Some(name) => {
-                json!({ "name": name, "subpath": user.path.to_string_lossy(), "nocopy": user.mount.nocopy, "create": true })
+                json!({ "name": name, "subpath": user.path.to_string_lossy(), "nocopy": user.mount.nocopy, "create": user.path == top })
             }
             None => json!({ "source": user.path.to_string_lossy(), "create": true }),
         };

@@ -92,22 +92,28 @@ impl SharedEntry<'_> {
     }
 }
 
+fn entries(entry: &Entry) -> &[Entry] {
+    if let Value::Table(table) = &entry.node.value { &table.entries } else { &[] }
+}
+
+fn get<'t>(entry: &'t Entry, key: &str) -> Option<&'t Entry> {
+    entries(entry).iter().find(|inner| inner.key == key)
+}
+
+fn string<'t>(entry: &'t Entry, key: &str) -> Option<&'t str> {
+    if let Value::Text(text) = &get(entry, key)?.node.value { Some(text) } else { None }
+}
+
+/// The tables of all services and clients, and of the driver.
+fn hosts(sections: &Table) -> impl Iterator<Item = &Entry> {
+    let named = ["service", "client"].into_iter().filter_map(|key| sections.get(key)).flat_map(entries);
+    named.chain(sections.get("driver"))
+}
+
 /// Those of all services and clients, and of the driver.
 pub(super) fn shared_entries(sections: &Table) -> Vec<SharedEntry<'_>> {
-    fn entries(entry: &Entry) -> &[Entry] {
-        if let Value::Table(table) = &entry.node.value { &table.entries } else { &[] }
-    }
-    fn get<'t>(entry: &'t Entry, key: &str) -> Option<&'t Entry> {
-        entries(entry).iter().find(|inner| inner.key == key)
-    }
-    fn string<'t>(entry: &'t Entry, key: &str) -> Option<&'t str> {
-        if let Value::Text(text) = &get(entry, key)?.node.value { Some(text) } else { None }
-    }
-
-    let named = ["service", "client"].into_iter().filter_map(|key| sections.get(key)).flat_map(entries);
-
     let mut found = Vec::new();
-    for service in named.chain(sections.get("driver")) {
+    for service in hosts(sections) {
         for mount in get(service, "shared_volumes").into_iter().flat_map(entries) {
             found.push(SharedEntry {
                 name: string(mount, "name"),
@@ -145,6 +151,52 @@ pub(in crate::model::scenario) fn refuse_unshared(sections: &Table, problems: &m
                 .help("correct the path, or add it to `shared_volumes` of the other hosts; `mounts` gives a host its own copy");
         }
     }
+}
+
+/// Warnings about mounts in the drill file that probably do not do what its author expects. `expanded` also has those of Compose.
+pub(in crate::model::scenario) fn mount_warnings(written: &Table, expanded: &Table) -> Vec<String> {
+    let shared = shared_entries(expanded);
+    let mut warnings = Vec::new();
+
+    for host in hosts(written) {
+        let name = &host.key;
+        for mount in get(host, "mounts").into_iter().flat_map(entries) {
+            let Value::Text(source) = &mount.node.value else { continue };
+            if shared.iter().any(|entry| entry.overlaps(&canonical_source(Path::new(source)))) {
+                warnings.push(format!(
+                    "{} of `{name}` is a copy, without what other hosts write in {source}; to see that, use `shared_volumes` \
+                     instead of `mounts`",
+                    mount.key
+                ));
+            }
+        }
+
+        let complete = hosts(expanded).find(|other| other.key == *name).unwrap_or(host);
+        let mount_points =
+            ["mounts", "shared_volumes", "volumes", "tmpfs"].map(|key| paths(complete, key)).concat();
+        for path in paths(host, "read_only_paths") {
+            if path != Path::new("/") && !mount_points.contains(&path) {
+                warnings.push(format!(
+                    "`read_only_paths` of `{name}` has {}, where the drill mounts nothing; check its spelling",
+                    path.display()
+                ));
+            }
+        }
+    }
+    warnings
+}
+
+/// The paths in the container that a key of a host has, as a list or as the keys of a table.
+fn paths<'t>(host: &'t Entry, key: &str) -> Vec<&'t Path> {
+    let Some(entry) = get(host, key) else { return Vec::new() };
+    let Value::List(items) = &entry.node.value else {
+        return entries(entry).iter().map(|mount| Path::new(&mount.key)).collect();
+    };
+
+    items
+        .iter()
+        .filter_map(|item| if let Value::Text(text) = &item.value { Some(Path::new(text)) } else { None })
+        .collect()
 }
 
 fn bind(path: &Path) -> Source {

@@ -196,6 +196,16 @@ pub(crate) struct Offered {
 }
 
 impl Stack {
+    /// Where the file has the table of this host's service or client. A service of Compose may have none.
+    pub(crate) fn span_of(&self, host: HostIx) -> Option<Span> {
+        let service = self.services.iter().find(|service| service.hosts.contains(&host))?;
+
+        ["service", "client"].into_iter().find_map(|section| {
+            let Value::Table(named) = &self.sections.get(section)?.node.value else { return None };
+            named.get(&service.name).map(|entry| entry.key_span)
+        })
+    }
+
     /// The service, client or driver that a host belongs to.
     pub fn service_of(&self, host: HostIx) -> Option<&Service> {
         self.services.iter().find(|service| service.hosts.contains(&host))

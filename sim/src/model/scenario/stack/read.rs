@@ -27,6 +27,7 @@ pub(crate) fn read(sections: &Table, file: Surroundings<'_>, problems: &mut Prob
     let Some(composed) = compose::expand(&mut expanded, problems) else { return stack };
     stack.composed = composed;
     compose::refuse_unshared(&expanded, problems);
+    stack.composed.warnings.extend(compose::mount_warnings(sections, &expanded));
     super::defaults::expand(&mut expanded, problems);
 
     let top = Fields::open(&expanded, STACK_TOP, "a stack", sections.span, problems);
