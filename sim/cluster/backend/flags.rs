@@ -53,7 +53,7 @@ pub(super) fn extend(cli: Command) -> Command {
     let engine = flag(
         "engine",
         "ENGINE",
-        "The simulator to use [default: as set in the scenario or artifact, else event]",
+        "The simulator to use [default: as set in the scenario or artifact, else turmoil if a step needs it, else event]",
     )
     .value_parser(choice(&ENGINES, None));
     let wire = "How the event engine carries messages [default: as in the artifact; else full if the scenario needs bytes; else fast]";
@@ -77,7 +77,7 @@ pub(super) fn extend(cli: Command) -> Command {
             command.args([engine.clone(), wire.clone(), one])
         }
         "validate" => command.arg(
-            engine.clone().help("Check against what this engine can do [default: the file's, else event]"),
+            engine.clone().help("Check against what this engine can do [default: as for `run`]"),
         ),
         "fuzz" => with_examples(command, FUZZ).args([
             flag(

@@ -12,7 +12,7 @@ use firedrill::file::Span;
 use firedrill::page::{Drawing, Legend};
 use firedrill::record::basis::Basis;
 use firedrill::record::{BrokenRule, Expectation, Record};
-use firedrill::scenario::{Classifier, Demands, FaultSet, Variant};
+use firedrill::scenario::{CHECKED, Classifier, Demands, FaultSet, Variant};
 use firedrill::shrink::script::Scripted as _;
 use firedrill::stop::Stop;
 use firedrill::terminal;
@@ -27,15 +27,17 @@ use crate::outcome::{Failure, Outcome};
 use crate::report::kinds::LEGEND;
 use crate::report::page::{self, About};
 use crate::report::trace::Trace;
+use crate::scenario::model::Step;
 use crate::scenario::unobserved::{needs_whole_node, unused_currency};
-use crate::scenario::{Document, LoadOptions, Scenario, faults};
+use crate::scenario::{Document, LoadOptions, NamedEngine, Scenario, faults};
 use crate::shrink::{self, Origin, ShrinkError, ShrinkLimits};
 use crate::why::Failing;
 use crate::{explain, report};
+use firedrill::verdict::Waivers;
 
 /// The names that a scenario may turn off.
-const ORACLES: [&str; RULES.len()] = {
-    let (mut names, mut index) = ([""; RULES.len()], 0);
+const ORACLES: [&str; RULES.len() + 1] = {
+    let (mut names, mut index) = ([CHECKED.name; RULES.len() + 1], 0);
     while index < RULES.len() {
         names[index] = RULES[index].name;
         index += 1;
@@ -60,7 +62,7 @@ const fn input_cost_us(engine: EngineKind) -> u64 {
     }
 }
 
-/// Reads and checks a scenario, and returns how it runs: as the flags say, else as it was `recorded`, else as the file says.
+/// Reads and checks a scenario, and returns how it runs: as the flags say, else as it was `recorded`, else as the file says or needs.
 pub(super) fn read(
     source: &Source,
     settings: &Settings,
@@ -73,13 +75,25 @@ pub(super) fn read(
 
     // The event engine with an unspecified wire can express everything.
     let general = read(EngineKind::Event, None);
+    let is_by_file = recorded.is_none() && !settings.contains_key("engine");
+
+    // `--wire` names the event engine, too. A file that turmoil cannot play stays there, and its verdict says what was left out.
+    if let Ok(Document { engine: None, scenario, .. }) = &general
+        && is_by_file
+        && !settings.contains_key("wire")
+        && scenario.steps.iter().any(|step| needs_whole_node(step).is_some())
+        && let Ok(document) = read(EngineKind::Turmoil, None)
+    {
+        let options = RunOptions { engine: EngineKind::Turmoil, ..RunOptions::default() };
+        let engine = Some(NamedEngine { kind: EngineKind::Turmoil, tick_ms: None });
+        return Ok((Document { engine, ..document }, flags::options(settings, options)));
+    }
+
     let mut own = RunOptions::default();
     if let Ok(Document { engine: Some(named), .. }) = &general {
         own.engine = named.kind;
         own.tick_ms = named.tick_ms.unwrap_or(own.tick_ms);
     }
-
-    let is_by_file = recorded.is_none() && !settings.contains_key("engine");
     let options = flags::options(settings, recorded.unwrap_or(own));
     let document = match (options.engine, options.wire) {
         (EngineKind::Event, None) => general.map_err(Halt::Invalid),
@@ -267,6 +281,7 @@ pub(crate) fn record(scenario: &Scenario, run: &Outcome) -> Record {
     }
 
     let hosts: Vec<&str> = scenario.hosts.iter().map(|host| host.name.as_str()).collect();
+    record.basis.judge_missed(&Waivers { off: Some(&scenario.oracles_off), ..Waivers::default() });
     record.identity = record.identify(&hosts);
     record
 }
@@ -297,11 +312,20 @@ fn basis(scenario: &Scenario, run: &Outcome) -> Basis {
     }
 
     if run.engine != "turmoil" {
+        let requires =
+            |step: &Step| ["returns", "shows"].iter().any(|key| step.action.args.0.contains_key(key));
+        let has_requirement = !scenario.expects.is_empty() || scenario.steps.iter().any(requires);
+
         for step in &scenario.steps {
             let Some(check) = needs_whole_node(step) else { continue };
             let why = "only turmoil runs this part of a node; use --engine turmoil".to_owned();
-            let has_requirement = ["returns", "shows"].iter().any(|key| step.action.args.0.contains_key(key));
-            if has_requirement || step.action.is("move_store") || step.action.is("state_folder") {
+
+            let is_missed = match step.action.verb.name {
+                "call" => requires(step),
+                "wrong_store" => has_requirement,
+                _ => true,
+            };
+            if is_missed {
                 basis.miss(check, why);
             } else {
                 basis.warn(check, why);

@@ -73,6 +73,16 @@ pub enum EngineKind {
     Turmoil,
 }
 
+impl EngineKind {
+    /// Its name in files, flags and reports.
+    pub(crate) const fn name(self) -> &'static str {
+        match self {
+            Self::Event => "event",
+            Self::Turmoil => "turmoil",
+        }
+    }
+}
+
 /// What crosses the network of the event engine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

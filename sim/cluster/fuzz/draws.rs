@@ -173,10 +173,7 @@ impl Draws for RandomDrills {
         tested.goals = goals;
         tested.reached = for_corpus.then(|| own.reached()).flatten();
 
-        if self.options.is_confined()
-            && !own.reach.effective.iter().any(|verb| faults::is_fault(verb))
-            && !has_violation
-        {
+        if !has_violation && !own.reach.effective.iter().any(|verb| faults::is_fault(verb)) {
             record.basis.miss_faults();
         }
         let hosts: Vec<&str> = drill.hosts.iter().map(|host| host.name.as_str()).collect();

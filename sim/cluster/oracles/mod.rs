@@ -119,6 +119,7 @@ pub use self::world::World;
 use crate::engine::{Cause, Step, Transaction};
 use crate::outcome::Violation;
 use crate::scenario::model::HostIx;
+use firedrill::scenario::CHECKED;
 
 /// What an oracle demands.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -246,7 +247,8 @@ impl Oracles {
     /// # Errors
     /// [`UnknownOracle`] for a name that no oracle has.
     pub fn new(world: &World, off: &BTreeMap<String, String>) -> Result<Self, UnknownOracle> {
-        if let Some(name) = off.keys().find(|name| RULES.iter().all(|rule| rule.name != *name)) {
+        let is_known = |name: &str| name == CHECKED.name || RULES.iter().any(|rule| rule.name == name);
+        if let Some(name) = off.keys().find(|name| !is_known(name)) {
             return Err(UnknownOracle { name: name.clone() });
         }
         let mut set = Set::new(world);

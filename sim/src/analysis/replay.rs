@@ -152,6 +152,9 @@ pub fn replay(
         (None, None) => Comparison::Reproduced,
     };
     if matches!(finding, Comparison::NotDeterministic(_)) {
+        if let Some(changed) = drill.changed_files(&play) {
+            return Err(changed.into());
+        }
         outcome.differing_call = drill.inspected().and_then(|programs| programs.first_differing_call(&play));
     }
     Ok((outcome, finding))

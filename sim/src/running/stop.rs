@@ -193,6 +193,12 @@ pub(crate) fn now() -> Instant {
     Instant::now()
 }
 
+/// The real wall clock, to compare with the times of files.
+#[expect(clippy::disallowed_methods, reason = "it dates the start of a command; no drill reads it")]
+pub(crate) fn wall_now() -> std::time::SystemTime {
+    std::time::SystemTime::now()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

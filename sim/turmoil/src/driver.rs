@@ -21,7 +21,7 @@ use firedrill_world::{HostIx, LinkSpec};
 use crate::idle::Ticks;
 use crate::isolation::{Remote, Turn};
 use crate::mode::Mode;
-use crate::own_faults::OwnLink;
+use crate::own_faults::OwnNetwork;
 use crate::play::{Job, Played, Unfinished, play};
 use crate::setup::{Layout, Setup};
 use crate::{window, words};
@@ -44,13 +44,12 @@ pub(crate) struct Turmoil {
 /// The test as one input seed makes it.
 struct Instance {
     layout: Layout,
-    /// The links that the test partitions or holds itself.
-    own_links: OnceLock<Vec<OwnLink>>,
+    own_network: OnceLock<OwnNetwork>,
 }
 
 impl Instance {
     fn new(layout: Layout) -> Arc<Self> {
-        Arc::new(Self { layout, own_links: OnceLock::new() })
+        Arc::new(Self { layout, own_network: OnceLock::new() })
     }
 }
 
@@ -94,51 +93,51 @@ impl Turmoil {
         Ok(Arc::clone(instances.entry(input_seed).or_insert(Instance::new(layout))))
     }
 
-    /// Finds the test's own faults in a run without any of ours.
-    fn own_links<'i>(&self, instance: &'i Instance, scenario: &DrillSpec) -> &'i [OwnLink] {
-        instance.own_links.get_or_init(|| {
-            let mut calm = scenario.clone().with_seed(1);
-            calm.steps.clear();
-            calm.expects.clear();
-            calm.net = LinkSpec::DEFAULT;
-            calm.time_limit = calm.time_limit.max(Duration::from_secs(10));
-            calm.settle_within = calm.settle_within.filter(|within| *within > Duration::from_secs(60));
+    /// Finds the test's own faults in runs without any of ours.
+    fn own_network(&self, scenario: &DrillSpec) -> OwnNetwork {
+        let mut calm = scenario.clone().with_seed(1);
+        calm.steps.clear();
+        calm.expects.clear();
+        calm.net = LinkSpec::DEFAULT;
+        calm.time_limit = calm.time_limit.max(Duration::from_secs(10));
+        calm.settle_within = calm.settle_within.filter(|within| *within > Duration::from_secs(60));
 
-            let played = self.play(&calm, Options::default(), window::USUAL, &Stop::default());
-            let mut links = played.map(|played| played.own_links).unwrap_or_default();
-            if !Mode::current().forks() {
-                links.iter_mut().for_each(|link| link.releases = None);
-            }
-            links
-        })
+        let mut network = OwnNetwork::find(|removes_fail_rate| {
+            let job = Job { removes_fail_rate, ..self.job(&calm, Options::default()) };
+            self.play(&calm, job, &Stop::default()).map(|played| played.own_links).unwrap_or_default()
+        });
+        if !Mode::current().forks() {
+            network.links.iter_mut().for_each(|link| link.releases = None);
+        }
+        network
     }
 
-    fn play(
-        &self,
-        scenario: &DrillSpec,
-        options: Options,
-        window: u16,
-        stop: &Stop,
-    ) -> Result<Played, Unplayed> {
+    fn job(&self, scenario: &DrillSpec, options: Options) -> Job {
         let instance = self
             .instance(scenario.input_seed)
             .expect("a scenario without an instance is refused when it is read");
         let find = |named: &firedrill::scenario::Host| {
             instance.layout.hosts.iter().find(|host| host.name == named.name)
         };
-        let job = Job {
+
+        let own_network = if scenario.has_faults() {
+            instance.own_network.get_or_init(|| self.own_network(scenario)).clone()
+        } else {
+            OwnNetwork::default()
+        };
+
+        Job {
             options: options.into(),
             seed: options.seed.unwrap_or(scenario.seed),
             hosts: scenario.hosts.iter().filter_map(find).cloned().collect(),
-            own_links: if scenario.has_faults() {
-                self.own_links(&instance, scenario).to_vec()
-            } else {
-                Vec::new()
-            },
-            window,
+            own_network,
+            removes_fail_rate: false,
+            window: window::USUAL,
             installs_logger: self.is_logger_free.load(Relaxed),
-        };
+        }
+    }
 
+    fn play(&self, scenario: &DrillSpec, job: Job, stop: &Stop) -> Result<Played, Unplayed> {
         let _turn = self.turn.as_ref().map(|turn| turn.lock());
         let play_job = |job| match &self.remote {
             Some(remote) => remote.play(scenario, &self.layout.roles, job, stop),
@@ -234,14 +233,14 @@ impl Driver for Turmoil {
     }
 
     fn judge(&self, scenario: &DrillSpec, options: Options, stop: &Stop) -> Result<Record, Unplayed> {
-        let played = self.play(scenario, options, window::USUAL, stop)?;
+        let played = self.play(scenario, self.job(scenario, options), stop)?;
         let is_suspect = played.window.has_closed && played.window.may_have_filled(window::USUAL);
         let mut record = record_of(scenario, played);
         if !is_suspect || !record.violation.as_ref().is_some_and(is_stall) {
             return Ok(record);
         }
 
-        let wide = self.play(scenario, options, window::WIDE, stop)?;
+        let wide = self.play(scenario, Job { window: window::WIDE, ..self.job(scenario, options) }, stop)?;
         if wide.window.may_have_filled(window::WIDE) {
             let why = "turmoil never wakes a writer whose window is full when its connection ends; that may be the cause";
             record.basis.warn("tcp_capacity", why.to_owned());

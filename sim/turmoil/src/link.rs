@@ -32,6 +32,8 @@ pub(crate) struct Shared {
     pub(crate) window: WindowUse,
     /// Whether a link with TCP loses datagrams. Otherwise it only delays them.
     pub(crate) loses_datagrams: bool,
+    /// Whether the test has a fail rate of its own. turmoil does not tell its value, so a fault that replaced it could not restore it.
+    pub(crate) has_fail_rate: bool,
     pub(crate) now: Instant,
 }
 
@@ -50,6 +52,8 @@ pub(crate) struct Link {
     told: Told,
     /// Whether turmoil has been given another state than that, for a moment.
     is_overridden: bool,
+    /// Whether a packet has entered a direction that should drop it.
+    has_lost_cut: bool,
     /// The packets on it, oldest first, as turmoil has them.
     in_flight: VecDeque<Packet>,
     /// Whether turmoil is about to deliver a packet that is lost or late.
@@ -104,6 +108,7 @@ impl Link {
             retransmits_at: None,
             told: Told { state: State::Open, latency: (net.latency_min, net.latency_max), loss_ppm: 0 },
             is_overridden: false,
+            has_lost_cut: false,
             in_flight: VecDeque::new(),
             needs_intercept: false,
             has_changed: false,
@@ -206,6 +211,13 @@ impl Link {
 
         shared.window.sent(kind, seq);
         self.own_faults.sent(direction);
+
+        // When turmoil's fail rate repairs a link, it also ends our cut of one direction.
+        if shared.has_fail_rate && matches!(self.told.state, State::Drops(drops) if drops[direction]) {
+            self.has_lost_cut = true;
+            self.has_changed = true;
+        }
+
         self.has_changed |= self.reserved.take_if(|link| self.own_faults.is_past(link)).is_some();
 
         let is_held = self.told.state == State::Held || self.is_overridden;
@@ -228,14 +240,15 @@ impl Link {
         self.needs_intercept = true;
     }
 
-    /// On a link with only UDP, turmoil's fail rate does this.
+    /// On a link with only UDP, turmoil's fail rate does this, unless the test uses that.
     fn draw_loss(&mut self, packet: &mut Packet, shared: &mut Shared) {
         let loss_ppm = self.ways[packet.direction].spec.loss_ppm;
-        if !self.has_tcp || loss_ppm == 0 || !shared.rng.chance_ppm(loss_ppm) {
+        let is_left_to_turmoil = !self.has_tcp && !shared.has_fail_rate;
+        if is_left_to_turmoil || loss_ppm == 0 || !shared.rng.chance_ppm(loss_ppm) {
             return;
         }
 
-        if shared.loses_datagrams && packet.passage.kind == "udp" {
+        if (shared.loses_datagrams || !self.has_tcp) && packet.passage.kind == "udp" {
             self.needs_intercept = true;
             lose(packet, shared);
         } else {
@@ -305,7 +318,7 @@ impl Link {
         self.has_changed = true;
     }
 
-    fn wanted(&self) -> Told {
+    fn wanted(&self, shared: &Shared) -> Told {
         let [up, down] = &self.ways;
         let is_cut = up.is_cut || down.is_cut;
         let is_held = up.is_held || down.is_held;
@@ -318,7 +331,8 @@ impl Link {
             State::Open
         };
 
-        let drops = state == State::Open && self.is_udp_only() && self.reserved.is_none();
+        let drops =
+            state == State::Open && self.is_udp_only() && self.reserved.is_none() && !shared.has_fail_rate;
         Told {
             state,
             latency: (up.spec.latency_min, up.spec.latency_max)
@@ -332,7 +346,7 @@ impl Link {
         self.remove_lost(sim, shared);
 
         let (low, high) = self.pair;
-        let wanted = self.wanted();
+        let wanted = self.wanted(shared);
         let told = std::mem::replace(&mut self.told, wanted);
         if wanted.latency != told.latency {
             sim.set_link_latency(low, high, wanted.latency.0);
@@ -343,7 +357,12 @@ impl Link {
         }
 
         // `repair` also ends the partition that a fail rate may have left. Unlike `release`, it leaves held packets to us.
-        if wanted.state != told.state || wanted.loss_ppm != told.loss_ppm || self.is_overridden {
+        let has_lost_cut = std::mem::take(&mut self.has_lost_cut);
+        if wanted.state != told.state
+            || wanted.loss_ppm != told.loss_ppm
+            || self.is_overridden
+            || has_lost_cut
+        {
             sim.repair(low, high);
             match wanted.state {
                 State::Open => {}

@@ -132,6 +132,12 @@ impl Network {
         }
     }
 
+    pub(crate) fn remove_fail_rate(&self, sim: &mut Sim<'_>) {
+        for link in &self.links {
+            sim.set_link_fail_rate(link.pair.0, link.pair.1, 0.0);
+        }
+    }
+
     pub(crate) fn has_all_links(&self, sim: &Sim<'_>) -> bool {
         let mut count = 0;
         sim.links(|links| count = links.count());

@@ -1,6 +1,7 @@
 //! The holds and partitions that a test makes itself. A fault of the drill would undo them.
 //!
-//! turmoil does not tell the state of a link, so they are inferred from the packets that it holds or drops.
+//! turmoil does not tell the state of a link, so they are inferred from the packets that it holds or drops. Its `fail_rate` drops packets
+//! in the same way, but only for a moment, so that needs no protection. A second run without the rate tells the two apart.
 
 use std::net::IpAddr;
 
@@ -9,8 +10,34 @@ use serde::{Deserialize, Serialize};
 /// Two addresses, the lower one first.
 pub(crate) type Pair = (IpAddr, IpAddr);
 
+/// What runs without faults have shown of a test's own use of the network.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub(crate) struct OwnNetwork {
+    pub(crate) links: Vec<OwnLink>,
+    /// Whether turmoil's `fail_rate` has dropped a packet.
+    pub(crate) has_fail_rate: bool,
+}
+
+impl OwnNetwork {
+    /// `survey` plays the test without faults, and returns the links that stopped a packet. Its argument turns the fail rate off.
+    pub(crate) fn find(survey: impl Fn(bool) -> Vec<OwnLink>) -> Self {
+        let as_written = survey(false);
+        if as_written.is_empty() {
+            return Self::default();
+        }
+
+        let mut links = survey(true);
+        let has_fail_rate = links != as_written;
+        if has_fail_rate {
+            // A random drop and the packet after it would count as a release.
+            links.iter_mut().for_each(|link| link.releases = None);
+        }
+        Self { links, has_fail_rate }
+    }
+}
+
 /// A link that the test holds or partitions in a run without faults.
-#[derive(Clone, Copy, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub(crate) struct OwnLink {
     pub(crate) pair: Pair,
     /// After this many releases it is open for good, if it ever is.

@@ -17,7 +17,7 @@ use crate::idle::Ticks;
 use crate::link::Shared;
 use crate::mode::Mode;
 use crate::network::Network;
-use crate::own_faults::OwnLink;
+use crate::own_faults::{OwnLink, OwnNetwork};
 use crate::run::{Cluster, rule_of};
 use crate::setup::Setup;
 use crate::trail::Trail;
@@ -34,7 +34,9 @@ pub(crate) struct Job {
     pub(crate) seed: u64,
     /// In the order of the scenario.
     pub(crate) hosts: Vec<Host>,
-    pub(crate) own_links: Vec<OwnLink>,
+    pub(crate) own_network: OwnNetwork,
+    /// Whether the test's own `fail_rate` is set to zero.
+    pub(crate) removes_fail_rate: bool,
     /// The TCP window, unless the test sets one.
     pub(crate) window: u16,
     /// Whether the test is known to have no logger for the `log` crate.
@@ -94,10 +96,11 @@ fn run(setup: &Setup, scenario: &DrillSpec, job: &Job, stop: &Stop) -> Result<Pl
     let options = Options::from(job.options);
     let seed = Branch::seed(options.branch, job.seed);
     let hearing = Hearing::begin(scenario, job.installs_logger);
-    let (sim, context) = match panics::guarded(|| setup.build(scenario.net, job.window, &seed)) {
-        Ok(built) => built,
-        Err(failure) => return Ok(failed_setup(job.seed, &failure)),
-    };
+    let (sim, context) =
+        match panics::guarded(|| setup.build(scenario.net, job.window, job.removes_fail_rate, &seed)) {
+            Ok(built) => built,
+            Err(failure) => return Ok(failed_setup(job.seed, &failure)),
+        };
 
     let shared = Shared {
         names: job.hosts.iter().map(|host| host.name.clone()).collect(),
@@ -106,15 +109,17 @@ fn run(setup: &Setup, scenario: &DrillSpec, job: &Job, stop: &Stop) -> Result<Pl
         trail: Trail::new(options, setup.compares_contents),
         window: WindowUse::default(),
         loses_datagrams: Mode::current().forks(),
+        has_fail_rate: job.own_network.has_fail_rate,
         now: Instant::ZERO,
     };
-    let Some(network) = Network::new(&sim, &job.hosts, scenario.net, &job.own_links, shared) else {
+    let Some(network) = Network::new(&sim, &job.hosts, scenario.net, &job.own_network.links, shared) else {
         let help = "add the same hosts, in the same order, in every call";
         return Err(Unfinished::refused("the setup adds other hosts than in its first call", help));
     };
 
     let mut cluster = Cluster::new(scenario, options, (sim, &job.hosts), (network, context), hearing, stop);
     cluster.spared = &setup.spared;
+    cluster.removes_fail_rate = job.removes_fail_rate;
     cluster.enter_disk.clone_from(&setup.enter_disk);
     cluster.has_wide_window = job.window == window::WIDE;
 

@@ -45,7 +45,13 @@ pub(crate) struct Layout {
 }
 
 impl Setup {
-    pub(crate) fn build(&self, net: LinkSpec, window: u16, seed: &Seed) -> (Sim<'static>, Context) {
+    pub(crate) fn build(
+        &self,
+        net: LinkSpec,
+        window: u16,
+        removes_fail_rate: bool,
+        seed: &Seed,
+    ) -> (Sim<'static>, Context) {
         let mut builder = Builder::new();
         builder.epoch(SystemTime::UNIX_EPOCH + EPOCH).tcp_capacity(window.into());
         builder.min_message_latency(net.latency_min).max_message_latency(net.latency_max);
@@ -54,6 +60,9 @@ impl Setup {
         let mut sim =
             (self.builder)(&mut builder).rng_seed(seed.rng().u64()).simulation_duration(FOR_EVER).build();
         clock::set_epoch(sim.since_epoch());
+        if removes_fail_rate {
+            sim.set_fail_rate(0.0);
+        }
 
         let mut context = Context::new(seed.fork("setup"));
         (self.hosts)(&mut sim, &mut context);
@@ -72,7 +81,9 @@ impl Setup {
 
         let layout = logs::listening(Vec::new(), false, || {
             let build = || {
-                panics::guarded(|| self.build(LinkSpec::DEFAULT, crate::window::USUAL, &Seed::from_u64(1)))
+                panics::guarded(|| {
+                    self.build(LinkSpec::DEFAULT, crate::window::USUAL, false, &Seed::from_u64(1))
+                })
             };
             // A panic that a task has caught fails the first run, if it is not tolerated.
             let (built, _) = panics::tolerating(vec![String::new()], build);

@@ -11,6 +11,7 @@
 mod audit;
 mod books;
 mod causes;
+mod fragment;
 mod metrics;
 mod reach;
 mod reads;

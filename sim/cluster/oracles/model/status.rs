@@ -23,6 +23,7 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::causes::{credits, verification_time};
+use super::fragment;
 use super::{Judgement, Model, broken};
 use crate::engine::api::{Observation, Status};
 use crate::engine::dialect::INVALID_ENTRIES;
@@ -342,8 +343,7 @@ fn used_capacity(world: &World, host: HostIx, core: &Node) -> u128 {
 }
 
 fn check_required(status: &Status, required: &str) -> Check {
-    let health = status.health.to_string();
-    if health.contains(required) || status.metrics.lines().any(|line| line == required) {
+    if fragment::occurs_in(&status.health, required) || status.metrics.lines().any(|line| line == required) {
         return Ok(());
     }
 
@@ -352,7 +352,7 @@ fn check_required(status: &Status, required: &str) -> Check {
     let (zeros, others): (Vec<&str>, Vec<&str>) = series.partition(|line| line.ends_with(" 0"));
 
     let found = if !name.starts_with("firedrill_") {
-        format!("its health is {health}")
+        format!("its health is {}", status.health)
     } else if !others.is_empty() {
         format!("its metrics have `{}`", others.join("`, `"))
     } else if let Some(zero) = zeros.first() {

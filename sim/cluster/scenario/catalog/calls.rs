@@ -125,7 +125,7 @@ pub(super) const CALL: Verb = Verb {
         key(
             "shows",
             Kind::TEXT,
-            "For `status`: a whole line that the metrics must have, or text that the compact JSON of health must contain.",
+            "For `status`: a whole line that the metrics must have, or text that the compact JSON of health must contain, with its keys in any order.",
         ),
         key("hang_up", Kind::BOOL, "Drops the call without waiting for its response."),
         key(

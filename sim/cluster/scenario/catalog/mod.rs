@@ -34,8 +34,8 @@ pub const TOP: &[Key] = &[
     key(
         "engine",
         Kind::choice(&["event", "turmoil"]),
-        "The simulator that runs the cluster, unless --engine overrides it [default: event; a mix in \
-         `fuzz`].",
+        "The simulator that runs the cluster, unless --engine overrides it [default: turmoil if a step needs \
+         the whole node; otherwise event, or a mix in `fuzz`].",
     ),
     key(
         "tick",

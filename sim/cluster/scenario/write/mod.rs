@@ -20,9 +20,12 @@ mod targets;
 use std::time::Duration;
 
 use super::catalog::NODES;
+use super::document::NamedEngine;
 use super::folding::Folding;
 use super::model::{Host, SEED_DEFAULT, Scenario, Work, Workload};
 use super::nodes::{Seeds, made_up};
+use super::unobserved::needs_whole_node;
+use crate::engine::EngineKind;
 pub(crate) use config::reread_issuance;
 pub(super) use config::settings;
 use config::{Entries, Layers, restarted};
@@ -42,18 +45,33 @@ impl Scenario {
 
     /// The scenario as a file that begins with this comment, `# ` before each of its lines.
     pub fn to_toml_with_comment(&self, comment: &str) -> String {
-        self.to_toml_for(None, comment)
+        self.write(None, comment)
     }
 
-    /// The same for a drill that ran on turmoil with this tick, if one is given: with another, it would be another run.
+    /// The same for a drill that has to run on the same engine again: on turmoil with this tick, or else on the event engine.
     pub(crate) fn to_toml_for(&self, turmoil_tick_ms: Option<u64>, comment: &str) -> String {
+        let engine = if turmoil_tick_ms.is_some() {
+            Some(NamedEngine { kind: EngineKind::Turmoil, tick_ms: turmoil_tick_ms })
+        } else if self.steps.iter().any(|step| needs_whole_node(step).is_some()) {
+            Some(NamedEngine { kind: EngineKind::Event, tick_ms: None })
+        } else {
+            None
+        };
+        self.write(engine, comment)
+    }
+
+    fn write(&self, engine: Option<NamedEngine>, comment: &str) -> String {
         let mut page = Page::default();
         page.comment(comment);
         self.write_head(&mut page);
-        if let Some(tick_ms) = turmoil_tick_ms {
-            page.entry("engine", &Written::text("turmoil"));
-            page.entry("tick", &Written::duration(Duration::from_millis(tick_ms)));
+
+        if let Some(engine) = engine {
+            page.entry("engine", &Written::text(engine.kind.name()));
+            if let Some(tick_ms) = engine.tick_ms {
+                page.entry("tick", &Written::duration(Duration::from_millis(tick_ms)));
+            }
         }
+
         let layers = Layers::of(&self.hosts);
         self.write_nodes(layers.seeds, &mut page);
         self.write_config(&layers, &mut page);

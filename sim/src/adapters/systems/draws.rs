@@ -18,6 +18,7 @@ use crate::model::ordering::Gather;
 use crate::outcome::Failure;
 use crate::pool::{Lookahead, Pool, Reuse, RunRequest};
 use crate::record::{Expectation, Record};
+use crate::scenario::stack::Faults;
 use crate::scenario::{
     Demands, Dialect, DrillSpec, Fact, FaultSet, FuzzOptions, Pattern, Start, Trigger, describe,
     earliest_with_breakpoints, shared_boot, with_backend, without_steps,
@@ -165,17 +166,10 @@ impl<S: Driver> RandomDrills<S> {
         let names =
             |names: std::collections::BTreeSet<&'static str>| names.into_iter().map(Into::into).collect();
         let acted: Vec<_> = record.firings.iter().filter(|firing| firing.acted).copied().collect();
-        if acted.is_empty() && has_run_through {
-            // The campaign of a Rust test also varies its schedule, and may have nothing to strike.
-            if S::HAS_FIXED_HOSTS && !self.tuning.is_confined() {
-                record.basis.excused(
-                    "faults",
-                    "no fault affected a running node or a message".to_owned(),
-                    Cause::IdleFaults,
-                );
-            } else {
-                record.basis.miss_faults();
-            }
+        // A step that only ends a fault, such as `heal`, may meet a message that the fault itself never met.
+        let has_struck = acted.iter().any(|firing| Faults::is_fault(verb(firing)));
+        if !has_struck && has_run_through {
+            record.basis.miss_faults();
         } else if let Some(work) = record.work
             && record.violation.is_none()
             && !record.is_abandoned

@@ -9,7 +9,8 @@ use firedrill_world::{Instant, micros};
 use super::faults::classifier;
 use super::outcome::{head, outcome};
 use crate::backend::{
-    Drill, Ended, Halt, Head, Inspected, Outcome, Play, Shrink, Shrunk, Size, Story, Traced, Trial, Trials,
+    ChangedFiles, Drill, Ended, Halt, Head, Inspected, Outcome, Play, Shrink, Shrunk, Size, Story, Traced,
+    Trial, Trials,
 };
 use crate::clients::{self, Call, Operation};
 use crate::drill::{Branch, Driver, Options, Unplayed, Unseen};
@@ -164,6 +165,15 @@ impl<S: Driver> Drill for Loaded<S> {
         let text = small.to_finding(&comment);
         let drill = Arc::new(Self::new(self.pool.clone(), small));
         Ok(Some(Shrunk { drill, text, flags: String::new(), runs: shrunk.runs, ended }))
+    }
+
+    fn changed_files(&self, play: &Play) -> Option<ChangedFiles> {
+        S::isolation()?;
+
+        // A worker or a remembered record would not tell this thread which files the run reads.
+        let options = Options { seed: play.seed, ..Options::default() };
+        self.pool.system.judge(&self.scenario, options, &play.stop).ok()?;
+        ChangedFiles::new(S::changed_files_of_last_run(self.pool.created_at))
     }
 
     fn inspected(&self) -> Option<&dyn Inspected> {

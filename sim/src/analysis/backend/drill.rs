@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use serde_json::{Map, Value};
 
-use super::halt::Halt;
+use super::halt::{ChangedFiles, Halt};
 use super::outcome::Outcome;
 use super::trial::Trial;
 use crate::file::SourceFile;
@@ -74,6 +74,12 @@ pub trait Drill: Send + Sync {
     /// # Errors
     /// As [`Drill::play`]. A search that is stopped returns what it has.
     fn shrink(&self, shrink: Shrink<'_>) -> Result<Option<Shrunk>, Halt>;
+
+    /// Plays it, and names the files that it reads and that have changed since the command began. Runs that differ for that reason
+    /// say nothing about determinism.
+    fn changed_files(&self, _play: &Play) -> Option<ChangedFiles> {
+        None
+    }
 
     /// The drill, if its nodes are programs.
     fn inspected(&self) -> Option<&dyn Inspected> {

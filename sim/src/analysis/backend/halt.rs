@@ -1,6 +1,8 @@
 //! Why a drill, a campaign or a command has no result.
 
-use std::io;
+use std::{fmt, io};
+
+use serde::{Deserialize, Serialize};
 
 use crate::artifact::ArtifactError;
 use crate::exit::Exit;
@@ -62,6 +64,38 @@ impl Halt {
         why.into_iter()
             .chain(report.into_iter().flat_map(Report::problems).map(ToString::to_string))
             .collect()
+    }
+}
+
+/// Files of the real machine that changed between two runs of one command, such as a program that was rebuilt.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ChangedFiles(Vec<String>);
+
+impl ChangedFiles {
+    /// `None` if there is no such file.
+    pub(crate) fn new(paths: Vec<String>) -> Option<Self> {
+        (!paths.is_empty()).then_some(Self(paths))
+    }
+}
+
+impl fmt::Display for ChangedFiles {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        const NAMED_MAX: usize = 3;
+
+        let named = &self.0[..self.0.len().min(NAMED_MAX)];
+        write!(f, "{}", crate::text::inert::line(&named.join(", ")))?;
+        if self.0.len() > NAMED_MAX {
+            write!(f, " and {} more", self.0.len() - NAMED_MAX)?;
+        }
+        write!(f, " changed while firedrill was running")
+    }
+}
+
+impl From<ChangedFiles> for Halt {
+    fn from(changed: ChangedFiles) -> Self {
+        Self::Usage(format!(
+            "{changed}, so two runs of one seed differ; run the command again when the build has finished"
+        ))
     }
 }
 

@@ -13,7 +13,7 @@ mod source;
 mod trial;
 
 pub use self::drill::{Drill, Ended, Focus, Head, Inspected, Play, Shrink, Shrunk, Size, Story, Trials};
-pub use self::halt::Halt;
+pub use self::halt::{ChangedFiles, Halt};
 pub use self::outcome::{Outcome, Traced};
 pub use self::source::{Settings, Source, names_program};
 pub use self::trial::Trial;

@@ -43,7 +43,15 @@ impl Report {
     /// What a pass does not cover, beside the warnings of its drills.
     pub(crate) fn caveats(&self) -> Vec<String> {
         let left_out = self.left_out.iter().map(|expect| format!("random drills leave out the expectation `{expect}`; add in_fuzz = \"every\" or \"some\" to it"));
-        left_out.chain(self.describe_cut_off()).collect()
+        let found = self.findings().into_iter().filter_map(|failed| failed.found);
+        let changed = found.filter_map(|found| {
+            let changed = found.changed_files?;
+            Some(format!(
+                "{changed}, and seed {} no longer fails as it did; run the campaign again",
+                found.seed
+            ))
+        });
+        left_out.chain(changed).chain(self.describe_cut_off()).collect()
     }
 
     /// Whether some drill had a fault, and ran every check.

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use crate::backend::ChangedFiles;
 use crate::model::ordering::{Gather, OrderByKey};
 use crate::outcome::{self, Failure};
 use crate::record::ClientWork;
@@ -101,6 +102,9 @@ pub struct Found {
     /// Whether the failure did not come again when its drill was recorded.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) unstable: bool,
+    /// Why it did not come again, if the reason is not the system's.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) changed_files: Option<ChangedFiles>,
     /// Whether a fault of its run met the work of client programs.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) meets_work: bool,

@@ -32,6 +32,8 @@ pub const FORMAT: u32 = 1;
 /// A seed whose drill handles this many times the inputs of the median one, relative to its size, is reported as a
 /// failure.
 const INPUTS_TIMES_MEDIAN: u64 = 100;
+/// The pace of an idle cluster.
+const IDLE_TENTHS: u64 = 10;
 /// How many of the busiest seeds are kept.
 const BUSIEST: usize = 10;
 
@@ -264,7 +266,9 @@ impl Report {
                 *goal.1 += 1;
             }
         }
-        if let Some(tenths) = events.saturating_mul(10).checked_div(tested.expected) {
+        // A failure ends its drill early, which would make the sound drills look busy.
+        let has_failed = tested.failure.is_some() || tested.basis.known.is_some();
+        if !has_failed && let Some(tenths) = events.saturating_mul(10).checked_div(tested.expected) {
             *self.pace.entry(tenths).or_default() += 1;
             self.busiest.push(Busy { seed, venue: tested.venue.to_string(), events, tenths });
             self.keep_busiest();
@@ -441,7 +445,8 @@ impl Report {
     /// A seed that was too busy for its shard may be normal for the whole campaign, or the other way round: earlier
     /// judgements are dropped.
     fn judge_pace(&mut self) {
-        let most = self.median_tenths().max(1).saturating_mul(INPUTS_TIMES_MEDIAN);
+        // In a short campaign the median may be a drill whose nodes were mostly down.
+        let most = self.median_tenths().max(IDLE_TENTHS).saturating_mul(INPUTS_TIMES_MEDIAN);
         let judged = self.busiest.iter().filter(|busy| busy.tenths > most).map(|busy| busy.seed);
         let mut judged: Vec<u64> = judged.collect();
         let is_named =

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::tested::Tested;
 use super::unchecked::KeptDrill;
 use crate::fuzz::{Pair, Rota, round_length};
+use crate::record::basis::FAULTS;
 use crate::say::time;
 use crate::scenario::MEETS_WORK;
 
@@ -65,14 +66,15 @@ enum Doubt {
 
 impl Doubt {
     fn of(tested: &Tested) -> Option<Self> {
-        if tested.attempt.is_some_and(|attempt| !attempt.has_struck) {
-            return Some(Self::NoEffect);
-        }
-
-        match tested.basis.missed() {
-            Some(missed) if missed.check == MEETS_WORK.name => Some(Self::NoWork),
-            Some(_) => Some(Self::NotChecked),
-            None => tested.void.is_some().then_some(Self::NotChecked),
+        // A waiver lets the campaign pass. It does not turn a drill that tested nothing into one that was survived.
+        if tested.attempt.is_some_and(|attempt| !attempt.has_struck) || tested.basis.has_missed(FAULTS) {
+            Some(Self::NoEffect)
+        } else if tested.basis.has_missed(MEETS_WORK.name) {
+            Some(Self::NoWork)
+        } else if tested.basis.missed().is_some() || tested.void.is_some() {
+            Some(Self::NotChecked)
+        } else {
+            None
         }
     }
 

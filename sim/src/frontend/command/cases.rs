@@ -14,7 +14,7 @@ use crate::campaign::{Failed, Found, GOALS_FROM_SEEDS, Gap, KeptDrill, Report, T
 use crate::exit::Exit;
 use crate::output::survival::SurvivalTable;
 use crate::record::identity;
-use crate::results::{Case, Fact, Finding, Place, RULES, Results, Rule, Verdict, WARNING, from_root};
+use crate::results::{Case, Fact, Finding, Level, Place, RULES, Results, Rule, Verdict, WARNING, from_root};
 use crate::say;
 use crate::seeds::Shard;
 use crate::terminal::style::{count, moment, plural};
@@ -377,6 +377,7 @@ impl<'a> CampaignResult<'a> {
             .chain(report.basis.properties.goals());
         let goals = self.terms.goals.iter().copied().chain(of_file);
         let case = |(goal, drills): (&str, u64)| match drills {
+            _ if report.basis.properties.has_broken(goal) => self.broken_property(goal),
             0 if report.is_whole() => {
                 let why = format!("goals are required from {} seeds on", count(GOALS_FROM_SEEDS));
                 self.case("goals", goal, Verdict::Skipped(why))
@@ -398,6 +399,26 @@ impl<'a> CampaignResult<'a> {
             .map(case)
             .chain(missed)
             .collect()
+    }
+
+    /// The case of a user's check or assertion that broke. Reaching such a goal is no success.
+    fn broken_property(&self, name: &str) -> Case {
+        let report = self.report;
+        let mut failures = report.findings();
+        failures.retain(|failed| failed.found.as_ref().is_some_and(|found| found.invariant == name));
+
+        let mut findings = Vec::new();
+        for failed in &failures {
+            let finding = self.finding(identity::rule(&failed.failure), failed);
+            findings.push(Finding { level: Level::Repeated, ..finding });
+        }
+
+        let verdict = if findings.is_empty() {
+            Verdict::Skipped("it broke only in drills that failed in a known way, for another reason, or without a verdict".to_owned())
+        } else {
+            Verdict::Failed
+        };
+        Case { findings, ..self.case("goals", name, verdict) }
     }
 
     /// Whether any drill noticed that a guard was off.

@@ -43,9 +43,12 @@ fn tell(context: &mut Context<'_>, args: &ExplainArgs) -> Result<Exit, Halt> {
     let played = context.played(&case, "explain", outcome, None, began.elapsed())?;
 
     if case.backend.is_foreign() && story.second_digest != Some(played.outcome.record.digest) {
-        context.play_steady(&case, "explain", &Play { story: false, may_reuse: true, ..how })?;
+        context.play_steady(&case, "explain", &Play { story: false, may_reuse: true, ..how.clone() })?;
 
         if story.second_digest.is_some() && played.outcome.record.void.is_none() {
+            if let Some(changed) = case.drill.changed_files(&how) {
+                return Err(changed.into());
+            }
             let advice = super::called::divergence_advice(None);
             return Err(Halt::NotDeterministic(format!(
                 "not deterministic: two runs of seed {} have different digests\n{advice}",

@@ -12,7 +12,7 @@ use std::time::Duration;
 use super::called::{self, is_test};
 use super::folder::Folder;
 use super::text;
-use crate::backend::{Backend, Halt};
+use crate::backend::{Backend, Halt, Play};
 use crate::campaign::{
     self, CauseGroup, Causes, Draft, Failed, Found, Generator, KeptDrill, Report, Suspect,
 };
@@ -242,11 +242,15 @@ impl<'a> Findings<'a> {
         };
         let mut found = draft.found;
         if is_foreign && artifact.as_ref().is_some_and(|it| it.failure.as_ref() != Some(&failed.failure)) {
-            found = Found { unstable: true, ..unrecorded };
+            // The failure of the program that the campaign began with still counts.
+            let changed_files =
+                drill.changed_files(&Play { stop: self.interrupt.clone(), ..Play::default() });
+            found = Found { unstable: changed_files.is_none(), changed_files, ..unrecorded };
             artifact = None;
         }
         found.scenario.push_str(&table);
-        found.rate = rate;
+        // The other seeds may have run with either version of a file that changed.
+        found.rate = if found.changed_files.is_none() { rate } else { None };
 
         // An artifact of the cluster is known by its settings.
         if is_foreign && let Some(artifact) = &mut artifact {

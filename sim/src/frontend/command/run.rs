@@ -134,6 +134,11 @@ fn play(args: &RunArgs, context: &mut Context<'_>, case: &Case<'_>, twice: bool)
     if played.exit() == Exit::Pass {
         // Only a system that is not deterministic fails a seed and then passes it.
         if let Some(failure) = choice.failure {
+            let seed = Some(choice.seed);
+            if let Some(changed) = case.clone().with_seed(seed).drill.changed_files(&context.how(case, seed))
+            {
+                return Err(changed.into());
+            }
             return Err(Halt::NotDeterministic(text::failed_once(choice.seed, &failure)));
         }
         played.outcome.record.basis.take_warnings(choice.warnings);

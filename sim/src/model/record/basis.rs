@@ -14,6 +14,8 @@ use crate::verdict::{Cause, Evidence, Ruling, Waivers, judge};
 
 /// The label of a warning.
 pub(crate) const WARNING: &str = "warning";
+/// The check that a random drill misses if none of its faults has an effect.
+pub(crate) const FAULTS: &str = "faults";
 /// More checks are counted.
 const NAMED_MAX: usize = 12;
 
@@ -127,7 +129,8 @@ impl Basis {
 
     /// Notes that a random drill has tested no fault.
     pub fn miss_faults(&mut self) {
-        self.miss_by("faults", "none that the file allows had an effect".to_owned(), Some(Cause::IdleFaults));
+        let why = "none had an effect on a running node or a message";
+        self.miss_by(FAULTS, why.to_owned(), Some(Cause::IdleFaults));
     }
 
     /// Notes that the faults of a run struck only while its clients had nothing at stake.
@@ -179,7 +182,7 @@ impl Basis {
     }
 
     /// Has each missed check judged. Those that are neither waived nor excused stay required.
-    pub(crate) fn judge_missed(&mut self, waivers: &Waivers<'_>) {
+    pub fn judge_missed(&mut self, waivers: &Waivers<'_>) {
         for skipped in self.skipped.iter_mut().filter(|skipped| skipped.required) {
             let ruling = judge(skipped.evidence(false), waivers);
             skipped.is_asked_for = true;
@@ -224,7 +227,14 @@ impl Basis {
             .collect()
     }
 
-    /// The first such check.
+    /// Whether this check did not run, even if a waiver or an excuse accepts that.
+    pub(crate) fn has_missed(&self, check: &str) -> bool {
+        self.skipped
+            .iter()
+            .any(|skipped| skipped.check == check && (skipped.required || skipped.is_asked_for))
+    }
+
+    /// The first check that the file asks for, and that did not run.
     pub(crate) fn missed(&self) -> Option<&Skipped> {
         self.skipped.iter().find(|skipped| skipped.required)
     }

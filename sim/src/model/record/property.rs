@@ -59,6 +59,10 @@ impl Properties {
         }
     }
 
+    pub(crate) fn has_broken(&self, name: &str) -> bool {
+        self.0.get(name).is_some_and(|property| property.broken > 0)
+    }
+
     pub(crate) fn names(&self) -> Vec<&str> {
         self.0.keys().map(String::as_str).collect()
     }

@@ -112,6 +112,8 @@ pub struct Finding {
 pub enum Level {
     /// It decides the verdict.
     Error,
+    /// It fails its case, and another case reports the same failure as an error. Formats that list findings leave it out.
+    Repeated,
     /// Worth a look: a fault that changed nothing.
     Note,
 }
@@ -169,9 +171,10 @@ impl Results {
         self.findings().filter(|(_, finding)| finding.level == Level::Error)
     }
 
-    /// All findings, each with its case.
+    /// All findings, each once and with its case.
     pub(crate) fn findings(&self) -> impl Iterator<Item = (&Case, &Finding)> {
-        self.cases.iter().flat_map(|case| case.findings.iter().map(move |finding| (case, finding)))
+        let all = self.cases.iter().flat_map(|case| case.findings.iter().map(move |finding| (case, finding)));
+        all.filter(|(_, finding)| finding.level != Level::Repeated)
     }
 
     /// How many cases passed, failed (or broke) and were skipped.

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::io::Write;
 use std::path::Path;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use firedrill_world::HostIx;
 
@@ -66,6 +66,11 @@ pub trait Driver: Clone + Send + Sync + 'static {
     /// As [`System::files_read`].
     fn files_of_last_run() -> BTreeMap<String, String> {
         BTreeMap::new()
+    }
+
+    /// As [`Linux::files_changed_since`](crate::system::Linux::files_changed_since).
+    fn changed_files_of_last_run(_since: SystemTime) -> Vec<String> {
+        Vec::new()
     }
 
     /// Reads a scenario, and checks that it can be played.
@@ -217,6 +222,10 @@ impl<S: System> Driver for S {
 
     fn files_of_last_run() -> BTreeMap<String, String> {
         S::files_read()
+    }
+
+    fn changed_files_of_last_run(since: SystemTime) -> Vec<String> {
+        S::linux().map(|linux| linux.files_changed_since(since)).unwrap_or_default()
     }
 
     fn compare_calls(play: &dyn Fn()) -> Option<[String; 2]> {

@@ -2,6 +2,7 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::SystemTime;
 
 use firedrill_world::Instant;
 
@@ -12,13 +13,15 @@ use super::server::Stops;
 use super::workers::{Workers, play_on};
 use crate::drill::{Driver, Unplayed};
 use crate::record::Record;
-use crate::stop::Stop;
+use crate::stop::{Stop, wall_now};
 use crate::system::Apart;
 
 /// A system with its workers and records. Clones share these, and the workers end with the last clone.
 #[derive(Clone)]
 pub(crate) struct Pool<S> {
     pub(crate) system: S,
+    /// Workers and remembered records may know a file of the real machine as it was at any time since then.
+    pub(crate) created_at: SystemTime,
     shared: Arc<Shared>,
 }
 
@@ -38,7 +41,7 @@ impl<S> Pool<S> {
 
 impl<S: Driver> Pool<S> {
     pub(crate) fn new(system: S, jobs: usize) -> Self {
-        let pool = Self { system, shared: Arc::default() };
+        let pool = Self { system, created_at: wall_now(), shared: Arc::default() };
         pool.set_jobs(jobs);
         pool
     }

@@ -59,6 +59,8 @@ pub(crate) struct Cluster<'s> {
     pub(crate) enter_disk: Option<teardown::EnterDisk>,
     /// Such a run is given up once that window may be full too.
     pub(crate) has_wide_window: bool,
+    /// Whether turmoil's fail rate is set to zero before each tick, since a hook of the test may set it at any time.
+    pub(crate) removes_fail_rate: bool,
     /// A forked run is watched by its parent instead.
     pulse: Option<Pulse>,
     stop: &'s Stop,
@@ -97,6 +99,7 @@ impl<'s> Cluster<'s> {
             is_power_loss: false,
             enter_disk: None,
             has_wide_window: false,
+            removes_fail_rate: false,
             stop,
             hearing,
             ticks: Ticks::default(),
@@ -167,6 +170,9 @@ impl<'s> Cluster<'s> {
 
         crate::isolation::take_turn();
         self.hearing.watch();
+        if self.removes_fail_rate {
+            self.network.remove_fail_rate(&mut self.sim);
+        }
         let packets_before = self.packets();
 
         let stepped = panics::guarded(|| self.sim.step());

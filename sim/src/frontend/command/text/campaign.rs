@@ -5,6 +5,7 @@ use std::io::{self, Write};
 use std::time::Duration;
 
 use super::page::publish_with;
+use super::verdict::HOW_TO_WAIVE;
 use crate::campaign::{Failed, Found, Gap, Report};
 use crate::command::called::{is_test, name};
 use crate::command::cases::{CampaignResult, first_and_more, noun, reached};
@@ -102,6 +103,9 @@ impl Display for Page<'_> {
         report.findings().iter().try_for_each(|failed| self.failed(f, failed))?;
         report.failures.iter().try_for_each(|failed| self.unexplained(f, failed))?;
         report.gaps().try_for_each(|(_, gap)| self.gap(f, gap))?;
+        if report.failures.is_empty() && report.gaps().next().is_some() {
+            writeln!(f, "\n  {}", hanging(HOW_TO_WAIVE, 2, cells))?;
+        }
         for (exit, example) in &report.supervised_exits.0 {
             writeln!(f, "\n  {} {}", paint(FAINT, "!"), hanging(&example.describe(exit), 4, cells))?;
             result
@@ -401,6 +405,9 @@ fn shrunk(found: &Found, venue: Option<&str>) -> String {
         text.push_str("; unstable: the failure does not repeat");
     }
 
+    text.extend(
+        found.changed_files.iter().map(|changed| format!("; {changed}, and it no longer fails that way")),
+    );
     text.extend(
         found.rate.map(|rate| format!("; it fails with {} of {} other seeds", rate.failed, rate.played)),
     );

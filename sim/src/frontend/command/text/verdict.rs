@@ -17,6 +17,8 @@ use crate::terminal::wrap::{INDENT, hanging, labelled};
 
 /// Width of the bar that compares convergence with its bound.
 const BAR_CELLS: u64 = 24;
+/// The advice that follows a check that did not run.
+pub(super) const HOW_TO_WAIVE: &str = "If that is meant, say why under [oracles.off]: checked = \"…\"";
 /// The faults that a verdict lists.
 const FAULTS_MAX: usize = 4;
 
@@ -183,8 +185,7 @@ pub(super) fn verdict(f: &mut fmt::Formatter<'_>, played: &Played, cells: usize)
         return advice.lines().try_for_each(|line| writeln!(f, "  {}", hanging(line, 2, cells)));
     }
     if outcome.record.gap().is_some() && !played.is_stale() {
-        let advice = "If that is meant, say why under [oracles.off]: checked = \"…\"";
-        return writeln!(f, "  {}", hanging(advice, 2, cells));
+        return writeln!(f, "  {}", hanging(HOW_TO_WAIVE, 2, cells));
     }
     if let Some(violation) = &outcome.violation {
         broken(f, played, violation, cells)?;
