@@ -64,12 +64,29 @@ impl Artifact {
     /// Records a run, which must have kept its trail and schedule ([`RunOptions::keep_trail`], [`RunOptions::keep_schedule`]).
     pub fn new(scenario: &Scenario, options: &RunOptions, outcome: &Outcome) -> Self {
         debug_assert!(options.keep_trail && options.keep_schedule, "a recorded run keeps what it did");
-        let outcome = crate::backend::outcome(scenario, options, outcome.clone());
-        crate::convert(&firedrill::replay::record(
-            scenario.to_toml(),
-            &crate::backend::head(scenario, options),
-            outcome,
-        ))
+
+        let missed = outcome.expectations.iter().filter(|expectation| !expectation.held);
+        let missed = missed.map(|expectation| (&*expectation.text, expectation.seen.as_deref()));
+
+        Self {
+            format: FORMAT,
+            firedrill: env!("CARGO_PKG_VERSION").to_owned(),
+            failure: outcome.failure(),
+            violation: outcome.violation.as_ref().map(Told::from),
+            missed: shared::missed_lines(missed, outcome.unfired_steps.iter().map(String::as_str)),
+            path: scenario.path().to_owned(),
+            seed: outcome.seed,
+            engine: crate::convert(&outcome.engine),
+            wire: crate::convert(&outcome.wire),
+            tick_ms: outcome.tick_ms,
+            inputs_max: options.inputs_max,
+            sabotage: options.sabotage.map(|row| row.guard.to_owned()),
+            digest: outcome.digest.clone(),
+            events: outcome.trail.len() as u64,
+            scenario: scenario.to_toml(),
+            schedule: outcome.schedule.clone(),
+            trail: outcome.trail.clone(),
+        }
     }
 
     /// Reads a file.

@@ -6,11 +6,12 @@ use firedrill::page::{Believed, Explanation};
 use firedrill::why::{Replay, Run, Why};
 use firedrill_world::micros;
 
-use crate::drill::{self, RunOptions, words};
+use crate::drill::{self, RecordedRun, RunOptions, words};
 use crate::explain::{Says, Topic, explain};
 use crate::outcome::Outcome;
 use crate::scenario::model::{Scenario, StepIx};
 use crate::{fuzz, report};
+use firedrill::record::entries;
 
 /// A drill, and how it was run.
 #[derive(Debug)]
@@ -22,14 +23,26 @@ pub struct Failing<'a> {
 impl<'a> Failing<'a> {
     /// The drill that came to this outcome with these options.
     pub fn new(scenario: &'a Scenario, options: RunOptions, outcome: &Outcome) -> Self {
+        Self::with_effort(scenario, options, outcome.numbers.effort())
+    }
+
+    /// The same for a run that took this effort.
+    pub(crate) fn with_effort(scenario: &'a Scenario, options: RunOptions, effort: u64) -> Self {
         // A future may never come to rest, though the original did.
-        let most = fuzz::inputs_max(scenario).max(outcome.numbers.effort().saturating_mul(10));
+        let most = fuzz::inputs_max(scenario).max(effort.saturating_mul(10));
         Self { scenario, options: RunOptions { inputs_max: options.inputs_max.or(Some(most)), ..options } }
     }
 
     /// One of its runs, with the story.
     pub fn story(&self, trace: &Trace, outcome: &Outcome) -> Run {
-        self.ending(outcome).with_story(&outcome.firings, &outcome.timeline, trace, Vec::new())
+        let unfired = (&outcome.unfired_steps[..], micros(self.scenario.time_limit));
+        let ending = Run::new(outcome.violation.as_ref(), &outcome.expectations, unfired, &outcome.changes);
+        ending.with_story(&outcome.firings, &outcome.timeline, trace, Vec::new())
+    }
+
+    /// The same from a record.
+    pub(crate) fn recorded_story(&self, trace: &Trace, run: &RecordedRun) -> Run {
+        self.ending(run).with_story(&run.record.firings, &entries(&run.record.story), trace, Vec::new())
     }
 
     /// An answer, and what `explain` adds to it.
@@ -44,9 +57,8 @@ impl<'a> Failing<'a> {
         Explanation { why, chain, beliefs: topics.into_iter().flat_map(rows).collect(), believed_us }
     }
 
-    fn ending(&self, outcome: &Outcome) -> Run {
-        let unfired = (&outcome.unfired_steps[..], micros(self.scenario.time_limit));
-        Run::new(outcome.violation.as_ref(), &outcome.expectations, unfired, &outcome.changes)
+    fn ending(&self, run: &RecordedRun) -> Run {
+        Run::of_record(&run.record, &run.unfired(self.scenario), micros(self.scenario.time_limit))
     }
 }
 
@@ -58,9 +70,9 @@ impl Replay for Failing<'_> {
     fn play(&self, branch: Branch, story: bool) -> Option<Run> {
         let options = RunOptions { branch: Some(branch), timeline: story, ..self.options.clone() };
         if story {
-            let (trace, outcome) = report::trace(self.scenario, &options).ok()?;
-            return Some(self.story(&trace, &outcome));
+            let (trace, run) = report::play(self.scenario, &options).ok()?;
+            return Some(self.recorded_story(&trace, &run));
         }
-        Some(self.ending(&drill::run(self.scenario, &options).ok()?))
+        Some(self.ending(&drill::play(self.scenario, &options, None).ok()?))
     }
 }

@@ -22,8 +22,8 @@ use serde::Serialize;
 
 use super::flags;
 use super::loaded::{halt, read};
-use crate::drill::{self, RunError, RunOptions};
-use crate::outcome::Outcome;
+use crate::drill::{self, RecordedRun, RunError, RunOptions, waivers};
+
 use crate::sabotage::{SABOTAGE, Sabotage};
 use crate::scenario::{Document, Scenario};
 use crate::shrink;
@@ -83,27 +83,31 @@ pub(super) fn run(call: Call<'_>) -> Result<Exit, Halt> {
     }
     let (Document { scenario, .. }, options) = read(&Source::read(&file.path)?, settings, None)?;
     let options = RunOptions { seed: matches.get_one("seed").copied(), cancel, ..options };
-    let whole = drill::run(&scenario, &options).map_err(halt)?;
+    let whole = drill::play(&scenario, &options, None).map_err(halt)?;
     let explain = |sabotage| {
-        let (path, flags) =
-            (quoted(&file.path.to_string_lossy()), flags::line(whole.engine, whole.wire, sabotage));
-        format!("{program} explain {path} --seed {}{flags}", whole.seed)
+        let (path, flags) = (
+            quoted(&file.path.to_string_lossy()),
+            flags::line(whole.label.engine, whole.label.wire, sabotage),
+        );
+        format!("{program} explain {path} --seed {}{flags}", whole.record.seed)
     };
-    if let Some(why) = noticed_by(&whole) {
-        writeln!(
-            err,
-            "{}: the drill fails with every guard on, by {why}; see first: {}",
-            paint(BAD, "error"),
-            explain(None)
-        )?;
-        return Ok(whole.verdict.into());
+    let conclusion = whole.record.conclusion(&waivers(&scenario));
+    if !conclusion.is_success() {
+        let problem = match (noticed_by(&scenario, &whole), whole.record.gap()) {
+            (Some(why), _) => format!("fails with every guard on, by {why}"),
+            (None, Some(gap)) => format!("is {} with every guard on ({})", conclusion.label(), gap.text()),
+            (None, None) => format!("is {} with every guard on", conclusion.label()),
+        };
+        writeln!(err, "{}: the drill {problem}; see first: {}", paint(BAD, "error"), explain(None))?;
+        return Ok(conclusion.exit());
     }
-    let effort = whole.numbers.effort().saturating_mul(EFFORT_TIMES_MAX).max(EFFORT_MAX_LEAST);
+
+    let effort = whole.record.effort().saturating_mul(EFFORT_TIMES_MAX).max(EFFORT_MAX_LEAST);
     let rows = without_each(&scenario, &RunOptions { inputs_max: Some(effort), ..options }).map_err(halt)?;
     let mut table = Table {
-        scenario: &whole.scenario,
-        path: &whole.path,
-        seed: whole.seed,
+        scenario: &scenario.name,
+        path: scenario.path(),
+        seed: whole.record.seed,
         needed: Vec::new(),
         always_needed: Vec::new(),
         not_needed: Vec::new(),
@@ -111,14 +115,14 @@ pub(super) fn run(call: Call<'_>) -> Result<Exit, Halt> {
         explain: None,
         cells: terminal::cells(),
     };
-    for Played { row, outcome, in_calm } in rows {
-        match noticed_by(&outcome) {
+    for Played { row, run, in_calm } in rows {
+        match noticed_by(&scenario, &run) {
             Some(_) if in_calm => table.always_needed.push(row.guard),
             Some(noticed_by) => {
                 table.explain.get_or_insert_with(|| explain(Some(row)));
                 table.needed.push(Needed { guard: row.guard, noticed_by });
             }
-            None if outcome.digest == whole.digest => table.idle.push(row.guard),
+            None if run.record.digest_text() == whole.record.digest_text() => table.idle.push(row.guard),
             None => table.not_needed.push(row.guard),
         }
     }
@@ -144,7 +148,7 @@ fn contradicts(matches: &ArgMatches) -> Option<String> {
 /// The drill without one guard.
 struct Played {
     row: &'static Sabotage,
-    outcome: Outcome,
+    run: RecordedRun,
     /// The invariant that breaks does so without the steps of the drill too.
     in_calm: bool,
 }
@@ -160,12 +164,12 @@ fn without_each(scenario: &Scenario, options: &RunOptions) -> Result<Vec<Played>
             Some(next.fetch_add(1, Ordering::Relaxed)).and_then(|ix| Some((ix, *rows.get(ix)?)))
         {
             let options = RunOptions { sabotage: Some(row), ..options.clone() };
-            let outcome = drill::run(scenario, &options)?;
-            let in_calm = match calm.as_ref().filter(|_| outcome.violation.is_some()) {
-                Some(calm) => drill::run(calm, &options)?.failure() == outcome.failure(),
+            let run = drill::play(scenario, &options, None)?;
+            let in_calm = match calm.as_ref().filter(|_| run.record.violation.is_some()) {
+                Some(calm) => drill::play(calm, &options, None)?.record.failure() == run.record.failure(),
                 None => false,
             };
-            played.push((ix, Played { row, outcome, in_calm }));
+            played.push((ix, Played { row, run, in_calm }));
         }
         Ok(played)
     };
@@ -183,10 +187,11 @@ fn without_each(scenario: &Scenario, options: &RunOptions) -> Result<Vec<Played>
 }
 
 /// The invariant or expectation that a run fails by, in words; none where it passes.
-fn noticed_by(outcome: &Outcome) -> Option<String> {
-    let failure = outcome.failure()?;
-    let missed = outcome.expectations.iter().find(|expectation| !expectation.held);
-    Some(match (&outcome.violation, missed, outcome.unfired_steps.first()) {
+fn noticed_by(scenario: &Scenario, run: &RecordedRun) -> Option<String> {
+    let record = &run.record;
+    let failure = record.failure()?;
+
+    Some(match (&record.violation, record.unmet().next(), run.unfired(scenario).first()) {
         (Some(violation), ..) => format!("{failure}: {}", violation.invariant),
         (None, Some(missed), _) => format!("the expectation {}", missed.text),
         (None, None, Some(step)) => format!("a step that never fires, {step}"),

@@ -9,16 +9,16 @@ use firedrill::terminal::style::{plural, span};
 use firedrill_core::config::{ClusterConfig, IssuanceConfig};
 use firedrill_core::issuance::window::Z;
 
-use crate::outcome::Outcome;
+use crate::drill::{EngineLabel, RecordedRun};
 use crate::sabotage::Sabotage;
 use crate::scenario::Scenario;
 use crate::scenario::model::Work;
 
-pub(super) fn lines(scenario: &Scenario, sabotage: Option<&Sabotage>, outcome: &Outcome) -> Vec<Fact> {
+pub(super) fn lines(scenario: &Scenario, sabotage: Option<&Sabotage>, run: &RecordedRun) -> Vec<Fact> {
     let hosts: Vec<String> = scenario.hosts.iter().map(|host| host.name.clone()).collect();
     let mut lines = vec![
-        ("seed", outcome.seed.to_string()),
-        ("engine", engine(outcome)),
+        ("seed", run.record.seed.to_string()),
+        ("engine", engine(run.label)),
         ("nodes", nodes(&hosts)),
         ("timers", timers(scenario)),
     ];
@@ -39,12 +39,12 @@ pub(super) fn lines(scenario: &Scenario, sabotage: Option<&Sabotage>, outcome: &
     lines
 }
 
-fn engine(outcome: &Outcome) -> String {
-    let mut text = outcome.engine.to_owned();
-    if let Some(wire) = outcome.wire {
+fn engine(label: EngineLabel) -> String {
+    let mut text = label.engine.to_owned();
+    if let Some(wire) = label.wire {
         text.push_str(&format!(", {wire} wire"));
     }
-    if let Some(tick_ms) = outcome.tick_ms {
+    if let Some(tick_ms) = label.tick_ms {
         text.push_str(&format!(", {tick_ms} ms ticks"));
     }
     text

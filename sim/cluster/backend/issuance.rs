@@ -6,7 +6,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use crate::outcome::{IssuanceReport, Outcome, Takeover};
+use crate::outcome::{IssuanceReport, Takeover};
 
 use firedrill::terminal::style::{BAD, count, moment, paint, plural, span};
 use firedrill::terminal::wrap::labelled;
@@ -15,8 +15,12 @@ use firedrill::terminal::wrap::labelled;
 const TAKEOVERS_MAX: usize = 4;
 
 /// Writes the block; nothing if nobody issues.
-pub(super) fn write(f: &mut fmt::Formatter<'_>, outcome: &Outcome, cells: usize) -> fmt::Result {
-    let Some(report) = &outcome.issuance else { return Ok(()) };
+pub(super) fn write(
+    f: &mut fmt::Formatter<'_>,
+    report: Option<&IssuanceReport>,
+    cells: usize,
+) -> fmt::Result {
+    let Some(report) = report else { return Ok(()) };
     writeln!(f)?;
     labelled(f, "lease", &lease(report), cells)?;
     let takeovers = &report.takeovers;

@@ -2,38 +2,33 @@
 
 use std::fmt;
 use std::sync::Arc;
-use std::time::Duration;
 
 use firedrill::backend::{
-    self, Drill, Ended, Halt, Head, Play, Settings, Shrink, Shrunk, Size, Source, Story, Traced,
+    self, Drill, Ended, Halt, Head, Play, RunSummary, Settings, Shrink, Shrunk, Size, Source, Story, Traced,
+    Wording,
 };
 use firedrill::drill::warn_of_early_expectations;
 use firedrill::file::Span;
-use firedrill::page::{Drawing, Legend};
-use firedrill::record::basis::Basis;
-use firedrill::record::{BrokenRule, Expectation, Record};
+use firedrill::page::{Legend, page_of_run};
 use firedrill::scenario::{CHECKED, Classifier, Demands, FaultSet, Variant};
 use firedrill::shrink::script::Scripted as _;
 use firedrill::stop::Stop;
 use firedrill::terminal;
 use firedrill::why::{Replay, Run, Why};
-use serde_json::json;
+use serde_json::{Map, Value, json};
 
 use super::{flags, header, issuance, netting, story};
-use crate::drill::{self, RunError, RunOptions};
+use crate::drill::{self, RecordedRun, RunError, RunOptions, input_cost_us, words};
 use crate::engine::{EngineKind, Wire};
 use crate::oracles::RULES;
-use crate::outcome::{Failure, Outcome};
 use crate::report::kinds::LEGEND;
-use crate::report::page::{self, About};
 use crate::report::trace::Trace;
-use crate::scenario::model::Step;
-use crate::scenario::unobserved::{needs_whole_node, unused_currency};
+use crate::scenario::model::{Step, StepIx};
+use crate::scenario::unobserved::needs_whole_node;
 use crate::scenario::{Document, LoadOptions, NamedEngine, Scenario, faults};
 use crate::shrink::{self, Origin, ShrinkError, ShrinkLimits};
 use crate::why::Failing;
 use crate::{explain, report};
-use firedrill::verdict::Waivers;
 
 /// The names that a scenario may turn off.
 const ORACLES: [&str; RULES.len() + 1] = {
@@ -51,14 +46,6 @@ const fn inputs_max(engine: EngineKind) -> u64 {
     match engine {
         EngineKind::Event => 4_000_000,
         EngineKind::Turmoil => 400_000,
-    }
-}
-
-/// The nominal cost of one input.
-const fn input_cost_us(engine: EngineKind) -> u64 {
-    match engine {
-        EngineKind::Event => 4,
-        EngineKind::Turmoil => 40,
     }
 }
 
@@ -184,9 +171,9 @@ impl Drill for Loaded {
     fn play(&self, play: &Play) -> Result<backend::Outcome, Halt> {
         let (scenario, options) = (&*self.scenario, self.options(play));
         if !play.trace {
-            return Ok(outcome(scenario, &options, drill::run(scenario, &options).map_err(halt)?));
+            return Ok(outcome(scenario, &options, drill::play(scenario, &options, None).map_err(halt)?));
         }
-        let (trace, run) = report::trace(scenario, &options).map_err(halt)?;
+        let (trace, run) = report::play(scenario, &options).map_err(halt)?;
         let mut outcome = outcome(scenario, &options, run.clone());
         let options = RunOptions { cancel: None, keep_trail: false, keep_schedule: false, ..options };
         outcome.traced = Some(Box::new(Seen { drill: Self { options, ..self.clone() }, run, trace }));
@@ -195,27 +182,30 @@ impl Drill for Loaded {
 
     fn explain(&self, play: &Play) -> Result<(backend::Outcome, Story), Halt> {
         let options = self.options(play);
-        let (story, run) = explain::explain(&self.scenario, &options).map_err(halt)?;
-        let text = story::Page { story: &story, outcome: &run, cells: terminal::cells() }.to_string();
-        let story = Story {
-            text,
-            has_verdict: true,
-            fields: crate::convert(&story),
-            more: None,
-            second_digest: None,
-        };
+        let (story, run) = explain::play(&self.scenario, &options).map_err(halt)?;
+        let text = story::Page { story: &story, cells: terminal::cells() }.to_string();
+
+        // The released type has a verdict that cannot say INCOMPLETE.
+        let mut fields: Map<String, Value> = crate::convert(&story);
+        fields.remove("verdict");
+
+        let story = Story { text, has_reasons: true, fields, more: None, second_digest: None };
         Ok((outcome(&self.scenario, &options, run), story))
     }
 
     fn shrink(&self, wish: Shrink<'_>) -> Result<Option<Shrunk>, Halt> {
         let options = self.options(&Play { seed: wish.seed, stop: wish.stop.clone(), ..Play::default() });
-        let Some(failure) = drill::run(&self.scenario, &options).map_err(halt)?.failure() else {
+        let Some(failure) =
+            drill::play(&self.scenario, &options, None).map_err(halt)?.record.reported_failure()
+        else {
             return Ok(None);
         };
         let limits = ShrinkLimits {
             inputs_max: match wish.stop.work_left() {
                 _ if wish.in_campaign => inputs_max(options.engine),
-                Some(cost) => cost.as_secs() * 1_000_000 / input_cost_us(options.engine),
+                Some(cost) => {
+                    cost.as_secs() * 1_000_000 / input_cost_us(options.engine == EngineKind::Turmoil)
+                }
                 None => u64::MAX,
             },
             stop: &|| wish.stop.is_due(),
@@ -251,7 +241,7 @@ impl Drill for Loaded {
     }
 }
 
-pub(crate) fn head(scenario: &Scenario, options: &RunOptions) -> Head {
+fn head(scenario: &Scenario, options: &RunOptions) -> Head {
     let engine = if options.engine == EngineKind::Event { "event" } else { "turmoil" };
     let wire = options.wire.map(|wire| if wire == Wire::Fast { "fast" } else { "full" });
     Head {
@@ -265,139 +255,68 @@ pub(crate) fn head(scenario: &Scenario, options: &RunOptions) -> Head {
     }
 }
 
-/// The facts of a run on which its verdict rests. All our nodes are of one kind.
-pub(crate) fn record(scenario: &Scenario, run: &Outcome) -> Record {
-    let mut record = Record::new(run.seed);
-    record.basis = basis(scenario, run);
-    record.expectations = run.expectations.iter().map(Expectation::from).collect();
-
-    // Our cluster ranks a missed expectation above a violation of liveness.
-    if matches!(run.failure(), Some(Failure::Invariant(_))) {
-        record.violation = run.violation.as_ref().map(BrokenRule::from);
-    }
-    if !run.unfired_steps.is_empty() {
-        let is_unfired = |step: &usize| run.firings.iter().all(|firing| firing.step.0 != *step);
-        record.unfired = (0..scenario.steps.len()).filter(is_unfired).collect();
-    }
-
-    let hosts: Vec<&str> = scenario.hosts.iter().map(|host| host.name.as_str()).collect();
-    record.basis.judge_missed(&Waivers { off: Some(&scenario.oracles_off), ..Waivers::default() });
-    record.identity = record.identify(&hosts);
-    record
-}
-
-/// What the verdict of a run rests on. An oracle whose page is about a part that no host runs has checked nothing.
-fn basis(scenario: &Scenario, run: &Outcome) -> Basis {
-    let mut basis = Basis::default();
-    let issues = scenario.hosts.iter().any(|host| host.issuance.is_some());
-    let nets = scenario.hosts.iter().any(|host| host.netting.is_some());
-    let applies = |source: &str| {
-        (issues || !source.contains("issuance.md")) && (nets || !source.contains("netting.md"))
-    };
-    let is_dead = run.reach.traces.contains(drill::reach::NOBODY_LEFT);
-    if is_dead {
-        basis.excuse_for_outage(
-            "recovery",
-            "no node runs at the end, so no invariant of a recovered cluster was checked".to_owned(),
-        );
-    }
-
-    for expect in &scenario.expects {
-        if let Some(currency) = unused_currency(expect, &scenario.hosts, &scenario.steps) {
-            let why = format!(
-                "nothing is booked in the currency `{currency}`, so its balances are always 0; transfers use `EUR`"
-            );
-            basis.warn("expectation", why);
-        }
-    }
-
-    if run.engine != "turmoil" {
-        let requires =
-            |step: &Step| ["returns", "shows"].iter().any(|key| step.action.args.0.contains_key(key));
-        let has_requirement = !scenario.expects.is_empty() || scenario.steps.iter().any(requires);
-
-        for step in &scenario.steps {
-            let Some(check) = needs_whole_node(step) else { continue };
-            let why = "only turmoil runs this part of a node; use --engine turmoil".to_owned();
-
-            let is_missed = match step.action.verb.name {
-                "call" => requires(step),
-                "wrong_store" => has_requirement,
-                _ => true,
-            };
-            if is_missed {
-                basis.miss(check, why);
-            } else {
-                basis.warn(check, why);
-            }
-        }
-    }
-
-    let is_cut_off = is_dead || run.violation.as_ref().is_some_and(|broken| !broken.liveness);
-    let asked = RULES.iter().filter(|rule| applies(rule.source) && !(rule.liveness && is_cut_off));
-    basis.checked = asked
-        .filter(|rule| !scenario.oracles_off.contains_key(rule.name))
-        .map(|rule| rule.name.into())
-        .collect();
-    basis.acknowledged = run.numbers.increments + run.netting.as_ref().map_or(0, |netting| netting.accepted);
-    scenario
-        .oracles_off
-        .iter()
-        .for_each(|(name, reason)| basis.skip(name, format!("the file turns it off: {reason}")));
-    basis
-}
-
 /// A run as the command shows it.
-pub(crate) fn outcome(scenario: &Scenario, options: &RunOptions, run: Outcome) -> backend::Outcome {
-    let mut outcome = backend::Outcome::new(record(scenario, &run), run.verdict, run.failure());
+fn outcome(scenario: &Scenario, options: &RunOptions, run: RecordedRun) -> backend::Outcome {
+    let wording = wording(scenario, options, &run);
+    let RecordedRun { mut record, label, schedule, trail, happening, .. } = run;
+    warn_of_early_expectations(
+        &scenario.expects,
+        &record.expectations,
+        &scenario.steps,
+        &record.firings,
+        &mut record.basis,
+    );
+
+    let mut outcome = backend::Outcome::new(record, scenario.oracles_off.clone());
     outcome.settings = crate::convert(&json!({
-        "engine": run.engine,
-        "wire": run.wire,
-        "tick_ms": run.tick_ms,
+        "engine": label.engine,
+        "wire": label.wire,
+        "tick_ms": label.tick_ms,
         "inputs_max": options.inputs_max,
         "sabotage": options.sabotage.map(|row| row.guard),
     }));
-    outcome.record.cost.drill = Duration::from_micros(run.numbers.effort() * input_cost_us(options.engine));
-    outcome.flags = flags::line(run.engine, run.wire, options.sabotage);
-    outcome.off.clone_from(&scenario.oracles_off);
-    warn_of_early_expectations(
-        &scenario.expects,
-        &outcome.record.expectations,
-        &scenario.steps,
-        &run.firings,
-        &mut outcome.record.basis,
-    );
-    outcome.header = header::lines(scenario, options.sabotage, &run);
-    // A change of the issuer or of the owners determines what follows.
-    outcome.landmarks = &["promotes itself", "stands down", "writes version"];
-    let cells = terminal::cells();
-    outcome.sections =
-        fmt::from_fn(|f| issuance::write(f, &run, cells).and(netting::write(f, &run, cells))).to_string();
-    let spans = run.unfired_spans.into_iter().chain(std::iter::repeat(Span::default()));
-    outcome.unfired = run.unfired_steps.into_iter().zip(spans).collect();
-    outcome.ineffective = run.ineffective_faults.into_iter().map(|fault| (fault, Span::default())).collect();
-    let told = run.happening;
-    outcome.happening = Box::new(move |event| told.clone().filter(|told| told.event == event));
-    (outcome.violation, outcome.expectations, outcome.timeline) =
-        (run.violation, run.expectations, run.timeline);
-    (outcome.numbers, outcome.digest, outcome.schedule, outcome.trail) =
-        (run.numbers, run.digest, run.schedule, run.trail);
+    outcome.flags = flags::line(label.engine, label.wire, options.sabotage);
+    outcome.wording = wording;
+
+    outcome.recording.schedule = schedule;
+    outcome.recording.trail = trail;
+    outcome.recording.happenings =
+        Some(Box::new(move |event| happening.clone().filter(|told| told.event == event)));
     outcome
+}
+
+fn wording(scenario: &Scenario, options: &RunOptions, run: &RecordedRun) -> Wording {
+    let cells = terminal::cells();
+    let sections = fmt::from_fn(|f| {
+        issuance::write(f, run.issuance.as_ref(), cells)?;
+        netting::write(f, run.netting.as_ref(), cells)
+    });
+    let step = |(ix, step): (usize, &Step)| (words::step(scenario, StepIx(ix)), step.span);
+
+    let mut wording = Wording::default();
+    wording.header = header::lines(scenario, options.sabotage, run);
+    wording.steps = scenario.steps.iter().enumerate().map(step).collect();
+    wording.ineffective =
+        run.ineffective(scenario).into_iter().map(|fault| (fault, Span::default())).collect();
+    wording.sections = sections.to_string();
+    wording.has_landmarks = true;
+    wording.lists_cut_off = true;
+    wording
 }
 
 /// A run that was traced.
 struct Seen {
     drill: Loaded,
-    run: Outcome,
+    run: RecordedRun,
     trace: Trace,
 }
 
 impl Seen {
     fn failing(&self, stop: &Stop) -> Failing<'_> {
-        Failing::new(
+        Failing::with_effort(
             &self.drill.scenario,
             RunOptions { cancel: Some(stop.flag()), ..self.drill.options.clone() },
-            &self.run,
+            self.run.record.effort(),
         )
     }
 }
@@ -407,23 +326,14 @@ impl Traced for Seen {
         (&self.trace, &LEGEND)
     }
 
-    fn page(&self, reproduce: &str, why: Option<Why>) -> String {
+    fn page(&self, summary: &RunSummary, why: Option<Why>) -> String {
         let why = why.map(|why| self.failing(&Stop::default()).explanation(why));
-        let sabotage = self.drill.options.sabotage.map(|row| row.guard);
-        page::page(
-            self.trace.clone(),
-            &self.run,
-            About { about: &self.drill.scenario.about, sabotage, reproduce, why: why.as_ref() },
-        )
-    }
-
-    fn draw(&self, drawing: Drawing) -> String {
-        page::draw(drawing, &self.trace, &self.run)
+        page_of_run(self.trace.clone(), &LEGEND, summary, why.as_ref())
     }
 
     fn futures(&self, stop: &Stop) -> (Box<dyn Replay + '_>, Run) {
         let failing = self.failing(stop);
-        let original = failing.story(&self.trace, &self.run);
+        let original = failing.recorded_story(&self.trace, &self.run);
         (Box::new(failing), original)
     }
 }

@@ -12,4 +12,4 @@ mod sabotages;
 mod story;
 
 pub use self::interface::Cluster;
-pub(crate) use self::loaded::{Loaded, halt, head, outcome, record};
+pub(crate) use self::loaded::{Loaded, halt};

@@ -2,14 +2,14 @@
 
 use std::fmt;
 
-use crate::outcome::{NettingReport, Outcome};
+use crate::outcome::NettingReport;
 
 use firedrill::terminal::style::{count, plural};
 use firedrill::terminal::wrap::labelled;
 
 /// Writes the block; nothing if nobody nets.
-pub(super) fn write(f: &mut fmt::Formatter<'_>, outcome: &Outcome, cells: usize) -> fmt::Result {
-    let Some(report) = &outcome.netting else { return Ok(()) };
+pub(super) fn write(f: &mut fmt::Formatter<'_>, report: Option<&NettingReport>, cells: usize) -> fmt::Result {
+    let Some(report) = report else { return Ok(()) };
     let NettingReport { accepted, refused, rejected, lost, sessions, netted, replayed, postings, .. } =
         report;
     writeln!(f)?;

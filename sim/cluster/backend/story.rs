@@ -7,14 +7,11 @@ use std::fmt::{self, Display};
 use std::time::Duration;
 
 use anstyle::Style;
-use firedrill::terminal::style::{
-    ASKED, BAD, FAINT, FAULT, GOOD, STRONG, count, moment, paint, plural, span,
-};
+use firedrill::terminal::style::{ASKED, BAD, FAINT, FAULT, STRONG, moment, paint, span};
 use firedrill::terminal::timeline;
 use firedrill::terminal::wrap::{INDENT, hanging, padded, width};
 
 use crate::explain::{Act, Beliefs, Broken, Cast, Deadline, Story, Trouble};
-use crate::outcome::Outcome;
 
 /// The tombstone window and the reap memory, in suspicion timeouts: docs/cluster/gossip.md, Limits.
 const TOMBSTONE_S: u64 = 10;
@@ -26,13 +23,11 @@ const ALSO_MAX: usize = 2;
 /// Longest label of a belief that gets a column of its own.
 const LABEL_CELLS_MAX: usize = 20;
 
-/// A story, with its run.
+/// A story, without its verdict, which the command adds.
 #[derive(Debug)]
 pub(crate) struct Page<'a> {
     /// The story.
     pub(crate) story: &'a Story,
-    /// The run.
-    pub(crate) outcome: &'a Outcome,
     /// The width of the terminal.
     pub(crate) cells: usize,
 }
@@ -44,7 +39,7 @@ impl Display for Page<'_> {
         acts(f, &story.acts, cells)?;
         match &story.trouble {
             Some(trouble) => self.failed(f, trouble),
-            None => self.survived(f),
+            None => Ok(()),
         }
     }
 }
@@ -65,32 +60,6 @@ impl Page<'_> {
             timeline::lines(f, &story.chain, timeline::Fold::Never, cells)?;
         }
         Ok(())
-    }
-
-    fn survived(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let outcome = self.outcome;
-        writeln!(f)?;
-        let held = match outcome.expectations.len() {
-            0 => "Every invariant held".to_owned(),
-            number => format!("{} and every invariant held", plural(number, "expectation")),
-        };
-        let numbers = &outcome.numbers;
-        let lost = match numbers.frames_lost {
-            0 => String::new(),
-            1 => " One frame was lost on the way.".to_owned(),
-            lost => format!(" {} frames were lost on the way.", count(lost)),
-        };
-        let agreed = match numbers.convergence_us {
-            Some(0) => " When the last fault ended, all nodes already agreed.".to_owned(),
-            Some(taken) => format!(
-                " After the last fault all nodes agreed again within {}, of the {} that the protocol allows.",
-                span(Duration::from_micros(taken)),
-                span(Duration::from_micros(numbers.convergence_bound_us))
-            ),
-            None => String::new(),
-        };
-        let text = format!("{held} (built-in cluster).{agreed}{lost} There is no failure to explain.");
-        writeln!(f, "  {}  {}", paint(GOOD.bold(), "PASS"), hanging(&text, 8, self.cells))
     }
 }
 

@@ -22,8 +22,9 @@ use crate::engine::api::{CallNumber, ClientAction, Observation, Operation, Reply
 use crate::engine::{Cause, Flow, HostState, Step};
 use crate::oracles::World;
 use crate::oracles::model::{Invocation, Judgement, Model};
-use crate::outcome::EntryKind;
+
 use crate::scenario::model::HostIx;
+use firedrill::record::EventKind;
 
 /// The calls of a run.
 #[derive(Debug, Default)]
@@ -89,14 +90,14 @@ impl Observer<'_> {
             && let Some(call) = self.calls.narrated.remove(number)
         {
             let text = || format!("answers {call}: {}", call_words::response(response, None));
-            self.timeline.tell_node(at, host, EntryKind::Event, text);
+            self.timeline.tell_node(at, host, EventKind::Output, text);
         } else if let Observation::Status(status) = &observation {
-            self.timeline.tell_node(at, host, EntryKind::Event, || call_words::status(status));
+            self.timeline.tell_node(at, host, EventKind::Output, || call_words::status(status));
         } else if let Observation::Heartbeat(commit) = &observation
             && let Some(list) = &commit.after.roster.list
             && commit.after.roster.list != commit.before.list
         {
-            self.timeline.tell_node(at, host, EntryKind::Event, || {
+            self.timeline.tell_node(at, host, EventKind::Landmark, || {
                 let nodes = words::list(list.placement.nodes().iter().map(|node| node.as_str()));
                 format!("writes version {} of the node list: {nodes}", list.version)
             });

@@ -17,9 +17,10 @@ use firedrill_core::time::Instant;
 
 use super::{belief, pattern, stored, timeline, words};
 use crate::engine::{Engine, HostState, Step, clocks};
-use crate::outcome::ExpectationResult;
+
 use crate::scenario::catalog;
 use crate::scenario::model::{Bound, EventPattern, Fact, HostIx, Scenario, Window};
+use firedrill::record::Expectation;
 
 /// What each host says of a fact, the store where that is asked; none where it does not run, or is not asked.
 type Says = Vec<Option<bool>>;
@@ -313,11 +314,6 @@ impl<'s> Expectations<'s> {
         self.verdicts.all.abandon(clocks::world_instant(at));
     }
 
-    /// Whether everything decided so far held.
-    pub(super) fn all_held(&self) -> bool {
-        self.verdicts.all.all_held()
-    }
-
     /// What was decided since the last call, in words: which, the expectation, whether it held, when.
     pub(super) fn take_news(&mut self) -> Vec<(usize, String, bool, Instant)> {
         let tell = |(ix, Decision { held, at, seen })| {
@@ -335,8 +331,8 @@ impl<'s> Expectations<'s> {
     }
 
     /// The verdicts, in the order of the file.
-    pub(super) fn results(&self) -> Vec<ExpectationResult> {
-        self.verdicts.all.results(|expect| words::expect(self.scenario, expect))
+    pub(super) fn results(&self) -> Vec<Expectation> {
+        self.verdicts.all.recorded(|expect| words::expect(self.scenario, expect))
     }
 
     /// Holds an expectation against what everybody says now.

@@ -19,6 +19,7 @@
 
 mod agreement;
 mod applied;
+mod basis;
 mod belief;
 mod call_step;
 pub(crate) mod call_words;
@@ -31,9 +32,9 @@ mod lease;
 mod money;
 mod observer;
 mod operator;
-mod outcome;
 mod pattern;
 pub mod reach;
+mod record;
 mod settle;
 mod standing;
 mod stored;
@@ -60,6 +61,7 @@ use self::applied::{By, Log};
 use self::cluster::Cluster;
 use self::observer::Observer;
 use self::operator::Order;
+pub(crate) use self::record::{RecordedRun, input_cost_us, waivers};
 use self::settle::Settled;
 pub use self::witness::{Failed, Gone, Witness};
 use crate::digest::Digest;
@@ -67,10 +69,11 @@ use crate::engine::event::{EventEngine, EventOptions};
 use crate::engine::turmoil::{TurmoilEngine, TurmoilOptions};
 use crate::engine::{Engine, EngineKind, Wire, clocks};
 use crate::oracles::{Oracles, UnknownOracle, World, no_alarm};
-use crate::outcome::{EntryKind, Outcome, Violation};
+use crate::outcome::{Outcome, Violation};
 use crate::sabotage::Sabotage;
 use crate::scenario::Scenario;
 use crate::scenario::model::{EventPattern, Fact, FloodKind, Host, HostIx, Step};
+use firedrill::record::EventKind;
 
 /// The conductor of a drill of our cluster.
 type Drill<'e, 's> = Conductor<'s, Cluster<'e, 's>>;
@@ -179,6 +182,15 @@ pub fn run_before<'s>(
     options: &RunOptions,
     witness: Option<&'s mut dyn Witness>,
 ) -> Result<Outcome, RunError> {
+    play(scenario, options, witness).map(|run| run.into_outcome(scenario))
+}
+
+/// Runs a scenario, and fills its record.
+pub(crate) fn play<'s>(
+    scenario: &'s Scenario,
+    options: &RunOptions,
+    witness: Option<&'s mut dyn Witness>,
+) -> Result<RecordedRun, RunError> {
     let root = Branch::seed(options.branch, options.seed.unwrap_or(scenario.seed));
     let seed = root.fork("engine");
     let (hosts, sabotage) = (staggered(scenario), options.sabotage);
@@ -240,7 +252,7 @@ pub fn conduct(
     options: &RunOptions,
 ) -> Result<Outcome, RunError> {
     let seed = Branch::seed(options.branch, options.seed.unwrap_or(scenario.seed));
-    conduct_before(scenario, engine, label, &seed, options, None)
+    conduct_before(scenario, engine, label, &seed, options, None).map(|run| run.into_outcome(scenario))
 }
 
 fn conduct_before<'s>(
@@ -250,7 +262,7 @@ fn conduct_before<'s>(
     seed: &Seed,
     options: &RunOptions,
     witness: Option<&'s mut dyn Witness>,
-) -> Result<Outcome, RunError> {
+) -> Result<RecordedRun, RunError> {
     let number = options.seed.unwrap_or(scenario.seed);
     let mut world = World::new(scenario);
     if let Some(tick_ms) = label.tick_ms {
@@ -285,7 +297,7 @@ fn conduct_before<'s>(
     cluster.observer.show_traffic(Instant::FAR_FUTURE, cluster.engine);
     cluster.observer.expectations.abandon(now);
     cluster.observer.tell_decisions();
-    Ok(outcome::of(conductor, label, number, settled))
+    Ok(record::of(conductor, label, number, settled))
 }
 
 /// What a scenario has for the conductor.
@@ -327,7 +339,7 @@ fn end_drill(conductor: &mut Drill<'_, '_>) -> Run {
     let now = cluster.engine.now();
     cluster.observer.expectations.end_drill(now, &*cluster.engine);
     cluster.observer.tell_decisions();
-    cluster.observer.timeline.tell(now, EntryKind::Phase, || {
+    cluster.observer.timeline.tell(now, EventKind::Phase, || {
         let ended = if something_stood { ", standing faults end" } else { "" };
         format!("the drill is over: the workload stops{ended}")
     });

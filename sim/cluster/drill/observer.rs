@@ -24,8 +24,9 @@ use crate::engine::api::Observation;
 use crate::engine::{Cause, Engine, Fault, Flow, Loss, Step, Transaction, Watch};
 use crate::oracles::model::{self, Model};
 use crate::oracles::{Oracles, World, progress};
-use crate::outcome::{EntryKind, Violation, effort};
+use crate::outcome::{Violation, effort};
 use crate::scenario::model::{HostIx, Scenario, Start, StepIx};
+use firedrill::record::EventKind;
 
 /// How many inputs may pass between two checks of the cancel flag.
 const CANCEL_EVERY: u32 = 1 << 12;
@@ -139,7 +140,11 @@ impl<'s> Observer<'s> {
         if let Some(witness) = self.witness() {
             witness.step_acts(at, step, action, &text);
         }
-        self.timeline.tell(at, EntryKind::Fault, || text);
+        let kind = match action {
+            Some(action) => EventKind::FaultStart(step, action.args.named().collect()),
+            None => EventKind::FaultEnd,
+        };
+        self.timeline.tell(at, kind, || text);
     }
 
     /// A fault is about to be applied.
@@ -213,7 +218,7 @@ impl<'s> Observer<'s> {
             return;
         }
         let at = Instant::from_micros(violation.at_us);
-        self.timeline.tell(at, EntryKind::Violation, || {
+        self.timeline.tell(at, EventKind::Violation, || {
             format!("{}: {}, but {}", violation.oracle, violation.fact, violation.contradiction)
         });
         self.violation = Some(violation);
@@ -231,7 +236,7 @@ impl<'s> Observer<'s> {
             if !held {
                 self.unshown.push(Some(ix));
             }
-            self.timeline.tell(at, EntryKind::Expectation, || text);
+            self.timeline.tell(at, EventKind::Expectation(Some(ix)), || text);
         }
     }
 
@@ -284,7 +289,7 @@ impl<'s> Observer<'s> {
         for reuse in &self.world.reused()[self.reuses_told..] {
             self.reach.events.insert(INCARNATION_REUSED);
             let earlier = words::host_name(self.scenario, reuse.earlier);
-            self.timeline.tell_node(step.at, step.host, EntryKind::Event, || {
+            self.timeline.tell_node(step.at, step.host, EventKind::Output, || {
                 format!(
                     "boots with incarnation {}, which boot {} of {earlier} already had",
                     reuse.incarnation, reuse.earlier_boot
@@ -334,7 +339,7 @@ impl<'s> Observer<'s> {
     fn tell_agreement(&mut self, at: Instant, came: bool) {
         if came && self.timeline.is_on() {
             let ids = words::list(self.agreement.running().into_iter().map(|id| id.as_str()));
-            self.timeline.tell(at, EntryKind::Phase, || format!("all views agree: {ids}"));
+            self.timeline.tell(at, EventKind::Phase, || format!("all views agree: {ids}"));
         }
     }
 }
@@ -445,7 +450,7 @@ impl Watch for Observer<'_> {
         let lost = loss.movements();
         self.lost += lost;
         self.reach.lost(lost);
-        self.timeline.tell(loss.at, EntryKind::Event, || words::lost(lost));
+        self.timeline.tell(loss.at, EventKind::Output, || words::lost(lost));
         if let Some(witness) = self.witness() {
             witness.went_back(loss);
         }
@@ -473,7 +478,8 @@ impl Watch for Observer<'_> {
         self.oracles.down(&self.world, host);
         self.booted[host.0] = false;
         self.takeovers.down(at, host);
-        self.timeline.tell_node(at, host, EntryKind::Event, || timeline::went_down(graceful).to_owned());
+        let kind = if graceful { EventKind::Left } else { EventKind::Down };
+        self.timeline.tell_node(at, host, kind, || timeline::went_down(graceful).to_owned());
         self.expectations.down(host, at);
         let came = self.agreement.down(host, at);
         self.tell_agreement(at, came);

@@ -15,10 +15,11 @@ use firedrill_core::time::Instant;
 use super::cluster::Cluster;
 use super::{Drill, words};
 use crate::engine::clocks;
-use crate::oracles::RULES;
 use crate::oracles::bounds::{Bound, FailedClaims, FaultHistory, liveness_bound};
-use crate::outcome::EntryKind;
+use crate::oracles::rules_of;
+
 use crate::scenario::model::HostIx;
+use firedrill::record::EventKind;
 
 /// How many suspicion timeouts nodes that never agree are watched for after the drill.
 const PARTED_FOR: u32 = 10;
@@ -28,6 +29,10 @@ const PARTED_FOR: u32 = 10;
 pub(super) struct Settled {
     /// Whether frames travel over connections that have to be dialled: every engine but the fast mode.
     pub(super) connections: bool,
+    /// When the faults ended, if the run got that far.
+    pub(super) drill_end: Option<Instant>,
+    /// Whether the run got to its last check.
+    pub(super) is_finished: bool,
     /// How long agreement took, from the end of the last fault.
     pub(super) convergence: Option<Duration>,
     /// How long it was given, from the end of the drill.
@@ -38,6 +43,7 @@ pub(super) struct Settled {
 pub(super) fn settle(conductor: &mut Drill<'_, '_>, settled: &mut Settled) -> Run {
     let cluster = &mut conductor.levers;
     let began = cluster.engine.now();
+    settled.drill_end = Some(began);
     let push = cluster.push_longest();
     let mut history = cluster.observer.world.history(began);
     let mut claims = FailedClaims::new(&history);
@@ -98,12 +104,13 @@ pub(super) fn settle(conductor: &mut Drill<'_, '_>, settled: &mut Settled) -> Ru
         let since = agreement.since().unwrap_or(seen);
         let took = agreement.took(cluster.last_fault, cluster.last_count);
         settled.convergence = Some(took.unwrap_or_else(|| since.since(cluster.last_fault)));
-        cluster.observer.timeline.tell(cluster.engine.now(), EntryKind::Phase, || {
+        cluster.observer.timeline.tell(cluster.engine.now(), EventKind::Phase, || {
             format!("settled: views and counters agree since {}", words::moment(since))
         });
     }
     conductor.pass_deadlines()?;
     conductor.levers.finish();
+    settled.is_finished = true;
     Run::Continue(())
 }
 
@@ -143,14 +150,7 @@ impl Cluster<'_, '_> {
 
     /// Whether the scenario turns off every rule that asks for agreement.
     fn demands_no_agreement(&self) -> bool {
-        // Without an issuance nobody has to agree on one.
-        let issues = self.scenario.hosts.iter().any(|host| host.issuance.is_some());
-        let nets = self.scenario.hosts.iter().any(|host| host.netting.is_some());
-        let asked = |source: &str| {
-            (issues || !source.starts_with("docs/cluster/issuance.md"))
-                && (nets || !source.starts_with("docs/cluster/netting.md"))
-        };
-        let mut rules = RULES.iter().filter(|rule| rule.liveness && asked(rule.source));
+        let mut rules = rules_of(&self.scenario.hosts).filter(|rule| rule.liveness);
         rules.all(|rule| self.scenario.oracles_off.contains_key(rule.name))
     }
 
@@ -171,11 +171,11 @@ impl Cluster<'_, '_> {
     /// and none is required if neither seeds nor records lead from some nodes to the others.
     fn did_not_settle(&mut self, within: Duration, bound: &Bound, why: &str) {
         let now = self.engine.now();
-        self.observer.timeline.tell(now, EntryKind::Phase, || {
+        self.observer.timeline.tell(now, EventKind::Phase, || {
             format!("not settled within {} ({}): {why}", words::time(within), bound.because)
         });
         if self.observer.is_parted() {
-            self.observer.timeline.tell(now, EntryKind::Phase, || {
+            self.observer.timeline.tell(now, EventKind::Phase, || {
                 "no seed and no record leads from some nodes to the others, so agreement is not required"
                     .to_owned()
             });

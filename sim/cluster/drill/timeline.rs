@@ -22,8 +22,9 @@ use firedrill_core::time::Instant;
 use firedrill_core::wire::Reject;
 
 use super::words;
-use crate::outcome::{Entry, EntryKind};
+
 use crate::scenario::model::{HostIx, Scenario};
+use firedrill::record::{self, EventKind};
 
 /// Refusals of one kind within this time are one line.
 const BURST: Duration = Duration::from_secs(1);
@@ -53,7 +54,7 @@ struct Seals {
 pub(super) struct Timeline<'s> {
     scenario: &'s Scenario,
     on: bool,
-    entries: Vec<Entry>,
+    entries: Vec<record::Event>,
     bursts: BTreeMap<(HostIx, &'static str), Burst>,
     /// When a host last dropped a silent member.
     last_drop: Option<(Instant, HostIx)>,
@@ -81,7 +82,7 @@ impl<'s> Timeline<'s> {
     }
 
     /// Adds a line of the drill itself.
-    pub(super) fn tell(&mut self, at: Instant, kind: EntryKind, text: impl FnOnce() -> String) {
+    pub(super) fn tell(&mut self, at: Instant, kind: EventKind, text: impl FnOnce() -> String) {
         if self.on {
             self.push(at, None, kind, text());
         }
@@ -92,7 +93,7 @@ impl<'s> Timeline<'s> {
         &mut self,
         at: Instant,
         host: HostIx,
-        kind: EntryKind,
+        kind: EventKind,
         text: impl FnOnce() -> String,
     ) {
         if self.on {
@@ -127,14 +128,14 @@ impl<'s> Timeline<'s> {
             Some(what) => self.burst(at, host, what, matches!(event, Event::LinkReset { .. })),
             None => {
                 if let Some(text) = sentence(self.scenario, host, event) {
-                    self.push(at, Some(host), EntryKind::Event, text);
+                    self.push(at, Some(host), kind_of(event), text);
                 }
             }
         }
     }
 
     /// All lines, in order.
-    pub(super) fn into_entries(mut self) -> Vec<Entry> {
+    pub(super) fn into_story(mut self) -> Vec<record::Event> {
         let bursts: Vec<_> = std::mem::take(&mut self.bursts).into_iter().collect();
         for ((_, what), burst) in bursts {
             self.close(what, &burst);
@@ -158,20 +159,20 @@ impl<'s> Timeline<'s> {
             return;
         }
         let entry = self.entries.len();
-        self.push_beside(at, Some(host), EntryKind::Event, String::new());
+        self.push_beside(at, Some(host), EventKind::Output, String::new());
         self.sealing.insert(host, self.seals.len());
         self.seals.push(Seals { entry, first: window, last: window, rows: 1 });
     }
 
-    fn push(&mut self, at: Instant, host: Option<HostIx>, kind: EntryKind, text: String) {
+    fn push(&mut self, at: Instant, host: Option<HostIx>, kind: EventKind, text: String) {
         self.sealing.clear();
         self.push_beside(at, host, kind, text);
     }
 
     /// A line that is no reason to begin another one for the rows that nodes seal meanwhile.
-    fn push_beside(&mut self, at: Instant, host: Option<HostIx>, kind: EntryKind, text: String) {
+    fn push_beside(&mut self, at: Instant, host: Option<HostIx>, kind: EventKind, text: String) {
         let node = host.map(|host| words::host_name(self.scenario, host).to_owned());
-        self.entries.push(Entry { at_us: at.as_micros(), node, kind, text });
+        self.entries.push(record::Event { at_us: at.as_micros(), node, kind, text });
     }
 
     /// Adds to the line of this kind that is still open, or begins a new one.
@@ -184,7 +185,7 @@ impl<'s> Timeline<'s> {
             return;
         }
         let fresh = Burst { entry: self.entries.len(), since: at, last: at, count: 1 };
-        self.push_beside(at, Some(host), EntryKind::Event, String::new());
+        self.push_beside(at, Some(host), EventKind::Output, String::new());
         if let Some(over) = self.bursts.insert((host, what), fresh) {
             self.close(what, &over);
         }
@@ -203,6 +204,15 @@ impl<'s> Timeline<'s> {
                 ),
             };
         }
+    }
+}
+
+/// A change of the issuer determines what follows.
+const fn kind_of(event: &Event) -> EventKind {
+    if matches!(event, Event::Issuance(IssuanceEvent::Promoted { .. } | IssuanceEvent::Demoted { .. })) {
+        EventKind::Landmark
+    } else {
+        EventKind::Output
     }
 }
 

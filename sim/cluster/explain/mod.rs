@@ -28,7 +28,7 @@ use self::names::Names;
 use self::recorder::Recorder;
 pub use self::topics::{Says, Topic};
 pub use self::trouble::{Broken, Deadline, Trouble};
-use crate::drill::{self, RunError, RunOptions, words};
+use crate::drill::{self, RecordedRun, RunError, RunOptions, words};
 use crate::outcome::{Entry, Outcome, Verdict};
 use crate::scenario::Scenario;
 use crate::scenario::model::Host;
@@ -99,14 +99,20 @@ pub struct Beliefs {
 /// # Errors
 /// As [`drill::run`]: there is no story of a run that did not end.
 pub fn explain(scenario: &Scenario, options: &RunOptions) -> Result<(Story, Outcome), RunError> {
-    let mut recorder = Recorder::new(scenario);
-    let outcome = drill::run_before(scenario, options, Some(&mut recorder))?;
-    Ok((tell(scenario, options, &recorder, &outcome), outcome))
+    let (story, run) = play(scenario, options)?;
+    Ok((story, run.into_outcome(scenario)))
 }
 
-fn tell(scenario: &Scenario, options: &RunOptions, recorder: &Recorder<'_>, outcome: &Outcome) -> Story {
+/// The same with the record of the run.
+pub(crate) fn play(scenario: &Scenario, options: &RunOptions) -> Result<(Story, RecordedRun), RunError> {
+    let mut recorder = Recorder::new(scenario);
+    let run = drill::play(scenario, options, Some(&mut recorder))?;
+    Ok((tell(scenario, options, &recorder, &run), run))
+}
+
+fn tell(scenario: &Scenario, options: &RunOptions, recorder: &Recorder<'_>, run: &RecordedRun) -> Story {
     let names = Names::new(scenario, recorder);
-    let (trouble, also) = trouble::find(scenario, recorder, outcome);
+    let (trouble, also) = trouble::find(scenario, recorder, run);
     let picture = trouble.as_ref().and_then(|trouble| recorder.picture(trouble.moment()));
     let concern = trouble.as_ref().map(|trouble| trouble::concern(scenario, trouble, picture));
     let beliefs = picture.zip(concern.as_ref()).map(|(picture, concern)| Beliefs {
@@ -120,20 +126,20 @@ fn tell(scenario: &Scenario, options: &RunOptions, recorder: &Recorder<'_>, outc
         _ => Vec::new(),
     };
     let until = trouble.as_ref().and_then(Trouble::at_us);
-    let acts = acts::of(recorder, &outcome.firings, until);
+    let acts = acts::of(recorder, &run.record.firings, until);
     Story {
-        cast: cast(scenario, options, outcome),
-        verdict: outcome.verdict,
+        cast: cast(scenario, options, run),
+        verdict: run.record.reported_verdict(),
         acts,
         trouble,
         also,
-        rule: trouble::rule(recorder, outcome),
+        rule: trouble::rule(recorder, &run.record),
         beliefs,
         chain,
     }
 }
 
-fn cast(scenario: &Scenario, options: &RunOptions, outcome: &Outcome) -> Cast {
+fn cast(scenario: &Scenario, options: &RunOptions, run: &RecordedRun) -> Cast {
     let distinct = |pick: fn(&firedrill_core::config::ClusterConfig) -> u64| {
         let mut values: Vec<_> = scenario.hosts.iter().map(|host| pick(&host.config)).collect();
         values.sort_unstable();
@@ -142,11 +148,11 @@ fn cast(scenario: &Scenario, options: &RunOptions, outcome: &Outcome) -> Cast {
     };
     Cast {
         scenario: scenario.name.clone(),
-        path: outcome.path.clone(),
+        path: scenario.path().to_owned(),
         about: scenario.about.clone(),
-        seed: outcome.seed,
-        engine: outcome.engine,
-        wire: outcome.wire,
+        seed: run.record.seed,
+        engine: run.label.engine,
+        wire: run.label.wire,
         guards_off: options.sabotage.map(|sabotage| sabotage.guard).into_iter().collect(),
         nodes: scenario.hosts.iter().map(|host| host.name.clone()).collect(),
         push_interval_ms: distinct(|config| config.push_interval_ms),

@@ -6,11 +6,12 @@ use firedrill_core::time::micros;
 use serde::Serialize;
 
 use super::recorder::{Moment, Picture, Recorder};
-use crate::drill::words;
-use crate::oracles::RULES;
-use crate::outcome::{ExpectationResult, Failure, Outcome, Verdict, Violation};
+use crate::drill::{RecordedRun, words};
+use crate::oracles::{RULES, Subsystem, subsystem_of};
+use crate::outcome::Failure;
 use crate::scenario::Scenario;
 use crate::scenario::model::{Fact, HostIx, Span};
+use firedrill::record::{BrokenRule, Expectation, Record};
 
 /// Most members whose records are shown.
 const SUBJECTS_MAX: usize = 2;
@@ -115,39 +116,42 @@ pub(super) struct Concern {
 pub(super) fn find(
     scenario: &Scenario,
     recorder: &Recorder<'_>,
-    outcome: &Outcome,
+    run: &RecordedRun,
 ) -> (Option<Trouble>, Vec<String>) {
-    let missed = || outcome.expectations.iter().enumerate().filter(|(_, result)| !result.held);
-    let Some(failure) = outcome.failure() else { return (None, Vec::new()) };
+    let record = &run.record;
+    let missed = || record.expectations.iter().enumerate().filter(|(_, result)| !result.has_held());
+    let Some(failure) = record.failure() else { return (None, Vec::new()) };
     let first_missed = recorder.first_missed().or_else(|| missed().next().map(|(ix, _)| ix));
     let trouble = match failure {
-        Failure::Invariant(_) => outcome.violation.as_ref().map(invariant),
+        Failure::Invariant(_) => record.violation.as_ref().map(invariant),
         Failure::Expectation => {
             let ix = first_missed.unwrap_or(0);
-            outcome.expectations.get(ix).map(|result| expectation(scenario, ix, result))
+            record.expectations.get(ix).map(|result| expectation(scenario, ix, result))
         }
-        Failure::StepNeverFired => Some(Trouble::StepNeverFired { steps: outcome.unfired_steps.clone() }),
+        Failure::StepNeverFired => Some(Trouble::StepNeverFired { steps: run.unfired(scenario) }),
     };
     let mut also = Vec::new();
     let told = trouble.as_ref().and_then(Trouble::moment);
     for (ix, result) in missed().filter(|(ix, _)| told != Some(Moment::Expectation(*ix))) {
         // An oracle ends the run: of what had no time to be decided nothing can be said.
-        if outcome.verdict != Verdict::Safety || recorder.first_missed() == Some(ix) {
+        if record.violation.as_ref().is_none_or(|broken| broken.liveness)
+            || recorder.first_missed() == Some(ix)
+        {
             let seen = result.seen.as_ref().map_or_else(String::new, |seen| format!(" ({seen})"));
             also.push(format!("expected {}{seen}", result.text));
         }
     }
-    if let Some(violation) = outcome.violation.as_ref().filter(|_| told != Some(Moment::Oracle)) {
+    if let Some(violation) = record.violation.as_ref().filter(|_| told != Some(Moment::Oracle)) {
         let (fact, but) = (&violation.fact, &violation.contradiction);
         also.push(format!("{}: {fact}, but {but}", violation.oracle));
     }
-    if !matches!(trouble, Some(Trouble::StepNeverFired { .. })) && outcome.violation.is_none() {
-        also.extend(outcome.unfired_steps.iter().map(|step| format!("never fired: {step}")));
+    if !matches!(trouble, Some(Trouble::StepNeverFired { .. })) && record.violation.is_none() {
+        also.extend(run.unfired(scenario).iter().map(|step| format!("never fired: {step}")));
     }
     (trouble, also)
 }
 
-fn invariant(violation: &Violation) -> Trouble {
+fn invariant(violation: &BrokenRule) -> Trouble {
     Trouble::Invariant {
         oracle: violation.oracle,
         at_us: violation.at_us,
@@ -158,8 +162,8 @@ fn invariant(violation: &Violation) -> Trouble {
 }
 
 /// The rule that an oracle found broken, whether or not the verdict is about it.
-pub(super) fn rule(recorder: &Recorder<'_>, outcome: &Outcome) -> Option<Broken> {
-    let violation = outcome.violation.as_ref()?;
+pub(super) fn rule(recorder: &Recorder<'_>, record: &Record) -> Option<Broken> {
+    let violation = record.violation.as_ref()?;
     let deadline = recorder.settling.as_ref().filter(|_| violation.liveness).map(|settling| Deadline {
         began_us: settling.began.as_micros(),
         within_us: micros(settling.within),
@@ -174,7 +178,7 @@ pub(super) fn rule(recorder: &Recorder<'_>, outcome: &Outcome) -> Option<Broken>
     })
 }
 
-fn expectation(scenario: &Scenario, position: usize, result: &ExpectationResult) -> Trouble {
+fn expectation(scenario: &Scenario, position: usize, result: &Expectation) -> Trouble {
     let (path, line) = place(scenario, result.span);
     let (text, seen) = (result.text.clone(), result.seen.clone());
     Trouble::Expectation { text, at_us: result.at_us, seen, path, line, position }
@@ -200,10 +204,8 @@ pub(super) fn concern(scenario: &Scenario, trouble: &Trouble, picture: Option<&P
             // Oracles first name the node whose belief it is, and then the node that it is about.
             let about = if nodes.len() > 1 { &nodes[1..] } else { &nodes[..] };
             concern.subjects.extend(about.iter().map(id_of));
-            concern.counters = oracle.starts_with("counter") || oracle.starts_with("cell");
-            concern.issuance = RULES
-                .iter()
-                .any(|rule| rule.name == *oracle && rule.source.starts_with("docs/cluster/issuance.md"));
+            concern.counters = subsystem_of(oracle) == Some(Subsystem::Counters);
+            concern.issuance = subsystem_of(oracle) == Some(Subsystem::Issuance);
         }
         Trouble::Expectation { position, .. } => {
             if let Some(expect) = scenario.expects.get(*position) {

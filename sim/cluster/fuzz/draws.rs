@@ -4,12 +4,11 @@ use std::sync::Arc;
 
 use firedrill::backend::{self, Halt};
 use firedrill::campaign::{self as shared, Draws, Kept, Terms};
-use firedrill::outcome::Verdict;
+use firedrill::record::Expectation;
 use firedrill::scenario::{Classifier, Demands, FaultSet, FuzzOptions, Vocabulary, with_backend};
 use firedrill::shrink::script::Scripted as _;
 use firedrill::steer::{Drills, Outline, Reached};
 use firedrill::stop::Stop;
-use firedrill::verdict::Waivers;
 
 use super::calls::keep_calls;
 use super::campaign::Plan;
@@ -17,9 +16,9 @@ use super::chosen::{Choice, LIKE_A_FILE};
 use super::coverage::Coverage;
 use super::steer::{self, Drill};
 use super::{EngineMix, Mix, PROFILES, Tested, Venue, WireMix, options, tested};
-use crate::backend::{Loaded, halt, record};
+use crate::backend::{Loaded, halt};
 use crate::drill::reach::Reach;
-use crate::drill::{RunOptions, run, words};
+use crate::drill::{RecordedRun, RunOptions, play, waivers, words};
 use crate::scenario::catalog::verbs;
 use crate::scenario::model::{EventPattern, Fact, Step};
 use crate::scenario::{Document, Scenario, faults};
@@ -154,31 +153,22 @@ impl Draws for RandomDrills {
             .as_ref()
             .map(|_| Scenario { expects: self.kept.with_goals(&drill.expects), ..drill.clone() });
         let options = RunOptions { cancel: Some(stop.flag()), ..self.run_options(drill, *venue) };
-        let mut outcome = run(with_goals.as_ref().unwrap_or(drill), &options).map_err(halt)?;
-        let goals = self.kept.take_goals(&mut outcome.expectations, |result| result.held);
+        let RecordedRun { mut record, reach, .. } =
+            play(with_goals.as_ref().unwrap_or(drill), &options, None).map_err(halt)?;
 
         // A missed goal must neither fail the drill nor outrank a violation of liveness.
-        if outcome.verdict == Verdict::Expectation
-            && outcome.unfired_steps.is_empty()
-            && outcome.expectations.iter().all(|result| result.held)
-        {
-            outcome.verdict = if outcome.violation.is_some() { Verdict::Liveness } else { Verdict::Pass };
+        let goals = self.kept.take_goals(&mut record.expectations, Expectation::has_held);
+        if record.violation.is_none() && !reach.effective.iter().any(|verb| faults::is_fault(verb)) {
+            record.basis.miss_faults();
         }
+        record.close_unmasked(&waivers(drill));
 
-        let failure = outcome.failure();
-        let has_violation = outcome.violation.is_some();
-        let mut record = record(drill, &outcome);
-        let own = Tested { failure, ..tested(seed, *venue, drill, outcome) };
+        let own = tested(seed, *venue, drill, &record, reach);
         let mut tested = own.shared();
         tested.goals = goals;
         tested.reached = for_corpus.then(|| own.reached()).flatten();
 
-        if !has_violation && !own.reach.effective.iter().any(|verb| faults::is_fault(verb)) {
-            record.basis.miss_faults();
-        }
-        let hosts: Vec<&str> = drill.hosts.iter().map(|host| host.name.as_str()).collect();
-        let waivers = Waivers { off: Some(&drill.oracles_off), hosts, ..Waivers::default() };
-        tested.judge(&self.options, record, waivers);
+        tested.judge(&self.options, record, waivers(drill));
         Ok(tested)
     }
 

@@ -40,10 +40,11 @@ pub use self::netting::{All, Netting};
 pub use self::report::Report;
 pub use self::venue::{EngineMix, Mix, Venue, WireMix};
 use crate::drill::reach::Reach;
-use crate::drill::{RunError, RunOptions, run};
-use crate::outcome::{Failure, Outcome};
+use crate::drill::{RunError, RunOptions, play};
+use crate::outcome::Failure;
 use crate::sabotage::Sabotage;
 use crate::scenario::Scenario;
+use firedrill::record::Record;
 
 /// What a campaign is about: a generator of drills, and what they have to reach together.
 pub trait Profile: Sync {
@@ -116,19 +117,19 @@ fn try_drill(
     (scenario, venue): &steer::Drill,
     sabotage: Option<&'static Sabotage>,
 ) -> Result<Tested, RunError> {
-    let outcome = run(scenario, &options(scenario, *venue, sabotage))?;
-    Ok(tested(seed, *venue, scenario, outcome))
+    let run = play(scenario, &options(scenario, *venue, sabotage), None)?;
+    Ok(tested(seed, *venue, scenario, &run.record, run.reach))
 }
 
-fn tested(seed: u64, venue: Venue, scenario: &Scenario, outcome: Outcome) -> Tested {
+fn tested(seed: u64, venue: Venue, scenario: &Scenario, record: &Record, reach: Reach) -> Tested {
     Tested {
         seed,
         venue,
-        failure: outcome.failure(),
-        events: outcome.numbers.events,
-        simulated_us: outcome.numbers.simulated_us,
+        failure: record.failure(),
+        events: record.stats.events,
+        simulated_us: record.end.as_micros(),
         expected: expected_inputs(scenario),
-        reach: outcome.reach,
+        reach,
     }
 }
 
@@ -184,8 +185,9 @@ mod tests {
             .unwrap_or_else(|report| panic!("seed {seed}, {venue:?}: {report:?}\n{text}"));
             assert_eq!(read.to_toml(), text, "seed {seed}");
             if venue == Venue::Fast {
-                let digest =
-                    |scenario| run(scenario, &options(scenario, venue, None)).expect("it runs").digest;
+                let digest = |scenario| {
+                    crate::drill::run(scenario, &options(scenario, venue, None)).expect("it runs").digest
+                };
                 assert_eq!(digest(&read), digest(&scenario), "seed {seed}:\n{text}");
             }
         }

@@ -118,7 +118,7 @@ use self::tracker::Tracker;
 pub use self::world::World;
 use crate::engine::{Cause, Step, Transaction};
 use crate::outcome::Violation;
-use crate::scenario::model::HostIx;
+use crate::scenario::model::{Host, HostIx};
 use firedrill::scenario::CHECKED;
 
 /// What an oracle demands.
@@ -130,8 +130,7 @@ pub struct Rule {
     pub invariant: &'static str,
     /// What goes wrong for people without it, in a line or two.
     pub why: &'static str,
-    /// The page and the heading that specify it. If the page is `issuance.md` or `netting.md`, it counts as checked only in drills with
-    /// that part.
+    /// The page and the heading that specify it.
     pub source: &'static str,
     /// Whether it speaks only at the end, about what must have come true by then.
     pub liveness: bool,
@@ -220,16 +219,66 @@ pub struct UnknownOracle {
     pub name: String,
 }
 
+/// The part of a node that a rule is about.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Subsystem {
+    /// The node as a whole, and its API.
+    Node,
+    /// Membership and its connections.
+    Gossip,
+    Counters,
+    Issuance,
+    Netting,
+}
+
+impl Subsystem {
+    /// Whether any of these hosts runs it.
+    pub(crate) fn runs_on(self, hosts: &[Host]) -> bool {
+        match self {
+            Self::Node | Self::Gossip | Self::Counters => true,
+            Self::Issuance => hosts.iter().any(|host| host.issuance.is_some()),
+            Self::Netting => hosts.iter().any(|host| host.netting.is_some()),
+        }
+    }
+}
+
+const RULE_COUNT: usize = NODE_RULES.len() + money::RULES.len() + 1;
+
+/// Every rule with its subsystem: those of nodes, those of money, and the reference model.
+const TABLE: &[(Subsystem, Rule); RULE_COUNT] = &{
+    let mut table = [(Subsystem::Node, model::RULE); RULE_COUNT];
+    let mut ix = 0;
+    while ix < RULE_COUNT - 1 {
+        table[ix] = if ix < NODE_RULES.len() {
+            NODE_RULES[ix]
+        } else {
+            (Subsystem::Netting, money::RULES[ix - NODE_RULES.len()])
+        };
+        ix += 1;
+    }
+    table
+};
+
 /// Every oracle's rule: those of nodes, those of money, and the reference model.
 pub const RULES: &[Rule] = &{
-    let mut rules = [model::RULE; NODE_RULES.len() + money::RULES.len() + 1];
+    let mut rules = [model::RULE; RULE_COUNT];
     let mut ix = 0;
-    while ix < rules.len() - 1 {
-        rules[ix] = if ix < NODE_RULES.len() { NODE_RULES[ix] } else { money::RULES[ix - NODE_RULES.len()] };
+    while ix < RULE_COUNT {
+        rules[ix] = TABLE[ix].1;
         ix += 1;
     }
     rules
 };
+
+/// The subsystem of the rule with this name.
+pub(crate) fn subsystem_of(rule: &str) -> Option<Subsystem> {
+    TABLE.iter().find(|(_, known)| known.name == rule).map(|(subsystem, _)| *subsystem)
+}
+
+/// The rules of the subsystems that these hosts run. The others have nothing to check.
+pub(crate) fn rules_of(hosts: &[Host]) -> impl Iterator<Item = &'static Rule> {
+    TABLE.iter().filter(|(subsystem, _)| subsystem.runs_on(hosts)).map(|(_, rule)| rule)
+}
 
 /// All oracles of a run.
 #[derive(Debug)]

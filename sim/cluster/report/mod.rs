@@ -16,7 +16,7 @@ pub use firedrill::page::trace;
 
 use self::recorder::Recorder;
 use self::trace::Trace;
-use crate::drill::{self, RunError, RunOptions};
+use crate::drill::{self, RecordedRun, RunError, RunOptions};
 use crate::outcome::Outcome;
 use crate::scenario::Scenario;
 
@@ -25,7 +25,13 @@ use crate::scenario::Scenario;
 /// # Errors
 /// As [`drill::run`]: there is nothing to see of a run that did not end.
 pub fn trace(scenario: &Scenario, options: &RunOptions) -> Result<(Trace, Outcome), RunError> {
+    let (trace, run) = play(scenario, options)?;
+    Ok((trace, run.into_outcome(scenario)))
+}
+
+/// The same with the record of the run.
+pub(crate) fn play(scenario: &Scenario, options: &RunOptions) -> Result<(Trace, RecordedRun), RunError> {
     let mut recorder = Recorder::new(scenario);
-    let outcome = drill::run_before(scenario, options, Some(&mut recorder))?;
-    Ok((recorder.finish(outcome.numbers.simulated_us), outcome))
+    let run = drill::play(scenario, options, Some(&mut recorder))?;
+    Ok((recorder.finish(run.record.end.as_micros()), run))
 }

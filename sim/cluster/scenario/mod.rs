@@ -92,6 +92,11 @@ impl Scenario {
         Document::parse(text, path, resolver, options).map(|document| document.scenario)
     }
 
+    /// The path that it was read from, or nothing.
+    pub(crate) fn path(&self) -> &str {
+        self.files.first().map_or("", |file| &file.path)
+    }
+
     /// Whether only real bytes can run it: a byte-level verb, or hosts that differ in secret or cluster name.
     pub const fn needs_full(&self) -> bool {
         self.needs_full

@@ -30,10 +30,23 @@ pub(crate) fn unused_currency<'e>(expect: &'e Expect, hosts: &[Host], steps: &[S
     (!is_used && !may_change).then_some(currency.as_str())
 }
 
+/// What the event engine does with a step that needs the whole node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Omission {
+    /// It does not make the call.
+    Call,
+    /// It injects a milder fault.
+    Substituted,
+    /// It leaves the step out.
+    Skipped,
+}
+
 /// What a step is meant to test, if only turmoil runs that.
-pub(crate) fn needs_whole_node(step: &Step) -> Option<&'static str> {
-    if matches!(step.action.verb.name, "wrong_store" | "move_store" | "state_folder") {
-        return Some("store verification");
+pub(crate) fn needs_whole_node(step: &Step) -> Option<(&'static str, Omission)> {
+    match step.action.verb.name {
+        "wrong_store" => return Some(("store verification", Omission::Substituted)),
+        "move_store" | "state_folder" => return Some(("store verification", Omission::Skipped)),
+        _ => {}
     }
-    OperationRow::of(&step.action).filter(|row| row.needs_whole_node).map(|row| row.name)
+    OperationRow::of(&step.action).filter(|row| row.needs_whole_node).map(|row| (row.name, Omission::Call))
 }

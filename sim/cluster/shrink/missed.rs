@@ -8,9 +8,9 @@
 
 use std::collections::BTreeSet;
 
-use crate::outcome::{ExpectationResult, Outcome};
 use crate::scenario::Scenario;
 use crate::scenario::model::{Expect, Window};
+use firedrill::record::{Expectation, Record};
 
 /// How an expectation was missed, whatever the hosts are called and the numbers are.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -34,15 +34,15 @@ pub(super) fn watched(scenario: &Scenario) -> Scenario {
 }
 
 /// What a run of the [`watched`] scenario missed.
-pub(super) fn missed(watched: &Scenario, outcome: &Outcome) -> BTreeSet<Missed> {
+pub(super) fn missed(watched: &Scenario, record: &Record) -> BTreeSet<Missed> {
     let names: BTreeSet<&str> =
         watched.hosts.iter().flat_map(|host| [host.name.as_str(), host.id.as_str()]).collect();
-    let (wanted, ever) = outcome.expectations.split_at(outcome.expectations.len() / 2);
-    let pairs = wanted.iter().zip(ever).filter(|(wanted, _)| !wanted.held);
+    let (wanted, ever) = record.expectations.split_at(record.expectations.len() / 2);
+    let pairs = wanted.iter().zip(ever).filter(|(wanted, _)| !wanted.has_held());
     pairs.map(|(wanted, ever)| how(wanted, ever, &names)).collect()
 }
 
-fn how(wanted: &ExpectationResult, ever: &ExpectationResult, names: &BTreeSet<&str>) -> Missed {
+fn how(wanted: &Expectation, ever: &Expectation, names: &BTreeSet<&str>) -> Missed {
     let seen = wanted.seen.as_deref().unwrap_or_default();
     let hosts = |text| words(text).filter(|word| names.contains(word)).collect::<BTreeSet<&str>>();
     let (expected, found) = (hosts(&wanted.text), hosts(seen));
@@ -50,7 +50,7 @@ fn how(wanted: &ExpectationResult, ever: &ExpectationResult, names: &BTreeSet<&s
     Missed {
         lacks: expected.difference(&found).next().is_some(),
         exceeds: found.difference(&expected).next().is_some(),
-        ever: ever.held,
+        ever: ever.has_held(),
         words: words(seen)
             .filter(|word| !names.contains(word) && !is_number(word))
             .map(str::to_owned)

@@ -32,12 +32,13 @@ use self::missed::Missed;
 use self::remap::keep_steps;
 pub use self::tree::tree;
 pub(crate) use self::valid::settled;
-use crate::backend::record;
-use crate::drill::{RunError, RunOptions, run};
+
+use crate::drill::{RunError, RunOptions, play, run};
 use crate::engine::{EngineKind, Wire};
 use crate::oracles::progress;
-use crate::outcome::{Failure, Outcome, Verdict};
+use crate::outcome::{Failure, Outcome};
 use crate::scenario::Scenario;
+use firedrill::record::Record;
 
 /// A candidate that handles this many times the inputs of the original drill is dropped ...
 const INPUTS_TIMES_MAX: u64 = 4;
@@ -284,15 +285,15 @@ impl<'f> Judge<'f> {
             inputs: 0,
         };
         let (scenario, seed) = (whole.name.clone(), whole.seed);
-        let outcome = judge.run(whole)?;
+        let record = judge.run(whole)?;
         // Where the failure is a hang, the limit is what finds it.
         if *failure != Failure::Invariant(progress::NAME.to_owned()) {
-            let inputs = outcome.numbers.effort().saturating_mul(INPUTS_TIMES_MAX).max(INPUTS_MAX_LEAST);
+            let inputs = record.effort().saturating_mul(INPUTS_TIMES_MAX).max(INPUTS_MAX_LEAST);
             judge.options.inputs_max =
                 Some(judge.options.inputs_max.map_or(inputs, |given| given.min(inputs)));
         }
-        match outcome.failure() {
-            Some(found) if found == *failure => judge.identity = record(whole, &outcome).identity,
+        match record.reported_failure() {
+            Some(found) if found == *failure => judge.identity = record.identity,
             Some(found) => {
                 return Err(ShrinkError::Otherwise { scenario, seed, wanted: failure.clone(), found });
             }
@@ -320,9 +321,9 @@ impl<'f> Judge<'f> {
 
     /// Leaves out the expectations that held: a smaller drill must not fail by one of those.
     fn keep_what_failed(&mut self, whole: &mut Scenario) -> Result<(), RunError> {
-        let outcome = self.run(whole)?;
+        let record = self.run(whole)?;
         let mut failed = whole.clone();
-        let mut held = outcome.expectations.iter().map(|expectation| expectation.held);
+        let mut held = record.expectations.iter().map(|expectation| expectation.has_held());
         failed.expects.retain(|_| !held.next().unwrap_or(false));
         if self.still_fails(&failed)? {
             *whole = failed;
@@ -366,12 +367,9 @@ impl<'f> Judge<'f> {
                 !missed.is_empty() && missed.is_subset(&self.missed)
             }
             Failure::Invariant(_) | Failure::StepNeverFired => {
-                let outcome = self.run(scenario)?;
-                outcome.failure().as_ref() == Some(self.failure)
-                    && self
-                        .identity
-                        .as_ref()
-                        .is_none_or(|kept| Some(kept) == record(scenario, &outcome).identity.as_ref())
+                let record = self.run(scenario)?;
+                record.reported_failure().as_ref() == Some(self.failure)
+                    && self.identity.as_ref().is_none_or(|kept| Some(kept) == record.identity.as_ref())
             }
         })
     }
@@ -383,7 +381,7 @@ impl<'f> Judge<'f> {
         }
         // What no file could say without its steps depends on them.
         let Some(stepless) = stepless(scenario) else { return Ok(Stepless::Passes) };
-        if self.run(&stepless)?.verdict == Verdict::Pass {
+        if self.run(&stepless)?.failure().is_none() {
             return Ok(Stepless::Passes);
         }
         let alike = self.fails_alike(&stepless)?;
@@ -393,23 +391,23 @@ impl<'f> Judge<'f> {
     /// How a drill misses its expectations; none if it fails in another way.
     fn missed_by(&mut self, scenario: &Scenario) -> Result<BTreeSet<Missed>, RunError> {
         let watched = missed::watched(scenario);
-        let outcome = self.run(&watched)?;
-        let otherwise = outcome.failure().as_ref() != Some(self.failure);
-        Ok(if otherwise { BTreeSet::new() } else { missed::missed(&watched, &outcome) })
+        let record = self.run(&watched)?;
+        let otherwise = record.reported_failure().as_ref() != Some(self.failure);
+        Ok(if otherwise { BTreeSet::new() } else { missed::missed(&watched, &record) })
     }
 
     fn passes_guarded(&mut self, scenario: &Scenario) -> Result<bool, RunError> {
         self.runs += 1;
         let guarded = RunOptions { sabotage: None, ..self.options.clone() };
-        let outcome = run(scenario, &guarded)?;
-        self.inputs += outcome.numbers.effort();
-        Ok(outcome.verdict == Verdict::Pass)
+        let record = play(scenario, &guarded, None)?.record;
+        self.inputs += record.effort();
+        Ok(record.failure().is_none())
     }
 
-    fn run(&mut self, scenario: &Scenario) -> Result<Outcome, RunError> {
+    fn run(&mut self, scenario: &Scenario) -> Result<Record, RunError> {
         self.runs += 1;
-        let outcome = run(scenario, &self.options)?;
-        self.inputs += outcome.numbers.effort();
-        Ok(outcome)
+        let record = play(scenario, &self.options, None)?.record;
+        self.inputs += record.effort();
+        Ok(record)
     }
 }

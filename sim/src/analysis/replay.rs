@@ -12,7 +12,7 @@
 //!
 //! The second run also shows what the first event that differs is. A scenario without a recording is compared with itself.
 
-use crate::artifact::{Artifact, FORMAT, Mark, Told, first_difference};
+use crate::artifact::{Artifact, FORMAT, Mark, Told, first_difference, missed_lines};
 use crate::backend::{Drill, Halt, Head, Outcome, Play};
 use crate::outcome::{Applied, Failure, Happening};
 use crate::pool::all_at_once;
@@ -68,44 +68,55 @@ pub struct EventDifference {
 }
 
 /// What a run is compared by.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 struct Run<'a> {
     schedule: &'a [Applied],
     trail: &'a [Mark],
-    digest: &'a str,
-    failure: &'a Option<Failure>,
+    digest: String,
+    failure: Option<Failure>,
 }
 
 impl<'a> Run<'a> {
-    fn of(Outcome { schedule, trail, digest, failure, .. }: &'a Outcome) -> Self {
-        Self { schedule, trail, digest, failure }
+    fn of(Outcome { record, recording, .. }: &'a Outcome) -> Self {
+        Self {
+            schedule: &recording.schedule,
+            trail: &recording.trail,
+            digest: record.digest_text(),
+            failure: record.reported_failure(),
+        }
+    }
+
+    fn recorded(artifact: &'a Artifact) -> Self {
+        Self {
+            schedule: &artifact.schedule,
+            trail: &artifact.trail,
+            digest: artifact.digest.clone(),
+            failure: artifact.failure.clone(),
+        }
     }
 }
 
 /// The artifact of a run that was [recorded](Play::record). `scenario` is the text of its drill.
 pub fn record(scenario: String, head: &Head, outcome: Outcome) -> Artifact {
-    let missed = outcome.expectations.iter().filter(|expectation| !expectation.held);
-    let missed = missed.map(|expectation| match &expectation.seen {
-        Some(seen) => format!("{} (seen: {seen})", expectation.text),
-        None => expectation.text.clone(),
-    });
+    let expectations = outcome.missed().map(|expectation| (&*expectation.text, expectation.seen.as_deref()));
+    let missed = missed_lines(expectations, outcome.unfired().into_iter().map(|(step, _)| step.as_str()));
+
+    let Outcome { record, settings, recording, .. } = outcome;
     Artifact {
         format: FORMAT,
         firedrill: env!("CARGO_PKG_VERSION").to_owned(),
-        missed: missed
-            .chain(outcome.unfired.iter().map(|(step, _)| format!("never fired: {step}")))
-            .collect(),
-        failure: outcome.failure,
-        violation: outcome.violation.as_ref().map(Told::from),
+        missed,
+        failure: record.reported_failure(),
+        violation: record.reported_violation().as_ref().map(Told::from),
         path: head.path().to_owned(),
-        seed: outcome.seed,
-        settings: outcome.settings,
-        digest: outcome.digest,
-        events: outcome.trail.len() as u64,
+        seed: record.seed,
+        settings,
+        digest: record.digest_text(),
+        events: recording.trail.len() as u64,
         scenario,
-        files: outcome.files,
-        schedule: outcome.schedule,
-        trail: outcome.trail,
+        files: recording.files,
+        schedule: recording.schedule,
+        trail: recording.trail,
     }
 }
 
@@ -127,9 +138,9 @@ pub fn replay(
 
     let mut outcome = runs.next().expect("one was asked for")?;
     let hosts = drill.head().hosts;
-    let changed = recorded.and_then(|recorded @ Artifact { schedule, trail, digest, failure, .. }| {
+    let changed = recorded.and_then(|recorded| {
         let compare = if recorded.has_comparable_digests() { compare } else { compare_without_digests };
-        compare(Run { schedule, trail, digest, failure }, Run::of(&outcome), &hosts)
+        compare(Run::recorded(recorded), Run::of(&outcome), &hosts)
     });
     // A run without a verdict may have been ended by a limit of real time, at another moment each time.
     if changed.is_none() && (recorded.is_some() || outcome.record.void.is_some()) {
@@ -143,7 +154,10 @@ pub fn replay(
     }
 
     let told = |mut difference: Difference| {
-        difference.event.iter_mut().for_each(|event| event.happening = (again.happening)(event.index));
+        difference
+            .event
+            .iter_mut()
+            .for_each(|event| event.happening = again.recording.happening(event.index));
         difference
     };
     let finding = match (compare(Run::of(&outcome), Run::of(&again), &hosts), changed) {
@@ -155,22 +169,23 @@ pub fn replay(
         if let Some(changed) = drill.changed_files(&play) {
             return Err(changed.into());
         }
-        outcome.differing_call = drill.inspected().and_then(|programs| programs.first_differing_call(&play));
+        outcome.recording.differing_call =
+            drill.inspected().and_then(|programs| programs.first_differing_call(&play));
     }
     Ok((outcome, finding))
 }
 
 /// As [`compare`], by faults, the host of each event, and the result.
 fn compare_without_digests(one: Run<'_>, other: Run<'_>, names: &[String]) -> Option<Difference> {
-    let hosts = |run: Run<'_>| -> Vec<Mark> {
+    let hosts = |run: &Run<'_>| -> Vec<Mark> {
         run.trail.iter().map(|mark| Mark::from_bits(mark.host().0 as u64)).collect()
     };
     let difference = compare(
-        Run { trail: &hosts(one), digest: "", ..one },
-        Run { trail: &hosts(other), digest: "", ..other },
+        Run { trail: &hosts(&one), digest: String::new(), ..one },
+        Run { trail: &hosts(&other), digest: String::new(), ..other },
         names,
     )?;
-    Some(Difference { digests: (one.digest.to_owned(), other.digest.to_owned()), ..difference })
+    Some(Difference { digests: (one.digest, other.digest), ..difference })
 }
 
 /// The artifacts of releases say "restart nobody" for a step that found no host.
@@ -205,8 +220,8 @@ fn compare(one: Run<'_>, other: Run<'_>, names: &[String]) -> Option<Difference>
     differs.then(|| Difference {
         fault,
         event,
-        failures: (one.failure.clone(), other.failure.clone()),
-        digests: (one.digest.to_owned(), other.digest.to_owned()),
+        failures: (one.failure, other.failure),
+        digests: (one.digest, other.digest),
     })
 }
 

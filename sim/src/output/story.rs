@@ -118,7 +118,7 @@ pub(crate) fn story<S: Driver>(
             if lines.is_empty() { "No events on these nodes in this period" } else { "What happened" };
         return Story {
             text: section(title, &lines),
-            has_verdict: false,
+            has_reasons: false,
             fields,
             more: None,
             second_digest: None,
@@ -162,7 +162,7 @@ pub(crate) fn story<S: Driver>(
             Map::from_iter([("takes".to_owned(), json!(takes))]),
         )
     };
-    Story { text, has_verdict: false, fields, more: Some(Box::new(more)), second_digest }
+    Story { text, has_reasons: false, fields, more: Some(Box::new(more)), second_digest }
 }
 
 fn section(title: &str, entries: &[Entry]) -> String {

@@ -89,7 +89,7 @@ fn depends_on_logs(expect: &Expect) -> bool {
 
 /// A result stands if it rests on a line that was heard, but not if it rests on the absence of one.
 fn withdraw_results(scenario: &DrillSpec, record: &mut Record, why: &str) {
-    for (expect, result) in scenario.expects.iter().zip(&mut record.expectations) {
+    for (position, (expect, result)) in scenario.expects.iter().zip(&mut record.expectations).enumerate() {
         let rests_on_absence = match result.state {
             ExpectationState::Held => is_about_logs(expect) && expect.window == Window::Never,
             ExpectationState::Missed => is_about_logs(expect) && expect.window != Window::Never,
@@ -104,10 +104,7 @@ fn withdraw_results(scenario: &DrillSpec, record: &mut Record, why: &str) {
             record.basis.miss(HEARS_LOGS.name, why.to_owned());
 
             // The timeline already has the result that is withdrawn here.
-            let prefix = format!("{}: ", result.text);
-            record
-                .story
-                .retain(|event| event.kind != EventKind::Expectation || !event.text.starts_with(&prefix));
+            record.story.retain(|event| event.kind != EventKind::Expectation(Some(position)));
         }
     }
 }

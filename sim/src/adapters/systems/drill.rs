@@ -9,17 +9,17 @@ use firedrill_world::{Instant, micros};
 use super::faults::classifier;
 use super::outcome::{head, outcome};
 use crate::backend::{
-    ChangedFiles, Drill, Ended, Halt, Head, Inspected, Outcome, Play, Shrink, Shrunk, Size, Story, Traced,
-    Trial, Trials,
+    ChangedFiles, Drill, Ended, Halt, Head, Inspected, Outcome, Play, RunSummary, Shrink, Shrunk, Size,
+    Story, Traced, Trial, Trials,
 };
 use crate::clients::{self, Call, Operation};
 use crate::drill::{Branch, Driver, Options, Unplayed, Unseen};
 use crate::explain::Diagnosis;
 use crate::explain::with_kinder_setting;
 use crate::inspect::{Evidence, Look};
-use crate::outcome::Violation;
+
 use crate::page::trace::Trace;
-use crate::page::{self, Drawing, Legend};
+use crate::page::{self, Legend};
 use crate::pool::{Lookahead, Pool, Reuse, RunRequest};
 use crate::record::Record;
 use crate::say::seconds;
@@ -82,7 +82,7 @@ impl<S: Driver> Drill for Loaded<S> {
 
         let requests = (0..count).map(move |index| RunRequest::new(self.scenario.variant(variant(index))));
         Box::new(Lookahead::new(&self.pool, stop).batch(requests).map(move |(request, record)| {
-            Ok(Trial::of(outcome(&request.scenario, S::ENGINE, record?), &head.hosts, head.steps, &demands))
+            Ok(Trial::of(outcome(&request.scenario, S::ENGINE, record?), &head.hosts, &demands))
         }))
     }
 
@@ -111,7 +111,8 @@ impl<S: Driver> Drill for Loaded<S> {
             story.then(|| with_kinder_setting(&self.pool, &self.scenario, &record, &play.stop)).flatten();
         let mut outcome = outcome(&self.scenario, S::ENGINE, record);
         outcome.record.basis.with_setting = kinder;
-        Ok(Outcome { traced: traced.map(|seen| Box::new(seen) as _), files, ..outcome })
+        outcome.recording.files = files;
+        Ok(Outcome { traced: traced.map(|seen| Box::new(seen) as _), ..outcome })
     }
 
     fn explain(&self, play: &Play) -> Result<(Outcome, Story), Halt> {
@@ -227,7 +228,7 @@ impl<S: Driver> Traced for Seen<S> {
         (&self.trace, &self.legend)
     }
 
-    fn page(&self, reproduce: &str, why: Option<Why>) -> String {
+    fn page(&self, summary: &RunSummary, why: Option<Why>) -> String {
         let (scenario, run) = (&*self.drill.scenario, &self.run);
         let why = why.map(|why| story::explanation::<S>(scenario, run, why));
         let cause = Diagnosis::of(&self.drill.pool, scenario, run, &Stop::on_interrupt());
@@ -235,11 +236,7 @@ impl<S: Driver> Traced for Seen<S> {
         let programs = cause
             .as_ref()
             .map(|cause| story::page_of_programs(cause, scenario, &story, &run.history.entries));
-        page::of_system(scenario, run, reproduce, why.as_ref(), programs.as_ref())
-    }
-
-    fn draw(&self, drawing: Drawing) -> String {
-        page::drawn(drawing, &self.drill.scenario, &self.run)
+        page::of_system(scenario, run, summary, why.as_ref(), programs.as_ref())
     }
 
     fn futures(&self, stop: &Stop) -> (Box<dyn Replay + '_>, Run) {
@@ -272,14 +269,7 @@ impl<S: Driver> Futures<'_, S> {
 
     fn run(&self, outcome: &Record, story: bool) -> Run {
         let unfired: Vec<String> = outcome.unfired.iter().map(|ix| self.step(*ix)).collect();
-        let unfired = (&unfired[..], micros(self.scenario.time_limit));
-        let violation = outcome.reported_violation().as_deref().map(Violation::from);
-        let run = Run::new(
-            violation.as_ref(),
-            &crate::record::results(&outcome.expectations),
-            unfired,
-            &outcome.changes,
-        );
+        let run = Run::of_record(outcome, &unfired, micros(self.scenario.time_limit));
         if !story {
             return run;
         }

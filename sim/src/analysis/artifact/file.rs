@@ -161,3 +161,15 @@ pub fn read(path: &Path) -> Result<String, ArtifactError> {
     crate::file::read_up_to(path, FILE_BYTES_MAX, "an artifact has at most 1 GiB")
         .map_err(|error: io::Error| ArtifactError::Unreadable { path: path.display().to_string(), error })
 }
+
+/// The field `missed` of an artifact, from each expectation that did not hold with what was seen instead, and the unfired steps.
+pub fn missed_lines<'a>(
+    expectations: impl Iterator<Item = (&'a str, Option<&'a str>)>,
+    unfired: impl Iterator<Item = &'a str>,
+) -> Vec<String> {
+    let expectations = expectations.map(|(text, seen)| match seen {
+        Some(seen) => format!("{text} (seen: {seen})"),
+        None => text.to_owned(),
+    });
+    expectations.chain(unfired.map(|step| format!("never fired: {step}"))).collect()
+}

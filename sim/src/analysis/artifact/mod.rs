@@ -13,5 +13,5 @@ mod file;
 pub mod trail;
 
 pub use self::error::ArtifactError;
-pub use self::file::{Artifact, FORMAT, FORMAT_FIRST, Told, read, required};
+pub use self::file::{Artifact, FORMAT, FORMAT_FIRST, Told, missed_lines, read, required};
 pub use self::trail::{Mark, first_difference};

@@ -43,7 +43,7 @@ pub trait Drill: Send + Sync {
 
         Box::new((0..count).map(variant).map(move |variant| {
             let play = Play { seed: Some(variant.seed), stop: stop.clone(), ..Play::default() };
-            Ok(Trial::of(self.variant(variant).play(&play)?, &head.hosts, head.steps, &demands))
+            Ok(Trial::of(self.variant(variant).play(&play)?, &head.hosts, &demands))
         }))
     }
 
@@ -179,8 +179,8 @@ pub struct Play {
 pub struct Story {
     /// For people: what follows the header.
     pub text: String,
-    /// Whether that has the verdict in it.
-    pub has_verdict: bool,
+    /// Whether that says what failed, so that only the verdict and its basis have to follow it.
+    pub has_reasons: bool,
     /// For programs: fields beside those of every run.
     pub fields: Map<String, Value>,
     /// More text and fields, which take many runs.

@@ -1,103 +1,123 @@
-//! What came of a run, whatever was drilled: the input of every format.
+//! What came of a run, whatever was drilled: its record, and what only its back end can put into words.
 
 use std::collections::BTreeMap;
 
 use super::source::Settings;
 use crate::artifact::Mark;
 use crate::file::Span;
-use crate::outcome::{Applied, Entry, ExpectationResult, Failure, Happening, Numbers, Verdict, Violation};
-use crate::record::Record;
-use crate::record::legend::{Drawing, Legend};
-use crate::record::trace::Trace;
+use crate::outcome::{Applied, Happening};
+
+use super::traced::Traced;
+use crate::outcome::Failure;
+use crate::record::{Expectation, ExpectationState, Record};
 use crate::say::Fact;
 use crate::scenario::MEETS_WORK;
 use crate::scenario::{FindingOptions, STAYS_UP};
-use crate::stop::Stop;
 use crate::verdict::{Cause, Waivers};
-use crate::why::{Replay, Run, Why};
+
+/// A step in words, and its place in the file.
+pub type StepText = (String, Span);
 
 /// What came of a run.
 #[non_exhaustive]
 pub struct Outcome {
-    /// The facts on which the verdict rests. The other fields are what the formats show.
+    /// The facts. No other field repeats one of them.
     pub record: Record,
     /// `[oracles.off]` of its file.
     pub off: BTreeMap<String, String>,
-    /// The seed that was used.
-    pub seed: u64,
-    /// If runs of this seed differ: the first system call that does, as each of two runs made it.
-    pub(crate) differing_call: Option<[String; 2]>,
     /// The back end's flags, as the run resolved them.
     pub settings: Settings,
     /// The same for a command line, each after a space.
     pub flags: String,
-    /// In a run that is recorded: the files of this machine that it read, each with a hash.
-    pub files: std::collections::BTreeMap<String, String>,
-    /// How it ended.
-    pub verdict: Verdict,
-    /// Why it failed, if it did.
-    pub failure: Option<Failure>,
-    /// The invariant that broke.
-    pub violation: Option<Violation>,
-    /// What the node that it is about printed last.
-    pub last_lines: Vec<String>,
-    /// Each expectation, in the order of the file.
-    pub expectations: Vec<ExpectationResult>,
-    /// Steps that never fired, and where they stand.
-    pub unfired: Vec<(String, Span)>,
-    /// Steps that changed nothing, and where they stand.
-    pub ineffective: Vec<(String, Span)>,
-    /// Counts and times.
-    pub numbers: Numbers,
-    /// A fingerprint of every event, in hexadecimal.
-    pub digest: String,
-    /// What ran, for people.
-    pub header: Vec<Fact>,
-    /// What happened, in order.
-    pub timeline: Vec<Entry>,
-    /// The beginnings of the lines that a folded timeline keeps.
-    pub landmarks: &'static [&'static str],
-    /// What else the back end shows of the run, ready to print.
-    pub sections: String,
-    /// The faults as they were applied, if the run was recorded.
-    pub schedule: Vec<Applied>,
-    /// A mark of each event, likewise.
-    pub trail: Vec<Mark>,
-    /// What the event with this number was, where that is known.
-    pub happening: Box<dyn Fn(usize) -> Option<Happening> + Send>,
+    /// How the back end describes the run to people.
+    pub wording: Wording,
+    /// What a replay compares, if the run was recorded.
+    pub recording: Recording,
     /// What can be drawn, if the run was traced.
     pub traced: Option<Box<dyn Traced>>,
 }
 
+/// How a back end describes a run.
+#[derive(Debug, Default)]
+#[non_exhaustive]
+pub struct Wording {
+    /// What ran.
+    pub header: Vec<Fact>,
+    /// Every step of the file.
+    pub steps: Vec<StepText>,
+    /// The steps that changed nothing.
+    pub ineffective: Vec<StepText>,
+    /// What else the back end shows of the run, ready to print.
+    pub sections: String,
+    /// Whether the back end marks [landmarks](crate::record::EventKind::Landmark), so that a long timeline has an outline.
+    pub has_landmarks: bool,
+    /// Whether the expectations and steps that a violation has cut off are listed, as the built-in cluster's released JSON does.
+    pub lists_cut_off: bool,
+}
+
+/// What two runs are compared by, beside their records.
+#[derive(Default)]
+#[non_exhaustive]
+pub struct Recording {
+    /// The faults as they were applied.
+    pub schedule: Vec<Applied>,
+    /// A mark of each event.
+    pub trail: Vec<Mark>,
+    /// Says what the event with a number was, where that is known.
+    pub happenings: Option<Box<dyn Fn(usize) -> Option<Happening> + Send>>,
+    /// The files of this machine that the run read, each with a hash.
+    pub files: BTreeMap<String, String>,
+    /// If runs of this seed differ: the first system call that does, as each of two runs made it.
+    pub(crate) differing_call: Option<[String; 2]>,
+}
+
+impl Recording {
+    pub(crate) fn happening(&self, event: usize) -> Option<Happening> {
+        self.happenings.as_ref()?(event)
+    }
+}
+
 impl Outcome {
-    /// A run of which only the end is known yet.
-    pub fn new(record: Record, verdict: Verdict, failure: Option<Failure>) -> Self {
+    /// The outcome of a run that has not been described yet.
+    pub fn new(record: Record, off: BTreeMap<String, String>) -> Self {
         Self {
-            seed: record.seed,
             record,
-            off: BTreeMap::new(),
+            off,
             settings: Settings::new(),
             flags: String::new(),
-            files: std::collections::BTreeMap::new(),
-            verdict,
-            failure,
-            violation: None,
-            last_lines: Vec::new(),
-            expectations: Vec::new(),
-            unfired: Vec::new(),
-            ineffective: Vec::new(),
-            numbers: Numbers::default(),
-            digest: String::new(),
-            header: Vec::new(),
-            timeline: Vec::new(),
-            landmarks: &[],
-            sections: String::new(),
-            schedule: Vec::new(),
-            trail: Vec::new(),
-            happening: Box::new(|_| None),
+            wording: Wording::default(),
+            recording: Recording::default(),
             traced: None,
-            differing_call: None,
         }
+    }
+
+    /// The value of one of the back end's flags, if that is a word.
+    pub(crate) fn setting(&self, name: &str) -> Option<&str> {
+        self.settings.get(name)?.as_str()
+    }
+
+    /// The expectations that outputs list.
+    pub(crate) fn expectations(&self) -> impl Iterator<Item = &Expectation> {
+        let is_listed =
+            |it: &&Expectation| self.wording.lists_cut_off || it.state != ExpectationState::Undecided;
+        self.record.expectations.iter().filter(is_listed)
+    }
+
+    /// Those of them that did not hold.
+    pub(crate) fn missed(&self) -> impl Iterator<Item = &Expectation> {
+        self.expectations().filter(|expectation| !expectation.has_held())
+    }
+
+    /// The steps that outputs list as never fired.
+    pub(crate) fn unfired(&self) -> Vec<&StepText> {
+        let record = &self.record;
+
+        // What was still to come when the run ended says nothing.
+        let is_cut_off = record.is_abandoned || record.violation.is_some() && record.drill_end.is_none();
+        if is_cut_off && !self.wording.lists_cut_off {
+            return Vec::new();
+        }
+        record.unfired.iter().map(|step| &self.wording.steps[*step]).collect()
     }
 
     pub(crate) fn waivers<'a>(&'a self, hosts: &'a [String], known: &'a [String]) -> Waivers<'a> {
@@ -109,55 +129,41 @@ impl Outcome {
         }
     }
 
-    /// Applies the rules of `[finding]` to a drill with this many steps.
-    pub(crate) fn judge_as_finding(&mut self, finding: &FindingOptions, steps: usize) {
-        self.judge_triggers(finding, steps);
+    /// Applies the rules of `[finding]`.
+    pub(crate) fn judge_as_finding(&mut self, finding: &FindingOptions, hosts: &[String]) {
+        if self.record.violation.is_none() && self.record.failure() == Some(Failure::StepNeverFired) {
+            self.judge_triggers(finding);
+        } else {
+            // A violation of liveness may have ranked below the unfired steps, and then decides now.
+            self.record.unfired.clear();
+            self.record.identity = self.record.identify(&Vec::from_iter(hosts.iter().map(String::as_str)));
+        }
 
         let lacks_work = finding.meets_work
             && !self.record.work.is_some_and(|work| work.is_met)
             && !self.off.contains_key(MEETS_WORK.name);
-        if lacks_work && self.failure.is_none() && !self.record.is_stale() {
+        if lacks_work && self.record.has_passed() {
             self.record.basis.miss_work(Cause::MissedTrigger);
         }
     }
 
     /// Nobody has promised the events that the steps of a finding wait for. One that does not come is a gap, and no failure.
-    fn judge_triggers(&mut self, finding: &FindingOptions, steps: usize) {
-        if self.failure.take_if(|failure| *failure == Failure::StepNeverFired).is_none() {
-            self.record.unfired.clear();
-            return self.unfired.clear();
-        }
-        self.verdict = Verdict::Pass;
-        self.record.identity = None;
-        self.record.void = None;
-        self.record.basis.with_setting = None;
+    fn judge_triggers(&mut self, finding: &FindingOptions) {
+        let record = &mut self.record;
+        record.identity = None;
+        record.void = None;
+        record.basis.with_setting = None;
 
         // A usual fix is to stop at the first fault, and so never to make the call that the second one waits for.
-        let has_given_up = self.record.basis.skipped.iter().any(|it| {
+        let has_given_up = record.basis.skipped.iter().any(|it| {
             it.warning && it.check == STAYS_UP.name && it.cause.is_some_and(|cause| cause != Cause::Stopped)
         });
-        let has_no_effect = self.unfired.len() + self.ineffective.len() >= steps;
+        let has_no_effect = record.unfired.len() + self.wording.ineffective.len() >= self.wording.steps.len();
         if finding.all_steps && !has_given_up || has_no_effect {
-            self.record.basis.miss_by("steps", "a step never fired".to_owned(), Some(Cause::MissedTrigger));
+            record.basis.miss_by("steps", "a step never fired".to_owned(), Some(Cause::MissedTrigger));
         } else {
-            self.record.basis.warn("steps", "some of them never fired".to_owned());
-            self.unfired.clear();
-            self.record.unfired.clear();
+            record.basis.warn("steps", "some of them never fired".to_owned());
+            record.unfired.clear();
         }
     }
-}
-
-/// A run with all its messages and beliefs.
-pub trait Traced: Send {
-    /// Its lanes, and the back end's names for what is on them.
-    fn lanes(&self) -> (&Trace, &Legend);
-
-    /// Its page. `reproduce` is the command that shows the run again.
-    fn page(&self, reproduce: &str, why: Option<Why>) -> String;
-
-    /// The run for another tool.
-    fn draw(&self, drawing: Drawing) -> String;
-
-    /// The drill, ready to be given other futures, and the run as the search for the deciding moment reads it.
-    fn futures(&self, stop: &Stop) -> (Box<dyn Replay + '_>, Run);
 }

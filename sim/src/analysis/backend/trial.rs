@@ -31,11 +31,11 @@ pub struct Trial {
 }
 
 impl Trial {
-    /// Judges the outcome of a drill with these hosts and so many steps.
-    pub(crate) fn of(mut outcome: Outcome, hosts: &[String], steps: usize, demands: &Demands) -> Self {
-        let has_unfired_steps = !outcome.unfired.is_empty();
+    /// Judges the outcome of a drill  with these hosts.
+    pub(crate) fn of(mut outcome: Outcome, hosts: &[String], demands: &Demands) -> Self {
+        let has_unfired_steps = !outcome.unfired().is_empty();
         if let Some(finding) = &demands.finding {
-            outcome.judge_as_finding(finding, steps);
+            outcome.judge_as_finding(finding, hosts);
         }
 
         let verdict = |known: &[String], is_random| {
@@ -57,12 +57,15 @@ impl Trial {
             TrialResult::Failed
         };
 
-        let Outcome { failure, record, numbers, .. } = outcome;
+        let record = outcome.record;
+        let failure = if record.is_stale() { None } else { record.reported_failure() };
+        let effort = record.effort();
+
         let mut basis = record.basis;
         basis.judge_as_random();
         if let Some(known) = other_known {
             basis.warn("known", format!("a seed ended in `{known}`"));
         }
-        Self { result, failure, has_unfired_steps, effort: numbers.effort(), cost: record.cost, basis }
+        Self { result, failure, has_unfired_steps, effort, cost: record.cost, basis }
     }
 }

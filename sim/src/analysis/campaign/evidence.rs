@@ -1,10 +1,12 @@
 //! The evidence of a campaign: that of all its runs, and what only their sum can lack.
 
+use super::failed::Failed;
 use super::report::{CRASH_POINT, Report};
 use super::unchecked::Gap;
-use crate::record::identity;
+use crate::outcome::Failure;
+use crate::record::{Conclusion, FailureKind, identity};
 use crate::scenario::CHECKED;
-use crate::verdict::{Breach, Evidence, Ruling, Waivers, judge};
+use crate::verdict::{Breach, Evidence, Ruling, Waivers, decide, judge};
 
 /// Something that a campaign as a whole has not tested.
 pub(crate) const fn untested(check: &str) -> Evidence<'_> {
@@ -13,7 +15,7 @@ pub(crate) const fn untested(check: &str) -> Evidence<'_> {
 
 impl Report {
     /// Waivers have been applied to each run. Reports of early releases leave it to `is_liveness` to classify an invariant.
-    pub(crate) fn evidence(&self, is_liveness: impl Fn(&str) -> bool) -> Vec<Evidence<'_>> {
+    fn evidence(&self, is_liveness: impl Fn(&str) -> bool) -> Vec<Evidence<'_>> {
         let mut evidence = Vec::new();
         evidence.extend(self.has_complete_drill().then_some(Evidence::Completed));
         evidence.extend(self.void.first().map(|_| Evidence::Unsupported));
@@ -24,12 +26,29 @@ impl Report {
             evidence.push(Evidence::Violation(Breach { rule, liveness, ..Breach::default() }));
         }
 
+        let mut found = self.failures.iter().flat_map(Failed::by_cause).filter_map(|failed| failed.found);
+        evidence.extend(found.any(|found| found.unstable).then_some(Evidence::Divergence));
+
         evidence.extend(self.unchecked.0.values().map(Gap::evidence));
         // A report of an earlier release counts such drills, and does not list their reasons.
         evidence.extend((self.basis.unchecked() > 0).then_some(untested(CHECKED.name)));
         evidence.extend(self.missed.iter().map(|goal| untested(goal)));
         evidence.extend(self.lacks_crash_points().then_some(untested(CRASH_POINT)));
         evidence
+    }
+
+    /// The verdict of the campaign. `more` is what the caller knows beside the report, such as that a shard is missing.
+    pub(crate) fn conclusion<'a>(
+        &'a self,
+        is_liveness: impl Fn(&str) -> bool,
+        more: Vec<Evidence<'a>>,
+    ) -> Conclusion {
+        let is_unsafe = |failed: &Failed| matches!(&failed.failure, Failure::Invariant(rule) if !failed.liveness && !is_liveness(rule));
+        let kind =
+            if self.failures.iter().any(is_unsafe) { FailureKind::Safety } else { FailureKind::Expectation };
+
+        let evidence = self.evidence(&is_liveness).into_iter().chain(more);
+        Conclusion::new(decide(evidence, &Waivers::default()), kind)
     }
 
     /// Names the drills that were cut off, if there are any.
@@ -60,7 +79,9 @@ impl Report {
     }
 
     pub(crate) fn lacks_crash_points(&self) -> bool {
-        let is_missed = self.basis.skipped.keys().any(|why| why.starts_with(CRASH_POINT));
+        // A report of an earlier release has only the gap.
+        let is_missed =
+            self.missed_crash_points > 0 || self.unchecked.0.values().any(|gap| gap.check == CRASH_POINT);
         self.crash_points().is_some() && (!self.complete || is_missed)
     }
 

@@ -114,7 +114,7 @@ impl Found {
     /// The facts of a run that broke an invariant or missed an expectation.
     pub(super) fn facts(record: &Record) -> Option<Self> {
         let meets_work = record.work.is_some_and(ClientWork::binds_finding);
-        if let Some(broken) = &record.violation {
+        if let Some(broken) = record.decisive_violation() {
             return Some(Self {
                 fact: broken.fact.clone(),
                 contradiction: broken.contradiction.clone(),

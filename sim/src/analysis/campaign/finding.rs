@@ -173,15 +173,15 @@ fn facts(outcome: &Outcome) -> Found {
 
     if let Some(facts) = Found::facts(&outcome.record) {
         facts
-    } else if outcome.unfired.is_empty() {
-        let handled = format!("{} inputs were handled", outcome.numbers.events);
+    } else if outcome.unfired().is_empty() {
+        let handled = format!("{} inputs were handled", outcome.record.stats.events);
         found(
             handled,
             "that is out of all proportion to its size",
             "a drill is no busier than others of its size",
         )
     } else {
-        let steps: Vec<&str> = outcome.unfired.iter().map(|(step, _)| step.as_str()).collect();
+        let steps: Vec<&str> = outcome.unfired().into_iter().map(|(step, _)| step.as_str()).collect();
         let unfired = format!("never fired: {}", steps.join("; "));
         found(unfired, "a step that never fires tests nothing", "every step of a drill fires")
     }

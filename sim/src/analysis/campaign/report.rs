@@ -110,6 +110,9 @@ pub struct Report {
     /// The seeds whose drills began, and were stopped before they had a verdict.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) cut_off: Vec<u64>,
+    /// The runs whose crash point did not come. No waiver accepts those.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub(crate) missed_crash_points: u64,
     /// The shards that Ctrl-C ended.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) interrupted: Vec<Shard>,
@@ -120,6 +123,10 @@ pub struct Report {
     /// The steps that waited in vain in the drills that are to be saved as examples, by seed.
     #[serde(skip)]
     pub(crate) unfired: BTreeMap<u64, Vec<usize>>,
+}
+
+const fn is_zero(count: &u64) -> bool {
+    *count == 0
 }
 
 fn cluster() -> String {
@@ -219,6 +226,7 @@ impl Report {
             refused: None,
             storage: Storage::default(),
             cut_off: Vec::new(),
+            missed_crash_points: 0,
             interrupted: Vec::new(),
             supervised_exits: SupervisedExits::default(),
             survival: Survival::default(),
@@ -235,6 +243,7 @@ impl Report {
         basis::count(&mut self.venues, &tested.venue, 1);
         self.coverage.add(&tested.reach);
         self.basis.add(&tested.basis);
+        self.missed_crash_points += u64::from(tested.basis.has_missed(CRASH_POINT));
         tested.storage.iter().for_each(|cause| self.storage.add(cause));
         if tested.failure.is_none() {
             self.unchecked.add(seed, &tested.basis);
@@ -355,6 +364,7 @@ impl Report {
         basis::merge(&mut self.venues, &other.venues);
         basis::merge(&mut self.goals, &other.goals);
         self.basis.merge(&other.basis);
+        self.missed_crash_points += other.missed_crash_points;
         self.unchecked.merge(other.unchecked);
         self.storage.merge(&other.storage);
         self.supervised_exits.merge(other.supervised_exits);

@@ -151,8 +151,8 @@ impl Tested {
         self.facts = self.failure.as_ref().and_then(|_| Found::facts(&record)).map(Box::new);
         self.culprit = record.culprit;
         self.cost = record.cost;
-        self.liveness = record.violation.as_ref().is_some_and(|broken| broken.liveness);
-        self.is_untriggered = record.violation.is_none()
+        self.liveness = record.decisive_violation().is_some_and(|broken| broken.liveness);
+        self.is_untriggered = record.decisive_violation().is_none()
             && record.unmet().next().is_some_and(|missed| missed.state == ExpectationState::NeverOpened);
 
         let mut known = None;

@@ -7,7 +7,7 @@ use crate::drill::{Change, Firing};
 use crate::model::ordering::OrderByKey;
 use crate::outcome::{Entry, EntryKind, ExpectationResult, Violation};
 use crate::record::trace::{Fate, Request, Trace};
-use crate::record::{Expectation, ExpectationState};
+use crate::record::{BrokenRule, Expectation, ExpectationState, Record};
 use crate::say::time;
 use crate::scenario::StepIx;
 
@@ -60,16 +60,28 @@ impl Run {
         (unfired, time_limit_us): (&[String], u64),
         changes: &[(StepIx, Change)],
     ) -> Self {
-        let broken = violation.map(|broken| Symptom {
+        let record = Record {
+            violation: violation.map(BrokenRule::from),
+            expectations: expectations.iter().map(Expectation::from).collect(),
+            changes: changes.to_vec(),
+            ..Record::default()
+        };
+        Self::of_record(&record, unfired, time_limit_us)
+    }
+
+    /// The same from a record.
+    #[doc(hidden)]
+    pub fn of_record(record: &Record, unfired: &[String], time_limit_us: u64) -> Self {
+        let broken = record.reported_violation().map(|broken| Symptom {
             of: Broken::Invariant(broken.oracle.to_owned()),
             at_us: broken.at_us,
             text: format!("{}: {}", broken.oracle, broken.fact),
         });
-        let missed = expectations.iter().enumerate().filter(|(_, result)| !result.held);
-        let missed = missed.map(|(place, result)| (place, Expectation::from(result)));
+        let missed =
+            record.expectations.iter().enumerate().filter(|(_, expectation)| !expectation.has_held());
         let missed = missed.map(|(place, Expectation { text, at_us, seen, state, .. })| Symptom {
-            of: Broken::Expectation { place, has_opened: state != ExpectationState::NeverOpened },
-            at_us,
+            of: Broken::Expectation { place, has_opened: *state != ExpectationState::NeverOpened },
+            at_us: *at_us,
             text: format!("expected {text}; {}", seen.as_deref().unwrap_or("it did not hold")),
         });
         let mut missed: Vec<Symptom> = missed.collect();
@@ -80,7 +92,7 @@ impl Run {
             text: format!("{step} never fired"),
         });
         let symptoms = broken.into_iter().chain(missed).chain(unfired).collect();
-        Self { symptoms, changes: changes.to_vec(), ..Self::default() }
+        Self { symptoms, changes: record.changes.clone(), ..Self::default() }
     }
 
     /// The same with what happened: the steps that fired and their lines in a timeline, what a trace has, and `more`.

@@ -13,12 +13,12 @@ use crate::backend::Backend;
 use crate::campaign::{Failed, Found, GOALS_FROM_SEEDS, Gap, KeptDrill, Report, Terms, untested};
 use crate::exit::Exit;
 use crate::output::survival::SurvivalTable;
-use crate::record::identity;
-use crate::results::{Case, Fact, Finding, Level, Place, RULES, Results, Rule, Verdict, WARNING, from_root};
+use crate::record::{Conclusion, identity};
+use crate::results::{Case, Fact, Finding, Place, RULES, Results, Rule, Verdict, WARNING, from_root};
 use crate::say;
 use crate::seeds::Shard;
 use crate::terminal::style::{count, moment, plural};
-use crate::verdict::{Evidence, Waivers, decide};
+use crate::verdict::Evidence;
 
 /// Most seeds, and most shards, that a finding names.
 const NAMED_MAX: usize = 10;
@@ -45,6 +45,8 @@ pub(crate) enum Demand {
 pub(super) struct CampaignResult<'a> {
     pub(super) report: &'a Report,
     pub(super) demand: Demand,
+    /// The verdict that every output shows.
+    pub(super) conclusion: Conclusion,
     pub(super) terms: Terms,
     pub(super) is_foreign: bool,
     /// The folder for the drills of failures.
@@ -63,7 +65,17 @@ impl<'a> CampaignResult<'a> {
         lost: Option<&'a BTreeSet<String>>,
     ) -> Self {
         let (terms, is_foreign, invariants) = (backend.terms(report), backend.is_foreign(), backend.rules());
-        Self { report, demand, terms, is_foreign, folder, lost, invariants }
+        let undecided = Self {
+            report,
+            demand,
+            conclusion: Conclusion::Incomplete,
+            terms,
+            is_foreign,
+            folder,
+            lost,
+            invariants,
+        };
+        Self { conclusion: undecided.decide(), ..undecided }
     }
 
     /// The path of a failure's file, unless it could not be written.
@@ -101,7 +113,7 @@ impl<'a> CampaignResult<'a> {
             &self.terms,
             self.folder,
             &name(),
-            self.exit() == Exit::Pass,
+            self.conclusion,
         )
     }
 
@@ -113,21 +125,18 @@ impl<'a> CampaignResult<'a> {
         format!("fuzz/{}", self.report.profile).trim_end_matches('/').to_owned()
     }
 
-    /// How the command ends: by the most severe failure; else with 2 if the simulation lacked something, with the code of Ctrl-C, or
-    /// with 4 if something was not tested that should have been.
-    pub(super) fn exit(&self) -> Exit {
+    fn decide(&self) -> Conclusion {
         let is_liveness =
             |name: &str| self.invariants.iter().any(|rule| rule.name == name && rule.kind == "liveness");
 
-        let mut evidence = self.report.evidence(is_liveness);
-        evidence.extend(self.unnoticed().map(untested));
-        evidence.extend(self.missing().map(|_| untested("shards")));
-        evidence.extend((self.demand == Demand::Interrupted).then_some(Evidence::Interruption));
+        let mut more = Vec::from_iter(self.unnoticed().map(untested));
+        more.extend(self.missing().map(|_| untested("shards")));
+        more.extend((self.demand == Demand::Interrupted).then_some(Evidence::Interruption));
+        self.report.conclusion(is_liveness, more)
+    }
 
-        let mut causes = self.report.failures.iter().flat_map(Failed::by_cause);
-        let is_unstable = causes.any(|failed| failed.found.is_some_and(|found| found.unstable));
-        evidence.extend(is_unstable.then_some(Evidence::Divergence));
-        decide(evidence, &Waivers::default()).into()
+    pub(super) const fn exit(&self) -> Exit {
+        self.conclusion.exit()
     }
 
     /// Whether a check or a crash point was left out.
@@ -407,11 +416,8 @@ impl<'a> CampaignResult<'a> {
         let mut failures = report.findings();
         failures.retain(|failed| failed.found.as_ref().is_some_and(|found| found.invariant == name));
 
-        let mut findings = Vec::new();
-        for failed in &failures {
-            let finding = self.finding(identity::rule(&failed.failure), failed);
-            findings.push(Finding { level: Level::Repeated, ..finding });
-        }
+        let findings: Vec<_> =
+            failures.iter().map(|failed| self.finding(identity::rule(&failed.failure), failed)).collect();
 
         let verdict = if findings.is_empty() {
             Verdict::Skipped("it broke only in drills that failed in a known way, for another reason, or without a verdict".to_owned())
@@ -449,6 +455,9 @@ impl<'a> CampaignResult<'a> {
         let broke = match &report.refused {
             Some(why) => Finding::error("invalid_scenario", why),
             None if self.demand == Demand::Interrupted => Finding::error("interrupted", stopped()),
+            None if self.conclusion == Conclusion::NotDeterministic => {
+                Finding::error("not_deterministic", "a seed failed, and did not when it was played again")
+            }
             None if !report.has_complete_drill() => {
                 Finding::error("nothing_ran", "no drill ran every check that its file asks for")
             }

@@ -199,9 +199,11 @@ impl<'a> Context<'a> {
         twice: Option<Comparison>,
         real: std::time::Duration,
     ) -> Result<Played, Halt> {
-        let is_as_recorded = |recorded: &&Artifact| self.settings.is_empty() && recorded.seed == outcome.seed;
-        if let Some(recorded) =
-            case.recorded.as_ref().filter(is_as_recorded).filter(|it| it.digest != outcome.digest)
+        let seed = outcome.record.seed;
+        if let Some(recorded) = &case.recorded
+            && self.settings.is_empty()
+            && recorded.seed == seed
+            && recorded.digest != outcome.record.digest_text()
         {
             let ended = recorded
                 .failure
@@ -213,27 +215,15 @@ impl<'a> Context<'a> {
                  version of the code; `firedrill replay` shows where the runs diverge"
             )?;
         }
-        let command = |program: &str| case.command(program, verb, outcome.seed, &outcome.flags);
-        let (reproduce, elsewhere) = (command(&self.program), command(&name()));
-        let explain =
-            Some(format!("{} explain {} --seed {}{}", self.program, case.file, outcome.seed, outcome.flags));
-        let head = case.drill.head();
-        let mut played = Played {
-            backend: case.backend.name(),
-            head,
-            fails: case.demands.fails.clone(),
-            outcome,
-            real,
-            twice,
-            reproduce,
-            elsewhere,
-            explain,
-            renew: None,
-            seeds: 1,
-            known_before: 0,
-        };
+        let mut played = Played::judge(case.backend.name(), case.drill.head(), &case.demands, outcome, twice);
+        played.real = real;
+
+        let flags = &played.outcome.flags;
+        played.reproduce = case.command(&self.program, verb, seed, flags);
+        played.elsewhere = case.command(&name(), verb, seed, flags);
+        played.explain = Some(format!("{} explain {} --seed {seed}{flags}", self.program, case.file));
+
         if let Some(finding) = &case.demands.finding {
-            played.outcome.judge_as_finding(finding, played.head.steps);
             let arguments: String = finding.renew.iter().map(|word| format!(" {}", quoted(word))).collect();
             played.renew = Some(format!("{} fuzz{arguments}", self.program));
         }

@@ -6,7 +6,6 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Once;
-use std::time::Duration;
 
 use anstream::AutoStream;
 use clap::FromArgMatches;
@@ -15,17 +14,16 @@ use clap::error::ErrorKind;
 use super::called::name;
 use super::cli::{self, Cli, Command};
 use super::context::Context;
-use super::played::Played;
+
 use super::shell::quoted;
-use super::text::{self, Detail, Page};
+use super::text;
 use super::{
     explain, fuzz, init, keep, list, look, merge, replay, run as running, shrink, topics, usage, why,
 };
 use crate::backend::{Backend, Call, Halt, Settings};
 use crate::drill::is_outcome;
 use crate::exit::Exit;
-use crate::record::Record;
-use crate::scenario::DrillSpec;
+
 use crate::stop::Stop;
 use crate::system::System;
 use crate::systems;
@@ -190,28 +188,4 @@ fn dispatch(context: &mut Context<'_>, arguments: Vec<OsString>) -> Result<Exit,
             Ok(context.out.write_all(&script).map(|()| Exit::Pass)?)
         }
     }
-}
-
-/// The story of a run and its verdict. Long ones are shortened unless `is_verbose`.
-pub(crate) fn story_of(scenario: &DrillSpec, record: Record, is_verbose: bool) -> String {
-    let (head, fails) = (systems::head(scenario), scenario.fails.clone());
-    let reproduce = format!("{} run {} --seed {}", name(), quoted(head.path()), record.seed);
-    let outcome = systems::outcome(scenario, "event", record);
-    let played = Played {
-        backend: "",
-        head,
-        fails,
-        outcome,
-        real: Duration::ZERO,
-        twice: None,
-        elsewhere: String::new(),
-        reproduce,
-        explain: None,
-        renew: None,
-        seeds: 1,
-        known_before: 0,
-    };
-    let detail = if is_verbose { Detail::Whole } else { Detail::Folded };
-    let page = Page { played: &played, detail, cells: crate::terminal::cells() };
-    anstream::adapter::strip_str(&page.to_string()).to_string()
 }

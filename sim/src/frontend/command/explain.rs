@@ -52,7 +52,7 @@ fn tell(context: &mut Context<'_>, args: &ExplainArgs) -> Result<Exit, Halt> {
             let advice = super::called::divergence_advice(None);
             return Err(Halt::NotDeterministic(format!(
                 "not deterministic: two runs of seed {} have different digests\n{advice}",
-                played.outcome.seed
+                played.outcome.record.seed
             )));
         }
     }
@@ -62,6 +62,7 @@ fn tell(context: &mut Context<'_>, args: &ExplainArgs) -> Result<Exit, Halt> {
         let mut document = json::run(&played);
         // A story is the same every time.
         document.as_object_mut().map(|fields| fields.remove("real_us"));
+        debug_assert!(!story.fields.contains_key("verdict"), "a story has no verdict of its own");
         json::extend(&mut document, Value::Object(story.fields));
         story.more.into_iter().for_each(|more| json::extend(&mut document, Value::Object(more(stop).1)));
         writeln!(out, "{document}")?;
@@ -69,11 +70,14 @@ fn tell(context: &mut Context<'_>, args: &ExplainArgs) -> Result<Exit, Halt> {
     }
     let cells = terminal::cells();
     write!(out, "{}", text::header(&played, cells))?;
-    if !story.has_verdict {
+    if !story.has_reasons {
         write!(out, "{}", Page { played: &played, detail: Detail::Reasons, cells })?;
     }
     // What comes next takes many runs, and there is something to read meanwhile.
     write!(out, "{}", story.text)?;
+    if story.has_reasons {
+        write!(out, "{}", Page { played: &played, detail: Detail::Conclusion, cells })?;
+    }
     out.flush()?;
     story.more.into_iter().try_for_each(|more| write!(out, "{}", more(stop).0))?;
     let has_failed = played.exit() != Exit::Pass && case.recorded.is_none();
@@ -107,8 +111,8 @@ pub(super) fn report(context: &mut Context<'_>, args: &ReportArgs) -> Result<Exi
         .outcome
         .traced
         .iter()
-        .try_for_each(|traced| files::put(&to, &traced.page(&played.elsewhere, None)))?;
-    let verdict = paint(if played.exit() == Exit::Pass { GOOD } else { BAD }, text::mark(&played));
+        .try_for_each(|traced| files::put(&to, &traced.page(&played.summary(), None)))?;
+    let verdict = paint(if played.exit() == Exit::Pass { GOOD } else { BAD }, played.conclusion.label());
     // Scripts for users' systems read the path alone, and those for the cluster the whole line.
     if case.backend.is_foreign() {
         writeln!(context.err, "{verdict}  {}", played.head.name)?;

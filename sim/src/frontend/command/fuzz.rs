@@ -19,6 +19,7 @@ use super::{files, text};
 use crate::backend::{Backend, Halt, Outcome, Play, Request, Source};
 use crate::campaign::{self, Failed, Generator, Plan, Progress, Report, Wish};
 use crate::exit::Exit;
+use crate::record::Record;
 use crate::replay::{self, Comparison};
 use crate::running::progress;
 use crate::scenario::KnownFailure;
@@ -206,7 +207,9 @@ fn repeats(backend: &dyn Backend, generator: &dyn Generator, plan: &Plan) -> Res
     match replay::replay(&*generator.drill(0, seed).0, None, &play) {
         Ok((outcome, Comparison::NotDeterministic(difference))) => Err(text::parted(&outcome, &difference)),
         // Every other seed would say the same.
-        Ok((Outcome { violation: Some(broken), .. }, _)) if broken.invariant == SETUP.demands => {
+        Ok((Outcome { record: Record { violation: Some(broken), .. }, .. }, _))
+            if broken.oracle == SETUP.name =>
+        {
             Err(format!("the stack does not come up: {}; `{} run` shows what it prints", broken.fact, name())
                 .into())
         }

@@ -158,9 +158,9 @@ pub(super) fn look(context: &mut Context<'_>, args: &LookArgs) -> Result<Exit, H
 /// Histories are judged at the end, and an expectation ends no run, so a failure may lie before that.
 fn failure(context: &mut Context<'_>, case: &Case<'_>, how: &Play) -> Result<Moment, Halt> {
     let outcome = context.play(case, "look", how, false)?.outcome;
-    let missed = outcome.expectations.iter().filter(|result| !result.held).map(|result| result.at_us);
-    Ok(match outcome.violation.map(|broken| broken.at_us).or(missed.min()) {
-        Some(at_us) if at_us < outcome.numbers.simulated_us => Moment::At(Instant::from_micros(at_us + 1)),
+    let missed = outcome.missed().map(|expectation| expectation.at_us);
+    Ok(match outcome.record.violation.as_ref().map(|broken| broken.at_us).or(missed.min()) {
+        Some(at_us) if at_us < outcome.record.end.as_micros() => Moment::At(Instant::from_micros(at_us + 1)),
         Some(_) => Moment::End,
         None => writeln!(context.err, "note: nothing fails, so this is the end of the run")
             .map(|()| Moment::End)?,

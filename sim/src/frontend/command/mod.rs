@@ -30,6 +30,7 @@ mod explain;
 mod files;
 mod findings;
 mod folder;
+mod for_library;
 mod fuzz;
 mod init;
 mod json;
@@ -53,13 +54,13 @@ mod why;
 
 pub(crate) use self::called::{COMMAND, as_test, divergence_advice};
 pub(crate) use self::dispatch::of_process;
-pub(crate) use self::dispatch::story_of;
 pub use self::dispatch::{main, run};
 #[doc(hidden)]
 pub use self::dispatch::{of_backends, perform, quiet_panics};
 #[doc(hidden)]
 pub use self::files::{find, put};
 pub(crate) use self::folder::numbered;
+pub(crate) use self::for_library::{story_of, summary_of, verdict_of};
 #[doc(hidden)]
 pub use self::options::{CampaignArgs, JOBS_MAX, RunFormat, ShardArg, StoryFormat, seed, time};
 #[doc(hidden)]

@@ -2,15 +2,14 @@
 
 use std::time::Duration;
 
-use crate::backend::{Head, Outcome};
+use crate::backend::{Head, Outcome, RunSummary};
 use crate::exit::Exit;
-use crate::outcome::Verdict;
+use crate::record::Conclusion;
 use crate::replay::{Comparison, Difference};
-use crate::results::{self, Case, Drill, Fact};
+use crate::results::{self, Case, Fact, JudgedDrill};
 use crate::say;
-use crate::scenario::CHECKED;
-use crate::scenario::MEETS_WORK;
-use crate::verdict::{Evidence, Waivers, decide};
+use crate::scenario::{CHECKED, Demands, MEETS_WORK};
+use crate::verdict::Waivers;
 
 /// One drill that ran.
 pub(super) struct Played {
@@ -19,6 +18,8 @@ pub(super) struct Played {
     /// The known defect that its file names.
     pub(super) fails: Option<String>,
     pub(super) outcome: Outcome,
+    /// The verdict that every output shows.
+    pub(super) conclusion: Conclusion,
     pub(super) real: Duration,
     /// The comparison with a second run, if there was one.
     pub(super) twice: Option<Comparison>,
@@ -36,6 +37,46 @@ pub(super) struct Played {
 }
 
 impl Played {
+    /// Decides the verdict of a run, and of its comparison with a second one. The caller adds the commands that it offers.
+    pub(super) fn judge(
+        backend: &'static str,
+        head: Head,
+        demands: &Demands,
+        mut outcome: Outcome,
+        twice: Option<Comparison>,
+    ) -> Self {
+        if let Some(finding) = &demands.finding {
+            outcome.judge_as_finding(finding, &head.hosts);
+        }
+
+        let conclusion = if let Some(Comparison::NotDeterministic(_)) = twice {
+            Conclusion::NotDeterministic
+        } else {
+            outcome.record.conclusion(&outcome.waivers(&head.hosts, demands.fails.as_slice()))
+        };
+
+        Self {
+            backend,
+            head,
+            fails: demands.fails.clone(),
+            outcome,
+            conclusion,
+            real: Duration::ZERO,
+            twice,
+            reproduce: String::new(),
+            elsewhere: String::new(),
+            explain: None,
+            renew: None,
+            seeds: 1,
+            known_before: 0,
+        }
+    }
+
+    /// What its page and its trace say of it.
+    pub(super) fn summary(&self) -> RunSummary {
+        RunSummary::new(&self.head, &self.outcome, self.conclusion, &self.elsewhere)
+    }
+
     /// Where its two runs part, if they do.
     pub(super) const fn parted(&self) -> Option<&Difference> {
         if let Some(Comparison::NotDeterministic(difference)) = &self.twice { Some(difference) } else { None }
@@ -52,7 +93,7 @@ impl Played {
 
     /// Whether it is a finding whose trigger did not come.
     pub(super) fn is_stale(&self) -> bool {
-        self.outcome.record.is_stale() && self.exit() == Exit::NothingRan
+        self.conclusion == Conclusion::Stale
     }
 
     /// ` with 20 seeds`, if there were several.
@@ -62,10 +103,11 @@ impl Played {
 
     /// What is wrong if it passed although its file names a defect.
     pub(super) fn fixed(&self) -> Option<String> {
-        let known = self
-            .fails
-            .as_ref()
-            .filter(|_| self.outcome.failure.is_none() && !self.outcome.record.is_stale())?;
+        let known = self.fails.as_ref()?;
+        if !self.outcome.record.has_passed() {
+            return None;
+        }
+
         if self.known_before > 0 {
             return Some(format!(
                 "the file says that this drill breaks `{known}`. Earlier seeds do, but this one passes, and --seeds requires the defect \
@@ -94,54 +136,43 @@ impl Played {
     }
 
     /// How the command ends if this is the only result.
-    pub(super) fn exit(&self) -> Exit {
-        let mut waivers = self.waivers();
-        // A stale run cannot tell whether its known defect is fixed.
-        waivers.known.retain(|_| !self.outcome.record.is_stale());
-
-        let verdict = self.outcome.record.verdict(&waivers, false);
-        let of_both_runs = self.parted().map(|_| decide([Evidence::Divergence], &waivers));
-        of_both_runs.unwrap_or(verdict).into()
+    pub(super) const fn exit(&self) -> Exit {
+        self.conclusion.exit()
     }
 
     /// The verdict in a word or two.
-    pub(super) fn verdict(&self) -> &'static str {
-        match (self.exit(), self.outcome.verdict) {
-            (Exit::NotDeterministic, _) => "not deterministic",
-            (Exit::Invalid, _) => "invalid",
-            (Exit::NothingRan, _) if self.is_stale() => "stale",
-            (Exit::NothingRan, _) => "incomplete",
-            (_, Verdict::Pass) => "pass",
-            (_, Verdict::Liveness) => "liveness",
-            (_, Verdict::Expectation) => "expectation",
-            (_, Verdict::Safety) => "safety",
-        }
+    pub(super) fn verdict(&self) -> String {
+        self.conclusion.key().replace('_', " ")
     }
 
     /// The drill as CI reads it.
     pub(super) fn case(&self) -> Case {
         let Self { head, outcome, .. } = self;
-        if let Some(void) = outcome.record.void.as_ref().filter(|_| self.exit() == Exit::Invalid) {
+        if let Some(void) = outcome.record.void.as_ref().filter(|_| self.conclusion == Conclusion::NoVerdict)
+        {
             return results::invalid(head.path().as_ref(), void);
         }
         // What a known defect breaks is nothing to look at.
         let is_news = !self.is_known();
-        let drill = Drill {
+        let missed: Vec<_> = outcome.missed().collect();
+        let unfired = outcome.unfired();
+        let drill = JudgedDrill {
             name: &head.name,
             path: head.path(),
             files: &head.files,
-            passed: self.exit() == Exit::Pass,
-            violation: outcome.violation.as_ref().filter(|_| is_news),
-            expectations: if is_news { &outcome.expectations } else { &[] },
-            unfired: if is_news { &outcome.unfired } else { &[] },
-            ineffective: &outcome.ineffective,
+            passed: self.conclusion.is_success(),
+            violation: if is_news { outcome.record.violation.as_ref() } else { None },
+            missed: if is_news { &missed } else { &[] },
+            unfired: if is_news { &unfired } else { &[] },
+            ineffective: &outcome.wording.ineffective,
             reproduce: &self.reproduce,
         };
-        let mut facts: Vec<Fact> = vec![("seed", outcome.seed.to_string())];
-        let setting = |name| Some((name, outcome.settings.get(name)?.as_str()?.to_owned()));
+
+        let mut facts: Vec<Fact> = vec![("seed", outcome.record.seed.to_string())];
+        let setting = |name| Some((name, outcome.setting(name)?.to_owned()));
         facts.extend(["engine", "wire"].into_iter().filter_map(setting));
         facts.push(("system", say::system(self.backend).to_owned()));
-        facts.push(("digest", outcome.digest.clone()));
+        facts.push(("digest", outcome.record.digest_text()));
         facts.extend(self.fails.clone().map(|known| ("known defect", known)));
         facts.extend(outcome.record.basis.facts());
         let mut case = drill.case(facts);
@@ -149,8 +180,8 @@ impl Played {
         if self.is_stale() {
             let stale = drill.finding("nothing_ran", format!("stale: {}", self.why_stale()));
             case.findings.insert(0, results::Finding { reproduce: self.renew.clone(), ..stale });
-        } else if let Some(missed) =
-            outcome.record.basis.missed().filter(|_| (!is_news || outcome.failure.is_none()) && !drill.passed)
+        } else if self.conclusion == Conclusion::Incomplete
+            && let Some(missed) = outcome.record.basis.missed()
         {
             case.findings.push(drill.finding(CHECKED.name, missed.text()));
         }
@@ -163,7 +194,8 @@ impl Played {
                 None => "two runs of one seed differ in their results, not in their events".to_owned(),
             };
             let mut details = vec![("digests", format!("{one} and {other}"))];
-            details.extend(outcome.differing_call.iter().flatten().map(|call| ("call", call.clone())));
+            details
+                .extend(outcome.recording.differing_call.iter().flatten().map(|call| ("call", call.clone())));
             case.findings
                 .insert(0, results::Finding { details, ..drill.finding("not_deterministic", message) });
         }

@@ -75,6 +75,9 @@ fn one(context: &Context<'_>, file: &Path) -> Result<Replayed, Halt> {
 /// A replay for programs. The fields are a contract, like those of a run.
 fn document(replayed: &Replayed) -> Value {
     let outcome = &replayed.outcome;
+    let failure = outcome.record.reported_failure();
+    let digest = outcome.record.digest_text();
+
     let (verdict, change, difference) = match &replayed.finding {
         Comparison::Reproduced => ("reproduced", None, None),
         Comparison::Changed(difference) => ("changed", Some(Change::of(difference)), Some(difference)),
@@ -90,15 +93,15 @@ fn document(replayed: &Replayed) -> Value {
         "change": change,
         "note": replayed.note(),
         "scenario": replayed.name,
-        "seed": outcome.seed,
+        "seed": outcome.record.seed,
         "recorded": replayed.recorded.as_ref().map(|it| side(&it.firedrill, &it.failure, &it.digest, it.trail.len())),
-        "now": side(env!("CARGO_PKG_VERSION"), &outcome.failure, &outcome.digest, outcome.trail.len()),
-        "violation": outcome.violation,
+        "now": side(env!("CARGO_PKG_VERSION"), &failure, &digest, outcome.recording.trail.len()),
+        "violation": outcome.record.reported_violation(),
         "first_different_fault": fault.map(|it| json!({ "index": it.index, "runs": [&it.one, &it.other] })),
         "first_different_event": event.map(|it| json!({ "index": it.index, "nodes": [&it.one, &it.other], "happening": it.happening })),
         "changed_files": replayed.changed_files(),
-        "failure": outcome.failure,
-        "digest": outcome.digest,
+        "failure": failure,
+        "digest": digest,
     });
     json::extend(&mut document, json::settings(outcome));
     json::extend(&mut document, json::parting(outcome, difference.filter(|_| change.is_none())));

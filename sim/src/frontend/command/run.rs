@@ -183,10 +183,12 @@ impl<'b> Teller<'_, 'b> {
             played.reproduce.push_str(" --twice");
         }
         if let (Some(to), Some(traced)) = (&args.report, &played.outcome.traced) {
-            files::put(to, &traced.page(&played.elsewhere, None))?;
+            files::put(to, &traced.page(&played.summary(), None))?;
         }
         if let Some(to) = &args.history {
-            if played.outcome.record.history.entries.is_empty() && played.outcome.violation.is_none() {
+            if played.outcome.record.history.entries.is_empty()
+                && played.outcome.record.reported_violation().is_none()
+            {
                 return Err(format!(
                     "{} has no clients that write and read: leave out --history",
                     path.display()
@@ -212,14 +214,15 @@ impl<'b> Teller<'_, 'b> {
         let page = |detail| Page { played, detail, cells };
         match (args.format, &played.outcome.traced) {
             (RunFormat::Drawn(drawing), Some(traced)) => {
-                out.write_all(traced.draw(drawing).as_bytes())?;
+                let (trace, legend) = traced.lanes();
+                out.write_all(drawing.draw(trace, legend, &played.summary()).as_bytes())?;
                 let said = format!("{}: {}; {}", played.head.name, played.verdict(), drawing.advice());
                 writeln!(err, "{}", paint(FAINT, said))?;
             }
             (RunFormat::Told(_), Some(traced)) if args.watch => {
                 writeln!(out, "{}", text::header(played, cells))?;
-                let ((trace, legend), timeline) = (traced.lanes(), &played.outcome.timeline);
-                let fold = if args.verbose { Fold::Never } else { Fold::But(played.outcome.landmarks) };
+                let ((trace, legend), timeline) = (traced.lanes(), &played.outcome.record.story);
+                let fold = if args.verbose { Fold::Never } else { Fold::USUAL };
                 let run = terminal::Run { trace, legend, timeline, fold, cells };
                 if let Some(at_us) = terminal::play(&run, args.speed, &stop.flag(), *out, *err)? {
                     return Err(Halt::Stopped(at_us));
@@ -232,7 +235,11 @@ impl<'b> Teller<'_, 'b> {
                 let all_pass = args.seeds.filter(|_| passed);
                 let in_full = (self.alone || args.verbose) && !args.quiet && all_pass.is_none();
                 if let Some(seeds) = args.seeds.filter(|_| !passed && !played.is_stale()) {
-                    writeln!(out, "  {} is the first of the seeds {seeds} that fails", played.outcome.seed)?;
+                    writeln!(
+                        out,
+                        "  {} is the first of the seeds {seeds} that fails",
+                        played.outcome.record.seed
+                    )?;
                 }
                 if in_full {
                     write!(out, "{}", page(if args.verbose { Detail::Whole } else { Detail::Folded }))?;
@@ -249,9 +256,10 @@ impl<'b> Teller<'_, 'b> {
                         )?;
                     }
                     // A mistyped name would pass for ever.
-                    for (fault, _) in played.outcome.ineffective.iter().filter(|_| passed) {
-                        let seed = all_pass
-                            .map_or_else(String::new, |_| format!(" with seed {}", played.outcome.seed));
+                    for (fault, _) in played.outcome.wording.ineffective.iter().filter(|_| passed) {
+                        let seed = all_pass.map_or_else(String::new, |_| {
+                            format!(" with seed {}", played.outcome.record.seed)
+                        });
                         writeln!(out, "    {} had no effect{seed}: {fault}", paint(FAINT, "!"))?;
                     }
                     if !passed || self.alone {

@@ -37,7 +37,8 @@ pub(super) fn shrink(context: &mut Context<'_>, args: &ShrinkArgs) -> Result<Exi
     // The steps of a finding need not fire, so one that does not is no failure to shrink.
     let passes = case.demands.finding.is_some() && {
         let how = Play { story: false, may_reuse: true, ..context.how(&case, seed) };
-        context.play(&case, "run", &how, false)?.outcome.failure.is_none()
+        let record = context.play(&case, "run", &how, false)?.outcome.record;
+        record.has_passed() || record.is_stale()
     };
     if passes {
         return nothing_to_shrink(context, path, &head.name, head.seed);
@@ -84,7 +85,7 @@ pub(super) fn shrink(context: &mut Context<'_>, args: &ShrinkArgs) -> Result<Exi
         return nothing_to_shrink(context, path, &head.name, seed.unwrap_or(head.seed));
     };
     if let Some(options) = finding
-        && let Some(failure) = drill.play(&reusing)?.failure
+        && let Some(failure) = drill.play(&reusing)?.record.reported_failure()
     {
         text.push_str(&measure(&*drill, &failure, options, case.backend.is_foreign(), &all).0);
     } else {

@@ -17,6 +17,7 @@ use super::{files, text};
 use crate::backend::{Halt, Play};
 use crate::drill::Branch;
 use crate::exit::Exit;
+use crate::record::Conclusion;
 use crate::stop::now;
 use crate::terminal::{self, style::span};
 use crate::why::{Effort, Replay, Run, Why, told};
@@ -94,6 +95,23 @@ impl SearchArgs {
         Ok(())
     }
 
+    fn tell_nothing(
+        &self,
+        (path, seed): (&str, u64),
+        conclusion: Conclusion,
+        out: &mut dyn Write,
+        err: &mut dyn Write,
+    ) -> io::Result<()> {
+        match self.format {
+            StoryFormat::Json => self.tell(None, (path, seed), out, err),
+            StoryFormat::Text => writeln!(
+                err,
+                "{path} is {} with seed {seed}: there is no failure to look into. `run` says what was not checked",
+                conclusion.label()
+            ),
+        }
+    }
+
     /// The real time that one more future adds, with all jobs at work.
     fn time_of_future(&self, drill: &dyn Replay) -> Duration {
         let began = now();
@@ -153,6 +171,16 @@ pub(super) fn why(
         write!(context.err, "{void}")?;
         return Ok(played.exit());
     }
+    // The futures of a run that has only missed a check, or the trigger of its finding, would all be blamed for that.
+    if played.outcome.record.gap().is_some() || played.is_stale() {
+        args.tell_nothing(
+            (&file.to_string_lossy(), played.outcome.record.seed),
+            played.conclusion,
+            context.out,
+            context.err,
+        )?;
+        return Ok(Exit::NothingRan);
+    }
     let Some(traced) = &played.outcome.traced else { return Ok(Exit::NothingRan) };
     let (drill, original) = traced.futures(&stop);
     let patience = budget.or(work).map_or(PATIENCE, |budget| budget / 2);
@@ -176,10 +204,10 @@ pub(super) fn why(
         }
         false => None,
     };
-    args.tell(why.as_ref(), (&file.to_string_lossy(), played.outcome.seed), context.out, context.err)?;
+    args.tell(why.as_ref(), (&file.to_string_lossy(), played.outcome.record.seed), context.out, context.err)?;
     let Some(why) = why else { return Ok(Exit::NothingRan) };
     if let Some(to) = &args.report {
-        files::put(to, &traced.page(&played.elsewhere, Some(why)))?;
+        files::put(to, &traced.page(&played.summary(), Some(why)))?;
         writeln!(context.err, "wrote {}", to.display())?;
     }
     Ok(if context.stop.is_due() { Exit::Interrupted } else { played.exit() })

@@ -4,4 +4,5 @@
 #![expect(deprecated, reason = "this module implements the deprecated items")]
 
 pub(crate) mod functions;
+pub(crate) mod results;
 pub(crate) mod scenario;

@@ -33,11 +33,12 @@ use crate::file::{self, Table, Written, list};
 use crate::fuzz::Timed;
 pub use crate::pool::{SentOptions, SentRecord};
 use crate::record::basis::Basis;
+use crate::record::{Conclusion, Record};
 use crate::scenario::{Action, DrillSpec, SEEDS_UNMEASURED, input_seed_in};
 use crate::seeds::{SEEDS_VAR, Seeds};
 use crate::stop::Stop;
 use crate::systems;
-use crate::verdict::{Verdict, Waivers};
+use crate::verdict::Waivers;
 
 /// Sets the seed of the random values that a test draws before its drill.
 pub const INPUT_SEED_VAR: &str = "FIREDRILL_INPUT_SEED";
@@ -124,16 +125,15 @@ impl<D: Engine> Player<D> {
         let own = self.scenario.seed;
         let play = |seed| {
             let options = Options { seed: Some(seed), ..Options::default() };
-            self.driver.judge(&self.scenario, options, &Stop::default()).ok().map(Outcome::from)
+            self.driver.judge(&self.scenario, options, &Stop::default()).ok()
         };
-        if self.scenario.fails.is_none() || play(own).is_none_or(|outcome| outcome.failure().is_some()) {
+        if self.scenario.fails.is_none() || play(own).is_none_or(|record| !record.has_passed()) {
             return own;
         }
 
+        let is_known = |record: Record| matches!(conclusion(&self.scenario, &record), Conclusion::Known(_));
         let mut further = (own..own.saturating_add(SEEDS_UNMEASURED)).skip(1);
-        further
-            .find(|seed| play(*seed).is_some_and(|outcome| outcome.is_as_specified(&self.scenario)))
-            .unwrap_or(own)
+        further.find(|seed| play(*seed).is_some_and(is_known)).unwrap_or(own)
     }
 
     /// Plays a campaign, which has to pass. With `finds` in `[fuzz]`, it has to break that invariant and no other.
@@ -208,8 +208,7 @@ impl<D: Engine> Player<D> {
                     "{unstable}not deterministic: two runs of seed {seed} diverge\n  one    {one}\n  other  {other}\n{advice}"
                 );
             }
-            let waivers = Waivers { names: one.basis.properties.names(), ..scenario.waivers() };
-            if one.verdict(&waivers, false) <= Verdict::Known {
+            if conclusion(scenario, &one).is_success() {
                 one.review_expectations(scenario);
                 self.warn(seed, &one.basis);
                 return one.into();
@@ -368,6 +367,10 @@ impl<D: Engine> Player<D> {
             None => line,
         }
     }
+}
+
+fn conclusion(scenario: &DrillSpec, record: &Record) -> Conclusion {
+    record.conclusion(&Waivers { names: record.basis.properties.names(), ..scenario.waivers() })
 }
 
 #[expect(clippy::print_stderr, reason = "the test harness shows it if the test fails")]

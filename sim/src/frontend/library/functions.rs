@@ -8,7 +8,7 @@ use crate::file::Report;
 use crate::outcome::Failure;
 use crate::pool::Pool;
 use crate::record::{Drawing, Record};
-use crate::scenario::{CHECKED, DrillSpec};
+use crate::scenario::DrillSpec;
 use crate::shrink::{ShrinkLimits, Smallest, Task, search};
 use crate::stop::Stop;
 use crate::system::System;
@@ -101,19 +101,19 @@ pub fn is_same_failure(
 
 /// The page of a run that was played with [`Options::story`] and [`Options::trace`]. `reproduce` is the command that shows it again.
 pub fn of_drill(scenario: &DrillSpec, outcome: &Outcome, reproduce: &str) -> String {
-    page::of_system(scenario, &outcome.record(&scenario.host_names()), reproduce, None, None)
+    let record = outcome.record_to_show(scenario);
+    let summary = command::summary_of(scenario, record.clone(), reproduce);
+    page::of_system(scenario, &record, &summary, None, None)
 }
 
 /// Such a run for another tool.
 pub fn export(drawing: Drawing, scenario: &DrillSpec, outcome: &Outcome) -> String {
-    page::drawn(drawing, scenario, &outcome.record(&scenario.host_names()))
+    let record = outcome.record_to_show(scenario);
+    let trace = page::trace_of(scenario, &record);
+    drawing.draw(&trace, &page::legend(), &command::summary_of(scenario, record, ""))
 }
 
 /// The story of a run and its verdict. Long ones are shortened unless `is_verbose`.
 pub fn story(scenario: &DrillSpec, outcome: &Outcome, is_verbose: bool) -> String {
-    let mut record = outcome.record(&scenario.host_names());
-    if let Some(gap) = record.violation.take_if(|broken| broken.oracle == CHECKED.name) {
-        record.basis.miss(CHECKED.name, gap.fact);
-    }
-    command::story_of(scenario, record, is_verbose)
+    command::story_of(scenario, outcome.record_to_show(scenario), is_verbose)
 }

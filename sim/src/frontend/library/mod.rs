@@ -4,10 +4,12 @@
 
 pub(crate) mod campaign;
 mod functions;
+mod judgement;
 mod outcome;
 
 pub use self::functions::{
     ShrunkDrill, export, is_same_failure, missed_expectations, of_drill, run_drill, run_drill_twice,
     shrink_drill, story,
 };
+pub use self::judgement::{Judgement, judge_drill};
 pub use self::outcome::Outcome;

@@ -6,7 +6,7 @@ use crate::clients::{self, History, Operation};
 use crate::outcome::{Entry, ExpectationResult, Failure, Verdict, Violation};
 use crate::pool::SentRecord;
 use crate::record::{self, Beliefs, BrokenRule, Change, Expectation, Firing, Mark, Record};
-use crate::scenario::{DrillSpec, StepIx};
+use crate::scenario::{CHECKED, DrillSpec, StepIx};
 use crate::verdict;
 
 /// What came of a run.
@@ -55,7 +55,7 @@ impl From<Record> for Outcome {
         Self {
             history: clients::operations(&record.history),
             expectations: record::results(&record.expectations),
-            violation: record.reported_violation().as_deref().map(Violation::from),
+            violation: record.reported_violation(),
             story: record::entries(&record.story),
             seed: record.seed,
             unfired: record.unfired,
@@ -82,7 +82,8 @@ impl Outcome {
         Record::new(seed).into()
     }
 
-    /// How it ended.
+    /// How it ended. A check that did not run counts as a violation of liveness here, and `fails` is ignored;
+    /// [`judge_drill`](crate::drill::judge_drill) gives the verdict of the command.
     pub fn verdict(&self) -> Verdict {
         self.checks().reported_verdict()
     }
@@ -135,6 +136,15 @@ impl Outcome {
         };
         record.restore_story(&self.story, hosts);
         record.identity = record.identify(hosts);
+        record
+    }
+
+    /// The same for an output, which has to show a check that did not run as such.
+    pub(super) fn record_to_show(&self, scenario: &DrillSpec) -> Record {
+        let mut record = self.record(&scenario.host_names());
+        if let Some(gap) = record.violation.take_if(|broken| broken.oracle == CHECKED.name) {
+            record.basis.miss(CHECKED.name, gap.fact);
+        }
         record
     }
 }

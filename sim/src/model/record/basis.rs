@@ -14,6 +14,8 @@ use crate::verdict::{Cause, Evidence, Ruling, Waivers, judge};
 
 /// The label of a warning.
 pub(crate) const WARNING: &str = "warning";
+/// The label of a check that did not run.
+pub(crate) const SKIPPED: &str = "skipped";
 /// The check that a random drill misses if none of its faults has an effect.
 pub(crate) const FAULTS: &str = "faults";
 /// More checks are counted.
@@ -83,7 +85,7 @@ impl Skipped {
     }
 
     /// For people, without its count.
-    pub(crate) fn text(&self) -> String {
+    pub fn text(&self) -> String {
         let Self { check, why, .. } = self;
         match self.cause.filter(|_| self.warning) {
             Some(cause) => format!("{check}: {why}; the rule `{}` excuses that", cause.rule().name),
@@ -182,7 +184,7 @@ impl Basis {
     }
 
     /// Has each missed check judged. Those that are neither waived nor excused stay required.
-    pub fn judge_missed(&mut self, waivers: &Waivers<'_>) {
+    pub(crate) fn judge_missed(&mut self, waivers: &Waivers<'_>) {
         for skipped in self.skipped.iter_mut().filter(|skipped| skipped.required) {
             let ruling = judge(skipped.evidence(false), waivers);
             skipped.is_asked_for = true;
@@ -214,7 +216,7 @@ impl Basis {
     /// All of it for people, each line with its label.
     pub(crate) fn facts(&self) -> Vec<Fact> {
         let checked = checked(self.acknowledged, self.checked.iter().map(|check| &**check).collect());
-        let skipped = self.skipped.iter().filter(|it| !it.warning).map(|it| ("skipped", it.text()));
+        let skipped = self.skipped.iter().filter(|it| !it.warning).map(|it| (SKIPPED, it.text()));
         let skipped = skipped.chain(self.warnings().map(|warning| (WARNING, warning)));
         let refused = self.refused_calls.iter().map(|call| ("refused", call.clone()));
         let with = self.with_setting.clone().map(|with| ("with", with));
@@ -235,7 +237,7 @@ impl Basis {
     }
 
     /// The first check that the file asks for, and that did not run.
-    pub(crate) fn missed(&self) -> Option<&Skipped> {
+    pub fn missed(&self) -> Option<&Skipped> {
         self.skipped.iter().find(|skipped| skipped.required)
     }
 }
@@ -290,10 +292,8 @@ impl Tally {
         let checked = checked(self.acknowledged, self.checked.keys().map(String::as_str).collect());
         let skipped = self.skipped.iter().filter(|(text, _)| !self.warnings.contains_key(*text));
         let warnings = self.warnings(runs).map(|warning| (WARNING, warning));
-        let rest = skipped
-            .map(line("skipped"))
-            .chain(warnings)
-            .chain(self.refused_calls.iter().map(line("refused")));
+        let rest =
+            skipped.map(line(SKIPPED)).chain(warnings).chain(self.refused_calls.iter().map(line("refused")));
         let known = self.known.iter().map(line("known"));
         checked.into_iter().chain(self.properties.facts(runs)).chain(known).chain(rest).collect()
     }

@@ -23,6 +23,8 @@ pub struct Event {
 pub enum EventKind {
     /// A program printed a line, or a node reported one of its own events.
     Output,
+    /// A node reported an event that determines what follows, such as its promotion. A shortened timeline keeps it.
+    Landmark,
     /// A host logged a line below the level that steps and expectations see.
     Debug,
     /// The simulated kernel did something.
@@ -41,8 +43,8 @@ pub enum EventKind {
     FaultStart(StepIx, Vec<HostIx>),
     /// The `for` of a step expired.
     FaultEnd,
-    /// An expectation was decided.
-    Expectation,
+    /// The expectation at this position in the file was decided. A released timeline does not tell which.
+    Expectation(Option<usize>),
     /// A phase of the run began or ended.
     Phase,
     /// An invariant broke.
@@ -57,13 +59,14 @@ impl EventKind {
             Self::Down => Some("is down"),
             Self::Left => Some("has left"),
             Self::Output
+            | Self::Landmark
             | Self::Debug
             | Self::Kernel(_)
             | Self::Breakpoint
             | Self::Exit(_)
             | Self::FaultStart(..)
             | Self::FaultEnd
-            | Self::Expectation
+            | Self::Expectation(_)
             | Self::Phase
             | Self::Violation => None,
         }

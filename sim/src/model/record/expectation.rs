@@ -34,7 +34,8 @@ pub enum ExpectationState {
 }
 
 impl Expectation {
-    pub(crate) fn has_held(&self) -> bool {
+    /// Whether it was met.
+    pub fn has_held(&self) -> bool {
         self.state == ExpectationState::Held
     }
 }

@@ -24,7 +24,7 @@ impl Record {
             identity = format!("{identity} in {site}");
         }
 
-        let message = match self.reported_violation() {
+        let message = match self.named_rule() {
             Some(broken) if broken.is_named_by_user() => name(broken.invariant, hosts),
             Some(broken) => words(&broken.fact, hosts),
             None => self.unmet().next().map(|missed| words(&missed.text, hosts)).unwrap_or_default(),

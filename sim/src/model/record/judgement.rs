@@ -1,18 +1,33 @@
 //! Hands the facts of a record to the [verdict](crate::verdict).
 
+use std::borrow::Cow;
+
 use super::basis::Skipped;
 use super::broken::BrokenRule;
+use super::conclusion::{Conclusion, FailureKind};
 use super::expectation::{Expectation, ExpectationState};
 use super::run::Record;
 use crate::outcome::Failure;
+use crate::scenario::CHECKED;
 use crate::scenario::stack::CHECK;
 use crate::verdict::{Cause, Evidence, Ruling, Verdict, Waivers, decide, judge};
 
 impl Record {
+    /// The violation, unless something else says more about the run.
+    ///
+    /// If a run went on after a violation of liveness, its missed expectations and unfired steps are facts of their own. They rank
+    /// higher, as their exit code does.
+    pub fn decisive_violation(&self) -> Option<&BrokenRule> {
+        let broken = self.violation.as_ref()?;
+        let has_deviated = self.unmet().next().is_some() || !self.unfired.is_empty();
+
+        if broken.liveness && self.outlasts_violation && has_deviated { None } else { Some(broken) }
+    }
+
     /// What failed. A run without a failure may still be incomplete.
     pub fn failure(&self) -> Option<Failure> {
         // What broke says more than what nobody could see any more because of it.
-        if let Some(broken) = &self.violation {
+        if let Some(broken) = self.decisive_violation() {
             Some(Failure::Invariant(broken.oracle.to_owned()))
         } else if self.unmet().next().is_some() {
             Some(Failure::Expectation)
@@ -24,7 +39,7 @@ impl Record {
     }
 
     /// The first check that did not run, if nothing else keeps the run from passing.
-    pub(crate) fn gap(&self) -> Option<&Skipped> {
+    pub fn gap(&self) -> Option<&Skipped> {
         if self.failure().is_some() { None } else { self.basis.missed() }
     }
 
@@ -34,7 +49,7 @@ impl Record {
     }
 
     /// The expectations that did not hold, except for those that an abandoned run left open.
-    pub(crate) fn unmet(&self) -> impl Iterator<Item = &Expectation> {
+    pub fn unmet(&self) -> impl Iterator<Item = &Expectation> {
         self.expectations.iter().filter(|expectation| match expectation.state {
             ExpectationState::Held => false,
             ExpectationState::Undecided => !self.is_abandoned,
@@ -54,6 +69,33 @@ impl Record {
         (!self.has_missed_before()).then(|| waivers.known[position])
     }
 
+    /// The verdict of a drill that was played by itself. The known defect of the waivers, if they have one, has to show.
+    pub fn conclusion(&self, waivers: &Waivers<'_>) -> Conclusion {
+        let mut waivers = waivers.clone();
+        // A stale run cannot tell whether its known defect is fixed.
+        if self.is_stale() {
+            waivers.known.clear();
+        }
+
+        let kind = match self.named_rule() {
+            Some(broken) if broken.liveness => FailureKind::Liveness,
+            Some(_) => FailureKind::Safety,
+            None => FailureKind::Expectation,
+        };
+        match self.verdict(&waivers, false) {
+            Verdict::Incomplete if self.is_stale() => Conclusion::Stale,
+            verdict => Conclusion::new(verdict, kind),
+        }
+    }
+
+    /// What `fails` and the identity call the result: the decisive violation, or the rule `checked` for a check that did not run.
+    pub(super) fn named_rule(&self) -> Option<Cow<'_, BrokenRule>> {
+        let Some(missed) = self.gap() else { return self.decisive_violation().map(Cow::Borrowed) };
+
+        let fact = format!("`{}` did not run: {}", missed.check, missed.why);
+        Some(Cow::Owned(BrokenRule { liveness: true, ..CHECKED.broken(self.end, fact) }))
+    }
+
     /// The verdict on a run whose file demands the known defect of these waivers, if they have one. `is_random` says that the run is
     /// one of many, so that another may make a check in its place.
     pub(crate) fn verdict(&self, waivers: &Waivers<'_>, is_random: bool) -> Verdict {
@@ -64,12 +106,13 @@ impl Record {
 
         let mut evidence = Vec::new();
         evidence.extend((is_random || !self.is_stale()).then_some(Evidence::Completed));
-        evidence.extend(self.violation.iter().map(|broken| Evidence::Violation(broken.breach(&self.kind))));
+        evidence
+            .extend(self.decisive_violation().map(|broken| Evidence::Violation(broken.breach(&self.kind))));
         evidence.extend(self.exits.iter().map(|exit| Evidence::Termination(exit.termination)));
         evidence.extend(self.deviates(is_named, waivers).then_some(Evidence::Deviation));
 
         // `fails = "checked"` accepts the missed checks as the known defect.
-        if is_named && self.violation.is_none() {
+        if is_named && self.decisive_violation().is_none() {
             return decide(evidence, waivers).max(Verdict::Known);
         }
         let missed = self.basis.skipped.iter().filter(|skipped| skipped.required || skipped.is_asked_for);
@@ -79,7 +122,7 @@ impl Record {
 
     /// The position of the pattern that names the violation, or else the gap.
     fn pattern(&self, waivers: &Waivers<'_>) -> Option<usize> {
-        let broken = self.reported_violation()?;
+        let broken = self.named_rule()?;
         let ruling = judge(Evidence::Violation(broken.breach(&self.kind)), waivers);
         if let Ruling::Known(position) = ruling { Some(position) } else { None }
     }
@@ -87,7 +130,7 @@ impl Record {
     /// Whether the drill did not go as its file requires.
     fn deviates(&self, is_named: bool, waivers: &Waivers<'_>) -> bool {
         let has_unfired_steps = !self.unfired.is_empty() && !self.is_stale();
-        match &self.violation {
+        match self.decisive_violation() {
             // A violation ends the run, so what was still to come says nothing.
             Some(broken) => {
                 let has_had_time = is_check(broken) && self.drill_end.is_some();

@@ -1,11 +1,12 @@
 //! The typed facts of one run. Back ends append them, and verdicts, identities, causes and pages read their fields.
 //!
 //! Texts in a record are there to be shown, or compared with a user's pattern. No code decides what a fact is by reading its text,
-//! except for `released`, which has only the text when it converts the released types.
+//! except for `released`, which has only the text when a caller of the library hands a released type back.
 
 pub mod basis;
 mod broken;
 mod client_work;
+mod conclusion;
 mod event;
 mod expectation;
 pub mod identity;
@@ -19,11 +20,12 @@ pub(crate) mod trail;
 
 pub use self::broken::{BrokenRule, Detail, intern};
 pub(crate) use self::client_work::ClientWork;
+pub use self::conclusion::{Conclusion, FailureKind};
 pub(crate) use self::event::Call;
 pub use self::event::{Event, EventKind, KernelNote, NoteKind};
 pub use self::expectation::{Expectation, ExpectationState};
 pub use self::legend::Drawing;
-pub(crate) use self::released::{entries, results};
+pub use self::released::{entries, results};
 pub use self::run::{Beliefs, Change, Firing, NominalCost, Record};
 pub(crate) use self::run::{ProcessExit, mask_events};
 pub use self::trail::Mark;

@@ -1,37 +1,47 @@
 //! Converts between the parts of a record and the released types, which are also the JSON formats.
 //!
-//! Those types cannot grow, so they carry some distinctions only in their text. This file recovers them: for the
-//! outcome of the built-in cluster, and for outcomes that callers of the library pass back.
-
-use std::borrow::Cow;
+//! The verdict of a run never passes through them. They cannot grow, so they carry some distinctions only in their text, and this file
+//! has to recover those when a caller of the library hands an outcome back.
 
 use super::broken::BrokenRule;
 use super::event::{Event, EventKind};
 use super::expectation::{Expectation, ExpectationState};
 use super::run::{Firing, Record};
-use crate::outcome::{Entry, EntryKind, ExpectationResult, Failure, Verdict, Violation};
+use crate::outcome::{Entry, EntryKind, ExpectationResult, Failure, Numbers, Verdict, Violation};
 use crate::scenario::{CHECKED, StepIx};
 
 impl Record {
     /// The violation in the released formats, where an incomplete run breaks the rule `checked`.
-    pub(crate) fn reported_violation(&self) -> Option<Cow<'_, BrokenRule>> {
-        let Some(missed) = self.gap() else { return self.violation.as_ref().map(Cow::Borrowed) };
-        let fact = format!("`{}` did not run: {}", missed.check, missed.why);
-        Some(Cow::Owned(BrokenRule { liveness: true, ..CHECKED.broken(self.end, fact) }))
+    pub fn reported_violation(&self) -> Option<Violation> {
+        self.named_rule().as_deref().or(self.violation.as_ref()).map(Violation::from)
     }
 
     /// The failure in the released formats.
-    pub(crate) fn reported_failure(&self) -> Option<Failure> {
+    pub fn reported_failure(&self) -> Option<Failure> {
         self.failure().or_else(|| self.gap().map(|_| Failure::Invariant(CHECKED.name.to_owned())))
     }
 
     /// How the run ended, in the released formats.
-    pub(crate) fn reported_verdict(&self) -> Verdict {
-        match self.reported_violation() {
+    pub fn reported_verdict(&self) -> Verdict {
+        match self.named_rule() {
             Some(broken) if broken.liveness => Verdict::Liveness,
             Some(_) => Verdict::Safety,
             None if self.failure().is_some() => Verdict::Expectation,
             None => Verdict::Pass,
+        }
+    }
+
+    /// The counts and times, in the released formats.
+    pub const fn numbers(&self) -> Numbers {
+        Numbers {
+            convergence_us: self.recovered_us,
+            convergence_bound_us: self.recovers_within_us,
+            simulated_us: self.end.as_micros(),
+            events: self.stats.events,
+            frames_delivered: self.stats.frames_delivered,
+            frames_lost: self.stats.frames_lost,
+            bytes_sent: self.stats.bytes_sent,
+            increments: self.increments,
         }
     }
 
@@ -60,34 +70,47 @@ fn restored<'f>(entry: &Entry, firings: &mut impl Iterator<Item = &'f Firing>, h
                 named.collect(),
             )
         }
-        EntryKind::Expectation => EventKind::Expectation,
+        EntryKind::Expectation => EventKind::Expectation(None),
         EntryKind::Phase => EventKind::Phase,
         EntryKind::Violation => EventKind::Violation,
     };
     Event { at_us: entry.at_us, node: entry.node.clone(), kind, text: text.to_owned() }
 }
 
-impl From<&Event> for Entry {
-    fn from(event: &Event) -> Self {
-        let kind = match event.kind {
-            EventKind::FaultStart(..) | EventKind::FaultEnd => EntryKind::Fault,
-            EventKind::Expectation => EntryKind::Expectation,
-            EventKind::Phase => EntryKind::Phase,
-            EventKind::Violation => EntryKind::Violation,
-            EventKind::Output
-            | EventKind::Debug
-            | EventKind::Kernel(_)
-            | EventKind::Breakpoint
-            | EventKind::Boot
-            | EventKind::Exit(_)
-            | EventKind::Down
-            | EventKind::Left => EntryKind::Event,
-        };
-        Self { at_us: event.at_us, node: event.node.clone(), kind, text: event.text.clone() }
+impl EventKind {
+    /// The kind of its line in a timeline.
+    pub(crate) const fn category(&self) -> EntryKind {
+        match self {
+            Self::FaultStart(..) | Self::FaultEnd => EntryKind::Fault,
+            Self::Expectation(_) => EntryKind::Expectation,
+            Self::Phase => EntryKind::Phase,
+            Self::Violation => EntryKind::Violation,
+            Self::Output
+            | Self::Landmark
+            | Self::Debug
+            | Self::Kernel(_)
+            | Self::Breakpoint
+            | Self::Boot
+            | Self::Exit(_)
+            | Self::Down
+            | Self::Left => EntryKind::Event,
+        }
     }
 }
 
-pub(crate) fn entries(events: &[Event]) -> Vec<Entry> {
+impl From<&Event> for Entry {
+    fn from(event: &Event) -> Self {
+        Self {
+            at_us: event.at_us,
+            node: event.node.clone(),
+            kind: event.kind.category(),
+            text: event.text.clone(),
+        }
+    }
+}
+
+/// A timeline in the released formats.
+pub fn entries(events: &[Event]) -> Vec<Entry> {
     events.iter().map(Entry::from).collect()
 }
 
@@ -127,6 +150,7 @@ impl From<&ExpectationResult> for Expectation {
     }
 }
 
-pub(crate) fn results(expectations: &[Expectation]) -> Vec<ExpectationResult> {
+/// Expectations in the released formats.
+pub fn results(expectations: &[Expectation]) -> Vec<ExpectationResult> {
     expectations.iter().map(ExpectationResult::from).collect()
 }

@@ -14,9 +14,10 @@ use super::expectation::Expectation;
 use super::trail::Mark;
 use crate::clients::History;
 use crate::file::Report;
+use crate::outcome::effort;
 use crate::scenario::{DrillSpec, StepIx};
 use crate::text::Secrets;
-use crate::verdict::Termination;
+use crate::verdict::{Termination, Waivers};
 
 /// Everything that is known of a run. The back end fills it, and then [closes](Self::close) it.
 #[derive(Debug, Clone, Default)]
@@ -26,6 +27,8 @@ pub struct Record {
     pub seed: u64,
     /// The invariant that broke. A check that did not run is in `basis`.
     pub violation: Option<BrokenRule>,
+    /// Whether the run went on after its violation, and decided every expectation.
+    pub outlasts_violation: bool,
     /// The expectations, in the order of the file.
     pub expectations: Vec<Expectation>,
     /// The checks that ran, and those that did not.
@@ -72,10 +75,14 @@ pub struct Record {
     pub(crate) kinder: Option<&'static str>,
     /// Counts of inputs and frames.
     pub stats: Stats,
+    /// How often a workload of the built-in cluster has incremented a counter.
+    pub increments: u64,
     /// What limits charge for it.
     pub cost: NominalCost,
     /// A hash of everything that happened.
     pub digest: u64,
+    /// The upper half of that hash, if the back end's hash has 128 bits.
+    pub(crate) digest_high: Option<u64>,
 
     /// The timeline. This and the following fields are filled only on request, which campaigns do not make.
     pub story: Vec<Event>,
@@ -158,14 +165,61 @@ impl Record {
         if !scenario.secrets().is_empty() {
             self.mask(scenario);
         }
-        self.basis.judge_missed(&scenario.waivers());
+        self.close_unmasked(&scenario.waivers());
+        self
+    }
+
+    /// The same for a back end whose files have no secrets. It may be called again if the facts change.
+    pub fn close_unmasked(&mut self, waivers: &Waivers<'_>) {
+        self.basis.judge_missed(waivers);
 
         // A missed check is no node's fault.
         if self.failure().is_none() {
             self.kind.clear();
         }
-        self.identity = self.identify(&scenario.host_names());
-        self
+        self.identity = self.identify(&waivers.hosts);
+    }
+
+    /// Sets a digest of 128 bits.
+    #[expect(clippy::cast_possible_truncation, reason = "each field takes one half")]
+    pub const fn set_wide_digest(&mut self, digest: u128) {
+        self.digest = digest as u64;
+        self.digest_high = Some((digest >> 64) as u64);
+    }
+
+    /// The digest in hexadecimal.
+    pub fn digest_text(&self) -> String {
+        match self.digest_high {
+            Some(high) => format!("{high:016x}{:016x}", self.digest),
+            None => format!("{:016x}", self.digest),
+        }
+    }
+
+    /// The work of the run, as [`effort`] counts it.
+    pub const fn effort(&self) -> u64 {
+        effort(self.stats.events, self.stats.bytes_sent)
+    }
+
+    /// What the culprit reported last, in its last boot. `hosts` are the names of all hosts.
+    pub(crate) fn last_lines(&self, hosts: &[String]) -> Vec<String> {
+        const LINES_MAX: usize = 8;
+
+        let Some(culprit) = self.culprit else { return Vec::new() };
+        let own = self.story.iter().rev().filter(|event| event.node.as_ref() == hosts.get(culprit.0));
+        let mut own = own
+            .take_while(|event| event.kind != EventKind::Boot)
+            .filter(|event| !event.kind.ends_boot())
+            .peekable();
+
+        // A line that the violation quotes is not shown twice.
+        own.next_if(|last| self.violation.as_ref().is_some_and(|broken| broken.fact.contains(&last.text)));
+        // What a client printed before it ended well says nothing of a check that ran on its host later.
+        let own = own.take_while(|event| event.kind != EventKind::Exit(Some(0)));
+
+        let mut lines: Vec<String> = own.take(LINES_MAX).map(|event| event.text.clone()).collect();
+        lines.dedup();
+        lines.reverse();
+        lines
     }
 
     fn mask(&mut self, scenario: &DrillSpec) {

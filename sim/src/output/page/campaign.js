@@ -1,6 +1,6 @@
 // The page of a campaign: what the system survived, the findings, the checks, and the coverage.
 
-const { report, survival, findings, endless, goals, folder, program, passed, system, caveats } = data;
+const { report, survival, findings, endless, goals, folder, program, conclusion, system, caveats } = data;
 const played = report.totals.seeds;
 const failing = report.failures.reduce((sum, failed) => sum + failed.seeds.length, 0);
 
@@ -135,16 +135,17 @@ function busiest() {
 }
 
 const kinds = findings.length;
-const unchecked = !passed;
+const passed = conclusion.exit_code === 0;
+const label = `${passed ? "✓" : "✗"} ${conclusion.verdict_label}${kinds ? `: ${many(kinds, "cause").toUpperCase()}` : ""}`;
 const facts = [["system", system], ["seeds", count(played)], ["simulated", span(report.totals.simulated_us)], ["events", count(report.totals.events)],
   ...Object.entries(report.backend === "cluster" ? report.venues : {}).map(([venue, seeds]) => [venue, count(seeds)]), ...(report.sabotage ? [["guard off", report.sabotage]] : []),
   ...(report.complete || endless ? [] : [["stopped", "before all seeds were played"]])];
 document.body.append(make("main", {},
   make("header", {},
-    make("span", { class: kinds || unchecked ? "verdict bad" : "verdict" }, kinds ? `✗ ${many(kinds, "cause").toUpperCase()}` : unchecked ? "✗ INCOMPLETE" : "✓ NOTHING FAILED"),
+    make("span", { class: passed ? "verdict" : "verdict bad" }, label),
     make("h1", {}, `fuzz ${report.profile}`),
     make("div", { class: "tools" }, themeSwitch()),
-    make("p", { class: "about" }, kinds ? `${many(failing, "seed")} of ${count(played)} failed.` : unchecked ? "Nothing failed, but not every check ran." : `Every invariant held in ${many(played, "drill")} drawn from seeds.`)),
+    make("p", { class: "about" }, kinds ? `${many(failing, "seed")} of ${count(played)} failed.` : passed ? `Every invariant held in ${many(played, "drill")} drawn from seeds.` : "Nothing failed, but not every check ran.")),
   make("div", { class: "facts" }, facts.map(([name, value]) => make("span", {}, `${name} `, make("b", {}, value)))),
   caveats.map((caveat) => make("p", { class: "about" }, `Warning: ${caveat}`)),
   survivalTable(), seedRow(), findings.map(failureCard), properties(),

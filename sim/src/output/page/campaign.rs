@@ -5,12 +5,11 @@ use serde_json::json;
 use crate::campaign::{Report, Terms};
 use crate::output::survival::SurvivalTable;
 use crate::page::{COMMON, html};
-use crate::verdict::{Verdict, Waivers, decide};
+use crate::record::Conclusion;
 
 /// The page of one campaign, or of all its shards merged. `folder` has its findings, and `program` is the command.
 pub fn page(report: &Report, terms: &Terms, folder: &str, program: &str) -> String {
-    let has_passed = decide(report.evidence(|_| false), &Waivers::default()) == Verdict::Pass;
-    page_with_verdict(report, terms, folder, program, has_passed)
+    page_with_verdict(report, terms, folder, program, report.conclusion(|_| false, Vec::new()))
 }
 
 /// The same for a caller that knows more than the report does, such as that a shard is missing.
@@ -19,7 +18,7 @@ pub(crate) fn page_with_verdict(
     terms: &Terms,
     folder: &str,
     program: &str,
-    has_passed: bool,
+    conclusion: Conclusion,
 ) -> String {
     let of_file = report.goals.iter().map(|(goal, drills)| (goal.as_str(), *drills));
     let goals: Vec<_> = terms.goals.iter().copied().chain(of_file).collect();
@@ -36,6 +35,6 @@ pub(crate) fn page_with_verdict(
     let survival = SurvivalTable::new(&report.survival, |kept, _| {
         Some(format!("{program} run {folder}/{}.toml", kept?.name))
     });
-    let data = json!({ "report": report, "survival": survival, "findings": findings, "endless": endless, "goals": goals, "folder": folder, "passed": has_passed, "system": crate::say::system(&report.backend), "caveats": report.caveats(), "program": program });
+    let data = json!({ "report": report, "survival": survival, "findings": findings, "endless": endless, "goals": goals, "folder": folder, "conclusion": conclusion, "system": crate::say::system(&report.backend), "caveats": report.caveats(), "program": program });
     html(format!("fuzz {}", report.profile).trim_end(), &data, &[COMMON, include_str!("campaign.js")])
 }

@@ -5,11 +5,13 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use super::programs::Programs;
-use super::summary::Summary;
+use super::summary::Explanation;
 use super::thin::{Thinned, differences};
 use super::trace::{Band, Chart as Numbers, Fate, Message, Span, Trace};
+use crate::backend::RunSummary;
 use crate::model::ordering::Gather;
 use crate::outcome::Violation;
+use crate::record::BrokenRule;
 use crate::record::legend::Shown;
 
 /// Numbers for the strips of traffic, on all lanes together.
@@ -18,7 +20,7 @@ const STRIPS_MAX: usize = 24_000;
 /// Everything on the page.
 #[derive(Debug, Serialize)]
 pub(super) struct Data<'a> {
-    run: &'a Summary<'a>,
+    pub(super) run: ExplainedRun<'a>,
     legend: Shown,
     end: u64,
     settling: Option<u64>,
@@ -29,7 +31,7 @@ pub(super) struct Data<'a> {
     strips: Strips,
     charts: Vec<Chart<'a>>,
     expectations: Vec<Expectation<'a>>,
-    violation: Option<&'a Violation>,
+    violation: Option<Violation>,
     /// The violation in one sentence.
     headline: Option<String>,
     /// What the numbers of `marks` and `beliefs` stand for.
@@ -39,6 +41,13 @@ pub(super) struct Data<'a> {
     left_out: LeftOut,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) programs: Option<&'a Programs<'a>>,
+}
+
+#[derive(Debug, Serialize)]
+pub(super) struct ExplainedRun<'a> {
+    #[serde(flatten)]
+    summary: &'a RunSummary,
+    pub(super) why: Option<&'a Explanation>,
 }
 
 #[derive(Debug, Serialize)]
@@ -143,7 +152,7 @@ impl<'a> Data<'a> {
         trace: &'a Trace,
         strips: Strips,
         thinned: &'a Thinned,
-        run: &'a Summary<'a>,
+        run: &'a RunSummary,
         legend: Shown,
     ) -> Self {
         let mut texts = Texts::default();
@@ -171,7 +180,7 @@ impl<'a> Data<'a> {
             by: trace.marks.iter().enumerate().filter_map(|(ix, mark)| Some((ix, mark.by?))).gather(),
         };
         Self {
-            run,
+            run: ExplainedRun { summary: run, why: None },
             legend,
             end: trace.end_us,
             settling: trace.settling_us,
@@ -186,13 +195,13 @@ impl<'a> Data<'a> {
                 .iter()
                 .map(|expectation| Expectation {
                     text: &expectation.text,
-                    held: expectation.held,
+                    held: expectation.has_held(),
                     at: expectation.at_us,
                     seen: expectation.seen.as_deref(),
                 })
                 .collect(),
-            violation: run.violation,
-            headline: run.violation.map(Violation::headline),
+            violation: run.violation.as_ref().map(Violation::from),
+            headline: run.violation.as_ref().map(BrokenRule::headline),
             texts: texts.all,
             complete: &thinned.windows,
             left_out: LeftOut { messages: thinned.messages - trace.messages.len(), marks: thinned.marks },

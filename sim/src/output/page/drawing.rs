@@ -3,12 +3,17 @@
 use super::summary::Summary;
 use super::trace::Trace;
 use super::{mermaid, perfetto};
+use crate::backend::RunSummary;
 use crate::record::Drawing;
 use crate::record::legend::Legend;
 
 impl Drawing {
     /// The run as the other tool reads it.
     pub fn text(self, trace: &Trace, legend: &Legend, run: &Summary<'_>) -> String {
+        self.draw(trace, legend, &run.into())
+    }
+
+    pub(crate) fn draw(self, trace: &Trace, legend: &Legend, run: &RunSummary) -> String {
         match self {
             Self::Perfetto => perfetto::text(trace, legend, run),
             Self::Mermaid => mermaid::text(trace, legend, run),

@@ -12,10 +12,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use super::summary::Summary;
 use super::trace::{DOWN, Fate, Lane, Trace};
 use crate::model::ordering::OrderByKey;
-use crate::outcome::Verdict;
+
+use crate::backend::RunSummary;
+use crate::record::basis::{SKIPPED, WARNING};
 use crate::record::legend::Legend;
 use crate::say;
 
@@ -23,6 +24,8 @@ use crate::say;
 const LANES_MAX: usize = 12;
 /// Notes and arrows that a reader still follows.
 const ITEMS_MAX: usize = 60;
+/// Skipped checks and warnings.
+const CAVEATS_MAX: usize = 8;
 /// Arrows of lost frames in one stretch.
 const ARROWS_MAX: usize = 4;
 /// Characters of a line of a note, and of the whole note.
@@ -59,7 +62,7 @@ enum Shape {
 }
 
 /// The diagram, as text that Mermaid reads.
-pub(super) fn text(trace: &Trace, legend: &Legend, run: &Summary<'_>) -> String {
+pub(super) fn text(trace: &Trace, legend: &Legend, run: &RunSummary) -> String {
     let stretches = stretches(trace);
     let mut items = faults(trace);
     items.extend(events(trace, legend, &stretches));
@@ -96,7 +99,14 @@ pub(super) fn text(trace: &Trace, legend: &Legend, run: &Summary<'_>) -> String 
             }
         }
     }
-    note(&mut out, &shown, &[], if run.verdict == Verdict::Pass { "PASS" } else { "FAIL" });
+
+    // The names of the checks that ran would not fit.
+    for (label, text) in
+        run.basis.iter().filter(|(label, _)| [SKIPPED, WARNING].contains(label)).take(CAVEATS_MAX)
+    {
+        note(&mut out, &shown, &[], &format!("{label}: {text}"));
+    }
+    note(&mut out, &shown, &[], run.conclusion.label());
     note(&mut out, &shown, &[], &left_out(trace, (shown.len(), dropped, lost)));
     out
 }
@@ -261,9 +271,9 @@ fn losses(trace: &Trace, stretches: &[(u64, u64)]) -> (Vec<Item>, usize) {
     (arrows, rest)
 }
 
-fn failures(run: &Summary<'_>) -> Vec<Item> {
+fn failures(run: &RunSummary) -> Vec<Item> {
     let item = |at_us, text| Item { at_us, rank: Rank::Failure, text, shape: Shape::Note(Vec::new()) };
-    let missed = run.expectations.iter().filter(|expectation| !expectation.held);
+    let missed = run.expectations.iter().filter(|expectation| !expectation.has_held());
     let missed = missed.map(|missed| item(missed.at_us, format!("✗ {}", missed.text)));
     let broken = run.violation.iter().map(|broken| {
         item(broken.at_us, format!("✗ {}: {}, but {}", broken.oracle, broken.fact, broken.contradiction))
@@ -317,6 +327,8 @@ fn escaped(text: &str) -> String {
 mod tests {
     use super::super::trace::Span;
     use super::*;
+    use crate::outcome::Verdict;
+    use crate::page::summary::Summary;
 
     const RUN: Summary<'_> = Summary {
         why: None,
@@ -366,7 +378,7 @@ mod tests {
             spans: (0..900).map(fault).collect(),
             ..Trace::default()
         };
-        let text = text(&trace, &Legend::default(), &RUN);
+        let text = text(&trace, &Legend::default(), &(&RUN).into());
         assert!(text.len() < 50_000, "{}", text.len());
         assert!(text.contains("participant n50 as n50") && !text.contains("participant n49 "), "{text}");
         assert!(text.contains("left out: 840 notes and arrows, 52 nodes"), "{text}");

@@ -24,7 +24,9 @@ pub use crate::record::{Drawing, trace};
 pub use html::{COMMON, html};
 pub(crate) use programs::{Line, LineKind, Programs};
 pub use render::page;
-pub(crate) use run::{drawn, legend, of_system, trace as trace_of};
+#[doc(hidden)]
+pub use render::page_of_run;
+pub(crate) use run::{legend, of_system, trace as trace_of};
 pub use summary::{Believed, Explanation, Summary};
 
 #[expect(deprecated, reason = "released items keep their paths")]

@@ -16,9 +16,9 @@ use std::borrow::Cow;
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::summary::Summary;
-use super::thin::{complete, failures, is_in};
+use super::thin::{complete, is_in};
 use super::trace::{Band, Chart, DOWN, Fate, Lane, Message, Session, Span, Trace};
+use crate::backend::RunSummary;
 use crate::record::legend::Legend;
 
 /// The process of the drill itself; those of the lanes follow.
@@ -71,14 +71,17 @@ struct Slice<'a> {
 }
 
 /// The run as one JSON document, an event a line.
-pub(super) fn text(trace: &Trace, legend: &Legend, run: &Summary<'_>) -> String {
+pub(super) fn text(trace: &Trace, legend: &Legend, run: &RunSummary) -> String {
     let about = json!({
         "scenario": run.name,
         "path": run.path,
         "seed": run.seed,
         "engine": run.engine,
         "wire": run.wire,
-        "verdict": run.verdict,
+        "verdict": run.conclusion.key(),
+        "verdict_label": run.conclusion.label(),
+        "exit_code": run.conclusion.exit().code(),
+        "basis": Value::from_iter(run.basis.iter().map(|(label, text)| format!("{label}: {text}"))),
         "digest": run.digest,
     });
     let mut out = Writer::new(&about);
@@ -90,7 +93,7 @@ pub(super) fn text(trace: &Trace, legend: &Legend, run: &Summary<'_>) -> String 
         .enumerate()
         .map(|(ix, lane)| one_lane(&mut out, trace, &subjects, ix, lane))
         .collect();
-    let complete = complete(trace, &failures(run.expectations, run.violation), FRAMES_MAX);
+    let complete = complete(trace, &run.failures(), FRAMES_MAX);
     if !complete.is_empty() {
         let shown =
             complete.iter().map(|(from_us, until_us)| Slice::new(*from_us, *until_us, "frames shown"));
@@ -107,7 +110,7 @@ pub(super) fn text(trace: &Trace, legend: &Legend, run: &Summary<'_>) -> String 
 }
 
 /// What concerns the whole run: phases, faults, requests to the cluster.
-fn drill(out: &mut Writer, trace: &Trace, run: &Summary<'_>) {
+fn drill(out: &mut Writer, trace: &Trace, run: &RunSummary) {
     out.process(DRILL, &format!("drill {}", run.name));
     let settling_us = trace.settling_us.unwrap_or(trace.end_us);
     let phase = |name: &'static str, from_us, until_us| Slice::new(from_us, until_us, name);
@@ -118,12 +121,12 @@ fn drill(out: &mut Writer, trace: &Trace, run: &Summary<'_>) {
     out.rows(DRILL, "phases", phases);
     out.rows(DRILL, "faults", trace.spans.iter().map(|span| fault(trace, span)).collect());
     let track = out.thread(DRILL, "expectations");
-    for expectation in run.expectations {
-        let mark = if expectation.held { '✓' } else { '✗' };
+    for expectation in &run.expectations {
+        let mark = if expectation.has_held() { '✓' } else { '✗' };
         let args = expectation.seen.as_ref().map_or(Value::Null, |seen| json!({ "seen": seen }));
         out.instant(track, expectation.at_us, format!("{mark} {}", expectation.text), None, args);
     }
-    if let Some(broken) = run.violation {
+    if let Some(broken) = &run.violation {
         let args = json!({
             "invariant": broken.invariant,
             "nodes": broken.nodes,

@@ -3,9 +3,10 @@
 use super::columns::{Data, strips};
 use super::html::{COMMON, html};
 use super::programs::Programs;
-use super::summary::Summary;
-use super::thin::{failures, thin};
+use super::summary::{Explanation, Summary};
+use super::thin::thin;
 use super::trace::Trace;
+use crate::backend::RunSummary;
 use crate::record::legend::Legend;
 
 /// The scripts of a run, in the order in which they are read.
@@ -27,20 +28,29 @@ const RUN: &[&str] = &[
 
 /// The page of one run.
 pub fn page(trace: Trace, legend: &Legend, run: &Summary<'_>) -> String {
-    page_with(trace, legend, run, None)
+    page_of_run(trace, legend, &run.into(), run.why)
+}
+
+/// The same for a back end of the command.
+#[doc(hidden)]
+pub fn page_of_run(trace: Trace, legend: &Legend, run: &RunSummary, why: Option<&Explanation>) -> String {
+    page_with(trace, legend, run, why, None)
 }
 
 pub(super) fn page_with(
     mut trace: Trace,
     legend: &Legend,
-    run: &Summary<'_>,
+    run: &RunSummary,
+    why: Option<&Explanation>,
     programs: Option<&Programs<'_>>,
 ) -> String {
     let strips = strips(&trace);
-    let mut moments = failures(run.expectations, run.violation);
-    moments.extend(run.why.iter().flat_map(|explained| &explained.why.jumps).map(|jump| jump.before.at_us));
+    let mut moments = run.failures();
+    moments.extend(why.iter().flat_map(|explained| &explained.why.jumps).map(|jump| jump.before.at_us));
     let thinned = thin(&mut trace, &moments);
+
     let mut data = Data::new(&trace, strips, &thinned, run, legend.into());
+    data.run.why = why;
     data.programs = programs;
-    html(run.name, &data, &[&[COMMON], RUN].concat())
+    html(&run.name, &data, &[&[COMMON], RUN].concat())
 }

@@ -193,14 +193,13 @@ function broken() {
       violation.nodes.length ? `, ${violation.nodes.join(", ")}` : "", violation.source ? ` · ${violation.source}` : ""));
 }
 
-const VERDICTS = { pass: "PASS", liveness: "DID NOT RECOVER", expectation: "NOT AS EXPECTED", safety: "INVARIANT BROKEN" };
+const FAILURES = { liveness: "DID NOT RECOVER", expectation: "NOT AS EXPECTED", safety: "INVARIANT BROKEN" };
 
 function header() {
-  const passed = run.verdict === "pass";
-  // What was expected fails in its wake.
-  const verdict = data.violation ? "safety" : run.verdict;
+  const passed = run.exit_code === 0;
+  const label = [run.verdict_label, FAILURES[run.verdict]].filter(Boolean).join(": ");
   return make("header", {},
-    make("span", { class: passed ? "verdict" : "verdict bad" }, `${passed ? "✓" : "✗"} ${VERDICTS[verdict]}`),
+    make("span", { class: passed ? "verdict" : "verdict bad" }, `${passed ? "✓" : "✗"} ${label}`),
     make("h1", {}, run.name),
     make("div", { class: "tools" }, themeSwitch(() => { colours.clear(); repaint(); })),
     make("p", { class: "about" }, run.about));
@@ -216,6 +215,14 @@ function facts() {
     run.convergence === null ? null : fact("recovered", run.convergence ? `after ${span(run.convergence)} (limit ${span(run.convergence_bound)})` : "at once after the last fault"));
 }
 
+// What the verdict rests on. A check that did not run, and a warning, must be seen without a click.
+function basis() {
+  const line = ([label, text]) => make("p", { class: "about" }, make("b", {}, label), ` ${text}`);
+  const isCaveat = ([label]) => !["checked", "held"].includes(label);
+  return make("section", { id: "basis" }, run.basis.filter(isCaveat).map(line),
+    make("details", {}, make("summary", {}, "What was checked"), run.basis.filter((fact) => !isCaveat(fact)).map(line)));
+}
+
 function checks() {
   if (data.expectations.length === 0 && run.unfired.length === 0) return null;
   const item = (check) => make("li", { class: check.held ? null : "bad", click: () => { goTo(check.at); scrollTo({ top: 0 }); } },
@@ -225,7 +232,7 @@ function checks() {
     make("ul", {}, data.expectations.map(item), run.unfired.map((text) => make("li", { class: "bad" }, make("span", {}, "✗"), make("time"), `never fired: ${text}`))));
 }
 
-document.body.append(make("main", {}, header(), facts(), broken(), causeCards(), whySummary(), filters(),
+document.body.append(make("main", {}, header(), facts(), broken(), basis(), causeCards(), whySummary(), filters(),
   make("div", { class: "sheet" }, overview, curveSheet, diagram), note, logPane(), story(), jumpList(),
   make("div", { class: "charts" }, chartSheets), checks(),
   make("p", { class: "again" }, "Run it again: ", make("code", {}, run.reproduce), make("br"), "digest ", make("code", {}, run.digest))), tip);

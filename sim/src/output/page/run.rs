@@ -4,12 +4,12 @@ use firedrill_world::HostIx;
 
 use super::programs::Programs;
 use super::render::page_with;
-use super::summary::{Explanation, Summary};
+use super::summary::Explanation;
 use super::trace::{Band, DOWN, Fate, Lane, Mark, Message, Span, Trace};
+use crate::backend::RunSummary;
 use crate::model::ordering::OrderByKey;
-use crate::outcome::Violation;
 use crate::record::legend::Legend;
-use crate::record::{Drawing, Event, EventKind, Record};
+use crate::record::{Event, EventKind, Record};
 use crate::scenario::{DrillSpec, describe};
 
 /// Firings that are drawn: a step may fire after every answer.
@@ -24,57 +24,13 @@ pub(crate) fn legend() -> Legend {
 pub(crate) fn of_system(
     scenario: &DrillSpec,
     record: &Record,
-    reproduce: &str,
+    summary: &RunSummary,
     why: Option<&Explanation>,
     programs: Option<&Programs<'_>>,
 ) -> String {
     // What programs print has a pane of its own.
     let trace = trace_with(scenario, record, |entry| programs.is_none() || entry.kind != EventKind::Output);
-    summarised(scenario, record, reproduce, |summary| {
-        page_with(trace, &legend(), &Summary { why, ..*summary }, programs)
-    })
-}
-
-/// Such a run for another tool.
-pub(crate) fn drawn(drawing: Drawing, scenario: &DrillSpec, record: &Record) -> String {
-    summarised(scenario, record, "", |summary| drawing.text(&trace(scenario, record), &legend(), summary))
-}
-
-fn summarised(
-    scenario: &DrillSpec,
-    record: &Record,
-    reproduce: &str,
-    show: impl FnOnce(&Summary<'_>) -> String,
-) -> String {
-    let said = |steps: &[usize]| -> Vec<String> {
-        steps.iter().map(|ix| describe::step(scenario, &scenario.steps[*ix])).collect()
-    };
-    let (unfired, ineffective) = (said(&record.unfired), said(&record.idle));
-    let violation = record.reported_violation().as_deref().map(Violation::from);
-    let summary = Summary {
-        name: &scenario.name,
-        path: scenario.files.first().map_or("", |file| &file.path),
-        about: &scenario.about,
-        seed: record.seed,
-        engine: "event",
-        wire: None,
-        verdict: record.reported_verdict(),
-        digest: &format!("{:016x}", record.digest),
-        events: record.stats.events,
-        delivered: record.stats.frames_delivered,
-        lost: record.stats.frames_lost,
-        bytes: record.stats.bytes_sent,
-        convergence: record.recovered_us,
-        convergence_bound: record.recovers_within_us,
-        unfired: &unfired,
-        ineffective: &ineffective,
-        sabotage: None,
-        reproduce,
-        why: None,
-        expectations: &crate::record::results(&record.expectations),
-        violation: violation.as_ref(),
-    };
-    show(&summary)
+    page_with(trace, &legend(), summary, why, programs)
 }
 
 /// What can be drawn of a run that was played with `trace`.

@@ -7,41 +7,41 @@ use std::path::Path;
 use miette::Diagnostic;
 
 use super::{Case, Fact, Finding, Level, Place, Results, Rule, Verdict, from_root};
+use crate::backend::StepText;
 use crate::exit::Exit;
 use crate::file::{Report, SourceFile, Span};
-use crate::outcome::{ExpectationResult, Violation};
+use crate::record::{BrokenRule, Expectation};
 use crate::say::{counted, seconds};
 
 /// A drill that ran, and what its findings are made of.
 #[derive(Debug, Clone, Copy)]
-pub struct Drill<'a> {
+pub(crate) struct JudgedDrill<'a> {
     /// Its name.
-    pub name: &'a str,
+    pub(crate) name: &'a str,
     /// The path it was read from.
-    pub path: &'a str,
+    pub(crate) path: &'a str,
     /// Its files, to which spans point.
-    pub files: &'a [SourceFile],
+    pub(crate) files: &'a [SourceFile],
     /// Whether it ended as it should.
-    pub passed: bool,
+    pub(crate) passed: bool,
     /// The invariant that broke.
-    pub violation: Option<&'a Violation>,
-    /// Each expectation and whether it held.
-    pub expectations: &'a [ExpectationResult],
+    pub(crate) violation: Option<&'a BrokenRule>,
+    /// The expectations that did not hold.
+    pub(crate) missed: &'a [&'a Expectation],
     /// Steps that never fired, in words, and where they stand.
-    pub unfired: &'a [(String, Span)],
+    pub(crate) unfired: &'a [&'a StepText],
     /// Faults that changed nothing, in words, and where they stand, as far as that is known.
-    pub ineffective: &'a [(String, Span)],
+    pub(crate) ineffective: &'a [StepText],
     /// The command that shows the run again.
-    pub reproduce: &'a str,
+    pub(crate) reproduce: &'a str,
 }
 
-impl Drill<'_> {
+impl JudgedDrill<'_> {
     /// The drill as a case, with what else is true of it.
-    pub fn case(&self, facts: Vec<Fact>) -> Case {
+    pub(crate) fn case(&self, facts: Vec<Fact>) -> Case {
         let mut findings: Vec<Finding> =
             self.violation.iter().map(|violation| self.broken(violation)).collect();
-        let missed = self.expectations.iter().filter(|expectation| !expectation.held);
-        findings.extend(missed.map(|expectation| self.disappointed(expectation)));
+        findings.extend(self.missed.iter().map(|expectation| self.disappointed(expectation)));
         findings.extend(self.unfired.iter().map(|(step, span)| Finding {
             place: Some(self.place(*span)),
             ..self.finding("step_never_fired", format!("never fired: {step}"))
@@ -57,7 +57,7 @@ impl Drill<'_> {
     }
 
     /// A finding about the whole drill.
-    pub fn finding(&self, rule: &str, message: String) -> Finding {
+    pub(crate) fn finding(&self, rule: &str, message: String) -> Finding {
         Finding {
             place: Some(Place::top(self.path)),
             reproduce: Some(self.reproduce.to_owned()),
@@ -69,8 +69,8 @@ impl Drill<'_> {
         Place::of(span, self.files, self.path)
     }
 
-    fn broken(&self, violation: &Violation) -> Finding {
-        let Violation { oracle, invariant, source, at_us, nodes, fact, contradiction, .. } = violation;
+    fn broken(&self, violation: &BrokenRule) -> Finding {
+        let BrokenRule { oracle, invariant, source, at_us, nodes, fact, contradiction, .. } = violation;
         let at = format!("{} s", seconds(*at_us));
         // Of a rule of somebody else's system there is no page.
         let source = (!source.is_empty()).then(|| ("source", (*source).to_owned()));
@@ -86,7 +86,7 @@ impl Drill<'_> {
         Finding { nodes: nodes.clone(), details, ..self.finding(oracle, message) }
     }
 
-    fn disappointed(&self, expectation: &ExpectationResult) -> Finding {
+    fn disappointed(&self, expectation: &Expectation) -> Finding {
         let seen = expectation.seen.as_deref().unwrap_or("this did not hold");
         Finding {
             place: Some(self.place(expectation.span)),

@@ -83,7 +83,8 @@ fn properties(xml: &mut Xml, facts: &[super::Fact]) {
 
 /// A test case holds one failure: its message is that of the first finding, its text lists all of them.
 fn failure(xml: &mut Xml, tag: &str, case: &Case) {
-    let errors: Vec<&Finding> = case.findings.iter().filter(|finding| finding.level != Level::Note).collect();
+    let errors: Vec<&Finding> =
+        case.findings.iter().filter(|finding| finding.level == Level::Error).collect();
     let attributes = errors.first().map(|first| [("message", first.message.as_str()), ("type", &first.rule)]);
     let told = |finding: &&Finding| match &finding.place {
         Some(place) => format!("{}:{}:{}\n{}", place.file, place.line, place.column, finding.in_full()),

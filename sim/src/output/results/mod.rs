@@ -16,9 +16,11 @@ use std::path::{Path, PathBuf};
 
 use clap::ValueEnum;
 
-pub use self::drill::{Drill, broke, invalid, of_run, skipped};
+pub(crate) use self::drill::JudgedDrill;
+pub use self::drill::{broke, invalid, of_run, skipped};
 pub use self::summary::{append as append_summary, markdown};
 pub(crate) use self::summary::{append_with as append_summary_with, cell as markdown_cell};
+pub use crate::compat::results::Drill;
 use crate::exit::Exit;
 use crate::file::{SourceFile, Span};
 
@@ -112,8 +114,6 @@ pub struct Finding {
 pub enum Level {
     /// It decides the verdict.
     Error,
-    /// It fails its case, and another case reports the same failure as an error. Formats that list findings leave it out.
-    Repeated,
     /// Worth a look: a fault that changed nothing.
     Note,
 }
@@ -171,10 +171,16 @@ impl Results {
         self.findings().filter(|(_, finding)| finding.level == Level::Error)
     }
 
-    /// All findings, each once and with its case.
+    /// All findings, each with its case. An error that fails two cases is listed for the first.
     pub(crate) fn findings(&self) -> impl Iterator<Item = (&Case, &Finding)> {
+        let mut errors: Vec<&Finding> = Vec::new();
+
         let all = self.cases.iter().flat_map(|case| case.findings.iter().map(move |finding| (case, finding)));
-        all.filter(|(_, finding)| finding.level != Level::Repeated)
+        all.filter(move |(_, finding)| {
+            let is_repeated = errors.contains(finding);
+            errors.extend((finding.level == Level::Error).then_some(finding));
+            !is_repeated
+        })
     }
 
     /// How many cases passed, failed (or broke) and were skipped.

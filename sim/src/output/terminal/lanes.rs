@@ -11,11 +11,12 @@ use std::time::Duration;
 
 use anstyle::Style;
 
+use super::line::Line;
 use super::style::{BAD, FAINT, FAULT, GOOD, STRONG, count, moment, paint, span};
 use super::timeline::{Row, columns, dress};
 use super::wrap::{padded, width, wrap};
 use crate::model::ordering::OrderByKey;
-use crate::outcome::{Entry, EntryKind};
+use crate::outcome::EntryKind;
 use crate::record::legend::{Leads, Legend};
 use crate::record::trace::{Band, DOWN, Lane, Span, Trace};
 
@@ -45,7 +46,7 @@ pub struct Lanes<'a> {
 
 impl<'a> Lanes<'a> {
     /// For a run, its timeline, and a terminal of this width.
-    pub fn new(trace: &'a Trace, legend: &'a Legend, timeline: &[Entry], cells: usize) -> Self {
+    pub fn new(trace: &'a Trace, legend: &'a Legend, timeline: &[impl Line], cells: usize) -> Self {
         let (time, node) = columns(timeline);
         let room = cells.saturating_sub(2 + time + 2 + 2 + node + 2 + TEXT_MIN);
         let lane = (room / trace.lanes.len().max(1)).min(LANE_MAX);
@@ -59,7 +60,7 @@ impl<'a> Lanes<'a> {
     }
 
     /// A line of the timeline on the lanes, or several if its words need them.
-    pub fn line(&mut self, row: &Row<'_>, at_us: u64) -> String {
+    pub fn line<L: Line>(&mut self, row: &Row<'_, L>, at_us: u64) -> String {
         let entry = match row {
             Row::Line(entry) => entry,
             Row::Folded { lines, what } => {
@@ -70,14 +71,14 @@ impl<'a> Lanes<'a> {
         };
         let is_told = self.told_ms.replace(at_us / 1_000) == Some(at_us / 1_000);
         let time = if is_told { String::new() } else { moment(at_us) };
-        let (mark, style) = dress(entry.kind);
-        let node = padded(entry.node.as_deref().unwrap_or(""), self.node);
+        let (mark, style) = dress(entry.category());
+        let node = padded(entry.node().unwrap_or(""), self.node);
         let beside = 2 + self.time + 2 + self.lane * self.trace.lanes.len() + 2 + self.node + 2;
         let mut lines = String::new();
-        for (number, text) in wrap(&entry.text, self.cells.saturating_sub(beside).max(24)).iter().enumerate()
+        for (number, text) in wrap(entry.text(), self.cells.saturating_sub(beside).max(24)).iter().enumerate()
         {
             let (time, mark, node) = if number == 0 { (&*time, mark, &*node) } else { ("", " ", "") };
-            let lanes = self.beside(time, at_us, (number == 0).then_some(*entry));
+            let lanes = self.beside(time, at_us, (number == 0).then_some(*entry as &dyn Line));
             let node = padded(node, self.node);
             lines.push_str(&format!("{lanes}{} {node}  {}\n", paint(style, mark), paint(style, text)));
         }
@@ -175,7 +176,7 @@ impl<'a> Lanes<'a> {
     }
 
     /// Time and lanes at a moment, with what crosses them.
-    fn beside(&self, time: &str, at_us: u64, entry: Option<&Entry>) -> String {
+    fn beside(&self, time: &str, at_us: u64, entry: Option<&dyn Line>) -> String {
         let mut text = format!("  {}  ", paint(FAINT, format!("{time:>width$}", width = self.time)));
         if self.lane == 0 {
             return text;
@@ -183,7 +184,7 @@ impl<'a> Lanes<'a> {
         let touched = entry.map(|entry| self.touched(entry)).unwrap_or_default();
         // When a network splits or heals, no line is drawn through all lanes.
         let joins = entry.is_some_and(|entry| {
-            let verb = entry.text.trim_start_matches("end of ").split(' ').next();
+            let verb = entry.text().trim_start_matches("end of ").split(' ').next();
             !matches!(verb, Some("partition" | "heal"))
         });
         let last = touched.last().copied().filter(|_| joins).unwrap_or(0);
@@ -203,14 +204,14 @@ impl<'a> Lanes<'a> {
         ix: usize,
         lane: &Lane,
         at_us: u64,
-        entry: Option<&Entry>,
+        entry: Option<&dyn Line>,
         touched: bool,
     ) -> (&'static str, Style) {
         if touched {
             return ("▲", FAULT);
         }
-        if let Some(entry) = entry.filter(|entry| entry.node.as_deref() == Some(&lane.name)) {
-            return self.kind(ix, entry).map_or((dress(entry.kind).0, STRONG), |kind| self.mark(kind));
+        if let Some(entry) = entry.filter(|entry| entry.node() == Some(&lane.name)) {
+            return self.kind(ix, entry).map_or((dress(entry.category()).0, STRONG), |kind| self.mark(kind));
         }
         let hit = self.trace.spans.iter().any(|fault| fault.lanes.contains(&ix) && stands(fault, at_us));
         match band(lane, at_us).map(|band| self.look(band.state)) {
@@ -254,16 +255,16 @@ impl<'a> Lanes<'a> {
     }
 
     /// The lanes that a fault's line concerns: those on which it begins or ends.
-    fn touched(&self, entry: &Entry) -> Vec<usize> {
-        if entry.kind != EntryKind::Fault {
+    fn touched(&self, entry: &dyn Line) -> Vec<usize> {
+        if entry.category() != EntryKind::Fault {
             return Vec::new();
         }
         let spans = || self.trace.spans.iter();
-        let begun = spans().find(|fault| fault.from_us == entry.at_us && fault.text == entry.text);
+        let begun = spans().find(|fault| fault.from_us == entry.at_us() && fault.text == entry.text());
         let mut lanes = match begun {
             Some(fault) => fault.lanes.clone(),
             None => spans()
-                .filter(|fault| !fault.momentary && fault.until_us == entry.at_us)
+                .filter(|fault| !fault.momentary && fault.until_us == entry.at_us())
                 .flat_map(|fault| fault.lanes.clone())
                 .collect(),
         };
@@ -273,14 +274,14 @@ impl<'a> Lanes<'a> {
     }
 
     /// The kind of event in a node's line.
-    fn kind(&self, lane: usize, entry: &Entry) -> Option<&'static str> {
-        let from = self.trace.marks.partition_point(|mark| mark.at_us < entry.at_us);
-        let now = self.trace.marks[from..].iter().take_while(|mark| mark.at_us == entry.at_us);
+    fn kind(&self, lane: usize, entry: &dyn Line) -> Option<&'static str> {
+        let from = self.trace.marks.partition_point(|mark| mark.at_us < entry.at_us());
+        let now = self.trace.marks[from..].iter().take_while(|mark| mark.at_us == entry.at_us());
         let here = || now.clone().filter(|mark| mark.lane == lane);
         // A line that combines several events shares only the first word with each of them.
         let first = |text: &str| text.split(' ').next().map(str::to_owned);
-        let same = here().find(|mark| mark.text == entry.text);
-        same.or_else(|| here().find(|mark| first(&mark.text) == first(&entry.text))).map(|mark| mark.kind)
+        let same = here().find(|mark| mark.text == entry.text());
+        same.or_else(|| here().find(|mark| first(&mark.text) == first(entry.text()))).map(|mark| mark.kind)
     }
 }
 

@@ -2,6 +2,7 @@
 
 pub(crate) mod diagnostic;
 mod lanes;
+mod line;
 pub(crate) mod processes;
 pub mod setting;
 pub mod style;
@@ -11,6 +12,7 @@ pub(crate) mod why;
 pub mod wrap;
 
 pub use lanes::Lanes;
+pub use line::Line;
 pub use watch::{Run, Speed, play};
 
 /// The widest text; longer lines are hard to read.

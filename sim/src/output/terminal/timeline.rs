@@ -7,9 +7,11 @@ use std::fmt;
 
 use anstyle::Style;
 
+use super::line::Line;
 use super::style::{ASKED, BAD, FAINT, FAULT, STRONG, count, moment, paint};
 use super::wrap::{hanging, padded, width};
 use crate::outcome::{Entry, EntryKind};
+use crate::record::{Event, EventKind};
 
 /// A timeline this short is never folded.
 const UNFOLDED_LINES_MAX: usize = 40;
@@ -27,15 +29,20 @@ const OUTLINE_LINES_MAX: usize = 24;
 pub enum Fold {
     /// Everything.
     Never,
-    /// What matters. Events that begin with one of these words do, because they determine what follows.
+    /// All but the middle of each long stretch of events. Landmarks stay, and so do events that begin with one of these words.
     But(&'static [&'static str]),
+}
+
+impl Fold {
+    /// The folding of a record's timeline, whose landmarks have a kind of their own.
+    pub(crate) const USUAL: Self = Self::But(&[]);
 }
 
 /// A line to show, or how many lines are left out.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Row<'a> {
+pub enum Row<'a, L = Entry> {
     /// This one.
-    Line(&'a Entry),
+    Line(&'a L),
     /// Left out.
     Folded {
         /// How many.
@@ -46,7 +53,7 @@ pub enum Row<'a> {
 }
 
 /// Writes the timeline, folded as asked.
-pub fn write(f: &mut fmt::Formatter<'_>, timeline: &[Entry], fold: Fold, cells: usize) -> fmt::Result {
+pub fn write<L: Line>(f: &mut fmt::Formatter<'_>, timeline: &[L], fold: Fold, cells: usize) -> fmt::Result {
     if timeline.is_empty() {
         return Ok(());
     }
@@ -54,31 +61,26 @@ pub fn write(f: &mut fmt::Formatter<'_>, timeline: &[Entry], fold: Fold, cells: 
     lines(f, timeline, fold, cells)
 }
 
-/// Whether a timeline is too long for a screen, and its back end can tell which events matter.
-pub(crate) fn has_outline(timeline: &[Entry], landmarks: &[&str]) -> bool {
-    timeline.len() > UNFOLDED_LINES_MAX && !landmarks.is_empty()
+/// Whether a timeline is too long for a screen.
+pub(crate) const fn is_long(timeline: &[Event]) -> bool {
+    timeline.len() > UNFOLDED_LINES_MAX
 }
 
-/// Writes only the faults, the phases, and the events that begin with one of the `landmarks`.
-pub(crate) fn write_outline(
-    f: &mut fmt::Formatter<'_>,
-    timeline: &[Entry],
-    landmarks: &[&str],
-    cells: usize,
-) -> fmt::Result {
-    let is_shown = |entry: &&Entry| match entry.kind {
-        EntryKind::Event => landmarks.iter().any(|landmark| entry.text.starts_with(landmark)),
+/// Writes only the faults, the phases and the landmarks.
+pub(crate) fn write_outline(f: &mut fmt::Formatter<'_>, timeline: &[Event], cells: usize) -> fmt::Result {
+    let is_shown = |event: &&Event| match event.category() {
+        EntryKind::Event => event.is_landmark(),
         EntryKind::Expectation => false,
         EntryKind::Fault | EntryKind::Phase | EntryKind::Violation => true,
     };
-    let mut shown: Vec<Entry> = timeline.iter().filter(is_shown).cloned().collect();
+    let mut shown: Vec<Event> = timeline.iter().filter(is_shown).cloned().collect();
 
     if shown.len() > OUTLINE_LINES_MAX {
         let middle = OUTLINE_LINES_MAX / 2..shown.len() - OUTLINE_LINES_MAX / 2;
-        let gap = Entry {
+        let gap = Event {
             at_us: shown[middle.start].at_us,
             node: None,
-            kind: EntryKind::Event,
+            kind: EventKind::Output,
             text: "…".to_owned(),
         };
         shown.splice(middle, [gap]);
@@ -91,7 +93,7 @@ pub(crate) fn write_outline(
 }
 
 /// Writes the lines alone.
-pub fn lines(f: &mut fmt::Formatter<'_>, timeline: &[Entry], fold: Fold, cells: usize) -> fmt::Result {
+pub fn lines<L: Line>(f: &mut fmt::Formatter<'_>, timeline: &[L], fold: Fold, cells: usize) -> fmt::Result {
     let (time_cells, node_cells) = columns(timeline);
     let indent = 2 + time_cells + 2 + 2 + node_cells + 2;
     let mut shown = None;
@@ -100,11 +102,11 @@ pub fn lines(f: &mut fmt::Formatter<'_>, timeline: &[Entry], fold: Fold, cells: 
         match row {
             Row::Line(entry) => {
                 let time =
-                    if shown == Some(entry.at_us / 1_000) { String::new() } else { moment(entry.at_us) };
-                shown = Some(entry.at_us / 1_000);
-                let (mark, style) = dress(entry.kind);
-                let node = padded(entry.node.as_deref().unwrap_or(""), node_cells);
-                let text = hanging(&entry.text, indent, cells);
+                    if shown == Some(entry.at_us() / 1_000) { String::new() } else { moment(entry.at_us()) };
+                shown = Some(entry.at_us() / 1_000);
+                let (mark, style) = dress(entry.category());
+                let node = padded(entry.node().unwrap_or(""), node_cells);
+                let text = hanging(entry.text(), indent, cells);
                 let time = paint(FAINT, format!("{time:>time_cells$}"));
                 writeln!(f, "  {time}  {} {node}  {}", paint(style, mark), paint(style, text))?;
             }
@@ -121,7 +123,7 @@ pub fn lines(f: &mut fmt::Formatter<'_>, timeline: &[Entry], fold: Fold, cells: 
 }
 
 /// The visible part of a timeline: all of it if it is short.
-pub fn rows(timeline: &[Entry], fold: Fold) -> Vec<Row<'_>> {
+pub fn rows<L: Line>(timeline: &[L], fold: Fold) -> Vec<Row<'_, L>> {
     match fold {
         Fold::Never => timeline.iter().map(Row::Line).collect(),
         Fold::But(kept) => folded(timeline, kept),
@@ -129,9 +131,9 @@ pub fn rows(timeline: &[Entry], fold: Fold) -> Vec<Row<'_>> {
 }
 
 /// Width of the column of times, and of the column of nodes.
-pub fn columns(timeline: &[Entry]) -> (usize, usize) {
-    let times = timeline.iter().map(|entry| moment(entry.at_us).len());
-    let nodes = timeline.iter().filter_map(|entry| entry.node.as_deref()).map(width);
+pub fn columns<L: Line>(timeline: &[L]) -> (usize, usize) {
+    let times = timeline.iter().map(|entry| moment(entry.at_us()).len());
+    let nodes = timeline.iter().filter_map(|entry| entry.node()).map(width);
     (times.max().unwrap_or(0), nodes.max().unwrap_or(0).max(1))
 }
 
@@ -146,15 +148,17 @@ pub const fn dress(kind: EntryKind) -> (&'static str, Style) {
     }
 }
 
-fn folded<'a>(timeline: &'a [Entry], kept: &[&str]) -> Vec<Row<'a>> {
+fn folded<'a, L: Line>(timeline: &'a [L], kept: &[&str]) -> Vec<Row<'a, L>> {
     if timeline.len() <= UNFOLDED_LINES_MAX {
         return timeline.iter().map(Row::Line).collect();
     }
     let mut rows = Vec::new();
-    let stays = |entry: &Entry| kept.iter().any(|text| entry.text.starts_with(text));
-    for stretch in timeline.chunk_by(|one, next| one.kind == next.kind && stays(one) == stays(next)) {
+    let stays = |entry: &L| entry.is_landmark() || kept.iter().any(|text| entry.text().starts_with(text));
+    for stretch in
+        timeline.chunk_by(|one, next| one.category() == next.category() && stays(one) == stays(next))
+    {
         let is_long = stretch.len() > STRETCH_HEAD + STRETCH_TAIL + 1;
-        if is_long && stretch[0].kind == EntryKind::Event && !stays(&stretch[0]) {
+        if is_long && stretch[0].category() == EntryKind::Event && !stays(&stretch[0]) {
             let lines = stretch.len() - STRETCH_HEAD - STRETCH_TAIL;
             rows.extend(stretch[..STRETCH_HEAD].iter().map(Row::Line));
             rows.push(Row::Folded { lines, what: "events" });

@@ -12,6 +12,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use super::lanes::Lanes;
+use super::line::Line;
 use super::timeline::{Fold, Row, rows};
 use crate::outcome::Entry;
 use crate::record::legend::Legend;
@@ -26,18 +27,27 @@ const LINE_MIN_US: u64 = 60_000;
 const LINE_MAX_US: u64 = 1_200_000;
 
 /// What is shown.
-#[derive(Debug, Clone, Copy)]
-pub struct Run<'a> {
+#[derive(Debug)]
+pub struct Run<'a, L = Entry> {
     /// The run.
     pub trace: &'a Trace,
     /// How its system is shown.
     pub legend: &'a Legend,
     /// Its lines.
-    pub timeline: &'a [Entry],
+    pub timeline: &'a [L],
     /// How many of them are shown.
     pub fold: Fold,
     /// The width of the terminal.
     pub cells: usize,
+}
+
+// Deriving these would require them of the lines.
+impl<L> Copy for Run<'_, L> {}
+
+impl<L> Clone for Run<'_, L> {
+    fn clone(&self) -> Self {
+        *self
+    }
 }
 
 /// How much faster than real time, in thousandths.
@@ -63,8 +73,8 @@ impl FromStr for Speed {
 ///
 /// # Errors
 /// When a line cannot be written.
-pub fn play(
-    run: &Run<'_>,
+pub fn play<L: Line>(
+    run: &Run<'_, L>,
     speed: Option<Speed>,
     cancel: &AtomicBool,
     out: &mut dyn Write,
@@ -83,9 +93,9 @@ pub fn play(
     ended
 }
 
-fn lines(
-    run: &Run<'_>,
-    rows: &[Row<'_>],
+fn lines<L: Line>(
+    run: &Run<'_, L>,
+    rows: &[Row<'_, L>],
     schedule: &Schedule,
     mut status: Option<&mut Status>,
     cancel: &AtomicBool,
@@ -169,11 +179,11 @@ struct Schedule {
 }
 
 impl Schedule {
-    fn new(rows: &[Row<'_>], end_us: u64, speed: Option<Speed>, is_watched: bool) -> Self {
+    fn new<L: Line>(rows: &[Row<'_, L>], end_us: u64, speed: Option<Speed>, is_watched: bool) -> Self {
         let mut at_us = 0;
         let moments = rows.iter().map(|row| {
             if let Row::Line(entry) = row {
-                at_us = entry.at_us.max(at_us);
+                at_us = entry.at_us().max(at_us);
             }
             at_us
         });

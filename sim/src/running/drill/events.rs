@@ -191,7 +191,7 @@ impl<'s> Events<'s> {
     pub fn tell_decisions(&mut self, at: Instant) {
         let scenario = self.scenario;
         for (ix, Decision { held, seen, .. }) in self.expectations.take_news() {
-            self.tell(at, None, EventKind::Expectation, || {
+            self.tell(at, None, EventKind::Expectation(Some(ix)), || {
                 let expect = describe::expect(scenario, &scenario.expects[ix]);
                 let seen = seen.map_or_else(String::new, |seen| format!(", {seen}"));
                 format!("{expect}: {}{seen}", if held { "holds" } else { "does not hold" })

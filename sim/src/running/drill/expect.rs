@@ -323,7 +323,8 @@ impl<'s, F: Demand> Expectations<'s, F> {
     }
 
     /// The same for a record.
-    pub(super) fn recorded(&self, say: impl Fn(&Expect<F, F::Event>) -> String) -> Vec<Expectation> {
+    #[doc(hidden)]
+    pub fn recorded(&self, say: impl Fn(&Expect<F, F::Event>) -> String) -> Vec<Expectation> {
         let result = |(track, expect): (&Track, &Expect<F, F::Event>)| {
             let decided = track.decided.as_ref();
             let state = decided.map_or(ExpectationState::Undecided, |decided| track.state(decided.held));

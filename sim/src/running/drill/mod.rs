@@ -68,6 +68,6 @@ pub use recorder::Recorder;
 #[doc(hidden)]
 pub use vacuous::warn_of_early_expectations;
 
-pub use crate::library::{Outcome, run_drill, run_drill_twice};
+pub use crate::library::{Judgement, Outcome, judge_drill, run_drill, run_drill_twice};
 #[doc(inline)]
-pub use crate::record::{Beliefs, Change, Firing, Mark};
+pub use crate::record::{Beliefs, Change, Conclusion, FailureKind, Firing, Mark};

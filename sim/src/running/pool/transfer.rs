@@ -39,7 +39,8 @@ impl From<SentOptions> for Options {
     }
 }
 
-/// A [`Record`] for another process, without what points into its files: `void`, and the places of expectations.
+/// A [`Record`] for another process, without what points into its files: `void`, and the places of expectations. The built-in
+/// cluster never sends one, so its own fields are left out too.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct SentRecord {
     seed: u64,
@@ -261,7 +262,7 @@ impl SentRecord {
             kinder: self.kinder.as_deref().map(intern),
             cost: self.cost,
             calls: self.calls,
-            void: None,
+            ..Record::default()
         }
     }
 }

@@ -11,7 +11,7 @@ use crate::command::called::{is_test, name};
 use crate::command::cases::{CampaignResult, first_and_more, noun, reached};
 use crate::command::json;
 use crate::command::shell::quoted;
-use crate::exit::Exit;
+use crate::record::Conclusion;
 use crate::results::Format;
 use crate::say;
 use crate::terminal::style::{BAD, FAINT, GOOD, STRONG, count, paint, plural, span};
@@ -30,10 +30,14 @@ pub(in crate::frontend::command) fn tell(
     let report = result.report;
     match format {
         Format::Text => write!(out, "{}", Page { result, cells: terminal::cells() })?,
-        Format::Json if result.is_foreign => {
-            writeln!(out, "{}", json::with_second_spellings(report, result.exit(), result.folder))?
+        Format::Json => {
+            let campaign = json::Campaign { report, conclusion: result.conclusion };
+            if result.is_foreign {
+                writeln!(out, "{}", json::with_second_spellings(&campaign, result.folder))?;
+            } else {
+                writeln!(out, "{}", serde_json::to_string(&campaign)?)?;
+            }
         }
-        Format::Json => writeln!(out, "{}", serde_json::to_string(report)?)?,
         Format::Junit | Format::Sarif | Format::Github => {}
     }
     report.refused.iter().try_for_each(|why| write!(err, "{why}"))?;
@@ -227,35 +231,32 @@ impl Page<'_> {
     }
 
     fn verdict(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (mark, why) = self.verdict_in_words();
-        let why = format!("{why} ({})", say::system(&self.result.report.backend));
-        let style = if mark == "PASS" { GOOD } else { BAD };
+        let conclusion = self.result.conclusion;
+        let mark = conclusion.label();
+        let why = format!("{} ({})", self.reason(), say::system(&self.result.report.backend));
+        let style = if conclusion.is_success() { GOOD } else { BAD };
         writeln!(f)?;
         writeln!(f, "  {}  {}", paint(style, mark), hanging(&why, width(mark) + 4, self.cells))
     }
 
-    /// One word, and what it is about.
-    fn verdict_in_words(&self) -> (&'static str, String) {
+    /// What the verdict is about.
+    fn reason(&self) -> String {
         let result = self.result;
         let report = self.result.report;
         let drills = plural_count(report.totals.seeds, "drill");
-        match result.exit() {
-            Exit::Pass => {
+        match result.conclusion {
+            Conclusion::Pass | Conclusion::Known(_) => {
                 let cut_off = if report.cut_off.is_empty() {
                     String::new()
                 } else {
                     format!("; {} more cut off", report.cut_off.len())
                 };
-                (
-                    "PASS",
-                    format!("{drills}, {}{}{}{cut_off}", report.basis.held(), goals(result), known(result)),
-                )
+                format!("{drills}, {}{}{}{cut_off}", report.basis.held(), goals(result), known(result))
             }
-            Exit::NothingRan => {
+            Conclusion::Incomplete | Conclusion::Stale => {
                 if let Some(guard) = result.unnoticed() {
-                    return ("FAIL", format!("{drills}, and nothing noticed that the guard {guard} is off"));
-                }
-                let why = if let Some(missing) = result.missing() {
+                    format!("{drills}, and nothing noticed that the guard {guard} is off")
+                } else if let Some(missing) = result.missing() {
                     missing
                 } else if report.totals.seeds == 0 && report.complete {
                     format!(
@@ -283,26 +284,19 @@ impl Page<'_> {
                     )
                 } else {
                     format!("{drills} passed, but never reached {}", plural(report.missed.len(), "goal"))
-                };
-                ("INCOMPLETE", why)
+                }
             }
-            Exit::Interrupted => {
-                let played = result.played();
-                ("INTERRUPTED", format!("{played} drills played, and none of them failed"))
-            }
-            Exit::Invalid => {
+            Conclusion::Interrupted => format!("{} drills played, and none of them failed", result.played()),
+            Conclusion::NoVerdict => {
                 let (seeds, s) = (first_and_more(&report.void), noun(report.void.len(), "seed"));
-                (
-                    "NO VERDICT",
-                    format!(
-                        "nothing else failed in {drills}, but the simulation lacks something that {s} {seeds} needed"
-                    ),
+                format!(
+                    "nothing else failed in {drills}, but the simulation lacks something that {s} {seeds} needed"
                 )
             }
-            Exit::Liveness | Exit::Violated | Exit::NotDeterministic | Exit::Internal => {
+            Conclusion::Fail(_) | Conclusion::NotDeterministic => {
                 let failing: usize = report.failures.iter().map(|failed| failed.seeds.len()).sum();
                 let findings = plural(report.findings().len(), "finding");
-                ("FAIL", format!("{} of {drills} failed: {findings}", count(failing as u64)))
+                format!("{} of {drills} failed: {findings}", count(failing as u64))
             }
         }
     }

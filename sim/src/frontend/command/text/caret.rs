@@ -5,14 +5,14 @@ use std::fmt;
 use miette::{Diagnostic, LabeledSpan, MietteDiagnostic, NamedSource, Severity, SourceCode};
 
 use crate::file::SourceFile;
-use crate::outcome::ExpectationResult;
+use crate::record::Expectation;
 use crate::terminal::diagnostic;
 
 /// Writes a failed expectation as a diagnostic with its line of the file; as a plain line if it has none.
 pub(super) fn write(
     f: &mut fmt::Formatter<'_>,
     files: &[SourceFile],
-    result: &ExpectationResult,
+    result: &Expectation,
     cells: usize,
 ) -> fmt::Result {
     let span = result.span;

@@ -9,6 +9,7 @@ use crate::command::played::Played;
 use crate::exit::Exit;
 use crate::file::Report;
 use crate::outcome::Failure;
+use crate::record::Conclusion;
 use crate::replay::Difference;
 use crate::terminal::style::{BAD, moment, paint};
 use crate::terminal::{self, wrap::hanging};
@@ -68,7 +69,7 @@ pub(in crate::frontend::command) const fn verdict_of(exit: Exit) -> &'static str
 
 /// Why a run that failed says nothing of what was drilled, if that is so.
 pub(in crate::frontend::command) fn void(played: &Played) -> Option<String> {
-    played.outcome.record.void.as_ref().filter(|_| played.exit() == Exit::Invalid).map(carets)
+    played.outcome.record.void.as_ref().filter(|_| played.conclusion == Conclusion::NoVerdict).map(carets)
 }
 
 /// Two runs of this seed differ, so nothing else is worth doing.
@@ -76,8 +77,8 @@ pub(in crate::frontend::command) fn parted(
     outcome: &crate::backend::Outcome,
     difference: &Difference,
 ) -> Halt {
-    let seed = outcome.seed;
-    let advice = divergence_advice(outcome.differing_call.as_ref());
+    let seed = outcome.record.seed;
+    let advice = divergence_advice(outcome.recording.differing_call.as_ref());
     let happening = difference.event.as_ref().and_then(|event| event.happening.as_ref());
     let at = happening.map_or_else(String::new, |it| format!(" at {}, where {}", moment(it.at_us), it.text));
     Halt::NotDeterministic(format!("not deterministic: two runs of seed {seed} diverge{at}. {advice}"))

@@ -11,4 +11,3 @@ mod verdict;
 
 pub(super) use self::errors::{error, failed_once, halted, interrupted, parted, verdict_of, void};
 pub(super) use self::page::{Detail, Line, Page, Summary, header, publish};
-pub(super) use self::verdict::mark;

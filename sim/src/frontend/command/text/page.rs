@@ -7,9 +7,8 @@ use std::time::Duration;
 
 use super::verdict;
 use crate::command::played::Played;
-use crate::exit::Exit;
-use crate::outcome::EntryKind;
 use crate::record::basis::Tally;
+use crate::record::{Conclusion, EventKind};
 use crate::results::{self, Format, Results};
 use crate::say;
 use crate::terminal::style::{BAD, FAINT, GOOD, STRONG, count, paint, plural, span};
@@ -47,7 +46,7 @@ pub(in crate::frontend::command) fn header(
 ) -> impl Display {
     fmt::from_fn(move |f| {
         writeln!(f, "{}\n  {}\n", paint(STRONG, &head.name), hanging(&head.about, 2, cells))?;
-        outcome.header.iter().try_for_each(|(label, value)| labelled(f, label, value, cells))
+        outcome.wording.header.iter().try_for_each(|(label, value)| labelled(f, label, value, cells))
     })
 }
 
@@ -56,7 +55,9 @@ pub(in crate::frontend::command) fn header(
 pub(in crate::frontend::command) enum Detail {
     /// What the verdict rests on.
     Basis,
-    /// That, the verdict, and on a failure its reasons and the command that shows it again.
+    /// That, the recovery and the verdict: the end of a story that has told the reasons.
+    Conclusion,
+    /// The basis, the verdict, and on a failure its reasons and the command that shows it again.
     Verdict,
     /// The expectations, and the verdict without that command.
     Reasons,
@@ -76,68 +77,99 @@ pub(in crate::frontend::command) struct Page<'a> {
     pub(in crate::frontend::command) cells: usize,
 }
 
-impl Display for Page<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (Self { played, detail, cells }, outcome) = (self, &self.played.outcome);
-        let (detail, cells) = (*detail, *cells);
-        if matches!(detail, Detail::Folded | Detail::Whole) {
-            write!(f, "{}", header(played, cells))?;
-        }
+impl Page<'_> {
+    /// Writes as much of the timeline as the detail asks for. Returns whether that was an outline.
+    fn timeline(&self, f: &mut fmt::Formatter<'_>) -> Result<bool, fmt::Error> {
+        let Self { played, detail, cells } = *self;
+        let outcome = &played.outcome;
+        let story = &outcome.record.story;
+        let has_passed = played.conclusion == Conclusion::Pass;
 
-        let is_brief = detail == Detail::Folded && verdict::mark(played) == "PASS";
-        let is_outlined = is_brief && timeline::has_outline(&outcome.timeline, outcome.landmarks);
-
-        if is_outlined {
-            timeline::write_outline(f, &outcome.timeline, outcome.landmarks, cells)?;
-        } else if is_brief {
-            // The expectations follow in a list.
-            let mut entries = outcome.timeline.clone();
-            entries.retain(|entry| entry.kind != EntryKind::Expectation);
-            timeline::write(f, &entries, Fold::But(outcome.landmarks), cells)?;
-        } else if matches!(detail, Detail::Folded | Detail::Whole)
+        match detail {
+            Detail::Folded if has_passed && outcome.wording.has_landmarks && timeline::is_long(story) => {
+                timeline::write_outline(f, story, cells)?;
+                return Ok(true);
+            }
+            Detail::Folded if has_passed => {
+                // The expectations follow in a list.
+                let mut events = story.clone();
+                events.retain(|event| !matches!(event.kind, EventKind::Expectation(_)));
+                timeline::write(f, &events, Fold::USUAL, cells)?;
+            }
+            Detail::Folded => timeline::write(f, story, Fold::USUAL, cells)?,
+            Detail::Whole => timeline::write(f, story, Fold::Never, cells)?,
             // The last words of a server usually say what the simulation lacks.
-|| detail == Detail::Verdict && outcome.record.void.is_some()
-        {
-            let fold = if detail == Detail::Whole { Fold::Never } else { Fold::But(outcome.landmarks) };
-            timeline::write(f, &outcome.timeline, fold, cells)?;
+            Detail::Verdict if outcome.record.void.is_some() => {
+                timeline::write(f, story, Fold::USUAL, cells)?
+            }
+            Detail::Basis | Detail::Conclusion | Detail::Verdict | Detail::Reasons | Detail::Seen => {}
         }
+        Ok(false)
+    }
 
-        if !is_outlined && !matches!(detail, Detail::Basis | Detail::Verdict) {
-            verdict::expectations(f, &outcome.expectations, cells)?;
-        }
-        if detail != Detail::Basis {
-            // A step that never fired may be the only reason.
-            verdict::remarks(f, outcome, cells)?;
-        }
-        if matches!(detail, Detail::Seen | Detail::Folded | Detail::Whole) {
-            f.write_str(&outcome.sections)?;
-            verdict::numbers(f, played, cells)?;
-        } else if detail != Detail::Basis {
-            writeln!(f)?;
-        }
+    fn basis(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { played, detail, cells } = *self;
+
         // The line of a pass names the system itself.
-        if detail == Detail::Basis || verdict::mark(played) != "PASS" {
+        if detail == Detail::Basis || played.conclusion != Conclusion::Pass {
             labelled(f, "system", say::system(played.backend), cells)?;
         }
-        outcome
+        played
+            .outcome
             .record
             .basis
             .facts()
             .iter()
-            .try_for_each(|(label, value)| labelled(f, label, value, cells))?;
-        if detail != Detail::Basis {
-            verdict::verdict(f, played, cells)?;
+            .try_for_each(|(label, value)| labelled(f, label, value, cells))
+    }
+}
+
+impl Display for Page<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { played, detail, cells } = *self;
+        let outcome = &played.outcome;
+
+        match detail {
+            Detail::Basis => return self.basis(f),
+            Detail::Conclusion => {
+                writeln!(f)?;
+                verdict::recovered(f, played)?;
+                self.basis(f)?;
+                return verdict::conclusion(f, played, cells);
+            }
+            Detail::Folded | Detail::Whole => write!(f, "{}", header(played, cells))?,
+            Detail::Verdict | Detail::Reasons | Detail::Seen => {}
         }
-        if matches!(detail, Detail::Basis | Detail::Reasons) || played.exit() == Exit::Pass {
+
+        let is_outlined = self.timeline(f)?;
+        if !is_outlined && detail != Detail::Verdict {
+            verdict::expectations(f, outcome, cells)?;
+        }
+        // A step that never fired may be the only reason.
+        verdict::remarks(f, outcome, cells)?;
+
+        if matches!(detail, Detail::Seen | Detail::Folded | Detail::Whole) {
+            f.write_str(&outcome.wording.sections)?;
+            verdict::numbers(f, played, cells)?;
+        } else {
+            writeln!(f)?;
+        }
+
+        self.basis(f)?;
+        verdict::conclusion(f, played, cells)?;
+        verdict::reasons(f, played, cells)?;
+        if detail == Detail::Reasons || played.conclusion.is_success() {
             return Ok(());
         }
+
         if let Some(renew) = played.renew.as_ref().filter(|_| played.is_stale()) {
             let advice =
                 "look for the failure again, and replace this file; if it is not found, delete the file:";
             return writeln!(f, "\n  {}\n{renew}", paint(STRONG, hanging(advice, 2, cells)));
         }
-        if let Some(explain) =
-            played.explain.as_ref().filter(|_| verdict::mark(played) == "FAIL" && outcome.failure.is_some())
+        if let Some(explain) = &played.explain
+            && matches!(played.conclusion, Conclusion::Fail(_))
+            && outcome.record.failure().is_some()
         {
             write!(f, "\n  {}\n{explain}", paint(STRONG, "find the cause:"))?;
         }
@@ -155,9 +187,9 @@ pub(in crate::frontend::command) struct Line<'a> {
 impl Display for Line<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { played, name_cells } = *self;
-        let (outcome, passed) = (&played.outcome, played.exit() == Exit::Pass);
+        let (outcome, passed) = (&played.outcome, played.conclusion.is_success());
         let (mark, style) = if passed { ("✓", GOOD) } else { ("✗", BAD) };
-        let venue = ["engine", "wire"].into_iter().filter_map(|name| outcome.settings.get(name)?.as_str());
+        let venue = ["engine", "wire"].into_iter().filter_map(|name| outcome.setting(name));
         let mut facts = String::new();
         // Only our cluster has a choice of engines.
         if played.backend == "cluster" {
@@ -167,11 +199,11 @@ impl Display for Line<'_> {
         let seed = if passed && played.seeds > 1 && !played.is_known() {
             format!("{} seeds", played.seeds)
         } else {
-            format!("seed {}", outcome.seed)
+            format!("seed {}", outcome.record.seed)
         };
-        let recovered = outcome.numbers.convergence_us.map(|taken| span(Duration::from_micros(taken)));
+        let recovered = outcome.record.recovered_us.map(|taken| span(Duration::from_micros(taken)));
         let recovered = recovered.map(|taken| format!("recovered {taken:>8}")).unwrap_or_default();
-        let events = count(outcome.numbers.events);
+        let events = count(outcome.record.stats.events);
         facts.push_str(&format!(
             "  {seed:<11}  {recovered:<18}  {events:>9} events  {:>8}",
             span(played.real)
@@ -210,8 +242,8 @@ pub(in crate::frontend::command) struct Summary {
 
 impl Summary {
     pub(in crate::frontend::command) fn add(&mut self, played: &Played) {
-        *(if played.exit() == Exit::Pass { &mut self.passed } else { &mut self.failed }) += 1;
-        self.simulated += Duration::from_micros(played.outcome.numbers.simulated_us);
+        *(if played.conclusion.is_success() { &mut self.passed } else { &mut self.failed }) += 1;
+        self.simulated += Duration::from_micros(played.outcome.record.end.as_micros());
         self.systems.insert(say::system(played.backend));
         self.basis.add(&played.outcome.record.basis);
     }

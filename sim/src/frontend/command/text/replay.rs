@@ -12,7 +12,9 @@ use crate::backend::Outcome;
 use crate::command::called::divergence_advice;
 use crate::exit::Exit;
 use crate::outcome::{Applied, Failure};
+use crate::record::basis::SKIPPED;
 use crate::replay::{Comparison, Difference, EventDifference, FaultDifference};
+use crate::scenario::CHECKED;
 use crate::scenario::stack::Stack;
 use crate::terminal::style::{BAD, FAINT, GOOD, STRONG, count, moment, paint};
 use crate::terminal::wrap::{hanging, labelled};
@@ -43,6 +45,7 @@ impl Replayed {
         let recorded = self.recorded.iter().flat_map(|recorded| &recorded.files);
         let has_changed = |(path, hash): &(&String, &String)| {
             self.outcome
+                .recording
                 .files
                 .get(*path)
                 .map_or_else(|| !std::path::Path::new(path).exists(), |now| now != *hash)
@@ -59,7 +62,9 @@ impl Replayed {
     fn pinned_images(&self) -> Vec<&str> {
         let recorded = self.recorded.iter().flat_map(|recorded| &recorded.files);
         recorded
-            .filter(|(name, hash)| self.outcome.files.contains_key(*hash) && !Stack::is_image_key(name))
+            .filter(|(name, hash)| {
+                self.outcome.recording.files.contains_key(*hash) && !Stack::is_image_key(name)
+            })
             .map(|(name, _)| name.as_str())
             .collect()
     }
@@ -159,7 +164,7 @@ impl Display for Page<'_> {
                 writeln!(page.f, "  {}", paint(BAD, title))?;
                 writeln!(page.f)?;
                 parted(page.f, difference, ["one run", "the other"], cells)?;
-                let advice = divergence_advice(replayed.outcome.differing_call.as_ref());
+                let advice = divergence_advice(replayed.outcome.recording.differing_call.as_ref());
                 page.advice(&advice.lines().map(str::to_owned).collect::<Vec<_>>())
             }
         }
@@ -181,7 +186,7 @@ impl Display for Line<'_> {
         write!(f, "  {} {}  ", paint(style, mark), replayed.file.display())?;
         match &replayed.finding {
             Comparison::Reproduced => {
-                let end = in_words(replayed.outcome.failure.as_ref());
+                let end = in_words(replayed.outcome.record.reported_failure().as_ref());
                 writeln!(f, "{verdict}  {}", paint(FAINT, end))
             }
             Comparison::Changed(_) | Comparison::NotDeterministic(_) => {
@@ -223,12 +228,12 @@ fn reproduced(page: &mut Lines<'_, '_>, replayed: &Replayed) -> fmt::Result {
     let title = paint(GOOD.bold(), "REPRODUCED");
     writeln!(page.f, "  {title}  fault for fault and event for event the same, {compared}")?;
     writeln!(page.f)?;
-    page.line("end", &in_words(outcome.failure.as_ref()))?;
+    page.line("end", &in_words(outcome.record.reported_failure().as_ref()))?;
     failure(page, outcome)?;
-    page.line("events", &count(outcome.trail.len() as u64))?;
-    page.line("digest", &outcome.digest)?;
+    page.line("events", &count(outcome.recording.trail.len() as u64))?;
+    page.line("digest", &outcome.record.digest_text())?;
     changed_files(page, replayed)?;
-    if outcome.failure.is_none() {
+    if outcome.record.has_passed() {
         return Ok(());
     }
     let (program, file) = &replayed.words;
@@ -289,19 +294,22 @@ fn changed_files(page: &mut Lines<'_, '_>, replayed: &Replayed) -> fmt::Result {
 
 /// Why the current run failed, with its two facts.
 fn failure(page: &mut Lines<'_, '_>, outcome: &Outcome) -> fmt::Result {
-    if let Some(violation) = &outcome.violation {
+    if let Some(gap) = outcome.record.gap() {
+        page.line(SKIPPED, &gap.text())?;
+    }
+    if let Some(violation) = &outcome.record.violation {
         page.line("invariant", violation.invariant)?;
         page.line("when", &format!("{} ({} µs)", moment(violation.at_us), violation.at_us))?;
         page.line("fact", &violation.fact)?;
         page.line("but", &violation.contradiction)?;
     }
-    for missed in outcome.expectations.iter().filter(|expectation| !expectation.held) {
+    for missed in outcome.missed() {
         page.line("expected", &missed.text)?;
         if let Some(seen) = &missed.seen {
             page.line("seen", seen)?;
         }
     }
-    for (step, _) in &outcome.unfired {
+    for (step, _) in outcome.unfired() {
         page.line("never fired", step)?;
     }
     Ok(())
@@ -428,6 +436,9 @@ fn name(failure: Option<&Failure>) -> String {
 fn in_words(failure: Option<&Failure>) -> String {
     match failure {
         None => "it passed".to_owned(),
+        Some(Failure::Invariant(oracle)) if oracle == CHECKED.name => {
+            "nothing failed, but a check did not run".to_owned()
+        }
         Some(Failure::Invariant(oracle)) => format!("the invariant {oracle} broke"),
         Some(Failure::Expectation) => "an expectation did not hold".to_owned(),
         Some(Failure::StepNeverFired) => "a step never fired".to_owned(),
@@ -446,5 +457,5 @@ fn how(outcome: &Outcome) -> String {
         let value = outcome.settings.get(name).filter(|value| !value.is_null())?;
         Some(format!(", {before}{}{after}", value.to_string().trim_matches('"')))
     };
-    format!("seed {}{}", outcome.seed, parts.into_iter().filter_map(part).collect::<String>())
+    format!("seed {}{}", outcome.record.seed, parts.into_iter().filter_map(part).collect::<String>())
 }

@@ -7,9 +7,8 @@ use super::{caret, replay};
 use crate::backend::Outcome;
 use crate::command::called::{divergence_advice, is_test};
 use crate::command::played::Played;
-use crate::exit::Exit;
-use crate::outcome::{EntryKind, ExpectationResult, Violation};
 use crate::record::basis::Skipped;
+use crate::record::{BrokenRule, Conclusion, Record};
 use crate::say;
 use crate::scenario::stack::SETUP;
 use crate::terminal::style::{BAD, FAINT, GOOD, STRONG, bytes, count, moment, paint, plural, ratio, span};
@@ -23,17 +22,13 @@ pub(super) const HOW_TO_WAIVE: &str = "If that is meant, say why under [oracles.
 const FAULTS_MAX: usize = 4;
 
 /// Writes each expectation with its verdict.
-pub(super) fn expectations(
-    f: &mut fmt::Formatter<'_>,
-    results: &[ExpectationResult],
-    cells: usize,
-) -> fmt::Result {
-    if results.is_empty() {
+pub(super) fn expectations(f: &mut fmt::Formatter<'_>, outcome: &Outcome, cells: usize) -> fmt::Result {
+    if outcome.expectations().next().is_none() {
         return Ok(());
     }
     writeln!(f)?;
-    for result in results {
-        let (mark, style) = if result.held { ("✓", GOOD) } else { ("✗", BAD) };
+    for result in outcome.expectations() {
+        let (mark, style) = if result.has_held() { ("✓", GOOD) } else { ("✗", BAD) };
         let text = format!("{} (at {})", result.text, moment(result.at_us));
         writeln!(f, "  {} {}", paint(style, mark), hanging(&text, 4, cells))?;
         if let Some(seen) = &result.seen {
@@ -43,23 +38,34 @@ pub(super) fn expectations(
     Ok(())
 }
 
+fn write_figure(f: &mut fmt::Formatter<'_>, label: &str, value: &str) -> fmt::Result {
+    writeln!(f, "{}{value}", paint(FAINT, format!("  {label:<width$}", width = INDENT - 2)))
+}
+
+/// Writes how long the system took to recover.
+pub(super) fn recovered(f: &mut fmt::Formatter<'_>, played: &Played) -> fmt::Result {
+    let record = &played.outcome.record;
+
+    // A test is over when its clients end, and a run that failed early never got to recover.
+    let Some(taken) = record.recovered_us.filter(|_| !is_test()) else { return Ok(()) };
+
+    // Other systems are first examined at the time limit, and their limit counts from there. Their time is only an upper bound.
+    let text = if played.backend == "cluster" {
+        recovery(taken, record.recovers_within_us)
+    } else {
+        format!("within {} of the last fault, or of the start", span(Duration::from_micros(taken)))
+    };
+    write_figure(f, "recovered", &text)
+}
+
 /// Writes convergence, traffic and speed.
 pub(super) fn numbers(f: &mut fmt::Formatter<'_>, played: &Played, cells: usize) -> fmt::Result {
-    let numbers = &played.outcome.numbers;
+    let record = &played.outcome.record;
+    let numbers = &record.stats;
     writeln!(f)?;
-    let mut line = |label: &str, value: String| {
-        writeln!(f, "{}{value}", paint(FAINT, format!("  {label:<width$}", width = INDENT - 2)))
-    };
-    // A test is over when its clients end, and a run that failed early never got to recover.
-    if let Some(taken) = numbers.convergence_us.filter(|_| !is_test()) {
-        // Other systems are first examined at the time limit, and their limit counts from there. Their time is only an upper bound.
-        let text = if played.backend == "cluster" {
-            recovery(taken, numbers.convergence_bound_us)
-        } else {
-            format!("within {} of the last fault, or of the start", span(Duration::from_micros(taken)))
-        };
-        line("recovered", text)?;
-    }
+    recovered(f, played)?;
+
+    let mut line = |label: &str, value: String| write_figure(f, label, &value);
     // The packets of programs say nothing to those who wrote them.
     if numbers.frames_delivered + numbers.frames_lost > 0 && played.backend != "programs" {
         line(
@@ -71,13 +77,13 @@ pub(super) fn numbers(f: &mut fmt::Formatter<'_>, played: &Played, cells: usize)
     if numbers.bytes_sent > 0 {
         line("sent", bytes(numbers.bytes_sent))?;
     }
-    if numbers.increments > 0 {
-        line("increments", count(numbers.increments))?;
+    if record.increments > 0 {
+        line("increments", count(record.increments))?;
     }
-    let simulated = Duration::from_micros(numbers.simulated_us);
+    let simulated = Duration::from_micros(record.end.as_micros());
     let speed = format!("{}, {} events", speed(simulated, played.real), count(numbers.events));
     line("speed", hanging(&speed, INDENT, cells))?;
-    line("digest", played.outcome.digest.clone())
+    line("digest", record.digest_text())
 }
 
 pub(super) fn speed(simulated: Duration, real: Duration) -> String {
@@ -103,114 +109,108 @@ fn recovery(taken: u64, bound: u64) -> String {
 
 /// Writes what the drill itself did not achieve: steps that never fired, faults without effect.
 pub(super) fn remarks(f: &mut fmt::Formatter<'_>, outcome: &Outcome, cells: usize) -> fmt::Result {
-    if outcome.unfired.is_empty() && outcome.ineffective.is_empty() {
+    let unfired = outcome.unfired();
+    if unfired.is_empty() && outcome.wording.ineffective.is_empty() {
         return Ok(());
     }
     writeln!(f)?;
-    for (step, _) in &outcome.unfired {
+    for (step, _) in &unfired {
         let text = hanging(&format!("never fired: {step}"), 4, cells);
         writeln!(f, "  {} {text}", paint(BAD, "✗"))?;
     }
-    if is_test() && !outcome.unfired.is_empty() {
+    if is_test() && !unfired.is_empty() {
         writeln!(
             f,
             "    the run ended at {}; it ends when all clients have",
-            moment(outcome.numbers.simulated_us)
+            moment(outcome.record.end.as_micros())
         )?;
     }
-    for (fault, _) in &outcome.ineffective {
+    for (fault, _) in &outcome.wording.ineffective {
         let text = hanging(&format!("had no effect: {fault}"), 4, cells);
         writeln!(f, "  {} {text}", paint(FAINT, "!"))?;
     }
     Ok(())
 }
 
-/// The verdict in capitals.
-pub(in crate::frontend::command) fn mark(played: &Played) -> &'static str {
-    match played.exit() {
-        Exit::Pass if played.is_known() => "KNOWN",
-        Exit::Pass => "PASS",
-        Exit::NothingRan if played.is_stale() => "STALE",
-        Exit::NothingRan => "INCOMPLETE",
-        Exit::Invalid => "NO VERDICT",
-        Exit::NotDeterministic => "NOT DETERMINISTIC",
-        Exit::Liveness | Exit::Violated | Exit::Internal | Exit::Interrupted => "FAIL",
+/// Writes the line of the verdict.
+pub(super) fn conclusion(f: &mut fmt::Formatter<'_>, played: &Played, cells: usize) -> fmt::Result {
+    let label = played.conclusion.label();
+    writeln!(f)?;
+
+    let why = match played.conclusion {
+        Conclusion::Pass => return writeln!(f, "  {}  {}", paint(GOOD.bold(), label), what_held(played)),
+        Conclusion::Known(_) => "it fails as its file says".to_owned(),
+        Conclusion::Fail(_) | Conclusion::Interrupted => headline(played),
+        Conclusion::Incomplete => "nothing failed, but a check that the file asks for did not run".to_owned(),
+        Conclusion::Stale => played.why_stale(),
+        Conclusion::NoVerdict => "it failed after the simulation could not do something".to_owned(),
+        Conclusion::NotDeterministic => "two runs of one seed differ".to_owned(),
+    };
+    let style = if played.conclusion.is_success() { STRONG } else { BAD };
+    writeln!(f, "  {}", paint(style, hanging(&format!("{label}: {why}"), 2, cells)))?;
+
+    if played.conclusion == Conclusion::Incomplete && played.outcome.record.gap().is_some() {
+        writeln!(f, "  {}", hanging(HOW_TO_WAIVE, 2, cells))?;
     }
+    Ok(())
 }
 
-/// Writes the verdict and, on a failure, the reasons.
-pub(super) fn verdict(f: &mut fmt::Formatter<'_>, played: &Played, cells: usize) -> fmt::Result {
-    let (outcome, mark) = (&played.outcome, mark(played));
-    writeln!(f)?;
-    if mark == "PASS" {
-        let is_invariant = |skipped: &Skipped| !["fuzz", "clients"].contains(&&*skipped.check);
-        let off =
-            if outcome.record.basis.skipped.iter().any(is_invariant) { " that was checked" } else { "" };
-        let held = match outcome.expectations.len() {
-            0 => format!("every invariant{off} held"),
-            number => format!("{} and every invariant{off} held", plural(number, "expectation")),
-        };
-        let twice =
-            if played.twice.is_some() && played.seeds == 1 { ", twice, with identical events" } else { "" };
-        let seeds = played.with_seeds();
-        let warnings = match outcome.record.basis.warnings().count() {
-            0 => String::new(),
-            number => format!("; {}", plural(number, "warning")),
-        };
-        return writeln!(
-            f,
-            "  {}  {held}{seeds}{twice}{warnings} ({})",
-            paint(GOOD.bold(), mark),
-            say::system(played.backend)
-        );
-    }
-    let why = match played.exit() {
-        Exit::Pass => "it fails as its file says".to_owned(),
-        Exit::NothingRan if played.is_stale() => played.why_stale(),
-        Exit::NothingRan => "nothing failed, but a check that the file asks for did not run".to_owned(),
-        Exit::Invalid => "it failed after the simulation could not do something".to_owned(),
-        Exit::NotDeterministic => "two runs of one seed differ".to_owned(),
-        Exit::Liveness | Exit::Violated | Exit::Internal | Exit::Interrupted => headline(played),
+fn what_held(played: &Played) -> String {
+    let outcome = &played.outcome;
+
+    let is_invariant = |skipped: &Skipped| !["fuzz", "clients"].contains(&&*skipped.check);
+    let off = if outcome.record.basis.skipped.iter().any(is_invariant) { " that was checked" } else { "" };
+    let held = match outcome.expectations().count() {
+        0 => format!("every invariant{off} held"),
+        number => format!("{} and every invariant{off} held", plural(number, "expectation")),
     };
-    writeln!(
-        f,
-        "  {}",
-        paint(if mark == "KNOWN" { STRONG } else { BAD }, hanging(&format!("{mark}: {why}"), 2, cells))
-    )?;
+    let twice =
+        if played.twice.is_some() && played.seeds == 1 { ", twice, with identical events" } else { "" };
+    let seeds = played.with_seeds();
+    let warnings = match outcome.record.basis.warnings().count() {
+        0 => String::new(),
+        number => format!("; {}", plural(number, "warning")),
+    };
+    format!("{held}{seeds}{twice}{warnings} ({})", say::system(played.backend))
+}
+
+/// Writes the evidence of a verdict that is no pass.
+pub(super) fn reasons(f: &mut fmt::Formatter<'_>, played: &Played, cells: usize) -> fmt::Result {
+    let outcome = &played.outcome;
     if let Some(difference) = played.parted() {
         writeln!(f)?;
         replay::parted(f, difference, ["one run", "the other"], cells)?;
         writeln!(f)?;
-        let advice = divergence_advice(outcome.differing_call.as_ref());
+        let advice = divergence_advice(outcome.recording.differing_call.as_ref());
         return advice.lines().try_for_each(|line| writeln!(f, "  {}", hanging(line, 2, cells)));
     }
-    if outcome.record.gap().is_some() && !played.is_stale() {
-        return writeln!(f, "  {}", hanging(HOW_TO_WAIVE, 2, cells));
+    if outcome.record.failure().is_none() {
+        return Ok(());
     }
-    if let Some(violation) = &outcome.violation {
+
+    if let Some(violation) = &outcome.record.violation {
         broken(f, played, violation, cells)?;
         outcome.record.identity.iter().try_for_each(|identity| labelled(f, "identity", identity, cells))?;
         if let Some(fails) = played.fails.as_ref().filter(|_| !played.is_known()) {
             labelled(f, "fails", &format!("the file expects only `{fails}`"), cells)?;
         }
     }
-    for (place, line) in outcome.last_lines.iter().enumerate() {
+    for (place, line) in outcome.record.last_lines(&played.head.hosts).iter().enumerate() {
         labelled(f, if place == 0 { "last lines" } else { "" }, &format!("│ {line}"), cells)?;
     }
-    let mut missed = outcome.expectations.iter().filter(|result| !result.held);
-    missed.try_for_each(|result| caret::write(f, &played.head.files, result, cells))
+    outcome.missed().try_for_each(|result| caret::write(f, &played.head.files, result, cells))
 }
 
 /// What went wrong in a run that failed.
 fn headline(played: &Played) -> String {
     let outcome = &played.outcome;
-    if let Some(violation) = &outcome.record.violation {
+    if let Some(violation) = outcome.record.decisive_violation() {
         return violation.headline();
     }
 
-    if let Some(missed) = outcome.expectations.iter().find(|result| !result.held) {
+    if let Some(missed) = outcome.missed().next() {
         format!("an expectation was not met: {}", missed.text)
-    } else if let Some((step, _)) = outcome.unfired.first() {
+    } else if let Some((step, _)) = outcome.unfired().first() {
         format!("a step never fired: {step}")
     } else {
         played.fixed().unwrap_or_else(|| "the drill did not go as its file requires".to_owned())
@@ -218,22 +218,23 @@ fn headline(played: &Played) -> String {
 }
 
 /// The evidence of a violation, and the faults that came before it.
-fn broken(f: &mut fmt::Formatter<'_>, played: &Played, violation: &Violation, cells: usize) -> fmt::Result {
-    let outcome = &played.outcome;
+fn broken(f: &mut fmt::Formatter<'_>, played: &Played, violation: &BrokenRule, cells: usize) -> fmt::Result {
+    let record = &played.outcome.record;
     let mut lines = Vec::new();
-
-    if mark(played) != "FAIL" || outcome.record.violation.is_none() {
+    let is_in_headline =
+        matches!(played.conclusion, Conclusion::Fail(_)) && record.decisive_violation().is_some();
+    if !is_in_headline {
         lines.push(("violation", violation.headline()));
     }
 
     let mut when = moment(violation.at_us);
-    let limit_us = outcome.numbers.convergence_bound_us;
+    let limit_us = record.recovers_within_us;
     if violation.liveness && violation.oracle != SETUP.name && violation.at_us >= limit_us && limit_us > 0 {
         when.push_str(&format!(": did not recover within {}", span(Duration::from_micros(limit_us))));
     }
     lines.push(("when", when));
     lines.push(("nodes", violation.nodes.join(", ")));
-    lines.push(("faults", faults(outcome, violation.at_us)));
+    lines.push(("faults", faults(record, violation.at_us)));
     lines.push(("rule", format!("{} ({})", violation.oracle, violation.invariant)));
     lines.push(("source", violation.source.to_owned()));
 
@@ -243,9 +244,8 @@ fn broken(f: &mut fmt::Formatter<'_>, played: &Played, violation: &Violation, ce
 }
 
 /// The last steps up to a moment.
-fn faults(outcome: &Outcome, until_us: u64) -> String {
-    let entries =
-        outcome.timeline.iter().filter(|entry| entry.kind == EntryKind::Fault && entry.at_us <= until_us);
+fn faults(record: &Record, until_us: u64) -> String {
+    let entries = record.story.iter().filter(|entry| entry.kind.is_fault() && entry.at_us <= until_us);
     let mut faults: Vec<String> =
         entries.map(|entry| format!("{} at {}", entry.text, moment(entry.at_us))).collect();
 
